@@ -7,7 +7,7 @@ export const accessVerbs = [
     name: 'ctx',
     aliases: ['context'],
     plural: 'contexts',
-    summary: 'choose between clusters',
+    summary: 'manage contexts and switch between clusters',
     group: access,
     commands: ['ls', 'use', 'add', 'set', 'rename', 'rm', 'show'],
     reads: ['ls', 'show'],
@@ -25,7 +25,7 @@ export const accessVerbs = [
   {
     name: 'token',
     plural: 'tokens',
-    summary: 'let new hosts join: make, list and revoke tokens',
+    summary: 'manage join tokens for new hosts',
     group: access,
     commands: ['add', 'ls', 'revoke'],
     reads: ['ls'],
@@ -34,7 +34,7 @@ export const accessVerbs = [
   {
     name: 'registry',
     plural: 'registries',
-    summary: 'log in to registries, for all cells',
+    summary: 'manage registry credentials for all hosts',
     group: access,
     commands: ['login', 'ls', 'set', 'logout'],
     reads: ['ls'],
@@ -42,7 +42,7 @@ export const accessVerbs = [
   },
   {
     name: 'https',
-    summary: 'manage the certificates of routes',
+    summary: 'manage TLS certificates for routes',
     group: access,
     commands: ['ls', 'add', 'renew', 'rm', 'import', 'set', 'dns', 'root'],
     reads: ['ls'],
@@ -51,7 +51,7 @@ export const accessVerbs = [
   {
     name: 'cert',
     plural: 'certs',
-    summary: 'list and revoke the certificates of hosts and users; for routes: https',
+    summary: 'manage host and user certificates (for routes, see https)',
     group: access,
     commands: ['ls', 'revoke', 'rotate-ca'],
     reads: ['ls'],

@@ -5,20 +5,20 @@ const applications = 'Applications:';
 export const applicationVerbs = [
   {
     name: 'up',
-    summary: 'run or change the application of a Compose file',
+    summary: 'deploy or update an application from a Compose file',
     group: applications,
     load: async () => (await import('./applications/up.ts')).upCommand,
   },
   {
     name: 'apps',
-    summary: 'list applications, or the services of one',
+    summary: "list applications, or an application's services",
     group: applications,
     reads: true,
     load: async () => (await import('./applications/apps.ts')).appsCommand,
   },
   {
     name: 'app',
-    summary: 'list, show and remove applications; let them follow git',
+    summary: 'manage applications and deploy them from Git',
     group: applications,
     commands: ['ls', 'show', 'rm', 'follow', 'status', 'approve', 'sync', 'resume', 'pause', 'unfollow'],
     reads: ['ls', 'show', 'status'],
@@ -27,7 +27,7 @@ export const applicationVerbs = [
   {
     name: 'rehearsal',
     plural: 'rehearsals',
-    summary: 'list, show and end rehearsals and drills',
+    summary: 'manage update rehearsals and restore drills',
     group: applications,
     commands: ['ls', 'show', 'rm'],
     reads: ['ls', 'show'],
@@ -35,21 +35,21 @@ export const applicationVerbs = [
   },
   {
     name: 'export',
-    summary: 'write the Compose file of an application',
+    summary: 'export an application as a Compose file',
     group: applications,
     reads: true,
     load: async () => (await import('./applications/export.ts')).exportCommand,
   },
   {
     name: 'import',
-    summary: 'write Compose files for what Swarm or Docker runs',
+    summary: 'generate Compose files from Swarm stacks or Docker containers',
     group: applications,
     commands: ['swarm', 'docker'],
     load: async () => (await import('./applications/import.ts')).importCommand,
   },
   {
     name: 'down',
-    summary: 'remove the services of an application; its volumes stay',
+    summary: "remove an application's services, keeping its volumes",
     group: applications,
     load: async () => (await import('./applications/down.ts')).downCommand,
   },

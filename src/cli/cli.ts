@@ -114,9 +114,9 @@ function staleWarner(io: Cli['io']): (reason: string) => void {
   return (reason) => {
     if (hasWarned) return;
     hasWarned = true;
-    io.stderr.write(`Warning: this answer may be old: ${escapeLines(reason)}\n`);
+    io.stderr.write(`Warning: this response may be out of date: ${escapeLines(reason)}\n`);
     io.stderr.write(
-      "  hint: the server is busy or cut off; 'skep status' says which. If there are others, ask one with --server HOST:PORT\n",
+      "  hint: the server is busy or disconnected from the cluster; check 'skep status', or try another server with --server HOST:PORT\n",
     );
   };
 }
@@ -157,14 +157,16 @@ async function renewalOf(
     const days = Math.ceil(((context.context.endsAt ?? Infinity) - io.clock.now()) / 86_400_000);
     if (days <= 30)
       io.stderr.write(
-        `skep: ${contextVariable} ${days > 0 ? `ends within ${days} d` : 'has ended'}. An admin makes a new one: skep user add NAME --app APP\n`,
+        `skep: ${contextVariable} ${days > 0 ? `expires within ${days} d` : 'has expired'}. Ask an admin for new credentials: skep user add NAME --app APP\n`,
       );
     return undefined;
   }
   const { endsAt = Infinity, renewAt } = context.context;
   const leftMs = endsAt - io.clock.now();
   if (renewAt === undefined && leftMs > 0 && leftMs < lastDaysMs && io.stderr.isTTY === true)
-    io.stderr.write(`skep: your access with the context ${context.name} ends in ${formatDuration(leftMs)}\n`);
+    io.stderr.write(
+      `skep: your credentials for context ${context.name} expire in ${formatDuration(leftMs)}\n`,
+    );
   const { contextRenewal } = await import('./context-renewal.ts');
   return contextRenewal(io, context, tunnel);
 }
@@ -193,10 +195,10 @@ export async function addressOf(
   const server = hostAndPort(given, source);
   const chosen = given.startsWith('http://') ? undefined : await chosenContext(flags, io);
   if (given.startsWith('https://') && chosen === undefined) {
-    const message = `${source}: ${JSON.stringify(given)} needs a context, and you have not chosen one`;
+    const message = `${source}: ${JSON.stringify(given)} requires a context, but none is selected`;
     throw new SkepError('InvalidRequest', message, {
       field: source,
-      hint: 'add --context NAME; `skep ctx ls` lists the names',
+      hint: 'add --context NAME; run `skep ctx ls` to list contexts',
     });
   }
   const isOurs =
@@ -218,7 +220,7 @@ export function hostAndPort(given: string, source: string): string {
   const host = given.replace(/^https?:\/\//, '').replace(/\/$/, '');
   const match = /^([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(?::(\d{1,5}))?$/.exec(host);
   if (match === null || Number(match[2] ?? 1) < 1 || Number(match[2] ?? 1) > 65_535) {
-    const message = `${source}: ${JSON.stringify(given)} is not HOST:PORT or the path of a socket`;
+    const message = `${source}: ${JSON.stringify(given)} is not HOST:PORT or a socket path`;
     throw new SkepError('InvalidRequest', message, { field: source, hint: 'for example 127.0.0.1:7400' });
   }
   return `${match[1]}:${match[2] ?? '7400'}`;

@@ -75,9 +75,9 @@ export function contextRenewal(
       if (signal.aborted) return;
       refused = true;
       const left =
-        current.endsAt === undefined ? '' : `; it ends at ${new Date(current.endsAt).toISOString()}`;
+        current.endsAt === undefined ? '' : `; it expires at ${new Date(current.endsAt).toISOString()}`;
       io.stderr.write(
-        `skep: the certificate of context ${name} was not renewed: ${escapeLines(messageOf(error))}${left}\n`,
+        `skep: could not renew the certificate for context ${name}: ${escapeLines(messageOf(error))}${left}\n`,
       );
     }
   }

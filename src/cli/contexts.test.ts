@@ -16,10 +16,10 @@ test.each(['', '\n'])(
 
 test('a context that is named counts in spite of an empty variable', async () => {
   const chosen = chosenContext({ context: 'prod' }, { env: { [contextVariable]: '' }, contexts });
-  await expect(chosen).rejects.toMatchObject({ message: 'there is no context prod' });
+  await expect(chosen).rejects.toMatchObject({ message: 'context prod not found' });
 });
 
 test('a line that was cut off asks for the whole line', async () => {
   const chosen = chosenContext({}, { env: { [contextVariable]: btoa('{"servers":[') }, contexts });
-  await expect(chosen).rejects.toMatchObject({ hint: expect.stringContaining('the whole line') });
+  await expect(chosen).rejects.toMatchObject({ hint: expect.stringContaining('the full line') });
 });

@@ -36,8 +36,7 @@ export async function whileAnswering<T>(
       const { address } = client;
       await client.call('version', {}, { signal: ended.signal });
       // The client may have moved on to another server, but the first one does the work.
-      if (client.address !== address)
-        throw new SkepError('Unavailable', `${address} does not answer any more`);
+      if (client.address !== address) throw new SkepError('Unavailable', `${address} has stopped responding`);
       note(`${doing}: ${formatDuration(io.clock.monotonic() - since)} so far.`);
     }
   };

@@ -12,7 +12,7 @@ export interface WaitFlags {
 }
 
 export function withWaitFlags(command: Command): Command {
-  return withTimeoutFlag(command.option('-d, --detach', 'return at once instead of waiting'));
+  return withTimeoutFlag(command.option('-d, --detach', 'return immediately without waiting'));
 }
 
 /** For a command that only waits. */
@@ -44,7 +44,7 @@ export type Format = (typeof formats)[number] | 'jsonl';
 
 const colourModes: readonly ColourMode[] = ['auto', 'always', 'never'];
 
-export const everyCommand = 'Options of every command:';
+export const everyCommand = 'Global options:';
 
 /** Adds the flags that every command has, as a group at the end of its help. */
 export function withGlobals(command: Command, more: readonly Format[] = []): Command {
@@ -56,18 +56,18 @@ export function withGlobals(command: Command, more: readonly Format[] = []): Com
       'HOST:PORT or socket (default: SKEP_SERVER, /run/skep/skep.sock, 127.0.0.1:7400)',
     )
     .option('--context <name>', 'context to use, from `skep ctx ls` (default: SKEP_CONTEXT, `skep ctx use`)')
-    .option('-o, --output <format>', `how to print: ${choices}`)
-    .option('--no-headers', 'print tables without their first line')
-    .option('-q, --quiet', 'print no progress and no notes')
+    .option('-o, --output <format>', `output format: ${choices}`)
+    .option('--no-headers', 'omit table headers')
+    .option('-q, --quiet', 'suppress progress and informational messages')
     .addOption(
       choiceOption(
         '--color <when>',
-        'when to use colours; NO_COLOR and FORCE_COLOR work too',
+        'when to use colour; NO_COLOR and FORCE_COLOR are also supported',
         colourModes,
       ).default('auto'),
     )
-    .option('--no-input', 'never ask; SKEP_NO_INPUT=1 does the same')
-    .option('-y, --yes', 'answer yes to every question');
+    .option('--no-input', 'disable prompts (same as SKEP_NO_INPUT=1)')
+    .option('-y, --yes', 'answer yes to all prompts');
 
   // A flag that is meant for the program in the container must stay an error.
   const runsProgram = command.registeredArguments.some((one) => one.name() === 'command');

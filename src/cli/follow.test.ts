@@ -82,7 +82,7 @@ test('after a minute without a server it says how to look later', async () => {
   await s.clock.advance(70_000);
   expect(await end).toMatchObject({
     code: 'Unavailable',
-    hint: 'the move may continue without this command. When a server answers: skep volumes',
+    hint: 'the move may still be in progress. Once a server is reachable, run: skep volumes',
   });
 });
 
@@ -128,6 +128,6 @@ test('Ctrl-C ends only the watching', async () => {
   s.interrupt.abort(new SkepError('Cancelled', 'interrupted'));
   expect(await end).toMatchObject({ code: 'Cancelled' });
   expect(s.err.text).toBe(
-    'copies\nThis command stopped watching; the move continues: skep volumes\nTo end it: skep volume cancel\n',
+    'copies\nStopped watching; the move continues: skep volumes\nTo end it: skep volume cancel\n',
   );
 });

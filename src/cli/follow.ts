@@ -99,7 +99,7 @@ async function* answersOf<T>(following: Following<T>, retry: Retry): AsyncGenera
     yield* 'ask' in following ? polled(retry, following.everyMs, following.ask) : following.answers(retry);
   } catch (error) {
     if (!(error instanceof SkepError && error.retryable)) throw error;
-    const hint = `${following.what} may continue without this command. When a server answers: ${following.howToWatch}`;
+    const hint = `${following.what} may still be in progress. Once a server is reachable, run: ${following.howToWatch}`;
     throw new SkepError(error.code, error.message, { hint, cause: error });
   }
 }
@@ -150,7 +150,7 @@ export function tellTimeout(cli: Cli, change: Change, ms: number): number {
 
 /** Returns an exit status, which `runCli` replaces with that of the signal. */
 export function tellInterrupt(cli: Cli, { what, howToWatch, afterInterrupt }: Change): number {
-  cli.warn(`This command stopped watching; ${what} continues: ${howToWatch}`);
+  cli.warn(`Stopped watching; ${what} continues: ${howToWatch}`);
   if (afterInterrupt !== undefined) cli.warn(afterInterrupt);
   return exitCodes.failed;
 }

@@ -93,7 +93,7 @@ test.each([
   'run api api:1 -d -p 80 --route new.test',
 ])('%s fails with the cause while a proxy does not work', async (line) => {
   report = () => ({ ...well, gaps: [{ reason: 'HAProxy 2.4.22 is too old' }] });
-  expect(await skep(line)).toMatch(/^9: .*not in force:\n {2}edge host c-2: HAProxy 2.4.22 is too old\n/s);
+  expect(await skep(line)).toMatch(/^9: .*not taken effect:\n {2}edge host c-2: HAProxy 2.4.22 is too old\n/s);
 });
 
 test('a closed route fails its own command, and no other', async () => {
@@ -121,13 +121,13 @@ test('skep up fails when a route of the application is closed', async () => {
   report = () => ({ ...well, gaps: [{ port: 5_432, reason: 'port 5432 belongs to postgres' }] });
   const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
   await api.seed({ puts: [put(applicationKey('shop'), { ...stored, apply })] });
-  expect(await up).toMatch(/^9: .*not in force:.*c-2: port 5432 belongs to postgres/s);
+  expect(await up).toMatch(/^9: .*not taken effect:.*c-2: port 5432 belongs to postgres/s);
   expect(await up).not.toContain('is up');
 });
 
 test.each([
   ['own.test', /^0: .*is up/s],
-  ['ok.test/admin', /^9: .*not in force:.*gone: .*may still serve/s],
+  ['ok.test/admin', /^9: .*not taken effect:.*gone: .*may still serve/s],
 ])('skep up of a guard for %s while an edge host is away', async (name, result) => {
   await api.seed({ puts: [edge(first, 'gone')] });
   const routes = `[{ name: ${name}, allowFrom: [10.9.9.9] }]`;
@@ -146,7 +146,7 @@ test('a command waits for a slow edge host, but not for ever', async () => {
   expect(await skep('route set ok.test --sticky')).toMatch(/^0: /);
   report = () => ({ ...well, isCurrent: false });
   expect(await skep('route set ok.test --no-sticky')).toMatch(
-    /^6: .*not in force yet.*c-2: it does not have/s,
+    /^6: .*not taken effect yet.*c-2: it does not have/s,
   );
 });
 

@@ -20,7 +20,7 @@ export function settle<T extends { readonly lacks: readonly Lack[] }>(
 ): Promise<T> {
   let failedAt: number | undefined;
   return follow(cli, {
-    what: 'the change of the network',
+    what: 'the network change',
     howToWatch,
     everyMs: lookEveryMs,
     ask: look,
@@ -38,9 +38,9 @@ export function settle<T extends { readonly lacks: readonly Lack[] }>(
 export function tellLacks(cli: Cli, lacks: readonly Lack[], hint: string): number {
   if (lacks.length === 0) return exitCodes.done;
   const isUnderWay = lacks.every((lack) => lack.isUnderWay);
-  cli.warn(`skep: the change is stored, but it is not in force${isUnderWay ? ' yet' : ''}:`);
+  cli.warn(`skep: the change was saved, but has not taken effect${isUnderWay ? ' yet' : ''}:`);
   for (const text of new Set(lacks.map((lack) => lack.text))) cli.warn(`  ${text}`);
-  const goesOn = `Skep keeps trying. To see how far it is: ${hint}`;
+  const goesOn = `Skep will keep trying. To check progress: ${hint}`;
   for (const text of new Set(lacks.map(({ remedy = goesOn }) => remedy))) cli.warn(`  hint: ${text}`);
   return isUnderWay ? exitCodes.timedOut : exitCodes.partial;
 }

@@ -29,9 +29,9 @@ export async function liveTable<T>(cli: Cli, query: WatchQuery, table: LiveTable
   if (cli.format === 'json' || cli.format === 'yaml') {
     throw new SkepError(
       'InvalidRequest',
-      `-o ${cli.format}: a list that never ends cannot be valid ${cli.format.toUpperCase()}`,
+      `-o ${cli.format}: continuous output cannot be formatted as ${cli.format.toUpperCase()}`,
       {
-        hint: 'leave out -w',
+        hint: 'remove -w',
       },
     );
   }

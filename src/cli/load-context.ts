@@ -10,14 +10,14 @@ export function loadContext(files: ContextFiles, name: string): NamedContext {
   const text = files.read(checkContextName(name));
   if (text !== undefined) return { name, context: parseContext(text, `context ${name}`) };
   const known = files.list().join(', ') || 'none';
-  throw new SkepError('ResourceNotFound', `there is no context ${name}`, {
+  throw new SkepError('ResourceNotFound', `context ${name} not found`, {
     hint: `contexts: ${known}; to add one: skep ctx add FILE`,
   });
 }
 
 /** @param data the JSON of a context, or that in base64 */
 export function contextIn(variable: string, data: string): NamedContext {
-  const hint = 'store the whole line of skep user add NAME --app APP in this secret of your CI system';
+  const hint = 'store the full line printed by skep user add NAME --app APP in this CI secret';
   // CI systems give an empty text for a missing secret. The job must not deploy with the runner's own context then.
   if (data.trim() === '')
     throw new SkepError('InvalidConfig', `${variable} is set, but empty`, {

@@ -36,8 +36,10 @@ export async function readSwarm(engine: LocalEngine): Promise<Swarm> {
 export const noManager = ({ Swarm }: EngineInfo): SkepError =>
   new SkepError(
     'InvalidRequest',
-    Swarm?.LocalNodeState === 'active' ? 'this host is no manager of its Swarm' : 'this host is in no Swarm',
-    { hint: 'type it on a manager: `docker node ls` works there' },
+    Swarm?.LocalNodeState === 'active'
+      ? 'this host is not a Swarm manager'
+      : 'this host is not part of a Swarm',
+    { hint: 'run this command on a manager node, where `docker node ls` works' },
   );
 
 export interface Listed {

@@ -50,10 +50,10 @@ export async function findLrp(cli: Cli, name: string): Promise<LrpView> {
   const { guid } = view.desired;
   throw new SkepError(
     'InvalidRequest',
-    `${name} is a sidecar of ${guid}, and this command is for a whole LRP`,
+    `${name} is a sidecar of ${guid}, but this command applies to a whole service`,
     {
       field: 'name',
-      hint: `name ${guid} instead. skep logs, exec and update reach the sidecar alone`,
+      hint: `specify ${guid} instead. To target just the sidecar, use skep logs, exec or update`,
     },
   );
 }
@@ -116,9 +116,9 @@ async function refuseUnknown(cli: Cli, name: string): Promise<void> {
   if (strays.length === 0) return;
   throw new SkepError(
     'ResourceNotFound',
-    `the restored state has no LRP "${name}"; of it run ${placesOf(strays)}`,
+    `service "${name}" is not in the restored state, but these instances are still running: ${placesOf(strays)}`,
     {
-      hint: `skep rm ${name} ends them; skep run ${name} wants it again`,
+      hint: `stop them with skep rm ${name}, or recreate the service with skep run ${name}`,
     },
   );
 }
@@ -126,14 +126,17 @@ async function refuseUnknown(cli: Cli, name: string): Promise<void> {
 /** The name may be that of a service of this directory: mistyped, gone after `skep down`, or in an unreadable file. */
 async function refuseService(cli: Cli, name: string, views: readonly LrpView[]): Promise<void> {
   const refusal = (hint: string, why = ''): SkepError =>
-    new SkepError('ResourceNotFound', `${why}there is no LRP "${escapeText(name)}"`, { field: 'name', hint });
+    new SkepError('ResourceNotFound', `${why}service "${escapeText(name)}" not found`, {
+      field: 'name',
+      hint,
+    });
   const here = await applicationHere(cli);
   const view = here === undefined ? undefined : await applicationIfAny(cli, here).catch(() => undefined);
-  if (view?.state === 'down') throw refusal('to run it again: skep up', `${here} is down, so `);
+  if (view?.state === 'down') throw refusal('to run it again: skep up', `${here} is down: `);
   const guids = views.map(({ desired }) => desired.guid);
   if (nearest(name, guids) !== undefined || !namesApplication(cli)) return;
   if (here === undefined)
-    throw refusal('a short name needs a Compose file that Skep can read; skep up --check says what is wrong');
+    throw refusal('short names require a valid Compose file; run skep up --check for details');
   const prefix = lrpNameOf(here, '');
   const meant = didYouMean(
     name,
@@ -176,8 +179,8 @@ async function orUndefined<T>(name: string, ask: () => Promise<T>): Promise<T | 
  */
 export function requireWholeName(given: string, guid: string): void {
   if (given === guid) return;
-  const message = `"${escapeText(given)}" is only the beginning of ${guid}, and this command changes something`;
-  throw new SkepError('InvalidRequest', message, { field: 'name', hint: `type the whole name: ${guid}` });
+  const message = `"${escapeText(given)}" is a prefix of ${guid}, but commands that make changes require the full name`;
+  throw new SkepError('InvalidRequest', message, { field: 'name', hint: `use the full name: ${guid}` });
 }
 
 const indexesListed = 10;
@@ -190,11 +193,11 @@ export function noSuchInstance(guid: string, index: number, all: readonly Actual
     field: 'index',
     hint:
       known.length === 0
-        ? `${guid} has no instance`
-        : `${guid} has the ${which} ${someOf(known, indexesListed)}`,
+        ? `${guid} has no instances`
+        : `${guid} has ${which} ${someOf(known, indexesListed)}`,
   });
 }
 
 function gone(kind: string, guid: string): never {
-  throw new SkepError('ResourceNotFound', `somebody has just removed ${kind} ${guid}`);
+  throw new SkepError('ResourceNotFound', `${kind} ${guid} was just removed`);
 }

@@ -13,10 +13,10 @@ const { start, skep, seedLrp } = fixture;
 
 describe('usage', () => {
   test.each([
-    [['frobnicate'], /there is no command "frobnicate"/],
+    [['frobnicate'], /unknown command "frobnicate"/],
     [['pss'], /did you mean "ps"/],
-    [['get', 'all'], /hint: a plural lists/],
-    [['stack', 'deploy'], /hint: skep up -f FILE runs a stack file/],
+    [['get', 'all'], /hint: to list resources/],
+    [['stack', 'deploy'], /hint: use skep up -f FILE/],
     [['env', 'web'], /hint: .*skep update NAME --env KEY=VALUE/],
     [['ps', '--frob'], /--frob/],
     [['run', 'web'], /^skep: IMAGE is missing.*\n {2}hint: usage: skep run \[OPTIONS\] NAME IMAGE /],
@@ -32,7 +32,7 @@ describe('usage', () => {
     [['scale', 'web=3', 'db=2'], /one service at a time: skep scale web 3/],
     [['ps', '-o', 'xml'], /-o: "xml" is not one of/],
     [['logs', 'web', '--grep', '('], /--grep/],
-    [['delete', 'web'], /Remove web with 1 instance\? There is no terminal/],
+    [['delete', 'web'], /Remove web with 1 instance\? Cannot prompt/],
     [['ps', '--server', 'a:b:c'], /--server: "a:b:c" is not/],
     [['ps', '--color', 'maybe'], /^skep: --color: "maybe" is not one of auto, always, never\n$/],
     [
@@ -41,8 +41,8 @@ describe('usage', () => {
     ],
     [['logs', 'web', '--stream', 'in'], /--stream: "in" is not one of out, err/],
     [['logs', 'web', '-n'], /-n, --lines <n>: its value is missing/],
-    [['status', 'web', 'now'], /skep status takes no argument, and there is "web" "now"/],
-    [['scale', 'web', '1', '2'], /skep scale takes 2 arguments at most, and there is also "2"/],
+    [['status', 'web', 'now'], /skep status takes no arguments, but got "web" "now"/],
+    [['scale', 'web', '1', '2'], /skep scale takes at most 2 arguments, but also got "2"/],
     [['task', 'lss'], /there is no command "task lss"\n {2}hint: did you mean ls\?/],
     [['token', 'create'], /--role is missing: one of server, cell/],
     [['user', 'add', 'eve', '--role', 'boss', '--file', 'f'], /"boss" is not one of viewer, operator, admin/],

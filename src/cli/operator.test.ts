@@ -17,7 +17,7 @@ test('what a server without quorum answers is said to be old, once, on standard 
   try {
     const { code, out, err } = await skep(['ps', 'web']);
     expect({ code, lines: out.split('\n').length }).toEqual({ code: 0, lines: 3 });
-    expect(err.match(/^Warning: this answer may be old/gm)).toHaveLength(1);
+    expect(err.match(/^Warning: this response may be out of date/gm)).toHaveLength(1);
     const status = await skep(['status']);
     expect(status.err).toBe('');
     expect(status.out.match(/may be old/g)).toHaveLength(1);
@@ -33,7 +33,7 @@ test.each([[['rm', 'web', '--yes']], [['stop', 'web']], [['stop', 'web/0']], [['
     await seedLrp('web-admin');
     const { code, err } = await skep(args);
     expect(code).toBe(2);
-    expect(err).toMatch(/"web" is only the beginning of web-admin[^]*type the whole name: web-admin/);
+    expect(err).toMatch(/"web" is a prefix of web-admin[^]*use the full name: web-admin/);
     expect(fixture.api.replica.state.desired.get('web-admin' as ProcessGuid)?.value).toMatchObject({
       instances: 1,
     });
@@ -70,7 +70,7 @@ test('a refusal names what was typed, once', async () => {
     /^skep: --memory in MiB: must be/,
   );
   expect((await skep(['rm'])).err).toMatch(
-    /^skep: NAME is missing: .*\n {2}hint: usage: skep rm \[OPTIONS\] NAME.* \(for more: skep rm --help\)\n$/,
+    /^skep: NAME is missing: .*\n {2}hint: usage: skep rm \[OPTIONS\] NAME.* \(see skep rm --help\)\n$/,
   );
 });
 
@@ -113,7 +113,7 @@ test('a watch says when what it shows may be old, and when it is current again',
   const run = runCli(['ps', '-w', 'web'], { server: fixture.api.socketPath });
   await expect.poll(() => run.out.text).toContain('web/0');
   fixture.api.bbs.setAvailable(false);
-  await expect.poll(() => run.err.text).toMatch(/may be old/);
+  await expect.poll(() => run.err.text).toMatch(/may be out of date/);
   fixture.api.bbs.setAvailable(true);
   await expect.poll(() => run.err.text).toMatch(/up to date again/);
   run.signal('SIGINT');

@@ -11,7 +11,7 @@ export interface PassphraseFlags {
 export async function readPassphrase(
   cli: Cli,
   { passphraseFile }: PassphraseFlags,
-  question = 'Passphrase of the backup',
+  question = 'Backup passphrase',
 ): Promise<string | undefined> {
   if (passphraseFile === undefined)
     return mayAsk(cli) ? oneLine(await readPassword(cli, question)) : undefined;
@@ -32,5 +32,5 @@ export function readPassphraseFile(cli: Cli, field: string, path: string): strin
 /** An arrow key would become part of it unseen. */
 function oneLine(passphrase: string): string {
   if (!/[\p{Cc}\ufffd]/u.test(passphrase)) return passphrase;
-  throw new SkepError('InvalidRequest', 'the passphrase must be one line of text, without special keys');
+  throw new SkepError('InvalidRequest', 'the passphrase must be a single line without control characters');
 }

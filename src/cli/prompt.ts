@@ -18,7 +18,7 @@ const planDeadlineMs = 60_000;
 
 /** Sends a request that makes a plan. */
 export const askPlan = <T>(cli: Cli, ask: (limits: CallLimits) => Promise<T>): Promise<T> =>
-  whileAnswering(cli, 'Making the plan', ({ signal }) => ask({ signal, deadlineMs: planDeadlineMs }));
+  whileAnswering(cli, 'Planning', ({ signal }) => ask({ signal, deadlineMs: planDeadlineMs }));
 
 export async function printPlan(cli: Cli, plan: Plan): Promise<void> {
   if (isData(cli)) return await printData(cli, plan);
@@ -42,7 +42,7 @@ export async function confirm(cli: Cli, lines: string | readonly string[]): Prom
   const question = [lines].flat().map(escapeText).join('\n');
   cli.endAtQuestion?.(question);
   if (cli.flags.yes === true) return;
-  if (!mayAsk(cli)) throw nobodyAnswers(question, '--yes', 'add --yes to answer yes');
+  if (!mayAsk(cli)) throw nobodyAnswers(question, '--yes', 'add --yes to confirm');
   const answer = await ask(cli, `${question} [y/N] `);
   if (/^y(es)?$/i.test(answer)) return;
   throw new SkepError('Cancelled', 'nothing was changed');
@@ -55,17 +55,17 @@ export async function confirm(cli: Cli, lines: string | readonly string[]): Prom
 export async function confirmName(cli: Cli, name: string, { flag }: { flag: string }): Promise<void> {
   const question = `To continue, type the name ${escapeText(name)}:`;
   cli.endAtQuestion?.(question);
-  const hint = `to agree without a question, add ${flag} --yes`;
+  const hint = `to confirm without a prompt, add ${flag} --yes`;
   if (!mayAsk(cli)) throw nobodyAnswers(question, flag, hint);
   const answer = await ask(cli, `${question} `);
   if (answer === name) return;
-  throw new SkepError('Cancelled', `${JSON.stringify(answer)} is not ${name}: nothing was changed`);
+  throw new SkepError('Cancelled', `${JSON.stringify(answer)} does not match ${name}: nothing was changed`);
 }
 
 export { mayAsk };
 
 const nobodyAnswers = (question: string, field: string, hint: string): SkepError =>
-  new SkepError('InvalidRequest', `${question} There is no terminal, so nobody can answer.`, { field, hint });
+  new SkepError('InvalidRequest', `${question} Cannot prompt without a terminal.`, { field, hint });
 
 async function ask(cli: Cli, question: string): Promise<string> {
   cli.io.stderr.write(question);

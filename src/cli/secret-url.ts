@@ -10,17 +10,17 @@ export async function readSecretUrl(
   command: string,
   args: readonly string[],
   fromFile: string | undefined,
-  oneHint = 'add each with a command of its own',
+  oneHint = 'run the command once for each URL',
 ): Promise<string> {
   const [typed = '-'] = args;
   if (args.length + (fromFile === undefined ? 0 : 1) > 1) {
-    throw new SkepError('InvalidRequest', 'give one URL', { hint: oneHint });
+    throw new SkepError('InvalidRequest', 'expected a single URL', { hint: oneHint });
   }
   if (fromFile !== undefined) return readFile(cli.io, fromFile, '--from-file').trim();
   if (typed !== '-') return typed.trim();
   const canRead = cli.io.stdin.isTTY !== true || mayAsk(cli);
   const url = canRead ? (await readPassword(cli, 'URL')).trim() : '';
   if (url !== '') return url;
-  const hint = `type: ${command} URL, or ${command} < FILE`;
+  const hint = `run ${command} URL, or ${command} < FILE`;
   throw new SkepError('InvalidRequest', 'the URL is missing', { hint });
 }

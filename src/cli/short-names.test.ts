@@ -86,7 +86,7 @@ test('a name keeps the meaning that it has in other directories', async () => {
   expect(await skep('ps db -o name')).toEqual({
     code: 0,
     out: 'dbadmin/0\n',
-    err: 'db means dbadmin. For the service of this directory, type shop_db.\n',
+    err: 'db refers to dbadmin. For the service in this directory, use shop_db.\n',
   });
   expect(await skep('scale db 1 -d -o name')).toMatchObject({ code: 0, out: 'shop_db\n' });
   await fixture.seedLrp('db', 1);
@@ -331,7 +331,7 @@ test.each([
   ['cp db:/etc/hosts', 'TARGET is missing: a path'],
   ['forward db:5432', 'skep forward shop_db 5432'],
   ['forward db 1500:1 1500:2', 'local port 1500 twice'],
-  ['cp -r src db:/srv', 'a directory needs no flag'],
+  ['cp -r src db:/srv', 'directories are always copied recursively'],
   ['exec -d db sleep 9', 'skep console'],
   ['logs -p shop', 'skep -p NAME logs'],
   ['exec db nginx -t', 'skep exec db -- nginx'],

@@ -34,7 +34,7 @@ async function rewrite(cli: Cli, command: Command, places: NamePlaces): Promise<
     if (command.name() === 'top' && name === 'cells') return word;
     const other = await otherMeaning(cli, name, places);
     if (other !== undefined && other !== whole) {
-      cli.note(`${name} means ${other}. For the service of this directory, type ${whole}.`);
+      cli.note(`${name} refers to ${other}. For the service in this directory, use ${whole}.`);
       return word;
     }
     // A program dials the short name, so only its application is missing.
@@ -73,13 +73,13 @@ async function otherMeaning(
     return `the application ${name}`;
   if (also.includes('event')) {
     const { rows } = await client.call('listEvents', { query: { subject: name, limit: 1 } }, { signal });
-    return rows.length === 0 ? undefined : 'something else that has events';
+    return rows.length === 0 ? undefined : 'another resource in the event log';
   }
   const lrp = meaningAmong(
     name,
     (await listLrps(cli)).map(({ desired }) => desired.guid),
   );
-  if (lrp === name) return `the LRP ${name}`;
+  if (lrp === name) return `the service ${name}`;
   if (lrp !== undefined && !isWhole) return lrp;
   const tasks = also.includes('task') ? await listTasks(cli) : [];
   const task = meaningAmong(

@@ -55,7 +55,7 @@ export function wrongUse(command: Command, error: CommanderError): Error {
   const hints = [
     ...(meant === undefined ? [] : [`did you mean ${meant}?`]),
     `usage: ${usageOf(command)}`,
-    `(for more: ${pathOf(command)} --help)`,
+    `(see ${pathOf(command)} --help)`,
   ];
   const hint = wayForArguments(wordsOf(command), command.args) ?? hints.join(' ');
   return new SkepError('InvalidRequest', reasonOf(command, error.code, said), { hint });
@@ -66,13 +66,13 @@ function reasonOf(command: Command, code: string, said: string): string {
     case 'commander.excessArguments':
       return surplusOf(command);
     case 'commander.unknownCommand':
-      return `there is no command ${JSON.stringify([...pathOf(command).split(' ').slice(1), command.args[0]].join(' '))}`;
+      return `unknown command ${JSON.stringify([...pathOf(command).split(' ').slice(1), command.args[0]].join(' '))}`;
     case 'commander.missingArgument':
       return missingArgument(command) ?? said;
     case 'commander.missingMandatoryOptionValue':
       return missingOption(command) ?? said;
     case 'commander.optionMissingArgument':
-      return said.replace(/^option '(.*)' argument missing$/, '$1: its value is missing');
+      return said.replace(/^option '(.*)' argument missing$/, '$1 requires a value');
     default:
       return said;
   }
@@ -81,8 +81,7 @@ function reasonOf(command: Command, code: string, said: string): string {
 function surplusOf(command: Command): string {
   const takes = command.registeredArguments.length;
   const surplus = command.args.slice(takes).map((word) => JSON.stringify(word));
-  const most =
-    takes === 0 ? 'no argument, and there is' : `${plural(takes, 'argument')} at most, and there is also`;
+  const most = takes === 0 ? 'no arguments, but got' : `at most ${plural(takes, 'argument')}, but also got`;
   return `${pathOf(command)} takes ${most} ${surplus.join(' ')}`;
 }
 

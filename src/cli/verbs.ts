@@ -37,7 +37,7 @@ export const otherNames = (verbs: readonly Verb[]): ReadonlyMap<string, string> 
     ]),
   );
 
-const lrps = 'LRPs:';
+const lrps = 'Services:';
 const inside = 'Instances:';
 const cluster = 'Cluster:';
 const cellVerbs = ['ls', 'show', 'label', 'cordon', 'uncordon', 'drain', 'undrain', 'forget', 'shell'];
@@ -47,28 +47,28 @@ export const clusterVerbs: readonly Verb[] = [
   ...anyNameVerbs,
   {
     name: 'run',
-    summary: 'run an image as a long-running process (LRP)',
+    summary: 'run an image as a service',
     group: lrps,
     load: async () => (await import('./lrps/run.ts')).runCommand,
   },
   {
     name: 'ps',
     aliases: ['lrps'],
-    summary: 'list LRPs, or the instances of one',
+    summary: "list services, or a service's instances",
     group: lrps,
     reads: true,
     load: async () => (await import('./lrps/ps.ts')).psCommand,
   },
   {
     name: 'services',
-    summary: 'list services: names, addresses and ports',
+    summary: 'list service DNS names, addresses and ports',
     group: lrps,
     reads: true,
     load: async () => (await import('./lrps/services.ts')).servicesCommand,
   },
   {
     name: 'route',
-    summary: 'route a host name or a port to LRPs',
+    summary: 'route a hostname or port to services',
     group: lrps,
     commands: ['add', 'set', 'ls', 'show', 'rm', 'edge', 'front'],
     reads: ['ls', 'show'],
@@ -76,50 +76,50 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'routes',
-    summary: 'list routes: requests, errors and certificates',
+    summary: 'list routes with their traffic, errors and certificates',
     group: lrps,
     reads: true,
     load: async () => (await import('./routes/routes.ts')).routesCommand,
   },
   {
     name: 'scale',
-    summary: 'change how many instances run',
+    summary: 'set the number of instances of a service',
     group: lrps,
     load: async () => (await import('./lrps/scale.ts')).scaleCommand,
   },
   {
     name: 'stop',
-    summary: 'stop all instances and keep the definition, or stop one',
+    summary: 'stop services or a single instance',
     group: lrps,
     load: async () => (await import('./lrps/stop.ts')).stopCommand,
   },
   {
     name: 'start',
-    summary: 'start what skep stop has stopped',
+    summary: 'start stopped services',
     group: lrps,
     load: async () => (await import('./lrps/start.ts')).startCommand,
   },
   {
     name: 'restart',
-    summary: 'replace instances one after another',
+    summary: 'perform a rolling restart',
     group: lrps,
     load: async () => (await import('./updates/restart.ts')).restartCommand,
   },
   {
     name: 'update',
-    summary: 'change what an LRP runs, without an interruption',
+    summary: 'perform a rolling update of a service',
     group: lrps,
     load: async () => (await import('./updates/update.ts')).updateCommand,
   },
   {
     name: 'rollback',
-    summary: 'return to what an LRP ran before',
+    summary: 'roll back a service or application',
     group: lrps,
     load: async () => (await import('./updates/rollback.ts')).rollbackCommand,
   },
   {
     name: 'history',
-    summary: 'list what an LRP has run',
+    summary: 'list earlier versions of a service or application',
     group: lrps,
     reads: true,
     load: async () => (await import('./updates/history.ts')).historyCommand,
@@ -134,14 +134,14 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'rm',
     aliases: ['remove', 'delete'],
-    summary: 'remove LRPs',
+    summary: 'remove services',
     group: lrps,
     load: async () => (await import('./lrps/rm.ts')).rmCommand,
   },
   {
     name: 'secret',
     plural: 'secrets',
-    summary: 'keep passwords and keys, and give them to containers',
+    summary: 'manage secrets, such as passwords and keys',
     group: lrps,
     commands: ['set', 'ls', 'history', 'rollback', 'rm'],
     reads: ['ls', 'history'],
@@ -150,7 +150,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'file',
     plural: 'files',
-    summary: 'keep files of settings, and give them to containers',
+    summary: 'manage configuration files for containers',
     group: lrps,
     commands: ['set', 'ls', 'history', 'rollback', 'rm', 'cat'],
     reads: ['ls', 'history', 'cat'],
@@ -158,7 +158,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'volume',
-    summary: 'keep data that outlives containers',
+    summary: 'manage volumes for persistent data',
     group: lrps,
     commands: [
       'ls',
@@ -183,7 +183,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'volumes',
-    summary: 'list volumes: homes, sizes, copies and users',
+    summary: 'list volumes with their hosts, sizes, copies and services',
     group: lrps,
     reads: true,
     load: async () => (await import('./volumes/list.ts')).volumeListCommand,
@@ -191,7 +191,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'task',
     plural: 'tasks',
-    summary: 'run an image once, as a task',
+    summary: 'run and manage one-off tasks',
     group: lrps,
     commands: ['run', 'ls', 'show', 'logs', 'wait', 'cancel', 'rm'],
     reads: ['ls', 'show', 'logs', 'wait'],
@@ -200,7 +200,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'schedule',
     plural: 'schedules',
-    summary: 'run jobs at set times',
+    summary: 'manage scheduled jobs',
     group: lrps,
     commands: ['add', 'set', 'ls', 'show', 'logs', 'run', 'pause', 'resume', 'rm'],
     reads: ['ls', 'show', 'logs'],
@@ -208,7 +208,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'logs',
-    summary: 'print what instances write',
+    summary: 'show container logs',
     group: inside,
     reads: true,
     load: async () => (await import('./logs/command.ts')).logsCommand,
@@ -222,7 +222,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'console',
     plural: 'consoles',
-    summary: 'open a shell in an instance or task; it survives this terminal',
+    summary: 'open a persistent shell session in an instance or task',
     group: inside,
     commands: ['ls', 'close'],
     reads: ['ls'],
@@ -230,25 +230,25 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'attach',
-    summary: 'connect to the output and input of an instance',
+    summary: "attach to an instance's input and output",
     group: inside,
     load: async () => (await import('./console/attach.ts')).attachCommand,
   },
   {
     name: 'cp',
-    summary: 'copy files from or to an instance',
+    summary: 'copy files to or from an instance',
     group: inside,
     load: async () => (await import('./copy/command.ts')).copyCommand,
   },
   {
     name: 'forward',
-    summary: 'reach a port of an instance from this machine',
+    summary: 'forward local ports to an instance',
     group: inside,
     load: async () => (await import('./console/forward.ts')).forwardCommand,
   },
   {
     name: 'status',
-    summary: 'show how the cluster is, problems first',
+    summary: 'show cluster health and problems',
     group: cluster,
     reads: true,
     load: async () => (await import('./status/status.ts')).statusCommand,
@@ -256,7 +256,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'cells',
     isHidden: true,
-    summary: 'list the cells: the hosts that run containers',
+    summary: 'list hosts',
     group: cluster,
     reads: true,
     load: async () => (await import('./cells/cells.ts')).cellsCommand,
@@ -264,7 +264,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'address',
     plural: 'addresses',
-    summary: 'keep a public address on a healthy edge host',
+    summary: 'manage floating IPs for edge hosts',
     group: cluster,
     commands: ['add', 'ls', 'rm'],
     reads: ['ls'],
@@ -273,7 +273,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'image',
     plural: 'images',
-    summary: 'send images to cells without a registry',
+    summary: 'manage images and push them to hosts without a registry',
     group: cluster,
     commands: ['push', 'load', 'ls', 'rm', 'prune', 'watched'],
     reads: ['ls', 'watched'],
@@ -281,14 +281,14 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'top',
-    summary: 'show what cells or instances use, now or in the past',
+    summary: 'show current or historical resource usage',
     group: cluster,
     reads: true,
     load: async () => (await import('./cells/top.ts')).topCommand,
   },
   {
     name: 'plan',
-    summary: 'show what the loss of a host would do',
+    summary: 'simulate a host failure',
     group: cluster,
     commands: ['scale', 'drain', 'lose', 'rebalance'],
     reads: true,
@@ -306,7 +306,7 @@ export const clusterVerbs: readonly Verb[] = [
   {
     name: 'cell',
     isHidden: true,
-    summary: 'take hosts out of service and back',
+    summary: 'manage host availability',
     group: cluster,
     commands: cellVerbs,
     reads: ['ls', 'show'],
@@ -314,7 +314,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'mesh',
-    summary: 'look at the encrypted network between hosts',
+    summary: 'manage the encrypted network between hosts',
     group: cluster,
     commands: ['paths', 'rekey'],
     reads: ['paths'],
@@ -322,27 +322,27 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'settings',
-    summary: 'show or change the settings of the cluster',
+    summary: 'show or change cluster settings',
     group: cluster,
     load: async () => (await import('./cells/brain.ts')).settingsCommand,
   },
   {
     name: 'brain',
-    summary: 'confirm that many cells are lost',
+    summary: 'confirm a mass host failure to the scheduler',
     group: cluster,
     commands: ['settings', 'confirm-loss'],
     load: async () => (await import('./cells/brain.ts')).brainCommand,
   },
   {
     name: 'rebalance',
-    summary: 'move instances until the cells are evenly used',
+    summary: 'spread instances evenly across hosts',
     group: cluster,
     load: async () => (await import('./cells/rebalance.ts')).rebalanceCommand,
   },
   {
     name: 'alert',
     plural: 'alerts',
-    summary: 'get a message when something breaks',
+    summary: 'manage alert notifications',
     group: cluster,
     commands: ['add', 'ls', 'test', 'mute', 'unmute', 'rm'],
     reads: ['ls'],
@@ -359,14 +359,14 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'events',
-    summary: 'show what happened, who did it and why',
+    summary: 'show cluster events',
     group: cluster,
     reads: true,
     load: async () => (await import('./status/events.ts')).eventsCommand,
   },
   {
     name: 'audit',
-    summary: 'show who did what, and from where',
+    summary: 'show the audit log',
     group: cluster,
     reads: true,
     load: async () => (await import('./status/audit.ts')).auditCommand,
@@ -374,7 +374,7 @@ export const clusterVerbs: readonly Verb[] = [
   ...accessVerbs,
   {
     name: 'debug',
-    summary: 'write down what an engineer needs for a bug report',
+    summary: 'collect diagnostics for a bug report',
     group: cluster,
     commands: ['state', 'newer'],
     reads: true,
@@ -382,13 +382,13 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'upgrade',
-    summary: 'upgrade the hosts, one after the other',
+    summary: 'perform a rolling upgrade of Skep',
     group: cluster,
     load: async () => (await import('./upgrade/command.ts')).upgradeCommand,
   },
   {
     name: 'version',
-    summary: 'show the versions of this program and the server',
+    summary: 'show the client and server versions',
     group: cluster,
     reads: true,
     load: async () => (await import('./status/version.ts')).versionCommand,

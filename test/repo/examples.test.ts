@@ -53,7 +53,7 @@ const refusalOf = (words: readonly string[]): Promise<string | undefined> =>
 
 /** A sentence may leave out an argument or a value, or have a word such as HOST in its place. */
 const isOnlyShort = (refusal: string): boolean =>
-  /^\S+( \S+)?:? ((its value )?is missing|"[A-Z]+" is not)/.test(refusal);
+  /^\S+( \S+)?:? (is missing|requires a value|"[A-Z]+" is not)/.test(refusal);
 
 async function wrongCommands(text: string): Promise<string[]> {
   const wrong: string[] = [];

@@ -17,7 +17,7 @@ test.each(Object.keys(pages).filter((path) => !path.includes('/commands')))(
   },
 );
 
-test('the options of every command stand once', () => {
+test('the global options are listed once', () => {
   const all = Object.keys(pages).map(currentPage).join('');
-  expect(all.match(/^Options of every command:/gm)).toHaveLength(1);
+  expect(all.match(/^Global options:/gm)).toHaveLength(1);
 });

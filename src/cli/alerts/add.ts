@@ -12,18 +12,19 @@ import { readSecretUrl } from '../secret-url.ts';
 import { sendTest, type TestResult } from './send-test.ts';
 
 const manual = `
-The URL says what kind of channel it is:
+The URL determines the channel type:
   ntfy      https://ntfy.sh/TOPIC, or https://TOKEN@HOST/TOPIC?priority=5&tags=prod
-  slack     the URL of an incoming webhook of Slack, Mattermost or Discord
+  slack     a Slack, Mattermost or Discord incoming webhook URL
   telegram  https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT
   gotify    https://HOST/message?token=TOKEN
   mail      smtp://USER:PASSWORD@HOST (STARTTLS), smtps://USER:PASSWORD@HOST, smtp://RELAY
-  webhook   any other URL. It gets signed JSON, and Skep prints the signing key once
+  webhook   any other URL. It receives signed JSON, and Skep prints the signing key once
 
-Most URLs are secrets. To keep one out of your shell's history, leave it out: Skep then asks
-for it, or reads standard input. Skep stores it encrypted, and shows only its host.
+Most of these URLs contain credentials. To keep a URL out of your shell history, omit it and
+enter it at the prompt or on standard input. Skep stores it encrypted and displays only the
+hostname.
 
-When the test fails, the channel stays, and the command exits with 1.
+If the test fails, the channel is still added, but the command exits with status 1.
 
 Examples:
   $ skep alert add https://ntfy.example.com/ops
@@ -47,27 +48,27 @@ interface Flags {
 
 export function addCommand(host: Host): Command {
   const types = channelKinds.filter((kind) => kind !== 'heartbeat');
-  const heartbeat = 'call the URL every minute, so that its owner notices a dead cluster';
+  const heartbeat = 'ping the URL every minute, so an external monitor can detect a cluster outage';
   const command = new Command('add')
     .alias('create')
-    .summary('add a channel, and send it a test')
-    .description('Adds a channel for alerts, and sends it a test message.')
-    .argument('[url]', 'where the alerts go (default: standard input)')
+    .summary('add an alert channel and send a test message')
+    .description('Adds an alert channel and sends a test message.')
+    .argument('[url]', 'URL to send alerts to (default: read from standard input)')
     // Commander's own refusal would not say how to add a heartbeat beside a channel.
     .allowExcessArguments()
-    .option('--name <name>', 'name of the channel (default: its type)')
-    .addOption(choiceOption('--type <type>', 'for a URL that does not show it', types))
+    .option('--name <name>', 'channel name (default: its type)')
+    .addOption(choiceOption('--type <type>', 'channel type, if it cannot be detected from the URL', types))
     .addOption(new Option('--heartbeat', heartbeat).conflicts('type'))
     .option('--from-file <file>', 'read the URL from this file')
-    .option('--app <name>', 'send only alerts about this application; may be repeated', collect)
+    .option('--app <name>', 'only send alerts for this application (repeatable)', collect)
     .addOption(
-      choiceOption('--severity <level>', 'the lowest one to send (default: warning)', ['warning', 'error']),
+      choiceOption('--severity <level>', 'minimum severity to send (default: warning)', ['warning', 'error']),
     )
-    .option('--to <address>', 'recipient of mail; may be repeated (default: the login)', collect)
-    .option('--from <address>', "sender of mail (default: the login, or skep@ the recipient's domain)")
+    .option('--to <address>', 'email recipient (repeatable; default: the SMTP user)', collect)
+    .option('--from <address>', "email sender (default: the SMTP user, or skep@ the recipient's domain)")
     .option('--ca <file>', 'trust the private CA in this file, for this channel only')
-    .option('--replace', 'replace the channel that has this --name, with all its options')
-    .option('--no-test', 'send no test message')
+    .option('--replace', 'replace the channel with the same --name, including all its options')
+    .option('--no-test', 'skip the test message')
     .details(manual)
     .plannable()
     .action((_url: unknown, flags: Flags) => runCli(host, command, (cli) => add(cli, command.args, flags)));

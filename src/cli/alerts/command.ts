@@ -12,8 +12,8 @@ import { muteCommand, unmuteCommand } from './mute.ts';
 import { testCommand } from './send-test.ts';
 
 const manual = `
-Each channel gets one message when a problem lasts, and one when it is over. A message has
-the reason, the last lines of the log and the next command.
+Each channel is notified once when a problem persists, and again when it is resolved. Alerts
+include the cause, the latest log lines and a suggested command.
 
 Examples:
   $ skep alert add https://ntfy.example.com/ops
@@ -22,9 +22,7 @@ Examples:
 
 export function alertCommand(host: Host): Command {
   return new Command('alert')
-    .description(
-      'Sends problems to a webhook, ntfy, Gotify, Telegram, Slack, Mattermost, Discord or by mail.',
-    )
+    .description('Sends alerts by email, webhook, ntfy, Gotify, Telegram, Slack, Mattermost or Discord.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(listCommand(host))
@@ -39,7 +37,7 @@ function removeCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove a channel')
-    .description('Removes a channel with its URL. It asks first.')
+    .description('Removes a channel and its stored URL, after asking for confirmation.')
     .argument('<name>', 'a channel from `skep alert ls`')
     .plannable()
     .example('phone')

@@ -19,8 +19,8 @@ import type { Host } from '../io.ts';
 export function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list channels, alerts that fire, and mutes')
-    .description('Lists the channels with their health, the alerts that fire, and what is muted.')
+    .summary('list channels, active alerts and mutes')
+    .description('Lists alert channels and their health, active alerts, and mutes.')
     .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);

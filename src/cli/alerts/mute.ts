@@ -11,7 +11,8 @@ import type { Host } from '../io.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
 
 const manual = `
-A problem that still lasts when the mute ends is sent then. Heartbeats continue.
+If a problem is still unresolved when the mute expires, its alert is sent then. Heartbeats
+are never muted.
 
 Examples:
   $ skep alert mute host-c --for 2h --reason 'new disk'
@@ -31,11 +32,13 @@ function parseFor(text: string): number {
 
 export function muteCommand(host: Host): Command {
   const command = new Command('mute')
-    .summary('send no new alerts for a time')
-    .description('Sends no new alerts about something, for a time.')
-    .argument('[target]', "an application, LRP, host or volume, or a problem's code (default: everything)")
+    .summary('mute new alerts temporarily')
+    .description('Mutes new alerts temporarily.')
+    .argument('[target]', 'application, service, host, volume or problem code (default: everything)')
     .addOption(
-      new Option('--for <duration>', 'how long, at most 30d').argParser(parseFor).default(3_600_000, '1h'),
+      new Option('--for <duration>', 'how long to mute, up to 30d')
+        .argParser(parseFor)
+        .default(3_600_000, '1h'),
     )
     .option('--reason <text>', 'a note for your colleagues')
     .details(manual)
@@ -57,9 +60,9 @@ async function mute(cli: Cli, target: string | undefined, flags: Flags): Promise
 
 export function unmuteCommand(host: Host): Command {
   const command = new Command('unmute')
-    .summary('end a mute early')
-    .description('Ends a mute before its time is over.')
-    .argument('[target]', 'as in `skep alert ls` (default: all mutes)')
+    .summary('remove a mute before it expires')
+    .description('Removes a mute before it expires.')
+    .argument('[target]', 'target shown by `skep alert ls` (default: all mutes)')
     .plannable()
     .action((target: string | undefined) => runCli(host, command, (cli) => unmute(cli, target)));
   return withGlobals(command);

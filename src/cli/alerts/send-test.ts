@@ -13,7 +13,9 @@ export type TestResult = RouteOutput<'testAlertChannel'>;
 export function testCommand(host: Host): Command {
   const command = new Command('test')
     .summary('send a test message')
-    .description('Sends a test message from the server that answers. It exits with 1 when a channel fails.')
+    .description(
+      'Sends a test message from the server you are connected to. Exits with status 1 if any channel fails.',
+    )
     .argument('[names...]', 'channels from `skep alert ls` (default: all)')
     .action((names: string[]) => runCli(host, command, (cli) => testAll(cli, names)));
   return withGlobals(command);

@@ -17,8 +17,8 @@ import { findApplication } from './find.ts';
 import { here, requireApplicationHere } from './here.ts';
 
 const manual = `
-READY leaves out one-shot instances that have completed. ERR/S counts answers with status 5xx.
-With NAME, it also shows the steps of an apply that is in progress or has failed.
+READY excludes one-shot instances that have completed. ERR/S is the rate of 5xx responses.
+With NAME, the output includes the steps of a running or failed deployment.
 
 Examples:
   $ skep apps
@@ -27,9 +27,9 @@ Examples:
 
 export function appsCommand(host: Host): Command {
   const command = new Command('apps')
-    .summary('list applications, or the services of one')
-    .description('Lists applications, or the services of one of them.')
-    .argument('[name]', 'name of an application')
+    .summary("list applications, or an application's services")
+    .description('Lists all applications, or the services in one application.')
+    .argument('[name]', 'application name')
     .details(manual)
     .watchable()
     .action((name: string | undefined) =>

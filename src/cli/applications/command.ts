@@ -9,8 +9,8 @@ import { downCommand } from './down.ts';
 export const applicationCommand = (host: Host): Command =>
   appCommand(host)
     .description(
-      "Lists, shows and removes applications, and lets them follow git. 'skep up' adds and changes one.",
+      "Lists, inspects and removes applications, and deploys them from Git. Use 'skep up' to create or update one.",
     )
     .addCommand(appsCommand(host).name('ls').alias('list'))
-    .addCommand(asShow(appsCommand(host), 'one application, with its services').example('shop'))
+    .addCommand(asShow(appsCommand(host), 'an application and its services').example('shop'))
     .addCommand(downCommand(host).name('rm').aliases(['remove', 'delete']));

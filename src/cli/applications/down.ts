@@ -27,8 +27,9 @@ interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'> {
 }
 
 const manual = `
-Routes go first. Each service stops before those that it depends on. Volumes, secrets and the
-history stay, and 'skep up' finds them again. Only 'skep volume rm' deletes data.
+Routes are removed first, then services stop in reverse dependency order. Volumes, secrets
+and history are kept, and the next 'skep up' reuses them. Only 'skep volume rm' deletes
+data.
 
 Examples:
   $ skep down
@@ -37,11 +38,11 @@ Examples:
 
 export function downCommand(host: Host): Command {
   const command = new Command('down')
-    .summary('remove the services of an application; its volumes stay')
-    .description('Removes the services and routes of an application.')
-    .argument('[name]', 'name of an application (default: that of this directory)')
+    .summary("remove an application's services, keeping its volumes")
+    .description("Removes an application's services and routes.")
+    .argument('[name]', 'application name (default: the one in the current directory)')
     .addOption(new Option('--remove-orphans').hideHelp())
-    .option('--plan', 'show what would go, and change nothing; status 0 for nothing, 11 for changes')
+    .option('--plan', 'preview what would be removed; exit with 11 if there are changes, or 0 if not')
     .option('--forget', 'also delete its history, secrets and files');
   withFollowFlags(command)
     .details(manual)

@@ -14,9 +14,10 @@ import type { Host } from '../io.ts';
 import { parse } from '../yaml.ts';
 
 const manual = `
-The file says what runs now, also what somebody changed by hand. It has \${NAME} in the place
-of each secret, and only the names of the files that travelled with the application. So
-\`skep up\` of it works on any machine, and keeps the secrets and files of the cluster.
+The file describes what is currently running, including manual changes. Secrets appear as
+\${NAME} placeholders, and uploaded files are referenced by name only. You can therefore
+deploy it with 'skep up' from any machine, reusing the secrets and files stored in the
+cluster.
 
 Examples:
   $ skep export shop > shop.yml
@@ -24,8 +25,8 @@ Examples:
 
 export function exportCommand(host: Host): Command {
   const command = new Command('export')
-    .description('Writes the Compose file of a running application to standard output.')
-    .argument('<app>', 'its name, as `skep apps` lists it')
+    .description('Prints a running application as a Compose file.')
+    .argument('<app>', 'application name, as shown by `skep apps`')
     .details(manual)
     .action((name: string) => runCli(host, command, (cli) => write(cli, name)));
   return withGlobals(command);

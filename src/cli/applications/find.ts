@@ -26,7 +26,7 @@ export interface KindFlags {
 }
 
 export const withKindFlags = (command: Command): Command =>
-  command.option('--app', 'NAME is an application').option('--lrp', 'NAME is an LRP');
+  command.option('--app', 'treat NAME as an application').option('--lrp', 'treat NAME as a service');
 
 /** Undefined: the name means an LRP. Throws when it may mean both. */
 export async function meantApplication(

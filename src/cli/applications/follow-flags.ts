@@ -7,9 +7,10 @@ export const applyTimeoutMs = 2 * 3_600_000;
 
 export const withFollowFlags = (command: Command): Command =>
   command
-    .option('-d, --detach', 'return at once; the cluster continues')
+    .option('-d, --detach', 'return immediately and continue in the background')
     .addOption(
-      new Option('--timeout <duration>', 'how long to watch (default: 2h); the cluster continues').argParser(
-        (text) => parseDurationMs('--timeout', text),
-      ),
+      new Option(
+        '--timeout <duration>',
+        'how long to wait (default: 2h); the operation continues after a timeout',
+      ).argParser((text) => parseDurationMs('--timeout', text)),
     );

@@ -7,35 +7,39 @@ import type { Host } from '../io.ts';
 import { type ImportFlags, importDocker, importSwarm } from './stacks.ts';
 
 const after = `
-Nothing that runs is changed, and no file is overwritten. Only you can read the files, because
-variables may hold passwords. Review each one, and then type: skep up -f FILE --take-over`;
+Running containers are not affected, and existing files are never overwritten. The files are
+readable only by you, because environment variables may contain passwords. Review each file,
+then run: skep up -f FILE --take-over`;
 
 const kinds = [
   {
     name: 'swarm',
     what: 'stack',
-    summary: "write a file for each stack of this host's Swarm",
-    more: `Type it on a manager. After a question, Skep reads the values of secrets from running containers
-on any cell, and keeps them as its own secrets. That needs the role console.`,
+    summary: 'generate a Compose file for each Swarm stack',
+    more: `Run this on a Swarm manager. If you confirm, Skep reads secret values from running
+containers on any of its hosts and stores them as Skep secrets. This requires the console
+role.`,
     run: importSwarm,
   },
   {
     name: 'docker',
     what: 'project or container',
-    summary: 'write a file for each Compose project and container that runs on this host',
-    more: 'If you still have the Compose file of a project, `skep up` reads that too.',
+    summary: 'generate a file for each Compose project and container on this host',
+    more: "If you still have a project's Compose file, you can pass it directly to `skep up`.",
     run: importDocker,
   },
 ];
 
 export function importCommand(host: Host): Command {
-  const parent = new Command('import').description('Writes Compose files for what runs outside of Skep.');
+  const parent = new Command('import').description(
+    'Generates Compose files for workloads running outside Skep.',
+  );
   for (const { name, what, summary, more, run } of kinds) {
     const command: Command = new Command(name)
       .summary(summary)
       .description(`${summary.replace('write', 'Writes')}.`)
-      .argument('[name...]', `only this ${what} (default: all)`)
-      .option('--to <dir>', 'where the files go', '.')
+      .argument('[name...]', `import only this ${what} (default: all)`)
+      .option('--to <dir>', 'output directory', '.')
       .details(
         `${after}\n${more}\n\nExamples:\n  $ skep import ${name}\n  $ skep import ${name} shop --to /srv/stacks`,
       )

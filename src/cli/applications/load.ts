@@ -55,11 +55,11 @@ export const withFileOptions = (command: Command): Command =>
   command
     .option(
       '-f, --file <file>',
-      "a Compose file, or one of Traefik's own; - is the input; a later one overrides an earlier one",
+      'Compose or Traefik configuration file, or - for standard input; later files override earlier ones',
       collect,
     )
-    .option('--env-file <file>', 'take variables from this file instead of .env; may be repeated', collect)
-    .option('--profile <name>', 'also run the services of this profile; may be repeated', collect);
+    .option('--env-file <file>', 'read variables from this file instead of .env (repeatable)', collect)
+    .option('--profile <name>', 'enable a Compose profile (repeatable)', collect);
 
 export async function loadApplication(cli: Surroundings, options: FileOptions): Promise<Loaded> {
   const { signal, io } = cli;

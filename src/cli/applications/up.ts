@@ -26,14 +26,19 @@ interface Flags extends UpFlags, Omit<FileOptions, 'input'> {
 const composeFlags = ['--build', '--wait', '--remove-orphans', '--quiet-pull'];
 
 const manual = `
-It prints what would change, asks, and waits until every service is healthy. Services change
-in the order of their dependencies. One that fails returns to its old version, and those that
-depend on it keep theirs or return too. The cluster watches each updated service for a minute.
-On a terminal the command does not wait for that.
-After Ctrl-C the cluster continues. A second 'skep up' replaces it.
-Service db of the application shop is the LRP shop_db in every command.
-NAME means a service if there is no -f, the directory's application runs, and no application
-has that name. It accepts Compose's --build, --wait and --remove-orphans, which it does anyway.
+The command shows the planned changes, asks for confirmation and waits until every service
+is healthy. Services are updated in dependency order. A service that fails is rolled back,
+and its dependents either keep their previous version or are rolled back too.
+
+The cluster monitors each updated service for one minute. When run in a terminal, the
+command returns without waiting for this. The deployment continues if you press Ctrl-C, and
+running 'skep up' again supersedes it.
+
+Other commands refer to the db service of the shop application as shop_db.
+
+NAME is treated as a service if you omit -f, the application in the current directory is
+running, and no application has that name. The Compose flags --build, --wait and
+--remove-orphans are accepted, but are already the default behaviour.
 
 Examples:
   $ skep up
@@ -46,47 +51,50 @@ Examples:
 
 export function upCommand(host: Host): Command {
   const command = new Command('up')
-    .description('Runs the application that Compose files describe, or changes it to that.')
+    .description('Deploys an application from Compose files, or updates it to match them.')
+    .argument('[name]', "application or service name (default: the file's `name`, or its directory name)")
     .argument(
-      '[name]',
-      'name of the application (default: `name` of the file, or its directory), or a service',
-    )
-    .argument('[services...]', 'change only these and what they depend on, and remove nothing');
+      '[services...]',
+      'update only these services and their dependencies, without removing anything',
+    );
   withFileOptions(command)
-    .option('-p, --project-name <name>', 'name of the application; then all arguments are services')
-    .option('--check', 'print what was read, without a cluster; status 0 when all of it can be honoured')
+    .option('-p, --project-name <name>', 'application name; all arguments are then treated as services')
+    .option('--check', 'validate and print the configuration offline; exit with 0 if it is fully supported')
     .addOption(
-      new Option(
-        '--plan',
-        'show what would change, and change nothing; status 0 for nothing, 11 for changes',
-      ).alias('--dry-run'),
+      new Option('--plan', 'preview the changes; exit with 11 if there are any, or 0 if not').alias(
+        '--dry-run',
+      ),
     )
-    .option('--pull', 'ask the registries for newer images with the same names, and build again')
-    .option('--rehearse', 'try it under another name on a copy of the data, and change nothing')
+    .option('--pull', 'pull newer images for the same tags, and rebuild')
+    .option('--rehearse', 'test the deployment under another name on a copy of the data, without applying it')
     .addOption(
-      new Option('--keep [duration]', 'with --rehearse: leave the copy running for so long')
+      new Option('--keep [duration]', 'how long to keep the --rehearse copy running')
         .preset('1h')
         .argParser((text) => parseWithin('--keep', text, '7d')),
     )
     .option(
       '--pause-limit <time>',
-      'with --rehearse: fail rather than pause for longer (default: 15s)',
+      'maximum time that --rehearse may pause containers before it fails (default: 15s)',
       (text) => parseWithin('--pause-limit', text, '1h'),
     )
-    .option('--message <text>', 'a note for the history')
-    .option('--refill <volume>', 'replace the data of this volume by its directory; may be repeated', collect)
-    .option('--take-over', 'stop what Swarm or Compose runs of this application, one service at a time')
+    .option('--message <text>', 'message to record in the history')
     .option(
-      '--adopt <volume=cell>',
-      'take the Docker volume of this cell, where several have one; may be repeated',
+      '--refill <volume>',
+      "replace this volume's data with the contents of its source directory (repeatable)",
+      collect,
+    )
+    .option('--take-over', 'take over the application from Swarm or Compose, stopping one service at a time')
+    .option(
+      '--adopt <volume=host>',
+      "choose which host's Docker volume to adopt, if several hosts have one (repeatable)",
       collect,
     )
     .option(
       '--empty <volume>',
-      'start this new volume empty, although its data is known; may be repeated',
+      'start this new volume empty, even if existing data was found (repeatable)',
       collect,
     )
-    .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks')
+    .option('--delete-data', 'discard data in anonymous volumes without prompting')
     .addOption(noSnapshotOption());
   for (const flag of composeFlags) command.addOption(new Option(flag).hideHelp());
   withFollowFlags(command)

@@ -123,6 +123,6 @@ test('an address of the chosen context is spoken to with its certificate, others
   });
   expect(await addressOf({ server: '/run/s.sock' }, io)).toEqual({ socketPath: '/run/s.sock' });
   await expect(addressOf({ server: 'https://a' }, { ...io, contexts: contextsIn(kept) })).rejects.toThrow(
-    /needs a context/,
+    /requires a context/,
   );
 });

@@ -9,9 +9,9 @@ import type { Host } from '../io.ts';
 import { rotateCommand } from './rotate-ca.ts';
 
 const manual = `
-A host's certificate is valid for 30 days, and the host renews it after 20. If you revoke
-the certificates of a host, its connections end at once. It needs a new join token to
-come back. For the certificates that clients of routes see: skep https
+Host certificates are valid for 30 days and renew automatically after 20. Revoking a host's
+certificates disconnects it immediately, and it needs a new token to rejoin. To manage TLS
+certificates for routes, use 'skep https'.
 
 Examples:
   $ skep cert ls
@@ -19,7 +19,7 @@ Examples:
 
 export function certCommand(host: Host): Command {
   return new Command('cert')
-    .description('Lists and revokes the certificates of hosts and users.')
+    .description('Lists and revokes host and user certificates.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(listCommand(host))
     .addCommand(revokeCommand(host))
@@ -30,7 +30,7 @@ export function certCommand(host: Host): Command {
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the certificates')
+    .summary('list certificates')
     .description('Lists certificates by name, oldest first.')
     .watchable()
     .action(() =>
@@ -75,14 +75,13 @@ const heldKeys = (server: string): string =>
 function revokeCommand(host: Host): Command {
   const command = new Command('revoke')
     .alias('rm')
-    .summary('revoke certificates at once')
-    .description('Revokes one certificate by its serial number, or all certificates of a host by its name.')
-    .argument('<which>', 'serial number, or name of a host')
+    .summary('revoke certificates immediately')
+    .description('Revokes a certificate by serial number, or all certificates issued to a host.')
+    .argument('<which>', 'serial number or host name')
     .addOption(
-      new Option(
-        '--anyway',
-        "revoke a server's certificates even if the cluster then survives fewer losses",
-      ).formerly('--force'),
+      new Option('--anyway', "revoke a server's certificates even if this reduces fault tolerance").formerly(
+        '--force',
+      ),
     )
     .plannable()
     .action((which: string, { force = false }: { force?: boolean }) =>

@@ -17,12 +17,12 @@ import type { Host } from '../io.ts';
 import { loadContext } from '../load-context.ts';
 
 const manual = `
-A context is the addresses of a cluster, and your certificate for it. A command uses the
-context of --context, else of SKEP_CONTEXT, else the one chosen with 'skep ctx use'. Without
-a context it talks to the agent of this host. Only you can read the files, which are in
-~/.config/skep/contexts/.
+A context holds a cluster's addresses and your client certificate. Commands select one from
+--context, SKEP_CONTEXT or 'skep ctx use', in that order. Without a context, they connect to
+the local agent. Contexts are stored in ~/.config/skep/contexts/, readable only by you.
 
-Each command learns the current servers from the cluster. Addresses that you set stay.
+Every command refreshes the server list from the cluster. Addresses that you set manually
+are preserved.
 
 Examples:
   $ skep ctx add alice.json --name prod
@@ -33,7 +33,7 @@ Examples:
 
 export function ctxCommand(host: Host): Command {
   return new Command('ctx')
-    .description('Lists, chooses and stores contexts: clusters, and who you are there.')
+    .description('Manages contexts, which store the addresses and credentials for each cluster.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(listCommand(host))
     .addCommand(useCommand(host))
@@ -48,8 +48,8 @@ export function ctxCommand(host: Host): Command {
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the contexts')
-    .description('Lists the contexts, and marks the one in use.')
+    .summary('list contexts')
+    .description('Lists contexts and marks the current one.')
     .watchable()
     .action(() => offline(host, command, list));
   return withGlobals(command);
@@ -86,9 +86,9 @@ function endText({ endsAt, renews }: { endsAt: number | undefined; renews: boole
 
 function useCommand(host: Host): Command {
   const command = new Command('use')
-    .summary('choose the context that commands use')
-    .description("Chooses the context that commands use from now on; '-' means none.")
-    .argument('<name>', 'name of the context')
+    .summary('set the current context')
+    .description("Sets the current context. Use '-' to unset it.")
+    .argument('<name>', 'context name')
     .action((name: string) =>
       offline(host, command, ({ io: { contexts }, note }) => {
         if (name === '-') return contexts.use(undefined);
@@ -102,10 +102,10 @@ function useCommand(host: Host): Command {
 function addCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
-    .summary('add a context that somebody gave you')
-    .description('Copies a context file. Commands use the first one at once.')
-    .argument('<file>', 'the file that `skep user add` wrote')
-    .option('--name <name>', 'your name for it (default: the id of the cluster)')
+    .summary('import a context file')
+    .description('Imports a context file. The first context you import becomes the current one.')
+    .argument('<file>', 'file created by `skep user add`')
+    .option('--name <name>', 'context name (default: the cluster ID)')
     .action((file: string, flags: { name?: string }) =>
       offline(host, command, ({ io, note }) => {
         const context = parseContext(io.readFile(file), file);
@@ -128,23 +128,23 @@ interface SetFlags {
 
 function setCommand(host: Host): Command {
   const command = new Command('set')
-    .summary('set how a context reaches the servers')
+    .summary('configure how a context connects to the servers')
     .description(
-      'Sets addresses at which this machine reaches the servers. They replace those that you have set before. The context keeps them, and also learns the servers from the cluster. With --ssh it reaches them through your own ssh, with the same certificate.',
+      'Sets the server addresses to use from this machine, replacing any you set earlier. They are kept alongside the addresses discovered from the cluster. With --ssh, connections are tunnelled through your SSH client and use the same certificate.',
     )
-    .argument('[name]', 'name of the context (default: the one in use)')
+    .argument('[name]', 'context name (default: the current context)')
     .option(
       '--address <host:port>',
-      'an address of a server (default port: 7400); repeat it for more',
+      'server address (repeatable; default port: 7400)',
       (text, before: readonly string[] | false | undefined) => [
         ...(before || []),
         hostAndPort(text, '--address'),
       ],
     )
-    .option('--no-address', 'remove the addresses that you have set')
+    .option('--no-address', 'remove manually configured addresses')
     .option(
       '--ssh <login>',
-      'go through this host with your ssh: USER@HOST, or a name from ~/.ssh/config; repeat it for more',
+      'tunnel through this SSH host: USER@HOST, or a name from ~/.ssh/config (repeatable)',
       (text, before: readonly string[] | false | undefined) => [...(before || []), checkDestination(text)],
     )
     .option('--no-ssh', 'connect directly')
@@ -177,9 +177,9 @@ function nameOrCurrent({ flags, io }: Cli, given: string | undefined): string {
 
 function renameCommand(host: Host): Command {
   const command = new Command('rename')
-    .summary('give a context another name')
-    .description('Gives a context another name.')
-    .argument('<name>', 'name of the context')
+    .summary('rename a context')
+    .description('Renames a context.')
+    .argument('<name>', 'context name')
     .argument('<new-name>', 'the new name')
     .example('default prod')
     .action((from: string, to: string) =>
@@ -204,7 +204,7 @@ function removeCommand(host: Host): Command {
     .aliases(['remove', 'delete'])
     .summary('remove a context')
     .description('Removes a context and its key. Its certificate stays valid until it expires or is revoked.')
-    .argument('<name>', 'name of the context')
+    .argument('<name>', 'context name')
     .example('prod')
     .action((given: string) =>
       offline(host, command, ({ io: { contexts } }) => {
@@ -219,9 +219,9 @@ function removeCommand(host: Host): Command {
 function showCommand(host: Host): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
-    .summary('show a context, without its key')
-    .description('Shows a context without its key.')
-    .argument('[name]', 'name of the context (default: the one in use)')
+    .summary('show a context, omitting its private key')
+    .description('Shows a context, omitting its private key.')
+    .argument('[name]', 'context name (default: the current context)')
     .action((given: string | undefined) =>
       offline(host, command, async (cli) => {
         const { contexts } = cli.io;

@@ -10,8 +10,9 @@ import type { Host } from '../io.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
 
 const manual = `
-Grants count for all users of the application. Each flag may be repeated, and a name may end
-with *. What runs stays when you take a grant back, but such users can no longer apply it.
+Grants apply to all users of the application. Every flag is repeatable, and names may end
+with a * wildcard. Revoking a grant does not affect running services, but those users can no
+longer deploy anything that requires it.
 
 Examples:
   $ skep user grant shop --host shop.example.com --port 8080
@@ -40,10 +41,10 @@ async function warnOfUnknown(cli: Cli, name: string): Promise<void> {
 
 export function grantCommand(host: Host): Command {
   const command = new Command('grant')
-    .summary('say what the users of one application may use')
-    .description('Shows or changes what the users of one application may use beyond its own things.')
-    .argument('<application>', 'name of the application')
-    .addOption(new Option('--rm', 'take these grants back').formerly('--remove'));
+    .summary("grant permissions to an application's users")
+    .description("Shows or changes which resources an application's users may use outside that application.")
+    .argument('<application>', 'application name')
+    .addOption(new Option('--rm', 'revoke these grants').formerly('--remove'));
   for (const kind of grantKinds) command.addOption(optionOf(kind));
   command
     .details(manual)

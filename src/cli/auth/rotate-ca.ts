@@ -11,17 +11,18 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-start    makes new CAs. Every host learns to trust them beside the old ones.
-         For this the servers restart their etcd, one at a time. Then the new ones
-         sign everything: hosts renew at once, a context renews at its next use.
-status   shows the progress, and which hosts the cluster waits for.
-finish   drops the old CAs. From then on certificates that they signed are
-         refused, and older join tokens stop working. Refused while a host still
-         needs the old CAs. The secrets get a new key too.
-abort    rolls back to the old CAs.
+The rotation is controlled by four commands:
+  start    Creates new CAs, which every host trusts alongside the old ones. The servers
+           restart etcd one at a time, and the new CAs then sign all certificates. Hosts
+           renew immediately, and contexts renew the next time they are used.
+  status   Shows the progress and any pending hosts.
+  finish   Removes the old CAs, invalidating their certificates and older join tokens.
+           Also rotates the encryption key for secrets. Fails if a host still needs the
+           old CAs.
+  cancel   Rolls back to the old CAs.
 
-Containers run on all the time. Older backups hold the old CAs, so make a new
-one afterwards: skep backup save
+Containers keep running throughout. Existing backups contain the old CAs, so create a new
+one afterwards with 'skep backup save'.
 
 Examples:
   $ skep cert rotate-ca start
@@ -30,8 +31,8 @@ Examples:
 
 export function rotateCommand(host: Host): Command {
   return new Command('rotate-ca')
-    .summary('replace the CAs of the cluster')
-    .description('Replaces the CAs that sign every certificate of the cluster.')
+    .summary("rotate the cluster's certificate authorities (CAs)")
+    .description("Rotates the cluster's certificate authorities (CAs).")
     .usage('COMMAND [OPTIONS]')
     .addCommand(startCommand(host))
     .addCommand(statusCommand(host))
@@ -42,8 +43,8 @@ export function rotateCommand(host: Host): Command {
 
 function startCommand(host: Host): Command {
   const command = new Command('start')
-    .summary('make new CAs and let every host trust them')
-    .description('Makes new CAs and lets every host trust them beside the old ones.')
+    .summary('create new CAs and distribute them to all hosts')
+    .description('Creates new CAs, which every host trusts alongside the old ones.')
     .plannable()
     .action(() =>
       runCli(host, command, async ({ client, signal, note }) => {
@@ -59,8 +60,8 @@ function startCommand(host: Host): Command {
 
 function statusCommand(host: Host): Command {
   const command = new Command('status')
-    .summary('show the progress, and which hosts the cluster waits for')
-    .description('Shows the progress, and which hosts the cluster waits for.')
+    .summary("show the rotation's progress and any pending hosts")
+    .description("Shows the rotation's progress and any pending hosts.")
     .action(() =>
       runCli(host, command, async (cli) => {
         const rotation = await cli.client.call('getRotation', {}, { signal: cli.signal });
@@ -74,12 +75,13 @@ function statusCommand(host: Host): Command {
 
 function finishCommand(host: Host): Command {
   const command = new Command('finish')
-    .summary('drop the old CAs')
-    .description('Drops the old CAs. Certificates that they signed are refused from then on.')
+    .summary('remove the old CAs')
+    .description('Removes the old CAs. Certificates they signed are no longer accepted.')
     .addOption(
-      new Option('--anyway', 'even if hosts still need them; those must join again with a token').formerly(
-        '--force',
-      ),
+      new Option(
+        '--anyway',
+        'finish even if some hosts still need the old CAs; they must rejoin with a token',
+      ).formerly('--force'),
     )
     .plannable()
     .action((flags: { force?: boolean }) =>
@@ -107,7 +109,7 @@ function abortCommand(host: Host): Command {
     .alias('abort')
     .summary('roll back to the old CAs')
     .description(
-      'Rolls back to the old CAs. If the new ones have already signed something, type `finish` afterwards to drop them.',
+      'Rolls back to the old CAs. If the new ones have already signed a certificate, run `finish` afterwards to remove them.',
     )
     .plannable()
     .action(() =>

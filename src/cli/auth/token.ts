@@ -10,9 +10,9 @@ import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-A token is a secret: whoever has it can bring a host into the cluster until the token has
-expired or has been used. Skep prints it once and stores only a hash. The token also names
-the cluster's CA. So a new host checks who it talks to before it sends the secret.
+Keep tokens secret: anyone who has one can add a host to the cluster until it expires or is
+used up. Skep prints each token once and stores only its hash. The token also identifies the
+cluster's CA, so a new host can verify the server before sending the secret.
 
 Examples:
   $ skep token add --role cell --ttl 30m --uses 5
@@ -22,7 +22,7 @@ Examples:
 
 export function tokenCommand(host: Host): Command {
   return new Command('token')
-    .description('Makes, lists and revokes the tokens that hosts join with.')
+    .description('Creates, lists and revokes the tokens that hosts use to join the cluster.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(createCommand(host))
     .addCommand(listCommand(host))
@@ -40,9 +40,9 @@ interface CreateFlags {
 function createCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
-    .summary('make a token and print it')
-    .description('Makes a join token and prints it; nobody can print it again.')
-    .addOption(choiceOption('--role <role>', 'what the host becomes', tokenRoles).makeOptionMandatory())
+    .summary('create a join token')
+    .description('Creates a join token. The token is printed only once.')
+    .addOption(choiceOption('--role <role>', 'role of the joining host', tokenRoles).makeOptionMandatory())
     .addOption(
       new Option('--ttl <time>', 'how long the token is valid: 30m, 24h, 7d')
         .argParser((text) => parseDurationMs('--ttl', text))
@@ -54,7 +54,7 @@ function createCommand(host: Host): Command {
       (text) => parseWhole('--uses', text, 1, 1_000),
       1,
     )
-    .option('--print-join', 'print the command for the new host as well')
+    .option('--print-join', 'also print the command to run on the new host')
     .plannable()
     .action((flags: CreateFlags) => runCli(host, command, (cli) => create(cli, flags)));
   return withGlobals(command);
@@ -84,7 +84,7 @@ async function create(cli: Cli, flags: CreateFlags): Promise<number> {
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the tokens')
+    .summary('list join tokens')
     .description('Lists join tokens, without their secrets.')
     .watchable()
     .action(() =>
@@ -116,8 +116,10 @@ function revokeCommand(host: Host): Command {
   const command = new Command('revoke')
     .alias('rm')
     .summary('revoke a token')
-    .description('Revokes a token: no host can join with it any more. Hosts that have joined stay.')
-    .argument('<id>', 'id of the token, as `skep token ls` shows it')
+    .description(
+      'Revokes a token so that it can no longer be used. Hosts that have already joined are not affected.',
+    )
+    .argument('<id>', 'token ID, as shown by `skep token ls`')
     .plannable()
     .action((id: string) =>
       runCli(host, command, async (cli) => {

@@ -13,18 +13,19 @@ import type { Host } from '../io.ts';
 import { grantCommand } from './grant.ts';
 
 const manual = `
-A viewer sees everything that the API shows. An operator also changes workloads, cells and
-settings. An admin also manages users, tokens and certificates. --console lets a person
-enter containers, whatever their role is.
+Viewers have read-only access to the API. Operators can also change workloads, hosts and
+settings. Admins can also manage users, tokens and certificates. --console adds shell access
+to containers to any role.
 
-With --app the user has only that application: an operator plans, applies and rolls it back,
-pushes its images and reads its logs. 'skep user grant' gives it host names, ports and more.
+--app restricts a user to one application. An operator can then plan, deploy and roll back
+that application, push its images and read its logs. Use 'skep user grant' to allow
+hostnames, ports and other resources.
 
-Without --ttl the certificate is valid for 90 days, and renews itself in the last 30 days if
-the person uses it. With --ttl the access ends after that time.
+By default, a certificate is valid for 90 days and renews automatically when used during the
+last 30. With --ttl, access expires after the given time.
 
-The file that 'add' writes is the person's key to the cluster, and there is no copy of it.
-Send it in a safe way. The person types 'skep ctx add FILE'.
+The file created by 'add' contains the only copy of the user's credentials, so send it
+securely. The user imports it with 'skep ctx add FILE'.
 
 Examples:
   $ skep user add alice --role operator --console --file alice.json
@@ -34,7 +35,7 @@ Examples:
 
 export function userCommand(host: Host): Command {
   return new Command('user')
-    .description('Adds, lists and revokes users: people with a certificate of their own.')
+    .description('Adds, lists and revokes users. Each user has their own client certificate.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(grantCommand(host))
@@ -57,20 +58,22 @@ const variableTtlMs = 365 * 24 * 60 * 60 * 1_000;
 function addCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
-    .summary('add a user and write the file that lets them in')
-    .description('Makes a key, lets the cluster sign it, and writes a context file that only you can read.')
-    .argument('<name>', 'name of the user')
-    .addOption(choiceOption('--role <role>', 'what they may do (default with --app: operator)', userRoles))
-    .option('--app <name>', 'limit them to this application')
-    .option('--console', 'they may enter containers')
+    .summary('add a user and create their credentials')
+    .description(
+      'Generates a key, has the cluster sign it, and writes a context file that only you can read.',
+    )
+    .argument('<name>', 'user name')
+    .addOption(choiceOption('--role <role>', "user's role (default with --app: operator)", userRoles))
+    .option('--app <name>', 'restrict the user to this application')
+    .option('--console', 'allow shell access to containers')
     .option(
       '--ttl <time>',
-      'end the access after this time: 30d, 8h (default: no end while the person uses it)',
+      'expire access after this time, such as 30d or 8h (default: renews while in use)',
       (text) => parseDurationMs('--ttl', text),
     )
     .option(
       '--file <file>',
-      'write the context of the user to this new file (default with --app: print it for a CI system)',
+      "write the user's context to this new file (default with --app: print it for use in CI)",
     )
     .plannable()
     .action((name: string, flags: AddFlags) => runCli(host, command, (cli) => add(cli, name, flags)));
@@ -151,8 +154,8 @@ const until = (ttlMs: number | undefined): string =>
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the users')
-    .description('Lists the users, what they may do, and until when.')
+    .summary('list users')
+    .description('Lists users with their permissions and expiry dates.')
     .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
@@ -187,11 +190,11 @@ function listCommand(host: Host): Command {
 function revokeCommand(host: Host): Command {
   const command = new Command('revoke')
     .alias('rm')
-    .summary('lock a user out at once')
+    .summary("revoke a user's access immediately")
     .description(
-      'Revokes the certificates of a user. Their connections end at once, and new ones are refused.',
+      "Revokes a user's certificates. Open connections are closed immediately, and new ones are rejected.",
     )
-    .argument('<name>', 'name of the user')
+    .argument('<name>', 'user name')
     .plannable()
     .action((name: string) =>
       runCli(host, command, async (cli) => {

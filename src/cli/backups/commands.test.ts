@@ -67,7 +67,9 @@ test.each<[string, Partial<ClusterBackup>, string | undefined, number, string]>(
 test('`status` names the volumes without a backup', async () => {
   const run = (await cluster()).skep('status');
   await run.code;
-  expect(run.out.text).toMatch(/^Backup +a loss of all hosts would cost .*shop\/data.* have no backup$/m);
+  expect(run.out.text).toMatch(
+    /^Backup +if all hosts failed, you would lose .*shop\/data.* have no backup$/m,
+  );
 });
 
 test('--off and --on of a volume', async () => {

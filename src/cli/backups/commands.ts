@@ -27,8 +27,8 @@ interface NowFlags {
 }
 
 const nowManual = `
-If a backup is being made, it waits for that one first. The exit status is 0 only when the
-backup holds all that it should.
+If a backup is already running, the command waits for it to finish first. The exit status is
+0 only if the new backup is complete.
 
 Examples:
   $ skep backup now
@@ -36,9 +36,12 @@ Examples:
 
 export function nowCommand(host: Host): Command {
   const command: Command = new Command('now')
-    .summary('back the whole cluster up now')
-    .description("Backs the store, the volumes and the images up to the target of 'skep backup to'.")
-    .option('--check', 'afterwards open it as a restore would; Skep does that once a week')
+    .summary('back up the whole cluster now')
+    .description("Backs up the cluster state, volumes and images to the target set with 'skep backup to'.")
+    .option(
+      '--check',
+      'check afterwards that the backup can be opened for a restore; Skep also does this weekly',
+    )
     .option('-d, --detach', 'do not wait for the backup')
     .details(nowManual)
     .action((flags: NowFlags) => runCli(host, command, (cli) => backUpNow(cli, flags)));
@@ -109,8 +112,8 @@ export const nextText = (cli: Cli, { nextAt }: ClusterBackupView): string =>
 export function showCommand(host: Host): Command {
   const command: Command = new Command('show')
     .aliases(['inspect', 'describe'])
-    .summary('show the target of the cluster, and list its backups')
-    .description('Shows where and when the cluster is backed up and what is left out, and lists the backups.')
+    .summary('show the backup target and list cluster backups')
+    .description("Shows the cluster's backup target, schedule and exclusions, and lists its backups.")
     .action(() => runCli(host, command, show));
   return withGlobals(command);
 }
@@ -178,9 +181,9 @@ async function printRows(cli: Cli, rows: ClusterBackupRow[], isText: boolean): P
 
 export function offCommand(host: Host): Command {
   const command: Command = new Command('off')
-    .summary('make no more backups of the whole cluster')
+    .summary('disable cluster backups')
     .description(
-      'Ends the backups of the cluster, and forgets the login of the target. The backups stay there.',
+      'Disables cluster backups. The stored credentials for the target are deleted, but existing backups are kept.',
     )
     .action(() => runCli(host, command, turnOff));
   return withGlobals(command);

@@ -12,10 +12,11 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const lossManual = `
-When at least three cells and more than half of a zone vanish at once, probably the network
-is broken and the hosts still run. So Skep waits for them and does not replace their
-instances. This command says that the hosts are gone: Skep then replaces what ran on them.
-If more cells are lost within the time of --for, Skep does not wait for those either.
+When at least three hosts and more than half of a zone disappear at once, the likely cause
+is a network failure, with the hosts still running. Skep therefore waits instead of
+replacing their instances. Use this command to confirm that the hosts are really down, so
+that Skep reschedules their workloads. The confirmation also covers any hosts lost during
+the --for period.
 
 Examples:
   $ skep brain confirm-loss
@@ -23,12 +24,12 @@ Examples:
 
 export function confirmLossCommand(host: Host): Command {
   const command = new Command('confirm-loss')
-    .summary('confirm that cells which vanished together are gone')
+    .summary('confirm a mass host failure')
     .description(
-      'Confirms that cells which vanished together are gone, so that Skep replaces their instances.',
+      'Confirms that hosts that disappeared together are down, so that Skep replaces their instances.',
     )
     .addOption(
-      new Option('--for <duration>', 'how long this also counts for cells that are lost later')
+      new Option('--for <duration>', 'how long the confirmation also covers further host failures')
         .argParser((text) => parseDurationMs('--for', text))
         .default(defaults.stormConfirmMs, formatDuration(defaults.stormConfirmMs)),
     )
@@ -61,15 +62,15 @@ const kinds = {
 type Name = keyof typeof kinds;
 
 const settingsManual = `
-  maxStarting         how many containers may start at the same time; 0: no limit
-  maxStartingPerCell  the same for one cell
-  startingWeight      how much a starting container counts against its cell
-  binPackWeight       how strongly Skep prefers cells that are already full; 0: off
-  preemption          whether an instance may displace instances of lower priority
-  autoRebalance       whether Skep spreads instances evenly by itself
-  serviceRange        addresses of services and containers; fixed as soon as an LRP has ports
-  networks            networks that applications may share, with commas between them
-  requestWaitSeconds  how long an instance may finish requests before it is stopped; at most 300
+  maxStarting         maximum number of containers starting at once (0 for unlimited)
+  maxStartingPerCell  the same limit for each host
+  startingWeight      how strongly to avoid hosts that are busy starting containers
+  binPackWeight       how strongly to prefer fuller hosts (0 to disable)
+  preemption          whether instances may evict lower-priority instances
+  autoRebalance       whether to rebalance instances automatically
+  serviceRange        IP range for services and containers; fixed once a service has ports
+  networks            comma-separated networks that applications may share
+  requestWaitSeconds  time allowed to finish requests before an instance stops (at most 300)
 
 Examples:
   $ skep settings
@@ -79,7 +80,7 @@ Examples:
 
 export function settingsCommand(host: Host): Command {
   const command = new Command('settings')
-    .description('Shows the settings of the cluster, or changes the ones you name.')
+    .description('Shows the cluster settings, or changes the ones you specify.')
     .argument('[settings...]', 'NAME=VALUE')
     .details(settingsManual)
     .plannable()
@@ -122,14 +123,14 @@ function parseChange(text: string): readonly [Name, number | boolean | string | 
 }
 
 const manual = `
-'skep settings' changes how instances are placed.
+Use 'skep settings' to change how instances are scheduled.
 
 Example:
   $ skep brain confirm-loss`;
 
 export function brainCommand(host: Host): Command {
   return new Command('brain')
-    .description('Lets the cluster replace the instances of cells that were lost together.')
+    .description('Tells the scheduler to replace instances after a mass host failure.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(settingsCommand(host).hide())
     .addCommand(confirmLossCommand(host))

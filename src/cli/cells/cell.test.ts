@@ -34,7 +34,7 @@ describe('a lost cell', () => {
     expect((await skep(['status'])).out).toMatch(
       /PROBLEM +a cell is away: gone for 12 min\. If gone is gone for good: skep cell forget gone/,
     );
-    expect((await skep(['cells'])).out).toMatch(/^gone +lost +z2 .*not heard of for 12m/m);
+    expect((await skep(['cells'])).out).toMatch(/^gone +lost +z2 .*not seen for 12m/m);
     expect(JSON.parse((await skep(['cells', '-o', 'json'])).out)).toHaveLength(2);
     expect(await skep(['cell', 'forget', 'gone'])).toMatchObject({
       code: 0,
@@ -79,7 +79,7 @@ test('after a restore, a cell that has not spoken is not ready, and its instance
   await seed({ roster, desired: [buildDesired({ instances: 2 })], actual: [on('a', 0), on('h2', 1)] });
   const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at + 60_000 } as const;
   await fixture.api.seed({ puts: [{ key: restoredKey, value: encode('restored', restored) }] });
-  expect((await skep(['cells'])).out).toMatch(/^h2 +not heard of +z .*since the restore, \ds ago/m);
+  expect((await skep(['cells'])).out).toMatch(/^h2 +not seen +z .*since the restore, \ds ago/m);
   expect((await skep(['ps'])).out).toMatch(/^web +1\/2 +1 suspect/m);
   expect((await skep(['ps', 'web'])).out).toMatch(/^web\/1 +running \(suspect\) +h2/m);
   const status = (await skep(['status'])).out;

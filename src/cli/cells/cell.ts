@@ -9,8 +9,8 @@ import { cellShowCommand } from './show.ts';
 import { cellCordonCommand, cellForgetCommand, cellUncordonCommand, cellUndrainCommand } from './specs.ts';
 
 const manual = `
-For maintenance, drain the host: everything on it moves to other hosts. Then work on it,
-and undrain it. Instances that have moved do not move back by themselves.
+Before maintenance, drain the host to move its workloads to other hosts. Undrain it when you
+are done. Instances do not move back automatically.
 
 Examples:
   $ skep host ls
@@ -20,8 +20,8 @@ Examples:
 
 export function cellCommand(host: Host): Command {
   return new Command('cell')
-    .summary('take hosts out of service and back')
-    .description('Shows cells and takes them out of service and back.')
+    .summary('manage host availability')
+    .description('Shows hosts and manages their availability.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(cellListCommand(host, 'ls').alias('list'))
     .addCommand(cellShowCommand(host))

@@ -12,13 +12,16 @@ import { liveTable } from '../live-table.ts';
 import { isMesh, printPaths } from '../mesh/paths.ts';
 
 const manual = `
-CPU%, MEM% and DISK% show what the whole host uses now.
-MEMORY, DISK and CONTAINERS show what instances and tasks have reserved, and what the cell
-can give. Skep leaves a part of each host to the host itself. A cell that the servers no
-longer hear from is lost: Skep replaces its instances on other cells. It stays in the list
-until it is back, until 'skep host forget', or for a week. A drained cell that is switched
-off also stays in the list. With -w, -o json and the like, cells that are away are missing.
-In a mesh, a second table shows the paths between the hosts. --no-headers leaves it out.
+CPU%, MEM% and DISK% show current usage for the whole host. MEMORY, DISK and CONTAINERS
+compare what instances and tasks have reserved with the host's capacity, which excludes a
+share set aside for the system.
+
+A host that stops responding is marked as lost, and its instances are replaced elsewhere. It
+is listed as lost for up to a week, unless it reconnects or you run 'skep host forget'.
+Drained hosts also remain listed while powered off. Hosts that are down are omitted with -w
+and in formats such as -o json.
+
+On a mesh network, a second table shows the paths between hosts. --no-headers omits it.
 
 Examples:
   $ skep hosts
@@ -30,8 +33,8 @@ export const cellsCommand = (host: Host): Command => cellListCommand(host, 'cell
 /** @param name `cells`, or `ls` under `skep cell` */
 export function cellListCommand(host: Host, name: string): Command {
   const command = new Command(name)
-    .summary('list the cells: the hosts that run containers')
-    .description('Lists the cells, what runs there, and how much room is left.')
+    .summary('list hosts')
+    .description('Lists hosts with their workloads and remaining capacity.')
     .option('-w, --watch', 'keep running and show changes as they happen')
     .details(manual)
     .action((flags: { watch?: boolean }) =>

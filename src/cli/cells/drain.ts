@@ -33,21 +33,22 @@ interface Flags extends VolumeFlags {
 }
 
 const manual = `
-Skep starts a replacement of each instance on another cell. It stops the old instance when
-the replacement is healthy. Tasks run to their end. At the deadline Skep stops whatever is
-still on the cell, and its tasks fail. The cell gets nothing new until 'skep host undrain'.
+Skep starts a replacement for each instance on another host, and stops the original once the
+replacement is healthy. Tasks run to completion. At the deadline, anything still on the host
+is stopped and its tasks fail. Nothing new is scheduled there until you run
+'skep host undrain'.
 
-First the command checks that everything finds a place on other cells. Ctrl-C stops the
-watching, not the drain. --watch watches a drain from any terminal.
+The command first checks that everything fits on the other hosts. The drain continues if you
+press Ctrl-C, and you can follow it from any terminal with --watch.
 
-The drain begins when the updates that it could make fail have ended, with their watch.
---anyway and --force do not wait for them.
+If draining could cause a running update to fail, Skep waits for the update and its
+monitoring period to finish. --anyway and --force skip this wait.
 
-An instance stays on the home of its volume. So the command lists the volumes, and offers
-to move them before the drain begins.
+Instances must run on the host that stores their volumes, so the command lists those volumes
+and offers to move them first.
 
-Exit status: 0 drained; 5 something fits nowhere; 9 something was stopped without a
-replacement; 1 the drain was taken back.
+The exit status is 0 if the host was drained, 1 if the drain was cancelled, 5 if something
+cannot be scheduled elsewhere, and 9 if something was stopped without a replacement.
 
 Examples:
   $ skep host drain host-4 --reason "disk swap"
@@ -56,28 +57,26 @@ Examples:
 
 export function cellDrainCommand(host: Host): Command {
   const command = new Command('drain')
-    .summary('move everything off cells; replacements start first')
-    .description('Moves everything off cells. Replacements start first.')
-    .argument('[cells...]', 'CELL')
-    .option('--zone <zone>', 'every cell of this zone')
+    .summary('move all workloads to other hosts')
+    .description('Moves all workloads to other hosts. Replacements start before the old instances stop.')
+    .argument('[hosts...]', 'hosts to drain')
+    .option('--zone <zone>', 'drain every host in this zone')
     .option(
       '--deadline <duration>',
-      `when to stop what is still there (default: ${formatDuration(defaults.drainDeadlineMs)})`,
+      `stop any remaining workloads after this time (default: ${formatDuration(defaults.drainDeadlineMs)})`,
       (text) => parseDurationMs('--deadline', text),
     )
-    .option('--no-deadline', 'wait as long as it takes')
-    .option(
-      '--max-parallel <n>',
-      'how many instances of each cell to move at the same time (default: all)',
-      (text) => parseWhole('--max-parallel', text, 1, 10_000),
+    .option('--no-deadline', 'wait indefinitely')
+    .option('--max-parallel <n>', 'number of instances to move at once per host (default: all)', (text) =>
+      parseWhole('--max-parallel', text, 1, 10_000),
     )
-    .option('--force', 'stop everything at once, with or without replacements')
-    .option('--anyway', 'drain even if something finds no place elsewhere; that runs on until the deadline')
-    .option('--move-volumes', 'first move the volumes of the cells, without a question')
+    .option('--force', 'stop everything immediately, without waiting for replacements')
+    .option('--anyway', 'drain even if some instances fit nowhere else; they keep running until the deadline')
+    .option('--move-volumes', "move the hosts' volumes first, without prompting")
     .addOption(reasonOption())
-    .option('-d, --detach', 'do not wait until the cells are drained')
+    .option('-d, --detach', 'do not wait for the drain to finish')
     .addOption(
-      new Option('-w, --watch', 'only watch a drain that has begun; without CELL, every drain').formerly(
+      new Option('-w, --watch', 'follow a drain in progress; without HOSTS, follow all drains').formerly(
         '--monitor',
       ),
     )

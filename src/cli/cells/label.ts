@@ -9,9 +9,9 @@ import type { Host } from '../io.ts';
 import { collect } from '../lrps/spec-flags.ts';
 
 const manual = `
-Placement asks for labels with --constraint node.labels.NAME==VALUE and --spread-by NAME.
-These labels win over those of the setting cell.labels. Instances that run stay where they
-are, but an LRP with --every-cell follows the labels at once.
+Use labels to control placement with --constraint node.labels.NAME==VALUE and --spread-by
+NAME. Labels set here override those in the cell.labels setting. Running instances are not
+moved, but --every-cell services adjust to the new labels immediately.
 
 Examples:
   $ skep host label host-4 disk=ssd rack=r7
@@ -19,11 +19,11 @@ Examples:
 
 export function cellLabelCommand(host: Host): Command {
   const command = new Command('label')
-    .summary('set or remove labels of a cell')
-    .description('Sets or removes labels of a cell, and prints those that were set in this way.')
-    .argument('<cell>', 'CELL')
+    .summary('set or remove host labels')
+    .description('Sets or removes host labels, and prints the labels managed by this command.')
+    .argument('<host>', 'host name')
     .argument('[labels...]', 'NAME=VALUE')
-    .option('--rm <name>', 'remove this label; may be repeated', collect)
+    .option('--rm <name>', 'remove this label (repeatable)', collect)
     .details(manual)
     .plannable()
     .action((cell: string, labels: string[], { rm = [] }: { rm?: string[] }) =>

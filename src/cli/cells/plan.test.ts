@@ -110,7 +110,7 @@ describe('skep rebalance', () => {
       moves: [{ guid: 'web', index: 1, instanceGuid: 'i-web-1-host-1', from: 'host-1', to: 'host-3' }],
     });
     expect((await skep('status')).out).toMatch(
-      /^Rebalance {2}1 of 1 move left, asked for \d+s ago by uid \d/m,
+      /^Rebalance {2}1 of 1 move left, requested \d+s ago by uid \d/m,
     );
   });
 

@@ -14,9 +14,9 @@ import { cellsMeant } from './drain.ts';
 import { presentCells, preview, previewDrain, previewScale } from './preview.ts';
 
 const manual = `
-Tries the change on a copy of the cluster's state, with the same code that places real
-instances. Prints where everything would run and what would find no place. Changes
-nothing. The exit status is 5 if something would find no place.
+Simulates the change by running the real scheduler on a copy of the cluster state. The
+output shows where each instance would run, and the cluster is not modified. The exit status
+is 5 if anything could not be scheduled.
 
 Examples:
   $ skep scale --plan hello 30
@@ -26,7 +26,7 @@ Examples:
 
 export function planCommand(host: Host): Command {
   return new Command('plan')
-    .description('Shows what a change or a loss would do, without doing it.')
+    .description('Previews the effect of a change or a host failure.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(scaleCommand(host))
     .addCommand(drainCommand(host))
@@ -41,8 +41,8 @@ function scaleCommand(host: Host): Command {
     .summary('change the number of instances')
     .description('Shows where instances would start, or which would stop.')
     .usage('[OPTIONS] NAME N')
-    .argument('<name>', 'NAME of an LRP')
-    .argument('<n>', 'how many would run', (text) => parseWhole('N', text, 0, maxInstances))
+    .argument('<name>', 'service name')
+    .argument('<n>', 'number of instances', (text) => parseWhole('N', text, 0, maxInstances))
     .example('hello 30')
     .action((name: string, instances: number) =>
       runCli(host, command, (cli) => previewScale(cli, name, instances)),
@@ -53,10 +53,10 @@ function scaleCommand(host: Host): Command {
 function drainCommand(host: Host): Command {
   const command = new Command('drain')
     .hide()
-    .summary('move everything off some cells')
-    .description('Shows where instances would go if you drained these cells together.')
-    .argument('[cell...]', 'CELL to drain')
-    .option('--zone <zone>', 'every cell of this zone')
+    .summary('simulate draining hosts')
+    .description('Shows where instances would move if you drained these hosts together.')
+    .argument('[host...]', 'hosts to drain')
+    .option('--zone <zone>', 'drain every host in this zone')
     .example('host-3 host-4')
     .action((typed: string[], flags: { zone?: string }) =>
       runCli(host, command, async (cli) => await previewDrain(cli, await cellsMeant(cli, typed, flags))),
@@ -66,9 +66,9 @@ function drainCommand(host: Host): Command {
 
 function loseCommand(host: Host): Command {
   const command = new Command('lose')
-    .summary('lose some cells, or a whole zone, at once')
-    .description('Shows what would happen if the cluster lost some cells, or a whole zone, at once.')
-    .argument('<cell...>', 'CELL, or one zone; if a cell and a zone have the same name, it means the cell')
+    .summary('simulate the failure of hosts or a zone')
+    .description('Shows what would happen if these hosts, or an entire zone, failed at once.')
+    .argument('<host...>', 'hosts, or a single zone; if a name matches both, the host is used')
     .details('\nExamples:\n  $ skep plan lose host-3\n  $ skep plan lose zone-b')
     .action((names: string[]) =>
       runCli(host, command, async (cli) => await preview(cli, await lossOf(cli, names))),
@@ -79,11 +79,13 @@ function loseCommand(host: Host): Command {
 function rebalanceCommand(host: Host): Command {
   const command = new Command('rebalance')
     .hide()
-    .summary('spread instances evenly over the cells')
-    .description('Shows which moves would spread instances evenly: first those of each LRP, then memory.')
+    .summary('simulate rebalancing')
+    .description(
+      'Shows the moves needed to balance the hosts, first by instances per service and then by memory.',
+    )
     .option(
       '--max-moves <n>',
-      'how many instances to move at most',
+      'maximum number of instances to move',
       (text) => parseWhole('--max-moves', text, 1, 10_000),
       100,
     )

@@ -10,13 +10,14 @@ import type { Host } from '../io.ts';
 import { askPlan, printPlan } from '../prompt.ts';
 
 const manual = `
-Moves instances from full cells to emptier ones, and spreads the instances of an LRP over
-zones and cells. All rules of placement still hold. An instance stops only when its
-replacement runs, and at most five move at the same time. If a replacement finds no place
-or crashes, the old instance stays.
+Moves instances from fuller hosts to emptier ones, and spreads each service across zones and
+hosts. All placement rules still apply. Up to five instances move at a time, and each stops
+only once its replacement is running. If a replacement crashes or cannot be scheduled, the
+old instance keeps running.
 
-The moves continue when this command ends: 'skep status' shows how many are left. --cancel ends
-them. An instance whose replacement does not run yet then stays where it is.
+Rebalancing continues after this command exits, and 'skep status' shows how many moves
+remain. If you stop it with --cancel, instances without a running replacement stay where
+they are.
 
 Examples:
   $ skep rebalance --plan
@@ -31,12 +32,12 @@ interface Flags {
 
 export function rebalanceCommand(host: Host): Command {
   const command = new Command('rebalance')
-    .description('Moves instances until the cells are evenly used. Replacements start first.')
-    .addOption(new Option('--plan', 'show the moves and do nothing').conflicts('stop'))
-    .addOption(new Option('--cancel', 'end a rebalance that has begun').formerly('--stop'))
+    .description('Spreads instances evenly across hosts. Replacements start before the old instances stop.')
+    .addOption(new Option('--plan', 'preview the moves without making them').conflicts('stop'))
+    .addOption(new Option('--cancel', 'cancel a rebalance in progress').formerly('--stop'))
     .option(
       '--max-moves <n>',
-      'how many instances to move at most',
+      'maximum number of instances to move',
       (text) => parseWhole('--max-moves', text, 1, rebalanceMovesMax),
       100,
     )

@@ -8,10 +8,11 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-Works only if /etc/skep/agent.yaml on that host says "hostShell: true" under "cell:", and
-only for admins who also have the console right. The audit log notes who opened one. It is a
-login shell of root and ends with the agent, and so does everything that was started in it.
-Keys, leaving and coming back are as in 'skep console'.
+This requires the admin and console roles, and "hostShell: true" under "cell:" in the host's
+/etc/skep/agent.yaml. The audit log records who opened each shell.
+
+The shell is a root login shell. If the agent stops, the shell and every process started
+from it are terminated. Key bindings, detaching and reattaching work as in 'skep console'.
 
 Examples:
   $ skep host shell host-4
@@ -21,8 +22,8 @@ Examples:
 export function cellShellCommand(host: Host): Command {
   const command = new Command('shell')
     .summary('open a shell on a host, if the host allows it')
-    .description("Opens a login shell on a cell's host, not in a container.")
-    .argument('<cell>', 'CELL')
+    .description('Opens a login shell directly on a host, outside any container.')
+    .argument('<host>', 'host name')
     .details(manual)
     .action((cell: string) =>
       runCli(host, command, (cli) => shell(cli, cell as CellId), { forwardsInterrupt: true }),

@@ -17,7 +17,7 @@ import { printHostProblems } from '../status/host-problems.ts';
 import { rowLine } from './drain-progress.ts';
 
 const manual = `
-Also shows a host that is lost: since when, what that broke, and the ways out.
+For a lost host, the output shows when it went down, what is affected and how to recover.
 
 Example:
   $ skep host show host-4`;
@@ -25,9 +25,9 @@ Example:
 export function cellShowCommand(host: Host): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
-    .summary('show one cell')
-    .description('Shows one cell, its cordon or drain, and what runs on it.')
-    .argument('<cell>', 'CELL')
+    .summary('show details of a host')
+    .description('Shows a host, its cordon or drain status, and its workloads.')
+    .argument('<host>', 'host name')
     .details(manual)
     .action((name: string) => runCli(host, command, (cli) => show(cli, name as CellId)));
   return withGlobals(command);
@@ -72,7 +72,7 @@ function cellLines(cell: CellView | undefined, drain: DrainView, now: number): s
   const columns = cellColumns(now).filter(({ title }) => title !== 'WHY');
   const facts =
     cell === undefined
-      ? [['CELL', drain.cellId] as const, ['STATE', awayText(drain, now)] as const]
+      ? [['host name', drain.cellId] as const, ['STATE', awayText(drain, now)] as const]
       : columns.map((column) => [column.title, column.cell(cell)] as const);
   const { left, rows, spec, remainingMs } = drain;
   const overheadMb = cell?.presence.overheadMemoryMb ?? 0;

@@ -39,19 +39,19 @@ export async function eachCell(
 }
 
 export const reasonOption = (): Option =>
-  new Option('--reason <text>', 'why; everybody who looks at the cell sees it').default('', 'none');
+  new Option('--reason <text>', "reason to display with the host's status").default('', 'none');
 
 const cordonManual = `
-Skep places nothing new on the cell. What runs there stays.
+Use 'skep host uncordon' to make the host schedulable again.
 
 Example:
   $ skep host cordon host-4 --reason "strange noises"`;
 
 export function cellCordonCommand(host: Host): Command {
   const command = new Command('cordon')
-    .summary('place nothing new on cells')
-    .description('Stops placing anything new on cells. What runs there stays.')
-    .argument('<cells...>', 'CELL')
+    .summary('mark hosts as unschedulable')
+    .description('Marks hosts as unschedulable. Existing workloads keep running.')
+    .argument('<hosts...>', 'host names')
     .addOption(reasonOption())
     .details(cordonManual)
     .plannable()
@@ -72,16 +72,16 @@ Example:
 export const cellUncordonCommand = (host: Host): Command =>
   plainCommand(host, {
     name: 'uncordon',
-    summary: 'allow new work on cells again',
-    description: 'Allows new work on cordoned cells again.',
+    summary: 'mark cordoned hosts as schedulable again',
+    description: 'Marks cordoned hosts as schedulable again.',
     manual: uncordonManual,
     done: 'takes new work again.',
     set: ({ client, signal }, id) => client.call('uncordonCell', { params: { id } }, { signal }),
   });
 
 const undrainManual = `
-An instance stays on the cell if its replacement does not run yet. Instances that have
-moved do not move back by themselves: 'skep rebalance' spreads them evenly again.
+Instances without a running replacement stay on the host. Those that have already moved do
+not return automatically; use 'skep rebalance' to spread them out again.
 
 Example:
   $ skep host undrain host-4`;
@@ -89,16 +89,16 @@ Example:
 export const cellUndrainCommand = (host: Host): Command =>
   plainCommand(host, {
     name: 'undrain',
-    summary: 'put drained cells back into service',
-    description: 'Puts cells back into service after a drain, or stops a drain that has begun.',
+    summary: 'return drained hosts to service',
+    description: 'Returns drained hosts to service, or cancels a drain in progress.',
     manual: undrainManual,
     done: 'is back in service.',
     set: ({ client, signal }, id) => client.call('undrainCell', { params: { id } }, { signal }),
   });
 
 const forgetManual = `
-A lost cell stays in the list until it is back, for a week at most. A forgotten cell can
-still come back. To keep it out, revoke its certificate: skep cert revoke CELL.
+A lost host remains listed for up to a week unless it reconnects. A forgotten host can still
+rejoin. To prevent that, run 'skep cert revoke HOST'.
 
 Example:
   $ skep host forget host-4`;
@@ -106,8 +106,8 @@ Example:
 export const cellForgetCommand = (host: Host): Command =>
   plainCommand(host, {
     name: 'forget',
-    summary: 'remove lost cells from the list',
-    description: 'Removes lost cells from the list, for cells that will not come back.',
+    summary: 'remove lost hosts from the host list',
+    description: 'Removes lost hosts from the host list. Use this for hosts that are permanently gone.',
     manual: forgetManual,
     done: 'is no longer in the list.',
     set: ({ client, signal }, id) => client.call('forgetCell', { params: { id } }, { signal }),
@@ -128,7 +128,7 @@ function plainCommand(host: Host, { name, summary, description, manual, done, se
   const command = new Command(name)
     .summary(summary)
     .description(description)
-    .argument('<cells...>', 'CELL')
+    .argument('<hosts...>', 'host names')
     .details(manual)
     .plannable()
     .action((cells: string[]) =>

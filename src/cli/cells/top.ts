@@ -33,14 +33,17 @@ const redrawMs = 1_000;
 const maxCells = 256;
 
 const manual = `
-For a cell, 100 in CPU% means that all of its cores are busy. For an instance, it means one
-core: 200 is two busy cores. MEM leaves out caches that the kernel can free. MEM% is the share
-of the instance's own limit.
+For a host, a CPU% of 100 means that all cores are busy. For an instance, 100 is one core
+and 200 is two. MEM excludes reclaimable caches. MEM% is relative to the instance's memory
+limit.
 
-Cells keep one row a minute for 30 days. --at shows one minute, and --since a period: CPU% is
-the mean, PEAK% the busiest minute, and MEM the highest reading. --every, --cell, --volumes and
---routes show the last hour, unless you give a time. A time is 03:12, 2h (ago) or 2026-11-21T03:12.
-When a cell is away, silent or too old, skep names it and exits with ${exitCodes.partial}.
+Hosts keep one sample per minute for 30 days. Use --at for a single minute or --since for a
+period. Over a period, CPU% is the average, PEAK% is the busiest minute and MEM is the
+maximum. --every, --host, --volumes and --routes default to the last hour. Specify times as
+03:12, 2h (ago) or 2026-11-21T03:12.
+
+If a host is down, unresponsive or running too old a release, the command reports it and
+exits with status ${exitCodes.partial}.
 
 Examples:
   $ skep top
@@ -64,21 +67,24 @@ interface Wanted {
 
 export function topCommand(host: Host): Command {
   const command = new Command('top')
-    .description('Shows what cells, or the instances of an LRP, use now. With a time, it shows the past.')
+    .description("Shows current or historical resource usage for hosts or a service's instances.")
     .usage('[OPTIONS] [hosts|NAME|NAME/INDEX]')
-    .argument('[name]', '"hosts" (the default), NAME of an LRP, or NAME/INDEX. With a time, also a task')
-    .option('-a, --all', 'show the instances and tasks of the whole cluster that use the most')
-    .option('--once', 'print one sample and end')
-    .option('--at <time>', 'show this minute, such as 03:12')
-    .option('--since <time>', 'show the period from this time on')
-    .option('--until <time>', 'end the period at this time')
-    .option('--every <duration>', 'show the period in steps, such as 5m')
-    .addOption(
-      new Option('--host <name>', 'show the instances and tasks that ran on this cell').formerly('--cell'),
+    .argument(
+      '[name]',
+      '"hosts" (the default), a service or NAME/INDEX; historical queries also accept a task',
     )
-    .option('--volumes', 'show the sizes of volumes; NAME is then a volume')
-    .option('--routes', 'show requests, errors and latency of routes; NAME is then a route')
-    .addOption(choiceOption('--sort <by>', 'what comes first', topOrders).default('cpu'))
+    .option('-a, --all', 'show the busiest instances and tasks across the cluster')
+    .option('--once', 'print one sample and exit')
+    .option('--at <time>', 'show usage at this time, such as 03:12')
+    .option('--since <time>', 'show usage since this time')
+    .option('--until <time>', 'show usage up to this time')
+    .option('--every <duration>', 'group the results by this interval, such as 5m')
+    .addOption(
+      new Option('--host <name>', 'show the instances and tasks that ran on this host').formerly('--cell'),
+    )
+    .option('--volumes', 'show volume sizes; NAME selects a volume')
+    .option('--routes', 'show route requests, errors and latency; NAME selects a route')
+    .addOption(choiceOption('--sort <by>', 'sort order', topOrders).default('cpu'))
     .details(manual)
     .action((name: string | undefined, flags: Flags) =>
       runCli(

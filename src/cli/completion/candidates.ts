@@ -50,7 +50,7 @@ function offerAt({ command, count, option }: Cursor, typed: string): Offer {
     const rows = command.options.flatMap((one): Row[] =>
       one.hidden ? [] : [[one.long ?? one.short ?? '', one.description]],
     );
-    return { rows: [...rows, ['--help', 'show the help']] };
+    return { rows: [...rows, ['--help', 'show help']] };
   }
   const all = command.registeredArguments;
   const at = all.at(-1)?.variadic ? Math.min(count, all.length - 1) : count;
@@ -69,7 +69,7 @@ export function firstWords(verbs: readonly Verb[], typed: string): string[] {
   const own = linesOf(
     [
       ...shownVerbs(verbs).map(({ name, summary }): Row => [name, summary]),
-      ['help', 'show the help of a command'],
+      ['help', 'show help for a command'],
     ],
     typed,
   );

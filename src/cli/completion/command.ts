@@ -6,10 +6,12 @@ import type { Host } from '../io.ts';
 import { completionScripts } from './scripts.ts';
 
 const manual = `
-install.sh puts these scripts in place. After 'npm install', add the line for your shell to
-~/.bashrc, to ~/.zshrc behind compinit, or to ~/.config/fish/config.fish.
+install.sh installs these scripts automatically. If you installed Skep with npm, add the
+example line for your shell to ~/.bashrc, ~/.zshrc (after compinit) or
+~/.config/fish/config.fish.
 
-Names come from the cluster. If no server answers within a second, none is offered.
+Names are fetched from the cluster, and are only suggested if a server responds within one
+second.
 
 Examples:
   $ eval "$(skep completion bash)"
@@ -20,9 +22,9 @@ const shells = ['bash', 'zsh', 'fish'] as const;
 
 export const completionCommand = ({ io }: Host): Command =>
   new Command('completion')
-    .description('Prints the script with which a shell completes commands, flags and names.')
+    .description('Prints a shell completion script for commands, flags and names.')
     .addArgument(
-      new Argument('<shell>', 'which one')
+      new Argument('<shell>', 'shell to generate the script for')
         .choices(shells)
         .argParser((text) => parseOneOf('SHELL', text, shells)),
     )

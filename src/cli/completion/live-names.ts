@@ -40,7 +40,7 @@ export async function liveNames(
   });
   const application = wanted.includes('lrp') ? await applicationHere(host) : undefined;
   const ended = new AbortController();
-  const late = () => new SkepError('Timeout', 'no server answers');
+  const late = () => new SkepError('Timeout', 'no server is responding');
   return await withDeadline(io.clock, patienceMs, ended.signal, late, async (signal): Promise<Row[]> => {
     const kind = wanted.find((one) => one === 'secret' || one === 'file');
     if (kind !== undefined) {

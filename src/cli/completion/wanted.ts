@@ -12,7 +12,7 @@ export type Wanted = NameKind | 'secret' | 'file' | 'ctx' | 'path';
 /** By the name of an argument, a flag or a noun. */
 const byName = new Map<string, Wanted>([
   ...([...nameKinds, 'secret', 'ctx'] as const).map((kind) => [kind, kind] as const),
-  ...['cell', 'cells', 'hosts', 'server', 'servers'].map((name) => [name, 'host'] as const),
+  ...['cell', 'hosts', 'server', 'servers'].map((name) => [name, 'host'] as const),
   ...['like', 'in', 'same-cell-as', 'not-with'].map((name) => [name, 'lrp'] as const),
   ['application', 'app'],
   ['down', 'app'],

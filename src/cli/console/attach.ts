@@ -10,10 +10,12 @@ import { tidyTerminal } from './session.ts';
 import { joinConsole } from './terminal.ts';
 
 const manual = `
-Shows what the main process of an instance writes from now on. With -i, it gets what you
-type. Ctrl-C, or Ctrl-] and Enter, leaves the process running. The end of standard input
-does not end the command, because an answer may still come. For older output: skep logs.
-An instance that runs with --tty gets every other key at once, also Ctrl-D.
+Streams new output from the instance's main process. For earlier output, use 'skep logs'.
+With -i, your input is sent to the process, and the command stays attached after end of
+input so that you can see any response.
+
+To detach and leave the process running, press Ctrl-C, or Ctrl-] followed by Enter. If the
+instance was started with --tty, all other keys are sent immediately, including Ctrl-D.
 
 Examples:
   $ skep attach hello/0
@@ -21,9 +23,9 @@ Examples:
 
 export function attachCommand(host: Host): Command {
   const command = new Command('attach')
-    .description('Shows the output of an instance and, with -i, passes your input to it.')
-    .argument('<name>', 'NAME of an LRP, or NAME/INDEX')
-    .option('-i, --interactive', 'pass standard input on')
+    .description("Attaches to an instance's output and, with -i, its input.")
+    .argument('<name>', 'service name or NAME/INDEX')
+    .option('-i, --interactive', 'attach standard input')
     .details(manual)
     .action((name: string, flags: { interactive?: boolean }) =>
       runCli(host, command, (cli) => attach(cli, name, flags.interactive === true)),

@@ -19,12 +19,14 @@ interface Flags {
 }
 
 const manual = `
-Starts bash, ash or sh, or the COMMAND. If this terminal goes away, or after Ctrl-] d, the
-shell runs on for ten minutes: come back to it with --session. Ctrl-] x ends it. Ctrl-]
-twice sends Ctrl-]. Several people may use the same console; --watch only looks.
-NAME alone means the running instance with the lowest index, or the task of that name. If
-an LRP and a task have the same name, task:NAME means the task. The exit status is that of
-the program; 255 means that the connection failed.
+Runs COMMAND, or a shell (bash, ash or sh). If you disconnect, or detach with Ctrl-] d, the
+session keeps running for ten minutes and you can reattach with --session. Press Ctrl-] x to
+close it, or Ctrl-] twice to send a literal Ctrl-]. Several users can share a console, and
+--watch attaches read-only.
+
+NAME selects the running instance with the lowest index, or a task. If a service and a task
+share a name, use task:NAME for the task. The command returns the program's exit status, or
+255 if the connection fails.
 
 Examples:
   $ skep console hello
@@ -37,13 +39,13 @@ Examples:
 
 export function consoleCommand(host: Host): Command {
   const command = new Command('console')
-    .description('Opens a shell in an instance or a task, or comes back to one.')
+    .description('Opens a shell in an instance or task, or reattaches to an existing session.')
     .usage('[OPTIONS] NAME[/INDEX] [-- COMMAND ARGUMENTS…]')
-    .argument('[name]', 'NAME of an LRP or a task, or NAME/INDEX')
-    .argument('[command...]', 'what to run (default: a login shell)')
-    .option('--session <id>', 'come back to this console; skep console ls lists them')
-    .option('--watch', 'with --session: only look, do not type')
-    .option('--user <user>', "run it as this user (default: the instance's user)")
+    .argument('[name]', 'service, task or NAME/INDEX')
+    .argument('[command...]', 'command to run (default: a login shell)')
+    .option('--session <id>', 'reattach to a session listed by skep console ls')
+    .option('--watch', 'attach to --session in read-only mode')
+    .option('--user <user>', "run as this user (default: the instance's user)")
     .details(manual)
     .action((name: string | undefined, args: string[], flags: Flags) =>
       runCli(host, command, (cli) => run(cli, name, args, flags), { forwardsInterrupt: true }),

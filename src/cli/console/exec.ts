@@ -35,16 +35,20 @@ interface Flags {
 const argMaxBytes = 128 * 1024;
 
 const manual = `
-NAME alone means the running instance with the lowest index. Without a command, and on a
-terminal, it starts a shell as with -it. The exit status is that of the command; 255 means
-that the connection failed. Without -t, the command gets Ctrl-C and other signals. If it
-ignores them, press Ctrl-C three times: skep gives up with status 130. For a shell that
-survives this terminal: skep console.
+NAME selects the running instance with the lowest index. If you omit the command in a
+terminal, Skep starts a shell as if you had passed -it. For a shell that survives a
+disconnect, use 'skep console'.
 
-With the short name of a service it behaves like Compose: it passes the input, and gives a
-terminal if you have one. Flags behind the command are its own, except -i, -t, --user and the
-options of every command. Put -- before the command to pass those on too. With a short name,
-skep refuses one of those behind the command, and runs nothing.
+Skep returns the command's exit status, or 255 if the connection fails. Without -t, Ctrl-C
+and other signals are forwarded to the command. If it ignores them, press Ctrl-C three times
+to exit with status 130.
+
+With a short service name (db rather than shop_db), exec behaves as in Compose: it attaches
+standard input, and allocates a TTY if you are in a terminal.
+
+Flags after the command are passed to it, except for -i, -t, --user and Skep's global
+options. To pass those too, put -- before the command. With a short service name, using one
+of them after the command without -- is an error, and nothing runs.
 
 Examples:
   $ skep exec -it hello
@@ -85,18 +89,18 @@ export function execCommand(host: Host): Command {
   const command = new ExecCommand(host)
     .description('Runs a command in a running instance.')
     .usage('[OPTIONS] NAME[/INDEX][:SIDECAR] [--] [COMMAND ARGUMENTS…]')
-    .argument('<name>', 'NAME of an LRP or a task, or NAME/INDEX; with :SIDECAR, that sidecar of it')
-    .argument('[command...]', 'what to run (default: sh)')
+    .argument('<name>', 'service, task or NAME/INDEX; append :SIDECAR to select a sidecar')
+    .argument('[command...]', 'command to run (default: sh)')
     .option('-i, --interactive', 'pass standard input to the command')
-    .option('-t, --tty', 'give the command a terminal')
-    .addOption(new Option('-T', 'pass standard input, and give no terminal').conflicts('tty'))
-    .option('-u, --user <user>', "run it as this user (default: the instance's user)")
+    .option('-t, --tty', 'allocate a pseudo-TTY')
+    .addOption(new Option('-T', 'attach standard input without allocating a TTY').conflicts('tty'))
+    .option('-u, --user <user>', "run as this user (default: the instance's user)")
     .option(
       '-e, --env <name=value>',
-      'set an environment variable; NAME alone takes the value from your shell',
+      'set an environment variable; omit the value to take it from your shell',
       collect,
     )
-    .option('-w, --workdir <path>', "run it in this directory (default: the instance's)")
+    .option('-w, --workdir <path>', "working directory (default: the instance's)")
     .details(manual)
     .action(async (name: string, args: string[], flags: Flags): Promise<void> => {
       if (flags.isShortName === true && flags.taken.length > 0)

@@ -25,12 +25,14 @@ import { serverPass } from '../server-pass.ts';
 import { pickAnyContainer } from './pick-instance.ts';
 
 const manual = `
-It listens on ${forwardHost} until Ctrl-C. PORT is any TCP port in the container, published or
-not. LOCAL:PORT names another port on this machine, and :PORT takes any free one. Without
-PORT it takes the only port of the service; one below 1024 gets a local port 8000 higher.
-With NAME alone, each connection goes to the ready instance with the lowest index. When an
-instance is replaced or a server is lost, its connections are reset, and new ones wait up
-to a minute for the next. It needs the role console.
+Listens on ${forwardHost} until you press Ctrl-C. PORT can be any TCP port in the container, even an
+unpublished one. Use LOCAL:PORT to choose the local port, or :PORT to pick a free one. You
+can omit PORT if the service has only one. If that port is below 1024, Skep adds 8000 to get
+the local port.
+
+Unless you specify an index, connections go to the ready instance with the lowest index. If
+the instance is replaced or a server fails, open connections are reset and new ones wait up
+to a minute for a replacement. This command requires the console role.
 
 Examples:
   $ skep forward db
@@ -40,9 +42,9 @@ Examples:
 
 export function forwardCommand(host: Host): Command {
   const command = new Command('forward')
-    .description('Forwards ports of this machine to a service, an instance or a task.')
+    .description('Forwards local ports to a service, instance or task.')
     .usage('[OPTIONS] NAME[/INDEX] [[LOCAL:]PORT…]')
-    .argument('<name>', 'NAME of an LRP or a task, or NAME/INDEX')
+    .argument('<name>', 'service, task or NAME/INDEX')
     .argument('[ports...]', 'PORT, LOCAL:PORT or :PORT')
     .details(manual)
     .action((name: string, ports: string[]) =>

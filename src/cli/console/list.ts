@@ -16,17 +16,17 @@ import type { Host } from '../io.ts';
 import { findLrp, listInstances } from '../lookup.ts';
 
 const closeManual = `
-The program gets SIGHUP, and SIGKILL two seconds later. Everybody who is connected sees who
-closed it.
+The process receives SIGHUP, followed by SIGKILL two seconds later. All attached users are
+told who closed the console.
 
 Example:
   $ skep console close host-4.x7f3k2`;
 
 export function consoleCloseCommand(host: Host): Command {
   const command = new Command('close')
-    .summary('end a console')
-    .description('Ends a console and the program in it.')
-    .argument('<id>', 'id of the console, as `skep console ls` shows it')
+    .summary('close a console')
+    .description('Closes a console and terminates its process.')
+    .argument('<id>', 'console ID, as shown by `skep console ls`')
     .details(closeManual)
     .action((id: string) => runCli(host, command, (cli) => close(cli, id)));
   return withGlobals(command);
@@ -39,8 +39,8 @@ async function close(cli: Cli, id: string): Promise<undefined> {
 }
 
 const manual = `
-A cell keeps a console for ten minutes after the last person has left it. LOOKING is how
-many are connected.
+A console stays open for ten minutes after the last user detaches. LOOKING is the number of
+attached users.
 
 Examples:
   $ skep console ls
@@ -50,9 +50,9 @@ Examples:
 export function consoleListCommand(host: Host): Command {
   const command = new Command('ls')
     .summary('list consoles')
-    .description('Lists the consoles of an LRP, of a cell, or of the whole cluster.')
-    .argument('[name]', 'NAME of an LRP, or NAME/INDEX')
-    .addOption(new Option('--host <name>', 'only consoles of this cell').formerly('--cell'))
+    .description('Lists the consoles for a service, a host or the whole cluster.')
+    .argument('[name]', 'service name or NAME/INDEX')
+    .addOption(new Option('--host <name>', 'only list consoles on this host').formerly('--cell'))
     .details(manual)
     .watchable()
     .action((name: string | undefined, flags: { cell?: string }) =>

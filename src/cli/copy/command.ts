@@ -23,14 +23,16 @@ interface Flags {
 }
 
 const manual = `
-One side is NAME:PATH, NAME/INDEX:PATH, NAME:SIDECAR:/PATH or task:NAME:PATH. NAME alone
-means the running instance with the lowest index. The paths work as with docker cp: a
-directory that exists gets the source, and of SOURCE/. only the contents. - is a tar on
-standard input or output. Write a local path with a colon as ./a:b.
+Specify the container path as NAME:PATH, NAME/INDEX:PATH, NAME:SIDECAR:/PATH or
+task:NAME:PATH. NAME selects the running instance with the lowest index. Paths work as in
+docker cp: if the destination is an existing directory, the source is copied into it, and
+SOURCE/. copies only the contents. Use - to stream a tar archive through standard input or
+output. If a local path contains a colon, write it as ./a:b.
 
-Modes, times and links stay. Files belong to root in the container, and to you on this
-machine. What you copy outside a volume is gone when the instance is replaced. The exit
-status is 9 when a file changed while it was copied. It needs the role console.
+Permissions, timestamps and links are preserved. Copied files are owned by root in the
+container, or by you locally. Files copied outside a volume are lost when the instance is
+replaced. The exit status is 9 if a file changed during the copy. This command requires the
+console role.
 
 Examples:
   $ skep cp db:/var/lib/postgresql/data/pg_hba.conf .
@@ -42,11 +44,11 @@ export function copyCommand(host: Host): Command {
   const command = new Command('cp')
     .description('Copies files and directories between this machine and a running container.')
     .usage('[OPTIONS] SOURCE TARGET')
-    .argument('<source>', 'a path of this machine, NAME:PATH, or -')
-    .argument('<target>', 'a path of this machine, NAME:PATH, or -')
-    .option('-a, --archive', 'keep the owners; on this machine that needs root')
+    .argument('<source>', 'local path, NAME:PATH or -')
+    .argument('<target>', 'local path, NAME:PATH or -')
+    .option('-a, --archive', 'preserve ownership; requires root when copying to this machine')
     .option('-L, --follow-link', 'if SOURCE is a symbolic link, copy what it points to')
-    .option('--chown <uid:gid>', 'give the files in the container to this user and group, as numbers')
+    .option('--chown <uid:gid>', 'numeric user and group IDs for the files in the container')
     .details(manual)
     .action((source: string, target: string, flags: Flags) =>
       runCli(host, command, (cli) => copy(cli, source, target, flags)),

@@ -13,8 +13,8 @@ type Deed = string | { readonly hint: string };
 const change = (verb: string) => ({
   lrp: `${verb} NAME`,
   app: `-p NAME ${verb} .`,
-  volume: { hint: `for what mounts it: skep ${verb} LRPS` },
-  route: { hint: `for what answers there: skep ${verb} LRPS` },
+  volume: { hint: `specify the services that mount it: skep ${verb} LRPS` },
+  route: { hint: `specify the services behind it: skep ${verb} LRPS` },
 });
 
 const deeds = {
@@ -57,16 +57,16 @@ const deeds = {
   edit: {
     lrp: 'edit lrp:NAME',
     app: 'edit app:NAME',
-    schedule: { hint: 'options change it: skep schedule set -h' },
+    schedule: { hint: 'to change a schedule, see: skep schedule set -h' },
     host: { hint: 'to change its labels: skep host label NAME KEY=VALUE' },
-    volume: { hint: 'for what mounts it: skep edit LRPS' },
-    route: { hint: 'options change it: skep route set -h' },
+    volume: { hint: 'specify a service that mounts it: skep edit LRPS' },
+    route: { hint: 'to change a route, see: skep route set -h' },
   },
   shell: {
     lrp: 'console NAME',
     task: 'console task:NAME',
     host: 'host shell NAME',
-    app: { hint: 'name one of its services: skep ps --app NAME' },
+    app: { hint: 'specify one of its services; to list them: skep ps --app NAME' },
     volume: 'console LRP',
     route: 'console LRP',
   },
@@ -77,34 +77,34 @@ const deeds = {
   },
   stop: {
     ...change('stop'),
-    task: { hint: 'to end it: skep cancel task:NAME' },
-    host: { hint: 'to move everything away: skep host drain NAME' },
-    schedule: { hint: 'to start no more runs: skep pause schedule:NAME' },
+    task: { hint: 'to cancel it: skep cancel task:NAME' },
+    host: { hint: 'to move its workloads to other hosts: skep host drain NAME' },
+    schedule: { hint: 'to suspend future runs: skep pause schedule:NAME' },
   },
   start: {
     ...change('start'),
-    host: { hint: 'to end its drain: skep host undrain NAME' },
-    schedule: { hint: 'to run it now: skep schedule run NAME. To end a pause: skep resume schedule:NAME' },
+    host: { hint: 'to return it to service: skep host undrain NAME' },
+    schedule: { hint: 'to run it now: skep schedule run NAME. To resume it: skep resume schedule:NAME' },
   },
   pause: {
     lrp: 'pause lrp:NAME',
     schedule: 'schedule pause NAME',
     app: 'app pause NAME',
-    host: { hint: 'to place nothing new there: skep host cordon NAME' },
+    host: { hint: 'to mark it as unschedulable: skep host cordon NAME' },
   },
   resume: {
     lrp: 'resume lrp:NAME',
     schedule: 'schedule resume NAME',
     app: 'app resume NAME',
-    host: { hint: 'to open it for new work: skep host uncordon NAME' },
+    host: { hint: 'to mark it as schedulable: skep host uncordon NAME' },
   },
   cancel: {
     lrp: 'cancel lrp:NAME',
     task: 'task cancel NAME',
     host: 'host undrain NAME',
     volume: 'volume cancel NAME',
-    schedule: { hint: 'name the task of its run: skep schedule show NAME' },
-    app: { hint: 'to return to its last revision: skep rollback --app NAME' },
+    schedule: { hint: 'cancel the running task instead; to find it: skep schedule show NAME' },
+    app: { hint: 'to roll back to the previous revision: skep rollback --app NAME' },
   },
 } satisfies Record<string, Partial<Record<NameKind, Deed>>>;
 
@@ -118,15 +118,15 @@ export const kindsOfVerb = (verb: AnyNameVerb): NameKind[] =>
 /** Throws `ResourceNotFound` with a command that fits, if the verb does nothing for such a thing. */
 export function commandFor(verb: AnyNameVerb, { kind, name, index, lrps = [] }: Named): string[] {
   const ofVerb: Partial<Record<NameKind, Deed>> = deeds[verb];
-  const show = `to see it: skep show ${shellWord(`${kind}:${name}`)}`;
+  const show = `for details: skep show ${shellWord(`${kind}:${name}`)}`;
   const deed = ofVerb[kind] ?? { hint: show };
   const text = typeof deed === 'string' ? deed : deed.hint;
   const thing = `the ${kindWord(kind)} ${name}`;
   if (/ LRPS?$/.test(text) && lrps.length === 0)
-    throw new SkepError('ResourceNotFound', `no LRP uses ${thing}`, { hint: show });
+    throw new SkepError('ResourceNotFound', `no service uses ${thing}`, { hint: show });
   if (text.endsWith(' LRP') && lrps.length > 1)
-    throw new SkepError('InvalidRequest', `${thing} has several LRPs: ${someOf(lrps, 10)}`, {
-      hint: `name one: skep ${verb} ${lrps[0]}`,
+    throw new SkepError('InvalidRequest', `${thing} is used by several services: ${someOf(lrps, 10)}`, {
+      hint: `specify one: skep ${verb} ${lrps[0]}`,
     });
   const whole = index === undefined ? name : `${name}/${index}`;
   const words = text

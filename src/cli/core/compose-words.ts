@@ -65,50 +65,54 @@ const guesses: Readonly<Record<string, string>> = {
 };
 
 const commands: Readonly<Record<string, string>> = {
-  apply: 'skep up runs or changes what a Compose file describes',
-  build: 'skep up builds what has changed, and skep up --pull builds everything again',
-  compose: "leave that word out: 'skep up' and 'skep logs' work in the directory of a Compose file",
-  config: 'skep up --check prints what Skep reads, and skep export NAME what runs',
-  create: 'skep up creates and starts; skep up --plan only shows what it would do',
-  env: 'skep update NAME --env KEY=VALUE sets a variable, and skep edit NAME has them all',
-  get: 'a plural lists: skep apps, skep hosts, skep volumes. skep ps lists what runs',
-  kill: 'skep stop NAME stops it. To send a signal: skep exec NAME kill -HUP 1',
-  ls: 'skep apps lists the applications, and skep ps what runs',
+  apply: 'use skep up to deploy or update a Compose file',
+  build: 'skep up builds changed images, and skep up --pull rebuilds all of them',
+  compose: "omit \"compose\": run 'skep up' or 'skep logs' in the directory that contains your Compose file",
+  config: 'use skep up --check to print the parsed configuration, or skep export NAME for the deployed one',
+  create: 'use skep up to create and start services, or skep up --plan for a preview',
+  env: 'use skep update NAME --env KEY=VALUE to set a variable, or skep edit NAME to edit them all',
+  get: 'to list resources, use skep ps, skep apps, skep hosts or skep volumes',
+  kill: 'use skep stop NAME to stop a service. To send a signal: skep exec NAME kill -HUP 1',
+  ls: 'use skep apps to list applications, or skep ps to list services',
 
-  port: 'skep services lists the ports, and skep forward NAME PORT brings one to this machine',
-  pull: 'skep up --pull asks the registries for newer images, and updates to them',
-  push: 'skep up sends what it builds to the cells; for another image: skep image push IMAGE',
+  port: 'use skep services to list ports, or skep forward NAME PORT to access one locally',
+  pull: 'use skep up --pull to pull and deploy newer images',
+  push: 'skep up pushes the images it builds to the hosts. For other images, use skep image push IMAGE',
   rollout:
     'use skep history, rollback, restart, pause or resume. To follow an update: skep update --watch NAME',
   service: 'use skep run, ps, update or rm to manage services',
-  stack: 'skep up -f FILE runs a stack file, skep apps lists what runs, and skep down NAME removes it',
+  stack: 'use skep up -f FILE to deploy a stack, skep apps to list stacks, and skep down NAME to remove one',
   system: 'skep volumes and skep images show disk usage, and skep image prune removes unused images',
-  unpause: 'Skep freezes no container. skep start NAME starts what skep stop has stopped',
-  watch: 'Skep watches no directory. Type skep up after a change: it builds and replaces only what differs',
+  unpause: 'Skep has no command to freeze containers. To start a stopped service, use skep start NAME',
+  watch:
+    'Skep does not watch files. Run skep up after a change to rebuild and redeploy only the affected services',
 };
 
-const deleteVolumes = 'skep down deletes no data. Afterwards, delete each volume: skep volume rm APP/VOLUME';
-const likeService = 'to run a command like a service, once: skep task run --like SERVICE -- COMMAND';
-const recreate = 'skep restart replaces the containers: all of the application, or those of one SERVICE';
-const oneInstance = 'write NAME/INDEX, such as web/1; Skep counts from 0';
+const deleteVolumes =
+  'skep down never deletes data. Remove each volume afterwards: skep volume rm APP/VOLUME';
+const likeService =
+  "to run a one-off command with a service's configuration: skep task run --like SERVICE -- COMMAND";
+const recreate =
+  "use skep restart to recreate all of the application's containers, or skep restart SERVICE for one service";
+const oneInstance = 'use NAME/INDEX, such as web/1; indexes start at 0';
 export const pullAlone =
-  '--pull takes no value. It asks the registries for newer images; without it, Skep pulls only what is missing';
+  '--pull takes no value. It checks for newer images; without it, Skep pulls only missing images';
 const grace =
-  'the time to stop belongs to the service: stop_grace_period in its file, or --stop-grace of skep update';
+  'set the stop timeout on the service, with stop_grace_period in the Compose file or skep update --stop-grace';
 
 /** By the command and the flag. */
 const flags: Readonly<Record<string, string>> = {
   'cp --index': oneInstance,
-  'cp --all': 'copy to each instance, as NAME/INDEX:PATH',
-  'cp -r': 'a directory needs no flag',
+  'cp --all': 'copy to each instance separately, using NAME/INDEX:PATH',
+  'cp -r': 'directories are always copied recursively',
   'down -t': grace,
   'down -v': deleteVolumes,
   'down --volumes': deleteVolumes,
-  'down --rmi': 'cells remove unused images by themselves; for a pushed one: skep image rm IMAGE',
+  'down --rmi': 'hosts remove unused images automatically. To remove a pushed image: skep image rm IMAGE',
   'down -f': 'put it before the command: skep -f FILE down',
-  'down -p': 'name the application: skep down NAME',
+  'down -p': 'pass the application as an argument: skep down NAME',
   'exec -d':
-    'skep console NAME -- COMMAND runs on for ten minutes after you leave. For longer: skep task run --like NAME -d',
+    'skep console NAME -- COMMAND keeps running for ten minutes after you detach. For longer jobs: skep task run --like NAME -d',
   'exec --index': oneInstance,
   'logs --index': oneInstance,
 
@@ -122,11 +126,12 @@ const flags: Readonly<Record<string, string>> = {
   'up --force-recreate': recreate,
   'up --always-recreate-deps': recreate,
 
-  'up --no-build': 'Skep builds only what has changed. To build nothing, name an image in place of build',
-  'up --no-deps': 'Skep leaves a dependency alone unless its lines have changed; --plan shows that',
-  'up --no-recreate': 'Skep replaces only services whose lines have changed; --plan shows them',
+  'up --no-build':
+    'Skep builds only what has changed. To skip building, replace "build" with "image" in the Compose file',
+  'up --no-deps': 'Skep updates a dependency only if its configuration has changed; use --plan to check',
+  'up --no-recreate': 'Skep recreates only services whose configuration has changed; use --plan to list them',
   'up --pull': pullAlone,
-  'up --scale': 'set scale in the file, or type skep scale SERVICE N afterwards',
+  'up --scale': 'set "scale" in the Compose file, or run skep scale SERVICE N afterwards',
   'up --wait-timeout': 'use --timeout, such as --timeout 90s',
 };
 

@@ -62,7 +62,7 @@ export function withOwnServers(context: Context, own: readonly string[]): Contex
 export function parseContext(
   text: string,
   from: string,
-  hint = 'a context is the file that `skep user add NAME --role ROLE --file FILE` writes',
+  hint = 'create a context file with `skep user add NAME --role ROLE --file FILE`',
 ): Context {
   let json: unknown;
   try {
@@ -73,14 +73,14 @@ export function parseContext(
   const parsed = contextSchema.safeParse(json);
   if (parsed.success) return parsed.data;
   const field = parsed.error.issues[0]?.path.join('.');
-  const reason = field ? `"${field}" is missing or wrong` : 'it is not a JSON object';
-  throw new SkepError('InvalidConfig', `${from} is not a context: ${reason}`, { hint });
+  const reason = field ? `"${field}" is missing or invalid` : 'it is not a JSON object';
+  throw new SkepError('InvalidConfig', `${from} is not a valid context: ${reason}`, { hint });
 }
 
 /** Throws `InvalidRequest` for a name that is not safe as a file name. */
 export function checkContextName(name: string): string {
   if (/^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$/.test(name)) return name;
-  throw new SkepError('InvalidRequest', `${JSON.stringify(name)} cannot be the name of a context`, {
-    hint: 'a name begins with a letter or digit and holds only letters, digits, ".", "_" and "-"',
+  throw new SkepError('InvalidRequest', `invalid context name ${JSON.stringify(name)}`, {
+    hint: 'names must start with a letter or digit and contain only letters, digits, ".", "_" and "-"',
   });
 }

@@ -17,19 +17,19 @@ export const exitCodes = {
 /** Status and meaning, in the order in which help lists them. */
 export const exitMeanings: readonly (readonly [string, string])[] = [
   ['0', 'done'],
-  ['1', 'the operation failed, or an instance crashes'],
-  ['2', 'wrong usage, or a name that may mean several things'],
+  ['1', 'the operation failed, or an instance is crashing'],
+  ['2', 'invalid usage or ambiguous name'],
   ['3', 'not found'],
-  ['4', 'refused: it exists already, conflicts, or is in the wrong state'],
-  ['5', 'cannot be placed: not enough capacity'],
-  ['6', 'timed out while waiting; the work continues'],
+  ['4', 'rejected: already exists, conflicts, or is in the wrong state'],
+  ['5', 'cannot be scheduled: not enough capacity'],
+  ['6', 'timed out while waiting; the operation continues'],
   ['7', 'cannot reach the cluster'],
   ['8', 'not authorised'],
-  ['9', 'only partly done; standard error says what failed'],
+  ['9', 'partially completed; see standard error for details'],
   ['10', 'cancelled at a prompt'],
-  ['11', '--plan of an application: something would change'],
-  ['128+N', 'ended by signal N'],
-  ['exec', 'the exit status of the remote command; 255 when the connection failed'],
+  ['11', '--plan found changes to an application'],
+  ['128+N', 'terminated by signal N'],
+  ['exec', "the remote command's exit status, or 255 if the connection failed"],
 ];
 
 export function exitCodeOf(code: ErrorCode): number {

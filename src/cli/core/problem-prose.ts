@@ -20,6 +20,6 @@ export function groupLines({ cause, effects, ways }: ProblemGroup, paint: Paint)
     if (way.loses !== undefined)
       lines.push(`           ${paint('yellow', `loses ${escapeText(way.loses)}`)}`);
   }
-  if (ways.length > shownMax) lines.push(`         ${ways.length - shownMax} more ways: skep ui`);
+  if (ways.length > shownMax) lines.push(`         ${ways.length - shownMax} more options: skep ui`);
   return lines;
 }

@@ -72,8 +72,8 @@ test('status tells how far each restart is, and why one has stopped', () => {
   const drain = { ...web, kind: 'drain', name: 'host-a' };
   const lines = statusLines(status({ changes: [web, drain, db] }), now, plain);
   expect(lines.filter((line) => line.includes('asked for'))).toEqual([
-    'Restart    web: 2 of 5 instances new, asked for 3m ago by ann',
-    `Restart    db: 0 of 1 instance new, asked for 3m ago by ann; it stopped: ${problem}`,
+    'Restart    web: 2 of 5 instances replaced, requested 3m ago by ann',
+    `Restart    db: 0 of 1 instance replaced, requested 3m ago by ann; stopped: ${problem}`,
   ]);
 });
 
@@ -99,7 +99,7 @@ test('why of one instance says it once, and what happened newest first', () => {
     'web/0  running for 5s',
     `  ${summary}`,
     '',
-    'What happened, newest first',
+    'Events, newest first',
     '       1s ago  lrp.desired  web/0: last',
     '       9s ago  lrp.desired  web/0: first',
   ]);
@@ -146,7 +146,7 @@ describe('standing prose', () => {
   test('the sentence, the rules and the scores; what the cluster said is escaped', () => {
     const lines = scoreLines(standing, plain);
     expect(lines.slice(1, 5)).toEqual([
-      'Where it is',
+      'Placement',
       '  no other cell could take it',
       '  It asks for: tag gpu',
       '  1 of 3 cells could take it: the lower score wins:',
@@ -195,7 +195,7 @@ test('what has no place: each cell and what it lacks, and what helps', () => {
     '  host-d   12G     2G  -',
     '  host-e     -      -  lost 2m ago; search/0 ran here',
     '',
-    'Any of these helps',
+    'Possible fixes',
     '  host-e comes back: search/0 runs there again',
     '  it asks for 12G: it starts on host-d: skep update search -m 12288',
     '  a larger cell joins: 14G free are enough',

@@ -26,7 +26,7 @@ export function scoreLines(standing: PlacementScores, paint: Paint): string[] {
   const { ranking } = standing;
   const table = renderTable(scoreColumns(ranking), ranking, { headers: true, wide: true });
   const lines = [...scoreSentences(standing).map((text) => escapeText(text)), ...table];
-  return ['', paint('bold', 'Where it is'), ...lines.map((line) => `  ${line}`)];
+  return ['', paint('bold', 'Placement'), ...lines.map((line) => `  ${line}`)];
 }
 
 /**
@@ -53,11 +53,15 @@ export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: num
   }
   if (why.shortfall !== undefined) lines.push('', ...shortfallLines(why.shortfall, now, paint));
   if (why.task !== undefined && why.task.summary !== why.summary)
-    lines.push('', `${paint('bold', 'The task of this name')}`, `  ${indented(spoken(why.task.summary), 2)}`);
+    lines.push(
+      '',
+      `${paint('bold', 'Task with the same name')}`,
+      `  ${indented(spoken(why.task.summary), 2)}`,
+    );
   if (why.task?.hint !== undefined) lines.push(`  ${paint('cyan', 'Try:')} ${indented(why.task.hint, 2)}`);
   if (why.standing !== undefined) lines.push(...scoreLines(why.standing, paint));
   if (why.events.length > 0) {
-    lines.push('', paint('bold', 'What happened, newest first'));
+    lines.push('', paint('bold', 'Events, newest first'));
     for (const event of [...why.events].reverse())
       lines.push(`  ${formatAge(event.at, now).padStart(7)} ago  ${eventText(event)}`);
   }
@@ -68,7 +72,7 @@ export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: num
 function shortfallLines(shortfall: Shortfall, now: number, paint: Paint): string[] {
   const table = renderTable(shortfallColumns(now), shortfall.cells, { headers: true, wide: true });
   const helps = helpLines(shortfall).map(([change, effect]) => `  ${escapeText(`${change}: ${effect}`)}`);
-  return [...table.map((line) => `  ${line}`), '', paint('bold', 'Any of these helps'), ...helps];
+  return [...table.map((line) => `  ${line}`), '', paint('bold', 'Possible fixes'), ...helps];
 }
 
 /** The text above the instances. What is about one instance stands below, with its name and age. */
@@ -120,22 +124,22 @@ export function statusLines(status: Status, now: number, paint: Paint): string[]
   const leads =
     leader === undefined
       ? 'none'
-      : `${leader.server}, since ${formatAge(leader.since, now)}, term ${leader.raftTerm}${status.stale === '' ? '' : '; another server may lead by now'}`;
+      : `${leader.server}, since ${formatAge(leader.since, now)}, term ${leader.raftTerm}${status.stale === '' ? '' : '; the leader may have changed'}`;
   lines.push(
     '',
     `Cluster    ${escapeText(status.clusterId)}`,
     `Leader     ${escapeText(leads)}`,
-    `Cells      ${cells.present} present${(cells.lost ?? 0) > 0 ? `, ${cells.lost} lost` : ''}${cells.engineDown > 0 ? `, ${cells.engineDown} with their engine down` : ''}`,
+    `Hosts      ${cells.present} present${(cells.lost ?? 0) > 0 ? `, ${cells.lost} lost` : ''}${cells.engineDown > 0 ? `, ${cells.engineDown} with their engine down` : ''}`,
     ...(status.survives === undefined
       ? []
       : [`Survives   ${escapeText(survivesText(status.survives, status.servers))}`]),
     ...(status.totalLoss === undefined
       ? []
-      : [`Backup     a loss of all hosts would cost ${escapeText(status.totalLoss)}`]),
+      : [`Backup     if all hosts failed, you would lose ${escapeText(status.totalLoss)}`]),
     ...quorumLines(status, now),
     ...rebalanceLines(status, now),
     ...restartLines(status, now),
-    `LRPs       ${plural(lrps.desired, 'LRP')}, ${lrps.instancesRunning} of ${plural(lrps.instancesDesired, 'instance')} running${lrps.completed ? `, ${lrps.completed} completed` : ''}${trouble(status)}`,
+    `Services   ${plural(lrps.desired, 'service')}, ${lrps.instancesRunning} of ${plural(lrps.instancesDesired, 'instance')} running${lrps.completed ? `, ${lrps.completed} completed` : ''}${trouble(status)}`,
     `Tasks      ${tasks.pending} pending, ${tasks.running} running, ${tasks.completed} completed`,
     `Answered   by ${escapeText(status.server)} ${escapeText(status.version)} at revision ${status.revision}`,
     '',
@@ -154,15 +158,15 @@ function rebalanceLines({ rebalance }: Status, now: number): string[] {
   if (rebalance === undefined) return [];
   const { by, at, asked, left } = rebalance;
   return [
-    `Rebalance  ${left} of ${plural(asked, 'move')} left, asked for ${formatAge(at, now)} ago by ${escapeText(by)}`,
+    `Rebalance  ${left} of ${plural(asked, 'move')} left, requested ${formatAge(at, now)} ago by ${escapeText(by)}`,
   ];
 }
 
 function restartLines({ changes = [] }: Status, now: number): string[] {
   return changes.flatMap(({ kind, name, done, of, by, at, problem }) => {
     if (kind !== 'restart') return [];
-    const why = problem === undefined ? '' : `; it stopped: ${problem}`;
-    const text = `${name}: ${done} of ${plural(of, 'instance')} new, asked for ${formatAge(at, now)} ago by ${by}${why}`;
+    const why = problem === undefined ? '' : `; stopped: ${problem}`;
+    const text = `${name}: ${done} of ${plural(of, 'instance')} replaced, requested ${formatAge(at, now)} ago by ${by}${why}`;
     return [`Restart    ${escapeText(text)}`];
   });
 }
@@ -174,7 +178,7 @@ const serverColumns = (now: number): Column<Server>[] => [
   {
     title: 'STATE',
     cell: ({ health, isBehind, agentProblem }) =>
-      `${isBehind === true ? 'cut off' : health}${agentProblem === undefined ? '' : ', agent away'}`,
+      `${isBehind === true ? 'cut off' : health}${agentProblem === undefined ? '' : ', agent down'}`,
   },
   { title: 'ADDRESS', cell: ({ apiAddress, outerAddress }) => outerAddress ?? apiAddress },
   { title: 'VERSION', cell: ({ version }) => version },
@@ -189,7 +193,7 @@ const serverColumns = (now: number): Column<Server>[] => [
 
 function trouble({ lrps }: Status): string {
   const parts = [
-    lrps.unplaced > 0 ? `${lrps.unplaced} without a place` : '',
+    lrps.unplaced > 0 ? `${lrps.unplaced} unschedulable` : '',
     lrps.crashed > 0 ? `${lrps.crashed} crashed` : '',
     lrps.suspect > 0 ? `${lrps.suspect} suspect` : '',
   ].filter((part) => part !== '');

@@ -82,7 +82,7 @@ const sizeWithUnit = /^(\d{1,15}(?:\.\d{1,9})?)(?:(b)|([kmgt])(?:i?b)?)$/i;
 export function parseMebibytes(what: string, text: string): number {
   const [, amount, byte, unit = byte ?? ''] = sizeWithUnit.exec(text) ?? [];
   const mb = wholeMb.test(text) ? Number(text) : Number(amount) * (sizeUnitsMb[unit.toLowerCase()] ?? 0);
-  if (mb > 0 && mb < 1) throw wrongValue(what, text, 'at least 1 MiB, which is 1M');
+  if (mb > 0 && mb < 1) throw wrongValue(what, text, 'at least 1 MiB (1M)');
   if (!Number.isSafeInteger(Math.ceil(mb))) {
     throw wrongValue(what, text, 'a size such as 256M, 1.3G, or 256 for 256 MiB');
   }

@@ -87,13 +87,13 @@ function lrpState({ desired, counts, rollout, pull, step }: LrpView): string {
   if (parts.length > 0) return parts.join(', ');
   const range = desired.autoscale && `, autoscale ${desired.autoscale.min}..${desired.autoscale.max}`;
   if (desired.instances > 0) return `running${range ?? ''}`;
-  return desired.everyCell === true ? 'no cell fits' : 'stopped';
+  return desired.everyCell === true ? 'no eligible host' : 'stopped';
 }
 
 /** What an update does now, in a word or two. */
 export function updateWord(phase: string | undefined): string {
   if (phase === 'returning') return 'rolling back';
-  return phase === 'paused' || phase === 'canary' ? 'update waits' : 'updating';
+  return phase === 'paused' || phase === 'canary' ? 'update waiting' : 'updating';
 }
 
 /** What the instance runs. The first definition has no number in its record. */
@@ -148,24 +148,24 @@ export function instanceReason(lrp: InstanceView, now: number): string {
   if (lrp.retire !== undefined) return lrp.retire.reason;
   if (lrp.step !== undefined) return lrp.step;
   if (lrp.pulling !== undefined) return pullingWords(lrp.pulling);
-  if (lrp.presence === 'SUSPECT' && isBound(lrp)) return 'its cell is away';
-  if (lrp.presence === 'SUSPECT') return 'its cell is lost; it stops when its replacement runs';
-  if (lrp.presence === 'EVACUATING') return 'it stops when its replacement is ready';
+  if (lrp.presence === 'SUSPECT' && isBound(lrp)) return 'its host is down';
+  if (lrp.presence === 'SUSPECT') return 'its host is lost; will stop once its replacement is running';
+  if (lrp.presence === 'EVACUATING') return 'will stop once its replacement is ready';
   if (lrp.state === 'UNCLAIMED' && lrp.placementError !== undefined) {
     const { nearest, message } = lrp.placementError;
     return nearest === undefined
       ? message
-      : `${message} (nearest: ${nearest.cellId}, lacks ${nearest.lacks})`;
+      : `${message} (closest match: ${nearest.cellId}, missing ${nearest.lacks})`;
   }
   if (lrp.state === 'RUNNING' && !lrp.routable)
     return lrp.checkOutput ?? 'its readiness check has not passed yet';
   if (lrp.endedSidecars !== undefined) return endedSidecarsText(lrp);
   if (lrp.state !== 'CRASHED') return lrp.crashCount === 0 ? '' : `last crash: ${lastCrashText(lrp)}`;
-  if (lrp.isFinal === true) return `${lastCrashText(lrp)}; not repeated without asking`;
+  if (lrp.isFinal === true) return `${lastCrashText(lrp)}; will not be retried automatically`;
   const due = nextStartOf(lrp);
   const next =
     due === undefined
-      ? 'Skep no longer restarts it'
+      ? 'will not be restarted again'
       : due <= now
         ? 'about to restart'
         : `restart in ${formatDuration(due - now)}`;
@@ -224,7 +224,7 @@ function awayCellText(cell: AwayCell, title: string, now: number): string {
       return cellId;
     case 'STATE':
       if (drained !== undefined) return 'drained, off';
-      return isUnheard === true ? 'not heard of' : 'lost';
+      return isUnheard === true ? 'not seen' : 'lost';
     case 'ZONE':
       return zone;
     case 'WHY':
@@ -237,7 +237,7 @@ function awayCellText(cell: AwayCell, title: string, now: number): string {
 function awayReason({ lostAt, drained, isUnheard }: AwayCell, now: number): string {
   if (drained !== undefined) return byWhom(drained);
   const age = formatAge(lostAt, now);
-  return isUnheard === true ? `since the restore, ${age} ago` : `not heard of for ${age}`;
+  return isUnheard === true ? `since the restore, ${age} ago` : `not seen for ${age}`;
 }
 
 /** The state in one lower-case word or two. */
@@ -249,7 +249,7 @@ function cellState({ presence, spec, instances, tasks }: CellView): string {
 
 /** Why Skep places nothing there. */
 function cellReason({ presence, spec }: CellView): string {
-  if (!presence.engine.ok) return presence.engine.reason ?? 'the container engine does not answer';
+  if (!presence.engine.ok) return presence.engine.reason ?? 'the container engine is not responding';
   const set = spec?.drain ?? spec?.cordon;
   if (set !== undefined) return byWhom(set);
   return noNewContainers(presence.troubles) ?? (presence.rootless ? rootlessText(presence.rootless) : '');

@@ -13,9 +13,9 @@ import { followCommand } from './follow.ts';
 import { findFollow, statusCommand, untilSettled } from './status.ts';
 
 const manual = `
-A commit that removes a service, touches data or drops a value waits for 'skep app approve'.
-A commit that has failed is not tried again by itself.
-'skep rollback' and 'skep down' pause the following.
+Commits that remove a service, affect data or drop a configuration value require
+'skep app approve'. Failed commits are not retried automatically. 'skep rollback' and
+'skep down' pause automatic deployments.
 
 Examples:
   $ skep app ls
@@ -33,50 +33,47 @@ export function appCommand(host: Host): Command {
     const command = new Command(word)
       .summary(summary)
       .description(more)
-      .argument('<name>', 'name of the application');
+      .argument('<name>', 'application name');
     return command
       .example('shop')
       .action((name: string, flags: ApplyFlags) => runCli(host, command, (cli) => run(cli, name, flags)));
   };
   const order = (word: 'sync' | 'resume') => async (cli: Cli, name: string, flags: ApplyFlags) =>
     await untilSettled(cli, await steer(cli, name, word), flags);
-  const again = 'It takes back changes by hand, and tries a commit again that has failed.';
+  const again = 'This reverts manual changes and retries a failed commit.';
   const waiting = [
     about(
       'approve',
-      'show the plan of the commit that waits, and apply it',
-      'Shows the plan of the commit that waits, asks, and lets the cluster apply it.',
+      'review and deploy a commit that is awaiting approval',
+      'Shows the plan for the commit that is awaiting approval, and deploys it once you confirm.',
       approve,
     )
-      .option('--plan', 'only show the plan; status 0 for nothing, 11 for changes')
-      .option(
-        '--delete-data',
-        'agree that data goes which an image keeps outside of volumes; else Skep asks',
-      ),
+      .option('--plan', 'preview the changes; exit with 11 if there are any, or 0 if not')
+      .option('--delete-data', 'discard data in anonymous volumes without prompting'),
     about(
       'sync',
-      'apply the newest commit now',
-      `Asks the repository now, and applies its newest commit. ${again}`,
+      'deploy the latest commit now',
+      `Checks the repository now and deploys the latest commit. ${again}`,
       order('sync'),
     ).plannable(),
     about(
       'resume',
-      'end a pause, and apply the newest commit',
-      `Ends a pause, and applies the newest commit. ${again}`,
+      'resume Git deployments and deploy the latest commit',
+      `Resumes automatic deployments and deploys the latest commit. ${again}`,
       order('resume'),
     ).plannable(),
   ];
   const others = [
     about(
       'pause',
-      'apply no commit for now',
-      'Lets the cluster apply no further commit. An apply in progress continues.',
+      'pause automatic deployments from Git',
+      'Pauses automatic deployments from Git. A deployment in progress continues.',
       pause,
     ).plannable(),
     about(
       'unfollow',
-      'stop following; the application runs on',
-      'Ends the following, and deletes its key or token. It asks first.',
+      'stop deploying from Git, leaving the application running',
+      'Stops deploying from the repository and deletes its key or token, after asking for confirmation.',
       unfollow,
     ).plannable(),
   ];

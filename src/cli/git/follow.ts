@@ -35,12 +35,16 @@ interface Flags extends WatchFlags {
 }
 
 const manual = `
-The leader asks the repository, so no port is opened. Only an admin may set this up. A commit
-has the rights of a user for the application: see skep user grant.
-Over SSH, Skep makes a deploy key and prints it. The repository needs it only for reading.
-If the first commit changes what runs, Skep shows its plan and asks. --yes agrees, unless the
-commit removes a service, touches data or drops a value.
-To change a setting, repeat the whole command. The login and the host keys stay.
+The cluster leader polls the repository, so no inbound port is needed. Only admins can set
+this up. Commits are deployed with the permissions of the application's users; see
+'skep user grant'. For SSH URLs, Skep generates and prints a deploy key, which only needs
+read access.
+
+If the first commit would change the running application, Skep shows the plan and asks for
+confirmation. --yes skips the prompt, unless the commit removes a service, affects data or
+drops a configuration value.
+
+To change a setting, run the full command again. Credentials and host keys are preserved.
 
 Examples:
   $ skep app follow shop git@git.example.com:ops/stacks.git shop
@@ -62,30 +66,26 @@ const fieldFlags = {
 
 export function followCommand(host: Host): Command {
   const command = new Command('follow')
-    .summary('apply each new commit of a branch')
-    .description('Lets the cluster ask a git repository, and apply the Compose file of each new commit.')
-    .argument('<name>', 'name of the application')
+    .summary('automatically deploy new commits from a Git branch')
+    .description('Polls a Git repository and deploys the Compose file from each new commit.')
+    .argument('<name>', 'application name')
     .argument('<url>', 'git@HOST:PATH, ssh://git@HOST:PORT/PATH or https://HOST/PATH')
-    .argument('[paths...]', 'a directory of the repository, or Compose files in it (default: its top)')
-    .option('--branch <name>', 'the branch, or a tag (default: main)')
-    .option('--every <duration>', 'how often to ask (default: 1m)', (text) =>
+    .argument('[paths...]', 'directory or Compose files in the repository (default: its root)')
+    .option('--branch <name>', 'branch or tag (default: main)')
+    .option('--every <duration>', 'polling interval (default: 1m)', (text) =>
       parseDurationMs('--every', text),
     )
-    .option(
-      '--env-file <path>',
-      'a file of the repository that counts in place of .env; may be repeated',
-      collect,
-    )
-    .option('--profile <name>', 'also run the services of this profile; may be repeated', collect)
-    .option('--rehearse', 'try each update on a copy of the data first, and apply it only if that passes')
-    .option('--key <file>', 'use this private key for SSH, and make none')
+    .option('--env-file <path>', 'file in the repository to use instead of .env (repeatable)', collect)
+    .option('--profile <name>', 'enable a Compose profile (repeatable)', collect)
+    .option('--rehearse', 'test each update on a copy of the data, and deploy it only if the test passes')
+    .option('--key <file>', 'use this SSH private key instead of generating one')
     .option(
       '--host-key <fingerprint>',
-      "trust the SSH server's key SHA256:… without a question; may be repeated",
+      'trust this SSH host key (SHA256:…) without prompting (repeatable)',
       collect,
     )
-    .option('--token-stdin', 'read a token for HTTPS from standard input')
-    .option('--user <name>', 'the user of the token (default: as before, or git)')
+    .option('--token-stdin', 'read an HTTPS access token from standard input')
+    .option('--user <name>', 'user name for the token (default: the previous value, or git)')
     .option('--ca <file>', 'trust this CA for HTTPS');
   withFollowFlags(command)
     .details(manual)

@@ -38,11 +38,9 @@ export async function findFollow(cli: Cli, name: string): Promise<FollowView> {
 
 export function statusCommand(host: Host): Command {
   const command = new Command('status')
-    .summary('show which commit runs, and what waits or has failed')
-    .description(
-      'Lists the followed repositories. With a name it shows the settings, the deploy key and all reasons.',
-    )
-    .argument('[name]', 'name of an application')
+    .summary('show the deployed commit and any pending or failed ones')
+    .description('Lists tracked repositories. With NAME, shows the settings, deploy key and detailed status.')
+    .argument('[name]', 'application name')
     .action((name: string | undefined) =>
       runCli(host, command, (cli) => (name === undefined ? listAll(cli) : showOne(cli, name))),
     );

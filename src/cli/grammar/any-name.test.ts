@@ -101,7 +101,7 @@ test.each([
 
 test.each([
   ['restart h3', 3, 'to reboot it: skep host reboot h3'],
-  ['stop shop/data -y', 3, 'for what mounts it: skep stop shop_db'],
+  ['stop shop/data -y', 3, 'that mount it: skep stop shop_db'],
   ['cancel dum', 3, 'did you mean "dump"'],
   ['pause web', 3, 'skep stop shop_web stops its instances'],
   ['events --app shpo', 3, 'did you mean "shop"'],

@@ -16,21 +16,22 @@ import { type SteerFlags } from '../updates/steer.ts';
 import { untilOption } from '../updates/until-flag.ts';
 
 export async function findNamed(cli: Cli, name: string, isWhole: boolean): Promise<Named> {
-  if (name === here) return { kind: 'app', name: await requireApplicationHere(cli, 'name an application') };
+  if (name === here)
+    return { kind: 'app', name: await requireApplicationHere(cli, 'specify an application') };
   return await resolveName(cli.client, name, { application: await applicationHere(cli), isWhole }, cli);
 }
 
 export const manualOf = (...examples: string[]): string => `
-If several things have the name, write KIND:NAME. The kinds are lrp, task, schedule, host,
-app, volume and route. Without a kind, the first of these is meant.
+If a name is ambiguous, use KIND:NAME. The kinds, in order of precedence, are lrp (a
+service), task, schedule, host, app, volume and route.
 
 Examples:
 ${examples.map((example) => `  $ skep ${example}`).join('\n')}`;
 
 export function showCommand(host: Host): Command {
   const command: Command = new Command('show')
-    .description('Shows an application, LRP, instance, task, schedule, volume, route or host.')
-    .argument('<name>', 'its name, or the beginning of it')
+    .description('Shows details of an application, service, instance, task, schedule, volume, route or host.')
+    .argument('<name>', 'name or unique prefix')
     .details(manualOf('show shop', 'show shop_web', 'show shop/data', 'show host:h3'))
     .action((name: string) =>
       runCli(host, command, async (cli) => {
@@ -49,10 +50,8 @@ export function showCommand(host: Host): Command {
 
 export function shellCommand(host: Host): Command {
   const command: Command = new Command('shell')
-    .description(
-      "Opens a shell, as 'skep console' and 'skep host shell' do. In a sidecar it uses 'skep exec'.",
-    )
-    .argument('<name>', 'an LRP, a task or a host; NAME/INDEX; or NAME:SIDECAR')
+    .description("Opens a shell using 'skep console', 'skep host shell' or, for a sidecar, 'skep exec'.")
+    .argument('<name>', 'service, task, host, NAME/INDEX or NAME:SIDECAR')
     .details(manualOf('shell shop_db', 'shell web/2', 'shell host:h1'))
     .action((name: string) =>
       runCli(host, command, async (cli) => {
@@ -69,17 +68,16 @@ export function shellCommand(host: Host): Command {
 const orders = {
   pause: {
     description:
-      'Pauses the update of an LRP, a schedule, or an application that follows git. It freezes no container.',
+      "Pauses a service update, a schedule, or an application's Git deployments. Containers keep running.",
     examples: ['pause web', 'pause nightly-dump'],
   },
   resume: {
-    description:
-      'Continues an update after --canary or a pause, a schedule, or an application that follows git.',
+    description: "Resumes a paused or canary update, a schedule, or an application's Git deployments.",
     examples: ['resume web', 'resume nightly-dump'],
   },
   cancel: {
     description:
-      'Ends work in progress. An update rolls back. After a restart or a drain, what was replaced stays.',
+      'Cancels an operation in progress. An update is rolled back. For a restart or drain, instances that were already replaced are left as they are.',
     examples: ['cancel web', 'cancel task:import', 'cancel shop/data', 'cancel host:h3'],
   },
 };
@@ -93,17 +91,14 @@ export const orderCommand =
     const { description, examples } = orders[order];
     const command: Command = new Command(order)
       .description(description)
-      .argument(
-        '<name>',
-        order === 'pause' ? 'the whole name; to stop containers, use skep stop' : 'the whole name',
-      )
+      .argument('<name>', order === 'pause' ? 'full name; to stop containers, use skep stop' : 'full name')
       .plannable()
       .details(manualOf(...examples))
       .action((name: string, flags: SteerFlags) =>
         runCli(host, command, (cli) => giveOrder(cli, order, name, flags)),
       );
     if (order !== 'pause')
-      command.option('-d, --detach', 'do not wait for an update or a commit').addOption(untilOption());
+      command.option('-d, --detach', 'do not wait for the update or deployment').addOption(untilOption());
     return withGlobals(command);
   };
 
@@ -113,7 +108,7 @@ async function giveOrder(cli: Cli, order: Order, typed: string, flags: SteerFlag
   const without = kind === 'app' ? ['--until'] : ['--until', '--detach'];
   if (kind !== 'lrp') return { words: commandFor(order, named), without };
   if (index !== undefined)
-    throw new SkepError('InvalidRequest', `skep ${order} is for a whole LRP`, {
+    throw new SkepError('InvalidRequest', `skep ${order} applies to a whole service, not a single instance`, {
       hint: `skep ${order} ${name}`,
     });
   const { desired, rollout } = await findLrp(cli, name);
@@ -126,7 +121,11 @@ async function giveOrder(cli: Cli, order: Order, typed: string, flags: SteerFlag
     return await steerUpdate(cli, desired.guid, updateOrders[order], flags);
   }
   if (order === 'cancel') return await (await import('../updates/restart.ts')).stopRestarts(cli, [name]);
-  throw new SkepError('InvalidStateTransition', `${name} restarts, and a restart has no pause`, {
-    hint: `to end it: skep cancel ${name}`,
-  });
+  throw new SkepError(
+    'InvalidStateTransition',
+    `${name} is restarting, and restarts cannot be paused or resumed`,
+    {
+      hint: `to cancel it: skep cancel ${name}`,
+    },
+  );
 }

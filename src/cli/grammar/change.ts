@@ -80,12 +80,12 @@ export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   if (seen.end === undefined) return code;
   if (isData(cli)) await printData(cli, { lines: seen.lines, ...seen.end });
   else cli.print(verbatim(escapeLines(endText(seen.end))));
-  cli.note('Nothing was changed. The server may still refuse the real command.');
+  cli.note('Nothing was changed. The server may still reject the command when you run it without --plan.');
   return exitCodes.done;
 }
 
 const endText = (end: End): string =>
-  'question' in end ? `Skep would ask: ${end.question}` : `Skep would begin with the request ${end.request}`;
+  'question' in end ? `Skep would ask: ${end.question}` : `Skep would first send the request ${end.request}`;
 
 function readingClient(client: Client, endAt: (request: string) => never): Client {
   return {
@@ -100,7 +100,7 @@ function readingClient(client: Client, endAt: (request: string) => never): Clien
     events: client.events,
     view: client.view,
     openLogs: client.openLogs,
-    openStream: async () => endAt('for a stream of a container'),
+    openStream: async () => endAt('to open a container stream'),
     openPush: async () => endAt('to send an image'),
     openExport: async () => endAt('to export a volume'),
     openImport: async () => endAt('to import a volume'),

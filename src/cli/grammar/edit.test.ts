@@ -37,7 +37,7 @@ test('the edited fields of an LRP become its update', async () => {
 
 test.each([
   ['web --plan -y', 's/^image:.*/image: web:2/', 0, 'web:2', 1],
-  ['web', 's/^image:.*/image: web:2/', 2, 'nobody can answer', 1],
+  ['web', 's/^image:.*/image: web:2/', 2, 'Cannot prompt', 1],
   ['web', 's/^annotation:.*/annotation: new/', 2, 'Change the annotation of web?', 1],
   ['web -y', 's/^image:/imago:/', 2, 'line ', 1],
   ['web -y', 's/^# .*/# other words/', 0, 'Nothing was changed', 0],
@@ -48,7 +48,7 @@ test.each([
   const before = state().revision;
   const { code, out, err, kept } = await edit(line, script);
   expect([code, out + err, state().revision]).toEqual([status, expect.stringContaining(said), before]);
-  expect([kept.length, err.includes('Your text is in')]).toEqual([files, files > 0]);
+  expect([kept.length, err.includes('Your edits are saved in')]).toEqual([files, files > 0]);
 });
 
 test('on a terminal, the editor opens again with the problem above its line', async () => {

@@ -37,23 +37,25 @@ import * as yaml from '../yaml.ts';
 import { findNamed, manualOf } from './any-name.ts';
 
 const manual = `
-The editor is SKEP_EDITOR, VISUAL, EDITOR or vi. An LRP is YAML, and a line that you remove
-returns to its default. An application is the Compose file of what runs. Your own file does
-not change, so its next 'skep up' takes the edit back.
+Skep uses SKEP_EDITOR, VISUAL or EDITOR, falling back to vi. A service opens as YAML, and
+deleting a line resets that setting to its default. An application opens as a Compose file
+generated from its running configuration. Your own Compose file is not modified, so the next
+'skep up' reverts the edit.
 
-When you save, Skep shows the plan and asks. If it cannot read the text, the editor opens again
-with the problem above its line. A text that was not applied stays in a file.
+When you save, Skep shows the plan and asks for confirmation. If the file is invalid, the
+editor reopens with the error above the affected line. Edits that were not applied are saved
+to a file.
 `;
 
 export function editCommand(host: Host): Command {
   const command: Command = new Command('edit')
-    .description('Opens an LRP or an application in your editor, shows the plan, and applies it.')
-    .argument('[name]', 'the whole name (default: the application of this directory)')
+    .description('Opens a service or application in your editor, then previews and applies your changes.')
+    .argument('[name]', 'full name (default: the application in the current directory)')
     .addOption(planOption())
-    .option('--message <text>', 'a note for the history')
-    .option('--delete-data', 'agree that the data in volumes of the image goes; else Skep asks')
+    .option('--message <text>', 'message to record in the history')
+    .option('--delete-data', 'discard data in anonymous volumes without prompting')
     .addOption(untilOption())
-    .option('-d, --detach', 'return at once; the cluster continues')
+    .option('-d, --detach', 'return immediately and continue in the background')
     .details(manual + manualOf('edit shop_web', 'edit shop', 'edit shop --plan'))
     .action((name: string | undefined, flags: ApplyFlags) =>
       runCli(host, command, async (cli) => {
@@ -62,9 +64,13 @@ export function editCommand(host: Host): Command {
           return await edit(cli, await applicationText(cli, named.name, flags), flags);
         if (named.kind !== 'lrp') return { words: commandFor('edit', named) };
         if (named.index === undefined) return await edit(cli, await lrpText(cli, named.name, flags), flags);
-        throw new SkepError('InvalidRequest', 'all instances of an LRP have the same definition', {
-          hint: `skep edit ${named.name}`,
-        });
+        throw new SkepError(
+          'InvalidRequest',
+          'cannot edit a single instance: all instances of a service share one definition',
+          {
+            hint: `skep edit ${named.name}`,
+          },
+        );
       }),
     );
   return withGlobals(command);
@@ -116,7 +122,7 @@ async function editUntilReadable(cli: Cli, editable: Editable, draft: { text: st
 function keepText({ io, warn }: Cli, text: string): void {
   const path = join(tmpdir(), `skep-edit-${io.newRequestId()}.yaml`);
   io.writeSecret(path, text);
-  warn(`Your text is in ${path}`);
+  warn(`Your edits are saved in ${path}`);
 }
 
 async function applicationText(cli: Cli, name: string, flags: ApplyFlags): Promise<Editable> {
@@ -155,7 +161,9 @@ async function changeLrp(cli: Cli, desired: DesiredLrp, edited: Edited, flags: A
   const { change, everyCell } = edited;
   const isUpdate = !changesNothing({ ...edited, light });
   if ((await findLrp(cli, guid)).desired.generation !== generation)
-    cli.warn(`Somebody has updated ${guid} while you edited it. The plan shows what your text changes now.`);
+    cli.warn(
+      `${guid} was updated while you were editing it. The plan compares your edits with the latest version.`,
+    );
   const body = { change, everyCell, message: flags.message, ...light };
   const code = isUpdate ? await carryOut(cli, guid, body, flags) : exitCodes.done;
   if (code !== exitCodes.done || (routes ?? annotation) === undefined) return code;

@@ -56,7 +56,7 @@ test.each([
   [
     'host cordon c-1',
     0,
-    /^Skep would begin with the request POST \/v1\/cells\/c-1\/cordon\nNothing was changed[^\n]*\n$/,
+    /^Skep would first send the request POST \/v1\/cells\/c-1\/cordon\nNothing was changed[^\n]*\n$/,
   ],
   ['host forget h3', 0, /DELETE \/v1\/cells\/h3/],
   ['pause dump', 0, /POST \/v1\/schedules\/dump\/pause/],

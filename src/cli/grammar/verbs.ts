@@ -1,27 +1,27 @@
 /** The commands of ../verbs.ts that take the name of anything. */
 
-const group = 'Anything:';
+const group = 'General:';
 const load = () => import('./any-name.ts');
 
 export const anyNameVerbs = [
   {
     name: 'show',
     aliases: ['inspect', 'describe'],
-    summary: 'show whatever has this name',
+    summary: 'show details of any resource',
     group,
     reads: true,
     load: async () => (await load()).showCommand,
   },
   {
     name: 'why',
-    summary: 'explain why something is as it is',
+    summary: 'explain the state of a resource',
     group,
     reads: true,
     load: async () => (await import('../lrps/why.ts')).whyCommand,
   },
   {
     name: 'edit',
-    summary: 'change an LRP or an application in your editor',
+    summary: 'edit a service or application in your editor',
     group,
     load: async () => (await import('./edit.ts')).editCommand,
   },
@@ -34,19 +34,19 @@ export const anyNameVerbs = [
   },
   {
     name: 'pause',
-    summary: 'pause an update, a schedule, or the following of git',
+    summary: 'pause an update, a schedule or Git deployments',
     group,
     load: async () => (await load()).orderCommand('pause'),
   },
   {
     name: 'resume',
-    summary: 'continue what is paused',
+    summary: 'resume an update, a schedule or Git deployments',
     group,
     load: async () => (await load()).orderCommand('resume'),
   },
   {
     name: 'cancel',
-    summary: 'end an update, a restart, a task, a drain or the job of a volume',
+    summary: 'cancel an update, restart, task, drain or volume job',
     group,
     load: async () => (await load()).orderCommand('cancel'),
   },

@@ -9,35 +9,35 @@ const containers: Groups = {
   'Ports, names and routes':
     'port allow-from expose service alias name-instances may-reach egress route route-port host-port network hostname add-host',
   Volumes: 'volume volume-each standby tmpfs',
-  'Health and stopping': 'check ready start-timeout stop-grace stop-signal',
+  'Health checks and shutdown': 'check ready start-timeout stop-grace stop-signal',
   Limits: 'memory disk cpus cpu-weight pids shm-size ulimit log-lines log-bytes',
-  'Rights and devices': 'privileged cap-add cap-drop read-only init tty sysctl gpu device',
+  'Privileges and devices': 'privileged cap-add cap-drop read-only init tty sysctl gpu device',
   Placement:
     'os arch tag constraint runtime volume-driver same-cell-as not-with sticky spread-by max-per-cell priority',
   Autoscaling: 'autoscale requests cpu-percent down-after sleep-after',
-  'Newer images': 'watch-image watch-image-every auto-update rehearse-image',
+  'Image updates': 'watch-image watch-image-every auto-update rehearse-image',
 };
 
 const logs: Groups = {
   Searching: 'grep ignore-case invert-match after-context before-context around',
-  Printing: 'prefix timestamps utc raw',
+  Output: 'prefix timestamps utc raw',
 };
 
 const routes: Groups = {
-  'Who may enter':
+  'Access control':
     'user password password-stdin htpasswd forward-auth forward-auth-header trusted-proxy allow-from rate-limit',
-  'Requests and answers': 'strip-path rewrite timeout max-body request-header response-header',
+  'Requests and responses': 'strip-path rewrite timeout max-body request-header response-header',
 };
 
 const up: Groups = {
-  'Trying it first': 'check plan rehearse keep pause-limit',
+  'Previewing and testing': 'check plan rehearse keep pause-limit',
   'Existing containers and data': 'refill take-over adopt empty delete-data snapshot',
 };
 
 const volumeBackups: Groups = {
-  'A target of its own': 'to password-stdin ssh-key host-key',
-  'When, and how many': 'schedule time-zone keep',
-  'Commands and the pause': 'before after in pause-limit',
+  'Backup target': 'to password-stdin ssh-key host-key',
+  'Schedule and retention': 'schedule time-zone keep',
+  'Hooks and pausing': 'before after in pause-limit',
 };
 
 /** By a flag that only such commands have. */

@@ -18,12 +18,15 @@ async function skep(...words: string[]) {
 }
 
 test.each(commands)(
-  'skep %s: -h fits 80×24, --help is grouped, and the examples parse',
+  'skep %s: -h fits 80×24 with whole descriptions, --help is grouped, and the examples parse',
   async (_path, command) => {
     const short = shortHelp(command);
     expect(short).toMatch(/^Examples:\n {2}\S/);
     expect(short.split('\n').flatMap((line) => line.match(/.{1,80}/g) ?? '').length).toBeLessThanOrEqual(24);
     const { examples, sections } = helpPage(command, verbs);
+    for (const [term, text] of sections.flatMap(({ rows }) => rows))
+      if (command !== program && short.includes(`\n  ${term}  `))
+        expect(short.replace(/\s+/g, ' ')).toContain(`${term} ${text}`);
     const flags = sections.filter(({ rows }) => rows[0]?.[0].startsWith('-'));
     expect(flags.filter(({ rows }) => rows.length > 16).map(({ heading }) => heading)).toEqual([]);
     expect(examples.join()).not.toContain('undefined');

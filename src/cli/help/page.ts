@@ -79,7 +79,7 @@ function flagSections(command: Command): Section[] {
     const rows = (groups.get(heading) ?? []).map(
       (option): Row => [option.flags, help.optionDescription(option)],
     );
-    if (heading === everyCommand) rows.push(['-h, --help', 'show the short help, or the whole one']);
+    if (heading === everyCommand) rows.push(['-h, --help', 'show brief (-h) or full (--help) help']);
     return { heading, rows };
   });
 }

@@ -1,6 +1,8 @@
 /** `-h` fits a small terminal and begins with examples. `--help` has everything. */
+
 import { Help } from 'commander';
-import { clipped } from '../../base/core/text.ts';
+import { someOf } from '../../base/core/text.ts';
+
 import { type Command } from '../command.ts';
 import { everyCommand } from '../flags.ts';
 import { pathOf } from '../usage.ts';
@@ -11,17 +13,19 @@ import { topShort } from './top.ts';
 const wrapped = (text: string, columns: number): string[] => new Help().boxWrap(text, columns).split('\n');
 const widthOf = (rows: readonly Row[]): number => Math.max(0, ...rows.map(([term]) => term.length));
 
+/** Lays out terms and their descriptions in two columns, wrapping the descriptions. */
+function tableOf(rows: readonly Row[], columns: number): string[] {
+  const width = widthOf(rows);
+  return rows.flatMap(([term, about]) =>
+    wrapped(about, columns - width - 4).map((line, at) =>
+      `  ${(at === 0 ? term : '').padEnd(width)}  ${line}`.trimEnd(),
+    ),
+  );
+}
+
 export function longHelp(command: Command, verbs: readonly Verb[], columns = 100): string {
   const { usage, description, examples, sections, text } = helpPage(command, verbs);
-  const lists = sections.map(({ heading, rows }) => {
-    const width = widthOf(rows);
-    const lines = rows.flatMap(([term, about]) =>
-      wrapped(about, columns - width - 4).map((line, at) =>
-        `  ${(at === 0 ? term : '').padEnd(width)}  ${line}`.trimEnd(),
-      ),
-    );
-    return [heading, ...lines];
-  });
+  const lists = sections.map(({ heading, rows }) => [heading, ...tableOf(rows, columns)]);
   const parts = [
     [`Usage: ${usage}`],
     wrapped(description, columns),
@@ -55,12 +59,32 @@ export function shortHelp(command: Command): string {
   const used = new Set(examples.join(' ').split(/[\s=]/));
   const isUsed = ([term]: Row): boolean =>
     !term.startsWith('-') || term.split(/[ ,]+/).some((flag) => used.has(flag));
-  const chosen = new Set([...all.filter(isUsed), ...all]);
-  const rest = [...chosen].slice(all.length > room ? room - 1 : room);
-  const rows = all.filter((row) => !rest.includes(row));
-  const lines = rows.map(([term, text]) => `  ${term.padEnd(widthOf(rows))}  ${text}`);
-  if (rest.length > 0)
-    lines.push(`  ${rest.length} more: ${rest.map(([term]) => /--\S+/.exec(term)?.[0] ?? term).join(', ')}`);
-  const list = lines.length === 0 ? [] : [...lines.map((line) => clipped(line, screen.columns)), ''];
-  return [...head, ...list, `Everything about it: ${pathOf(command)} --help\n`].join('\n');
+
+  const byPriority = [...new Set([...all.filter(isUsed), ...all])];
+
+  // Drop whole rows until the list fits, so that no description is cut short.
+  const linesFor = (count: number): string[] => {
+    const omitted = byPriority.slice(count);
+    return [
+      ...tableOf(
+        all.filter((row) => !omitted.includes(row)),
+        screen.columns,
+      ),
+      ...omittedLine(omitted),
+    ];
+  };
+  let count = Math.min(all.length, room);
+  while (count > 0 && heightOf(linesFor(count)) > room) count -= 1;
+
+  const list = all.length === 0 ? [] : [...linesFor(count), ''];
+  return [...head, ...list, `Full help: ${pathOf(command)} --help\n`].join('\n');
+}
+
+/** Lists as many of the omitted terms as fit on one line. */
+function omittedLine(rows: readonly Row[]): string[] {
+  const names = rows.map(([term]) => /--[\w-]+/.exec(term)?.[0] ?? term);
+  return names
+    .map((_, at) => `  Also: ${someOf(names, at + 1)}`)
+    .filter(({ length }) => length <= screen.columns)
+    .slice(-1);
 }

@@ -3,9 +3,9 @@ import { exitMeanings } from '../core/exit-codes.ts';
 
 export const topExamples = [
   '  $ skep host add root@host-1   # set up a host over SSH',
-  '  $ skep up                     # run the Compose file of this directory',
-  '  $ skep status                 # what is wrong, and what to do',
-  '  $ skep logs -f web            # follow what a service writes',
+  '  $ skep up                     # deploy the Compose file in this directory',
+  '  $ skep status                 # show problems and how to fix them',
+  "  $ skep logs -f web            # follow a service's logs",
   '  $ skep                        # open the terminal UI',
 ];
 
@@ -13,38 +13,40 @@ export const topShort = `Examples:
 ${topExamples.join('\n')}
 
 Usage: skep VERB NAME
-  look      ps, show, why, logs, top, history, events
-  change    up, run, update, edit, scale, restart, stop, start, rollback, down, rm
-  enter     shell, exec, cp, forward
-  steer     pause, resume, cancel
+  inspect   ps, show, why, logs, top, history, events
+  deploy    up, run, update, edit, rollback, down, rm
+  connect   shell, exec, cp, forward
+  control   scale, restart, stop, start, pause, resume, cancel
 
-Usage: skep NOUN ls|show|add|set|rm [NAME]      A plural lists: skep hosts
-  work      app, volume, route, https, secret, file, task, schedule, image
+Usage: skep NOUN ls|show|add|set|rm [NAME]      Short for ls: skep hosts
+  workloads app, volume, route, https, secret, file, task, schedule, image
   cluster   host, server, address, alert, sink, backup
   access    user, token, ctx, registry, cert
 
-Examples of one command: skep COMMAND -h
+Help for a command: skep COMMAND -h
 All commands: skep --help
 `;
 
-export const topManual = `Most nouns take ls, show, add, set and rm. A plural lists: skep hosts. Lists take -w.
+export const topManual = `Most resource commands have ls, show, add, set and rm subcommands. The plural is short for
+ls, as in 'skep hosts'. Add -w to any list to watch for changes.
 
-NAME is an application, LRP, task, schedule, volume, route or host, and NAME/INDEX is one
-instance. If several things have the name, write KIND:NAME, such as app:shop or host:h1.
-To look at an LRP, the beginning of its name is enough. To change something, type the whole
-name. In the directory of a Compose file, the name of a service is enough, and logs, stop,
-start, restart and down without a name mean its application.
+NAME can be an application, service, task, schedule, volume, route or host, and NAME/INDEX
+selects one instance. If a name is ambiguous, use KIND:NAME, such as app:shop or host:h1.
+Read-only commands accept a prefix of a service name, but changes require the full name.
 
-Examples of one command: skep COMMAND -h. Everything about it: skep COMMAND --help
+In a Compose project directory, you can use the service names from the file. There, logs,
+stop, start, restart and down default to the whole application.
+
+Run 'skep COMMAND -h' for examples, or 'skep COMMAND --help' for full details.
 
 Exit status:
 ${exitMeanings.map(([code, meaning]) => `  ${code.padEnd(6)}  ${meaning}`).join('\n')}
 
 Environment:
-  SKEP_CONTEXT       the context to use, as 'skep ctx ls' lists them
-  SKEP_CONTEXT_DATA  a whole context, as 'skep user add NAME --app APP' prints it
-  SKEP_SERVER        address of the cluster's API: HOST:PORT or the path of a socket
-  SKEP_NO_INPUT      1: never ask anything
-  SKEP_REQUEST_ID    the id of this command in events and in the logs of the agents
-  NO_COLOR           1: no colours
-  FORCE_COLOR        1: colours even without a terminal`;
+  SKEP_CONTEXT       context to use, as listed by 'skep ctx ls'
+  SKEP_CONTEXT_DATA  inline context for CI, as printed by 'skep user add NAME --app APP'
+  SKEP_SERVER        API address, as HOST:PORT or a socket path
+  SKEP_NO_INPUT      set to 1 to disable prompts
+  SKEP_REQUEST_ID    ID that identifies this command in events and agent logs
+  NO_COLOR           set to 1 to disable colour
+  FORCE_COLOR        set to 1 to use colour even without a terminal`;

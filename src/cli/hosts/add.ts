@@ -27,26 +27,28 @@ import { showPlan } from './show-plan.ts';
 import { type AddOptions, printRefusals, survey } from './survey.ts';
 
 const manual = `
-Logs in to each host with your own ssh: your config, agent, jump hosts and known hosts. It
-uses sudo if you are not root there. It checks all hosts, lets them try each other's ports,
-shows the plan, and asks. Then it runs install.sh on them side by side, and saves a context.
-Where ufw or firewalld is active, the plan lists the rules that Skep adds.
+Connects to each host with your SSH client, using your configuration, agent, jump hosts and
+known hosts. If you do not log in as root, it uses sudo. The command checks each host, tests
+the ports between them, shows the plan and asks for confirmation. It then runs install.sh on
+all hosts in parallel and saves a context. If ufw or firewalld is active, the plan lists the
+rules that Skep will add.
 
-Without a context, the hosts make a new cluster. The first three become its servers. With a
-context, they join that cluster and get its release; for that, the command also logs in to
-one of its servers.
+Without a context, the hosts form a new cluster and the first three become its servers. With
+a context, they join that cluster and install the same release, which also requires SSH
+access to one of its servers.
 
-An installation continues when the connection breaks. Type the same command again, and it
-continues where it stopped.
+Installation continues if the connection drops. Run the same command again to resume.
 
-It also mends a host that the cluster has locked out, and keeps its data. If your context has
-expired, name any server: you get a new certificate.
+You can also use this command to readmit a host that is locked out of the cluster, without
+losing its data. If your context has expired, specify any server to get a new certificate.
 
-With --restore, the hosts take the place of a cluster whose hosts are all lost. They get its
-store, volumes and built images, and start its services. You need the passphrase and the
-login of the target. The plan says what comes back, and what is missing. The exit status is
-9 when something is left that does not run. With --drill, spare hosts try that while the
-cluster lives. 'skep host wipe' cleans them afterwards.
+For disaster recovery after losing all hosts, use --restore. It restores the cluster state,
+volumes and built images onto the new hosts and starts the services. You need the backup
+passphrase and the credentials for the backup target. The plan lists what will be restored
+and what is missing. The exit status is 9 if anything is not running afterwards.
+
+Add --drill to test a restore on spare hosts while the real cluster is running, then clean
+them up with 'skep host wipe'.
 
 Examples:
   $ skep host add root@host-a root@host-b root@host-c
@@ -71,33 +73,35 @@ interface Flags extends RestoreFlags {
 export function hostAddCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
-    .summary('make a cluster of bare hosts, or add them to this one')
-    .description('Installs Skep on hosts over SSH. They make a cluster, or join the current one.')
+    .summary('create a cluster, or add hosts to the current one')
+    .description('Installs Skep on hosts over SSH, either creating a cluster or joining the current one.')
     .argument('<hosts...>', 'USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config')
-    .option('--plan', 'show what would happen, and change nothing')
-    .addOption(new Option('--new', 'make a new cluster, although there is a current one').conflicts('via'))
-    .option('--name <name>', 'your name for the context (default: default)', checkContextName)
+    .option('--plan', 'preview the changes without applying them')
+    .addOption(new Option('--new', 'create a new cluster even if a context is selected').conflicts('via'))
+    .option('--name <name>', 'name of the new context (default: default)', checkContextName)
     .option(
       '--address <host=ip>',
-      'where other hosts reach a host; none: it is behind NAT (default: where ssh does)',
+      'IP address that other hosts connect to, or "none" if behind NAT (default: the SSH address)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
-    .option('--mesh', 'connect a new cluster by WireGuard (default: if it has no private network)')
-    .option('--no-mesh', 'use no WireGuard, even between public addresses')
+    .option('--mesh', 'connect a new cluster over WireGuard (default if there is no private network)')
+    .option('--no-mesh', 'disable WireGuard, even between public addresses')
     .addOption(
-      new Option('--mesh-range <range>', 'the addresses of a new mesh (default: 198.18.0.0/16)').implies({
+      new Option('--mesh-range <range>', 'IP range for a new mesh (default: 198.18.0.0/16)').implies({
         mesh: true,
       }),
     )
-    .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
+    .option('--via <host>', 'SSH destination of an existing server', checkDestination)
     .option(
       '--etcd <file>',
-      "a release of etcd, one for each CPU architecture (default: a host's etcd, or its package)",
+      "etcd release file, one per CPU architecture (default: a host's installed or packaged etcd)",
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
-    .option('--allow-selinux', 'install also where SELinux is in enforcing mode')
-    .addOption(new Option('--no-firewall', 'add no rules to ufw or firewalld on the new hosts').default(true))
-    .option('--anyway', 'add the hosts although ports between them are closed')
+    .option('--allow-selinux', 'install even if SELinux is in enforcing mode')
+    .addOption(
+      new Option('--no-firewall', 'do not add ufw or firewalld rules on the new hosts').default(true),
+    )
+    .option('--anyway', 'add the hosts even if ports between them are blocked')
     .details(manual)
     .action((hosts: string[], flags: Flags) =>
       runCli(host, command, (cli) =>

@@ -11,7 +11,7 @@ import { hostWipeCommand } from './restore/wipe.ts';
 export function hostCommand(host: Host): Command {
   return cellCommand(host)
     .name('host')
-    .description('Sets up hosts over SSH, and looks after them.')
+    .description('Sets up hosts over SSH and manages them.')
     .addCommand(hostAddCommand(host))
     .addCommand(hostRebootCommand(host))
     .addCommand(hostRmCommand(host))

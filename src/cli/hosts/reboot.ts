@@ -17,17 +17,18 @@ import { awaitReturn, orderReboot } from './reboot-one.ts';
 import { serverLacks, timeoutOption, untilNothingLeft } from './wait.ts';
 
 const manual = `
-The command shows a plan first, and then takes one host at a time. It drains what can move,
-and waits for tasks. A service with a volume on the host stops last, and pauses until the
-host is back. The agent reboots the host, so you need no SSH. The host's settings must say
-"allowReboot: true" below "cell:".
+The command shows a plan, then reboots one host at a time. It drains everything that can
+move and waits for tasks to finish. Services with a volume on the host stop last and are
+down until it returns. The agent performs the reboot, so SSH is not needed, but the host's
+configuration must have "allowReboot: true" under "cell:".
 
-A host is rebooted only while the majority of the servers and all other services survive
-without it. --anyway accepts that they do not, as in a cluster of one or two hosts. The
-command stops at the first host that does not come back well.
+A host is rebooted only if the cluster can keep quorum and all other services can stay up
+without it. Use --anyway to override this, for example in a cluster of one or two hosts. The
+command stops if a host does not come back healthy.
 
-It waits an hour for a drain, 15 minutes for the host, and 5 minutes for its services.
-Ctrl-C before the reboot ends the drain. After it, the cluster ends the drain by itself.
+It waits up to an hour for the drain, 15 minutes for the host and 5 minutes for its
+services. Pressing Ctrl-C before the reboot cancels the drain. After the reboot, the cluster
+undrains the host automatically.
 
 Examples:
   $ skep host reboot host-b
@@ -43,13 +44,13 @@ interface Flags {
 
 export function hostRebootCommand(host: Host): Command {
   const command = new Command('reboot')
-    .summary('reboot hosts one after the other; services run on')
-    .description('Reboots hosts one after the other. Services move away first.')
-    .argument('[hosts...]', 'their names, as `skep hosts` shows them')
-    .addOption(new Option('--all', 'every host').conflicts('needed'))
-    .option('--needed', 'only hosts whose packages ask for a reboot')
-    .option('--plan', 'show what would happen, and change nothing')
-    .option('--anyway', 'continue although the majority or a service does not survive a host')
+    .summary('drain and reboot hosts one at a time')
+    .description('Reboots hosts one at a time, moving their services elsewhere first.')
+    .argument('[hosts...]', 'host names, as shown by `skep hosts`')
+    .addOption(new Option('--all', 'reboot all hosts').conflicts('needed'))
+    .option('--needed', 'only reboot hosts where package updates require it')
+    .option('--plan', 'preview the changes without applying them')
+    .option('--anyway', 'continue even if a reboot causes loss of quorum or service downtime')
     .addOption(timeoutOption())
     .details(manual)
     .action((names: string[], flags: Flags) => runCli(host, command, (cli) => reboot(cli, names, flags)));

@@ -30,15 +30,17 @@ import { type Reached, reachHost, uninstallFrom } from './uninstall.ts';
 import { timeoutOption } from './wait.ts';
 
 const manual = `
-The command shows a plan first. Then it moves the volumes of the host, drains it, removes it
-from the servers, revokes its certificates, and uninstalls Skep with your own ssh. It ends
-when the remaining servers are well. After Ctrl-C or an error, type the same command again.
+After showing a plan, the command moves the host's volumes, drains it, removes its server
+role, revokes its certificates and uninstalls Skep over SSH. It finishes once the remaining
+servers are healthy. If it fails or is interrupted, run it again to resume.
 
-It deletes no data: settings, logs and the old copies of volumes stay on the host. It stops
-while the host has the only copy of data that cannot move, or of an image in use.
+No data is deleted: configuration, logs and old volume copies remain on the host. The
+command stops if the host has the only copy of an image in use, or of data that cannot be
+moved.
 
-HOST is a name in the cluster, or a login such as root@10.0.0.3. For a name, ssh uses the
-login of 'skep host add', or else the name.
+HOST is either the host's name in the cluster or an SSH destination such as root@10.0.0.3.
+Given a name, Skep connects to the destination used with 'skep host add', falling back to
+the name itself.
 
 Examples:
   $ skep host rm host-c --plan
@@ -55,18 +57,21 @@ interface Flags {
 export function hostRmCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('move everything off a host, and take it out of the cluster')
-    .description('Moves everything off a host, takes it out of the cluster, and uninstalls Skep there.')
-    .argument('<host>', 'its name, as `skep hosts` shows it, or a login for ssh')
-    .option('--plan', 'show what would happen, and change nothing')
+    .summary('drain a host and remove it from the cluster')
+    .description('Drains a host, removes it from the cluster and uninstalls Skep from it.')
+    .argument('<host>', 'host name from `skep hosts`, or an SSH destination')
+    .option('--plan', 'preview the changes without applying them')
     .addOption(
       new Option(
         '--anyway',
-        'accept that the cluster survives fewer losses, and leave volumes of every-cell LRPs behind',
+        'accept reduced fault tolerance, and leave behind the volumes of --every-cell services',
       ).formerly('--force'),
     )
-    .option('--leave-data', 'give up the host directories, VOLUMEs and backups that only this host has')
-    .option('--no-uninstall', 'use no ssh: for a host that is dead or out of reach')
+    .option(
+      '--leave-data',
+      'abandon bind-mounted directories, anonymous volumes and backups that exist only on this host',
+    )
+    .option('--no-uninstall', 'skip uninstalling over SSH, for a dead or unreachable host')
     .addOption(timeoutOption())
     .details(manual)
     .action((given: string, flags: Flags) => runCli(host, command, (cli) => remove(cli, given, flags)));

@@ -14,7 +14,7 @@ Examples:
 
 export function imageCommand(host: Host): Command {
   return new Command('image')
-    .description('Sends images to cells. You need no registry for that.')
+    .description('Manages images on hosts, and distributes them without a registry.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(pushCommand(host))
     .addCommand(loadCommand(host))

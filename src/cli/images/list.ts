@@ -21,11 +21,11 @@ interface CellFlag {
 export function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the images of each cell')
+    .summary('list the images on each host')
     .description(
-      'Lists the images of each cell, and who uses them. If a cell does not answer, the exit status is 9.',
+      'Lists the images on each host and what uses them. Exits with status 9 if a host does not respond.',
     )
-    .addOption(new Option('--host <name>', 'ask only this cell').formerly('--cell'))
+    .addOption(new Option('--host <name>', 'only list images on this host').formerly('--cell'))
     .watchable()
     .action((flags: CellFlag) => runCli(host, command, (cli) => list(cli, flags)));
   return withGlobals(command);
@@ -62,16 +62,17 @@ function tellCells(cli: Cli, what: string, cells: ImageList['silent']): number {
 }
 
 const removeManual = `
-Skep refuses an image that a container, a task or one of the newest two definitions of an
-LRP needs. It also refuses one that an earlier definition names, unless a registry gave it.`;
+You cannot remove an image used by a container, a task or either of a service's two latest
+definitions. Images used by older definitions can be removed only if they came from a
+registry.`;
 
 export function removeCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('remove an image that nothing needs')
-    .description('Removes an image from all cells, or from one.')
-    .argument('<image>', 'a name or an id, as `skep image ls` shows it')
-    .addOption(new Option('--host <name>', 'remove it only from this cell').formerly('--cell'))
+    .summary('remove an unused image')
+    .description('Removes an image from one host or all hosts.')
+    .argument('<image>', 'image name or ID, as shown by `skep image ls`')
+    .addOption(new Option('--host <name>', 'only remove the image from this host').formerly('--cell'))
     .details(removeManual)
     .plannable()
     .example('shop:1')
@@ -92,10 +93,10 @@ async function remove(cli: Cli, image: string, { cell }: CellFlag): Promise<numb
 }
 
 const pruneManual = `
-The command lists the images and asks. It keeps what a container, a task, a stopped service,
-a schedule or a rollback needs, and every image that Skep did not bring. An image that you
-have pushed and not used yet goes too. If a cell does not answer, or an image stays, the
-exit status is 9.`;
+The command lists the images and asks for confirmation. It keeps images needed by a
+container, task, stopped service, schedule or rollback, and any image that Skep did not put
+on the host. Images that you have pushed but not yet used are removed. The exit status is 9
+if a host does not respond or an image cannot be removed.`;
 
 interface PruneFlags extends CellFlag {
   readonly plan?: boolean;
@@ -103,10 +104,10 @@ interface PruneFlags extends CellFlag {
 
 export function pruneCommand(host: Host): Command {
   const command = new Command('prune')
-    .summary('remove all images that nothing needs')
-    .description('Removes the images that Skep has brought to the cells, and that nothing names.')
-    .addOption(new Option('--host <name>', 'remove them only from this cell').formerly('--cell'))
-    .option('--plan', 'list them, and remove nothing')
+    .summary('remove all unused images')
+    .description('Removes unused images that Skep pulled or pushed to the hosts.')
+    .addOption(new Option('--host <name>', 'only prune images on this host').formerly('--cell'))
+    .option('--plan', 'list the images without removing them')
     .details(pruneManual)
     .action((flags: PruneFlags) => runCli(host, command, (cli) => prune(cli, flags)));
   return withGlobals(command);

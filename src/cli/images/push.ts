@@ -15,11 +15,11 @@ import { withGlobals } from '../flags.ts';
 import type { Host, ImageSource } from '../io.ts';
 
 const manual = `
-The image goes to the cells that run another version of it, and to at least two. Other cells
-copy it from these when they need it. Only the layers that a cell lacks are sent. If the
-command is interrupted, type it again: it continues where it stopped.
+The image is sent to every host running another version of it, and to at least two hosts.
+Other hosts copy it from those on demand. Only missing layers are transferred. If the
+command is interrupted, run it again to resume.
 
-Nothing restarts. To run the new image, type: skep update NAME --image IMAGE
+Services are not restarted. To deploy the image, run: skep update NAME --image IMAGE
 
 Examples:`;
 
@@ -31,18 +31,18 @@ interface Flags {
 
 export function pushCommand(host: Host): Command {
   const command = new Command('push')
-    .summary('send an image of this machine to cells')
-    .description('Sends an image from the container engine of this machine to the cells that need it.')
-    .argument('<image>', 'as `docker images` shows it; Skep uses the same engine')
+    .summary('push a local image to hosts')
+    .description('Pushes an image from your local container engine to the hosts that need it.')
+    .argument('<image>', 'local image, as shown by `docker images`')
     .details(`${manual}\n  $ skep image push web:2\n  $ skep image push web:dev --as web:3 --all`);
   return sending(host, command, (image) => ({ image }));
 }
 
 export function loadCommand(host: Host): Command {
   const command = new Command('load')
-    .summary('send the images of a file to cells')
-    .description('Sends the images of a file to the cells that need them.')
-    .argument('<file>', 'from `docker save`, or an OCI archive; plain, gzip or zstd; - is the input')
+    .summary('load images from an archive onto hosts')
+    .description('Sends the images in an archive to the hosts that need them.')
+    .argument('<file>', '`docker save` or OCI archive (plain, gzip or zstd), or - for standard input')
     .details(
       `${manual}\n  $ skep image load web.tar.gz\n  $ ssh build docker save web:2 | skep image load -`,
     );
@@ -51,13 +51,13 @@ export function loadCommand(host: Host): Command {
 
 function sending(host: Host, command: Command, sourceOf: (word: string) => ImageSource): Command {
   command
-    .option('--as <image>', 'its name in the cluster')
+    .option('--as <image>', 'image name to use in the cluster')
     .addOption(
-      new Option('--host <name>', 'send it to this cell; may be repeated')
+      new Option('--host <name>', 'send the image to this host (repeatable)')
         .formerly('--cell')
         .argParser((cell, cells?: string[]) => [...(cells ?? []), cell]),
     )
-    .addOption(new Option('--all', 'send it to all cells').conflicts('cell'))
+    .addOption(new Option('--all', 'send the image to all hosts').conflicts('cell'))
     .action((word: string, flags: Flags) =>
       runCli(host, command, (cli) => pushAll(cli, sourceOf(word), flags)),
     );

@@ -16,12 +16,13 @@ import { askFor, readPassword } from '../prompt.ts';
 
 /** Two cells may try, one after the other. */
 const testDeadlineMs = 40_000;
-const hostHelp = 'as in the names of its images: docker.io, registry.example.org:5000, ghcr.io/team';
+const hostHelp =
+  'registry as it appears in image names, such as docker.io, registry.example.org:5000 or ghcr.io/team';
 
 const manual = `
-Log in once, and every cell uses that login until you change it. Without one, a cell uses
-what "docker login" has stored on its host. A mirror has its own login and settings.
-A login for HOST/PATH counts only for the images below that path.
+Log in once, and every host uses those credentials until you change them. Otherwise, each
+host uses its own "docker login" credentials. Mirrors have separate credentials and
+settings. Credentials for HOST/PATH apply only to images under that path.
 
 Examples:
   $ skep registry login ghcr.io -u ann
@@ -31,7 +32,7 @@ Examples:
 
 export function registryCommand(host: Host): Command {
   return new Command('registry')
-    .description('Sets how all cells log in to registries and reach them.')
+    .description('Manages registry credentials and connection settings for all hosts.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(loginCommand(host))
     .addCommand(listCommand(host))
@@ -56,16 +57,16 @@ function withSettings(command: Command): Command {
   command
     .argument('<host>', hostHelp, parseHost)
     .option('--ca <file>', 'trust the private CA in this file, for this registry only')
-    .option('--no-ca', 'trust only what the hosts trust')
-    .option('--plain-http', 'talk to it without TLS; the network then sees the password')
+    .option('--no-ca', "trust only the hosts' own CA certificates")
+    .option('--plain-http', 'connect without TLS; the password is sent in plaintext')
     .option('--no-plain-http', 'use TLS again')
     .option(
       '--mirror <host>',
-      'ask HOST or HOST/PATH first; may be repeated',
+      'try this mirror first, as HOST or HOST/PATH (repeatable)',
       (text, before?: readonly string[]) => collect(text, before || []),
     )
     .option('--no-mirror', 'remove all mirrors')
-    .option('--no-test', 'save it without asking the registry');
+    .option('--no-test', 'save without testing the connection');
   return withGlobals(command);
 }
 
@@ -81,9 +82,9 @@ function parseHost(text: string): string {
 
 function loginCommand(host: Host): Command {
   const command = new Command('login')
-    .summary('test a login and save it')
-    .description('Asks for the password, lets a cell test it, and saves it encrypted.')
-    .option('-u, --username <name>', 'the user at the registry')
+    .summary('log in to a registry')
+    .description('Prompts for the password, tests it from a host and stores it encrypted.')
+    .option('-u, --username <name>', 'registry user name')
     .option('--password-stdin', 'read the password or token from standard input')
     .plannable()
     .action((registry: string, flags: LoginFlags) =>
@@ -106,7 +107,7 @@ async function loginOf(cli: Cli, flags: LoginFlags): Promise<RegistryChange['log
 function setCommand(host: Host): Command {
   const command = new Command('set')
     .summary('set a private CA, plain HTTP or mirrors')
-    .description('Changes how cells reach a registry. What you do not name stays.')
+    .description('Changes how hosts connect to a registry. Settings you omit are unchanged.')
     .plannable()
     .action((registry: string, flags: SettingFlags) =>
       runCli(host, command, async (cli) => {
@@ -148,8 +149,8 @@ async function save(cli: Cli, host: string, body: RegistryChange): Promise<undef
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list logins and settings')
-    .description('Lists the registries that have a login or a setting. It never shows a password.')
+    .summary('list configured registries and their settings')
+    .description('Lists configured registries and their settings. Passwords are never shown.')
     .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);
@@ -174,8 +175,10 @@ async function list(cli: Cli): Promise<undefined> {
 
 function logoutCommand(host: Host): Command {
   const command = new Command('logout')
-    .summary('delete a login')
-    .description('Deletes the login. Containers run on, and the other settings of the registry stay.')
+    .summary('log out of a registry')
+    .description(
+      'Deletes the stored credentials. Running containers and other registry settings are not affected.',
+    )
     .argument('<host>', hostHelp, parseHost)
     .plannable()
     .example('registry.example.com')

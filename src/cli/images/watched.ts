@@ -11,8 +11,8 @@ import type { Host } from '../io.ts';
 
 export function watchedCommand(host: Host): Command {
   const command = new Command('watched')
-    .summary('list the watched images, and the newer ones')
-    .description('Lists the LRPs that run with --watch-image, and what their registries said last.')
+    .summary('list watched images and available updates')
+    .description('Lists services that use --watch-image, with the result of the latest registry check.')
     .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);

@@ -42,17 +42,16 @@ interface Flags extends LogFlags, TargetFlags {
 }
 
 const manual = `
-It prints the last lines of the present containers, and --grep and --stream filter those.
-Without NAME it prints those of the application of this directory.
+By default, the command prints the latest lines from the current containers, and --grep and
+--stream filter those lines. Without NAME, it uses the application in the current directory.
 
-With --history, --since, --until, --cell or --definition, or for an LRP that was removed, it
-searches all that the cells have stored, across crashes, updates and moves. -n then counts the
-lines that match. It says which periods are missing, and why.
+With --history, --since, --until, --host or --definition, or for a removed service, it
+searches all stored logs, across crashes, updates and moves. In this mode, -n limits the
+number of matching lines, and any gaps in the logs are reported with their cause.
 
-Lines come in the order of their time. Each begins with its instance and cell, and with its
-definition if there are several. With -f, it also shows the lines of new instances, and says
-when an instance ends. Control characters are shown as text, such as ^[. On a terminal,
-colours work.
+Lines are sorted by time and prefixed with their instance and host, plus the definition
+number if there are several. -f also picks up new instances and reports when one exits.
+Control characters are escaped, for example as ^[, but colours are preserved in a terminal.
 
 Examples:
   $ skep logs hello
@@ -69,27 +68,23 @@ Examples:
 
 export function logsCommand(host: Host): Command {
   const command = new Command('logs')
-    .description('Prints what instances write to standard output and standard error.')
-    .argument(
-      '[name...]',
-      'NAME of an LRP, a task or an application, or NAME/INDEX; with :SIDECAR, only that sidecar',
-    )
+    .description('Prints the standard output and standard error of instances.')
+    .argument('[name...]', 'service, task, application or NAME/INDEX; append :SIDECAR to select a sidecar')
     .usage('[OPTIONS] [NAME...]');
   withLogFlags(command)
-    .option('--app <name>', 'all LRPs of this application; with NAME, only these of its services')
+    .option('--app <name>', 'show logs for this application; NAME selects services within it')
     .addOption(
-      new Option('--host <name>', 'only what ran on this cell; without NAME, everything that did').formerly(
-        '--cell',
-      ),
+      new Option(
+        '--host <name>',
+        'only show logs from this host; omit NAME to include all its containers',
+      ).formerly('--cell'),
     )
-    .option(
-      '--definition <number>',
-      'only instances of this definition, as skep history lists them',
-      (text) => parseWhole('--definition', text, 1, 999_999_999),
+    .option('--definition <number>', 'only show logs for this definition number from skep history', (text) =>
+      parseWhole('--definition', text, 1, 999_999_999),
     )
-    .option('--sidecar <name>', 'only this sidecar of the instances')
-    .option('--main', 'only the main container, without its sidecars')
-    .option('--previous', 'print what the previous container wrote, the one that crashed')
+    .option('--sidecar <name>', 'only show logs from this sidecar')
+    .option('--main', 'only show logs from the main container')
+    .option('--previous', 'show logs from the previous, crashed container')
     .details(manual)
     .action((names: string[], flags: Flags) =>
       runCli(host, command, (cli) => logs(cli, names, flags), { moreFormats: ['jsonl'] }),

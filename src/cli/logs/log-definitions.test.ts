@@ -38,7 +38,7 @@ test('`skep ps` blames no drain for the old instance of an update', async () => 
   await fixture.seed({ desired: [buildDesired({ generation: 2 })], actual: [old] });
   const run = fixture.start(['ps', 'web']);
   await run.code;
-  expect(run.out.text).toContain('it stops when its replacement is ready');
+  expect(run.out.text).toContain('will stop once its replacement is ready');
   expect(run.out.text).not.toContain('drain');
 });
 

@@ -62,36 +62,36 @@ export interface LogRange
 
 export function withLogFlags(command: Command): Command {
   return command
-    .option('-f, --follow', 'keep printing what is written from now on')
+    .option('-f, --follow', 'follow log output')
     .option(
       '-n, --lines <n>',
-      `how many of the last lines of each instance, or 'all' (default: ${defaultLines}; with --since and --until, all)`,
+      `number of recent lines per instance, or 'all' (default: ${defaultLines}, or all with --since and --until)`,
       parseLines,
     )
-    .option('--tail <n>', 'the same as -n', parseLines)
+    .option('--tail <n>', 'alias for -n', parseLines)
     .option(
       '--since <time>',
-      'only what is newer: 15m, 03:12, 2026-11-21 or 2026-11-21T18:00 (local time), …T18:00Z',
+      'show logs since this time: 15m, 03:12, 2026-11-21, 2026-11-21T18:00 (local) or 2026-11-21T18:00Z',
     )
-    .option('--until <time>', 'only what is older')
+    .option('--until <time>', 'show logs before this time')
     .option(
       '--history',
-      'search all stored lines, also of earlier containers; --since and --until do that too',
+      'search all stored logs, including earlier containers; implied by --since and --until',
     )
-    .addOption(new Option('--no-prefix', 'do not print where a line comes from').alias('--no-log-prefix'))
-    .option('--stream <out|err>', 'only standard output, or only standard error')
+    .addOption(new Option('--no-prefix', 'do not prefix lines with their source').alias('--no-log-prefix'))
+    .option('--stream <out|err>', 'show only standard output or standard error')
     .option(
       '--grep <regexp>',
-      "only those of the lines that match, in JavaScript's syntax: 'timeout|status=5\\d\\d'",
+      "filter lines by a JavaScript regular expression, such as 'timeout|status=5\\d\\d'",
     )
-    .option('-i, --ignore-case', 'capitals do not count in --grep')
-    .option('-v, --invert-match', 'only the lines that --grep does not match')
-    .option('-A, --after-context <n>', 'also so many lines after each match', parseContext('-A'))
-    .option('-B, --before-context <n>', 'also so many lines before each match', parseContext('-B'))
-    .option('-C, --around <n>', 'also so many lines before and after each match', parseContext('-C'))
-    .option('-t, --timestamps', 'print when each line was written, in local time')
-    .option('--utc', 'print when each line was written, in UTC')
-    .option('--raw', 'print control characters as they are');
+    .option('-i, --ignore-case', 'make --grep case-insensitive')
+    .option('-v, --invert-match', 'show lines that do not match --grep')
+    .option('-A, --after-context <n>', 'number of lines to show after each match', parseContext('-A'))
+    .option('-B, --before-context <n>', 'number of lines to show before each match', parseContext('-B'))
+    .option('-C, --around <n>', 'number of lines to show around each match', parseContext('-C'))
+    .option('-t, --timestamps', 'show timestamps in local time')
+    .option('--utc', 'show timestamps in UTC')
+    .option('--raw', 'do not escape control characters');
 }
 
 const parseContext = (flag: string) => (text: string) => parseWhole(flag, text, 0, logContextMax);

@@ -22,22 +22,22 @@ export function withAutoscaleFlags(command: Command): Command {
   return command
     .option(
       '--autoscale <min..max>',
-      'follow the load, such as 2..10; from 0 it sleeps without requests',
+      'scale with load within a range, such as 2..10; a minimum of 0 scales to zero when idle',
       parseRange,
     )
-    .option('--requests <n>', 'with --autoscale: requests a second for one instance', (text) =>
+    .option('--requests <n>', 'autoscaling target, in requests per second per instance', (text) =>
       parseWhole('--requests', text, 1, 1_000_000),
     )
-    .option('--cpu-percent <n>', 'with --autoscale: CPU for one instance; 100 is one core', (text) =>
+    .option('--cpu-percent <n>', 'autoscaling target, in CPU usage per instance; 100 is one core', (text) =>
       parseWhole('--cpu-percent', text.replace(/%$/, ''), 1, 102_400),
     )
-    .option(
-      '--down-after <duration>',
-      'stop instances after so long with little load (default: 5m)',
-      (text) => parseDurationMs('--down-after', text),
+    .option('--down-after <duration>', 'scale down after this period of low load (default: 5m)', (text) =>
+      parseDurationMs('--down-after', text),
     )
-    .option('--sleep-after <duration>', 'sleep after so long without a request (default: 15m)', (text) =>
-      parseDurationMs('--sleep-after', text),
+    .option(
+      '--sleep-after <duration>',
+      'scale to zero after this period without requests (default: 15m)',
+      (text) => parseDurationMs('--sleep-after', text),
     );
 }
 
@@ -45,7 +45,10 @@ export function withAutoscaleResets(command: Command): Command {
   for (const name of ['requests', 'cpu-percent', 'down-after', 'sleep-after']) {
     command.addOption(new Option(`--no-${name}`).hideHelp());
   }
-  return command.option('--no-autoscale', 'keep a fixed number of instances: as many as now, or -n');
+  return command.option(
+    '--no-autoscale',
+    'disable autoscaling; keeps the current instance count unless you pass -n',
+  );
 }
 
 function parseRange(text: string): Range {

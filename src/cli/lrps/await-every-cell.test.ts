@@ -39,7 +39,7 @@ test('says when no cell fits: status 5', async () => {
   expect(run.err.text).toBe(
     'No cell fits ship now. It starts on each one that does. To take it back: skep rm ship\n',
   );
-  expect((await fixture.skep(['ps'])).out).toMatch(/ship +0\/0 +no cell fits/);
+  expect((await fixture.skep(['ps'])).out).toMatch(/ship +0\/0 +no eligible host/);
 });
 
 test('an update makes one on every cell of a number of instances, and a number again', async () => {

@@ -36,39 +36,41 @@ export function withContainerFlags(command: Command): Command {
   return command
     .option(
       '--cap-add <capability>',
-      'add a capability, such as NET_ADMIN; the cell must allow it',
+      'add a Linux capability, such as NET_ADMIN; the host must allow it',
       each(parseCapability),
     )
-    .option('--cap-drop <capability>', 'take a capability away, or ALL', each(parseCapability))
-    .option('--read-only', 'forbid changes to the files of the image')
-    .option('--tmpfs <path[:options]>', 'keep a directory in memory, such as /tmp:size=64m', each(parseTmpfs))
+    .option('--cap-drop <capability>', 'drop a Linux capability, or ALL', each(parseCapability))
+    .option('--read-only', "make the container's root filesystem read-only")
+    .option('--tmpfs <path[:options]>', 'mount a tmpfs, such as /tmp:size=64m', each(parseTmpfs))
     .option('--shm-size <size>', 'size of /dev/shm, such as 1G (default: 64M)', parseShmSize)
-    .option('--init', 'run an init as process 1, which passes signals on')
-    .option('-t, --tty', 'give the main process a terminal')
+    .option('--init', 'run an init process as PID 1 to forward signals')
+    .option('-t, --tty', 'allocate a pseudo-TTY for the main process')
     .option(
       '--stop-signal <signal>',
-      "ask it to stop with this signal (default: the image's, or SIGTERM)",
+      "signal used to stop the container (default: the image's, or SIGTERM)",
       parseSignal,
     )
-    .option('--ulimit <name=soft[:hard]>', 'set a limit, such as nofile=4096; -1: none', each(parseUlimit))
-    .option('--sysctl <name=value>', 'set a kernel parameter of the container', each(parseSysctl))
-    .option('--hostname <name>', 'host name inside the container')
+    .option(
+      '--ulimit <name=soft[:hard]>',
+      'set a ulimit, such as nofile=4096; use -1 for unlimited',
+      each(parseUlimit),
+    )
+    .option('--sysctl <name=value>', 'set a kernel parameter in the container', each(parseSysctl))
+    .option('--hostname <name>', 'container hostname')
     .option(
       '--add-host <name=address>',
-      'add a line to /etc/hosts; host-gateway is the host',
+      'add an entry to /etc/hosts; host-gateway resolves to the host',
       each(parseHost),
     )
     .option(
       '--network <name>',
-      'share this network with other applications; may be repeated',
+      'join a network shared with other applications (repeatable)',
       each(parseNetwork),
     )
-    .option('--gpu <n>', 'give each container this many GPUs of its own', (text) =>
-      parseWhole('--gpu', text, 1, 64),
-    )
+    .option('--gpu <n>', 'number of dedicated GPUs per container', (text) => parseWhole('--gpu', text, 1, 64))
     .option(
       '--device <name>',
-      'give each container a device from the setting cell.devices; may be repeated',
+      'assign each container a device from the cell.devices setting (repeatable)',
       each(String),
     );
 }

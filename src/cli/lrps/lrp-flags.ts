@@ -25,10 +25,10 @@ export interface LrpFlags extends SpecFlags, LrpPlacementFlags, ServiceFlags {
 
 export function withLrpFlags(command: Command): Command {
   withServiceFlags(command)
-    .option('--check <check>', 'restart an instance that fails this check; may be repeated', collect)
+    .option('--check <check>', 'health check; instances that fail it are restarted (repeatable)', collect)
     .option(
       '--ready <check>',
-      'count an instance as ready only while it passes this check; may be repeated',
+      'readiness check; instances are ready only while it passes (repeatable)',
       collect,
     )
     .option(
@@ -41,18 +41,18 @@ export function withLrpFlags(command: Command): Command {
     )
     .option(
       '--log-lines <n>',
-      'keep this many log lines of an instance a second, and drop the rest',
+      'maximum log lines per second per instance; excess lines are dropped',
       (text) => parseWhole('--log-lines', text, 0, logLimitMax),
     )
-    .option('--log-bytes <size>', 'the same for the bytes of its log, such as 64K', parseLogBytes);
+    .option('--log-bytes <size>', 'maximum log bytes per second per instance, such as 64K', parseLogBytes);
   withSpecFlags(command).option(
     '--volume-each <name:path>',
-    'mount a volume of its own in each instance: NAME.0, NAME.1, …',
+    'mount a separate volume in each instance, named NAME.0, NAME.1 and so on',
     collectMounts('--volume-each'),
   );
   command.option(
     '--sidecar <name=image>',
-    'run this container too, in the network of each instance; may be repeated',
+    "add a sidecar container that shares each instance's network (repeatable)",
     collectSidecars,
   );
   return withLrpPlacementFlags(command);

@@ -155,7 +155,7 @@ describe('run and scale', () => {
     await eventually(() => expect(run.err.text).toMatch(/web\/1 is running, not ready yet/));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
-    expect(run.err.text).toMatch(/This command stopped watching/);
+    expect(run.err.text).toMatch(/Stopped watching/);
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(3);
   });
 
@@ -256,7 +256,7 @@ describe('stop and rm', () => {
     expect(await skep(['why', 'late'])).toMatchObject({
       code: 3,
       err: expect.stringMatching(
-        /no LRP "late"; of it run late\/0 on h2, late\/1 on h3\n.*skep rm late ends them/,
+        /"late" is not in the restored state.*late\/0 on h2, late\/1 on h3\n.*skep rm late/,
       ),
     });
     const run = start(['rm', 'late', '--yes']);

@@ -27,33 +27,35 @@ export interface LrpPlacementFlags extends PlacementFlags {
 
 export function withPlacementFlags(command: Command): Command {
   return command
-    .option('--os <name>', 'only on cells with this operating system, such as linux')
-    .option('--arch <name>', 'only on cells with this CPU architecture: x64, arm64')
-    .option('--tag <tag>', 'only on cells with this placement tag; may be repeated', collect)
+    .option('--os <name>', 'require this operating system, such as linux')
+    .option('--arch <name>', 'require this CPU architecture: x64 or arm64')
+    .option('--tag <tag>', 'require hosts with this placement tag (repeatable)', collect)
     .option(
       '--constraint <rule>',
-      'only on cells that meet it, such as node.labels.disk==ssd; may be repeated',
+      'placement constraint, such as node.labels.disk==ssd (repeatable)',
       collect,
     )
-    .option('--runtime <name>', 'only on cells with this OCI runtime, and use it')
-    .option('--volume-driver <name>', 'only on cells with this volume driver; may be repeated', collect)
-    .option('--same-cell-as <name>', 'only on cells that run an instance of this LRP')
-    .option('--not-with <name>', 'never on a cell that runs this LRP; may be repeated', collect);
+    .option('--runtime <name>', 'OCI runtime to use; only hosts that have it are eligible')
+    .option('--volume-driver <name>', 'require hosts with this volume driver (repeatable)', collect)
+    .option('--same-cell-as <name>', 'only use hosts that are running this service')
+    .option('--not-with <name>', 'exclude hosts that are running this service (repeatable)', collect);
 }
 
 export function withLrpPlacementFlags(command: Command): Command {
   return withPlacementFlags(command)
-    .option('--sticky', 'start each instance again on the cell where it ran last')
-    .option('--spread-by <label>', 'spread instances over the values of this cell label, then over zones')
-    .option('--max-per-cell <n>', 'at most this many instances on one cell', (text) =>
+    .option('--sticky', 'restart each instance on the host where it last ran')
+    .option('--spread-by <label>', 'spread instances across the values of this host label, then across zones')
+    .option('--max-per-cell <n>', 'maximum number of instances per host', (text) =>
       parseWhole('--max-per-cell', text, 1, 10_000),
     )
-    .option('--priority <n>', '-1000 to 1000; Skep places higher priorities first (default: 0)', (text) =>
-      parseWhole('--priority', text, -1_000, 1_000),
+    .option(
+      '--priority <n>',
+      'scheduling priority from -1000 to 1000; higher values are scheduled first (default: 0)',
+      (text) => parseWhole('--priority', text, -1_000, 1_000),
     )
     .option(
       '--host-port <container:host>',
-      'publish a port on exactly this port of the host; may be repeated',
+      'publish a container port on a fixed port of its host (repeatable)',
       collect,
     );
 }

@@ -23,15 +23,15 @@ interface Flags {
 }
 
 const manual = `
-Without NAME, each line is an LRP, with how many of its instances are ready. With NAME,
-each line is an instance: its state, its address, and in WHY the reason if it does not
-run as it should. SINCE is how long it has been in its state. While two definitions of the
-LRP run, DEFINITION is the number of each one's: see 'skep history'.
+Without NAME, each row shows a service and how many of its instances are ready. With NAME,
+each row shows an instance with its state and address. WHY explains any problem, and SINCE
+is the time spent in the current state. While two versions of the service are running,
+DEFINITION shows which one each instance uses; see 'skep history'.
 
-CPU%: 100 is one core. MEM leaves out caches that the kernel can free. MEM% is the share of
-the memory limit; for an LRP, that of its fullest container. CPU% and MEM include sidecars,
-which IMAGE lists as +NAME. Cells report these metrics every 15 seconds. "-" means that the
-cell has not reported any.
+A CPU% of 100 is one core. MEM excludes reclaimable caches. MEM% is relative to the memory
+limit; for a service, it is the highest value among its containers. CPU% and MEM include
+sidecars, which appear under IMAGE as +NAME. Hosts report metrics every 15 seconds, and "-"
+means that none have been reported.
 
 Examples:
   $ skep ps
@@ -43,11 +43,16 @@ Examples:
 
 export function psCommand(host: Host): Command {
   const command = new Command('ps')
-    .description('Lists LRPs, or the instances of one of them.')
-    .argument('[name]', 'an LRP, application or host, or NAME/INDEX; . is the application of this directory')
+    .description('Lists all services, or the instances of one service.')
+    .argument(
+      '[name]',
+      'service, application, host or NAME/INDEX; use . for the application in the current directory',
+    )
     .option('-w, --watch', 'keep running and show changes as they happen')
-    .option('--app <name>', 'only the LRPs of this application')
-    .addOption(new Option('--host <name>', 'the instances on this cell').formerly('--cell').conflicts('app'))
+    .option('--app <name>', 'only list services in this application')
+    .addOption(
+      new Option('--host <name>', 'list the instances on this host').formerly('--cell').conflicts('app'),
+    )
     // Accepted for Docker users. Stopped services are always listed.
     .addOption(new Option('-a, --all').hideHelp())
     .details(manual)

@@ -30,9 +30,12 @@ async function unheardCells({ client, signal }: Cli): Promise<readonly string[]>
 }
 
 const manual = `
-Asks first on a terminal; without one, --yes is needed. Waits until the instances
-have stopped. You cannot undo it: 'skep stop NAME' keeps the definition. Volumes stay.
-After a restore, it also ends containers of the LRP that the restored state does not know.
+The command asks for confirmation, or requires --yes when there is no terminal, and waits
+for the instances to stop. Volumes are kept. Removal cannot be undone; to keep the service's
+definition, use 'skep stop NAME' instead.
+
+After a restore, this also stops any of the service's containers that are missing from the
+restored state.
 
 Examples:
   $ skep rm hello
@@ -40,8 +43,8 @@ Examples:
 
 export function rmCommand(host: Host): Command {
   const command = new Command('rm')
-    .description('Removes LRPs with all their instances.')
-    .argument('<name...>', 'NAME of an LRP');
+    .description('Removes services and all their instances.')
+    .argument('<name...>', 'service name');
   withWaitFlags(command);
   command
     .details(manual)

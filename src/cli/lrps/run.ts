@@ -42,26 +42,29 @@ interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, WaitFlags, WatchF
 }
 
 const manual = `
-An LRP (long-running process) is an image, and how many instances of it should run. Skep
-starts an instance again when its program ends, and on another host when its host is
-lost. For a program that ends by itself, use 'skep task run'.
+A service, also called a long-running process (LRP), keeps a number of instances of an image
+running. Skep restarts an instance when it exits, and replaces it on another host if its
+host fails. For a one-off job, use 'skep task run'.
 
-The command waits until every instance runs and is ready. Without --check, an instance must
-stay up for a second. If no cell has room, the exit status is 5, and the instance starts as
-soon as there is room. Ctrl-C stops the waiting, not the LRP.
+The command waits until every instance is running and ready. Without --check, an instance
+only has to stay up for one second. If no host has enough capacity, the command exits with
+status 5 and the instance starts once capacity is available. Pressing Ctrl-C does not stop
+the service.
 
-A check is tcp:PORT, http:PORT/PATH or cmd:'COMMAND'. Skep restarts an instance that fails
---check three times in a row. An instance that fails --ready runs on, but does not count as
-ready. A check must answer within 1 s. Skep checks a healthy instance every 30 s. To change
-these values: http,timeout=5s,failures=5,every=10s:8080/ping.
+Specify checks as tcp:PORT, http:PORT/PATH or cmd:'COMMAND'. An instance that fails --check
+three times in a row is restarted. One that fails --ready keeps running, but is marked as
+not ready. Checks time out after 1 second, and run every 30 seconds on healthy instances.
+You can override these defaults, as in http,timeout=5s,failures=5,every=10s:8080/ping.
 
-Other containers of the application reach it as NAME, and those of other applications as
-NAME.APP.skep.internal, on the ports of -p and --expose and on those that the image names.
--p 8080:80 answers on port 8080 of every host, wherever the instances run. -p 80 takes a free
-port of the host that runs the instance: 'skep ps NAME' shows which.
+Containers in the same application reach the service as NAME, and those in other
+applications as NAME.APP.skep.internal. They can use the ports given with -p or --expose,
+and those the image exposes. -p 8080:80 publishes port 8080 on every host, regardless of
+where the instances run. -p 80 picks a free port on each instance's host, which
+'skep ps NAME' shows.
 
-A sidecar starts before the main container and stops after it. When it ends, the instance
-has crashed. To give it variables, limits or checks: skep update NAME:SIDECAR.
+Sidecars start before the main container and stop after it. If a sidecar exits, the instance
+is treated as crashed. To set a sidecar's variables, limits or checks, use
+'skep update NAME:SIDECAR'.
 
 Examples:
   $ skep run hello nginx:1.27 -n 3 -p 80 --check http:80/
@@ -77,21 +80,21 @@ Examples:
 
 export function runCommand(host: Host): Command {
   const command = new Command('run')
-    .description('Runs an image as a long-running process (LRP).')
+    .description('Runs an image as a long-running service.')
     .usage('[OPTIONS] NAME IMAGE [-- COMMAND ARGUMENTS…]')
-    .argument('<name>', 'its name: letters, digits, "_" and "-"')
-    .argument('<image>', 'such as nginx:1.27')
-    .argument('[command...]', "run this instead of the image's own command")
+    .argument('<name>', 'service name (letters, digits, "_" and "-")')
+    .argument('<image>', 'image to run, such as nginx:1.27')
+    .argument('[command...]', "override the image's default command")
     .option(
       '-n, --instances <n>',
-      'how many instances to run',
+      'number of instances to run',
       (text) => parseWhole('-n', text, 0, maxInstances),
       1,
     )
-    .option('--every-cell', 'run one instance on every cell that fits, also on cells that join later')
+    .option('--every-cell', 'run one instance on every eligible host, including hosts that join later')
     .option(
       '--app <app>',
-      'the application that it belongs to; its containers reach each other by name (default: default)',
+      'application to add the service to; its containers can reach each other by name (default: default)',
     );
   withWatchFlags(withAutoscaleFlags(command));
   withLrpFlags(command).option(...standbyFlag);

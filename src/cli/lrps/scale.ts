@@ -15,9 +15,11 @@ import { tellImageData } from '../volumes/image-data.ts';
 import { awaitLrp } from './await-lrp.ts';
 
 const manual = `
-A smaller N stops the instances with the highest indexes. The command waits as 'skep run'
-does. With --autoscale, N must be in its range, and Skep follows the load from there.
-0 stops the LRP until you scale it again.
+Scaling down stops the instances with the highest indexes, and scaling to 0 stops the
+service until you scale it up again. The command waits in the same way as 'skep run'. If the
+service uses --autoscale, N must be within its range, and autoscaling continues from there.
+
+The Docker syntax NAME=N is also accepted.
 
 Examples:
   $ skep scale hello 10
@@ -25,10 +27,10 @@ Examples:
 
 export function scaleCommand(host: Host): Command {
   const command = new Command('scale')
-    .description('Changes how many instances of an LRP run.')
+    .description('Sets the number of instances of a service.')
     .usage('[OPTIONS] NAME N')
-    .argument('<name>', 'NAME of an LRP')
-    .argument('<n>', 'how many instances to run', (text) => parseWhole('N', text, 0, maxInstances));
+    .argument('<name>', 'service name')
+    .argument('<n>', 'number of instances to run', (text) => parseWhole('N', text, 0, maxInstances));
   withWaitFlags(command).addOption(planOption());
   command.details(manual).action((name: string, instances: number, flags: WaitFlags & { plan?: boolean }) =>
     runCli(host, command, async (cli) => {

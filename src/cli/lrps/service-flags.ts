@@ -21,31 +21,31 @@ export function withServiceFlags(command: Command): Command {
   command
     .option(
       '-p, --port <port>',
-      'publish a port of the container: 8080:80 on port 8080 of every host, 80 on a free port of its own host; may be repeated',
+      "publish a container port; 8080:80 uses port 8080 on every host, and 80 uses a free port on the instance's host (repeatable)",
       collect,
     )
     .option(
       '--allow-from <range>',
-      'only these addresses may connect to ports such as -p 8080:80; may be repeated',
+      'restrict ports published on every host (-p 8080:80) to these source addresses (repeatable)',
       collect,
     )
     .option(
       '--expose <port>',
-      'open a port for the cluster only, such as 5432 or 53/udp; may be repeated',
+      'expose a port within the cluster only, such as 5432 or 53/udp (repeatable)',
       collect,
     )
-    .option('--service <name>', 'its name for other containers (default: NAME)')
-    .option('--alias <name>', 'one more such name; may be repeated', collect)
-    .option('--name-instances', 'give each instance a name, too: 0.NAME, 1.NAME');
+    .option('--service <name>', 'DNS name that other containers use (default: NAME)')
+    .option('--alias <name>', 'additional DNS name (repeatable)', collect)
+    .option('--name-instances', 'give each instance its own DNS name, such as 0.NAME');
   return withReachFlags(command);
 }
 
 export function withReachFlags(command: Command): Command {
   return command
-    .option('--may-reach <app>', 'let its containers reach this application, too; may be repeated', collect)
+    .option('--may-reach <app>', 'allow connections to another application (repeatable)', collect)
     .option(
       '--egress <rule>',
-      "where its containers may connect to outside the cluster, such as tcp:10.0.0.0/8:443, or 'none'; may be repeated",
+      "allowed destination outside the cluster, such as tcp:10.0.0.0/8:443, or 'none' (repeatable)",
       collect,
     );
 }

@@ -10,14 +10,13 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-A service is an LRP with ports. Its address stays the same for as long as the LRP exists, and
-routes to a ready instance from every host. Containers of its application reach it by its name,
-such as db:5432. Those of other applications need --may-reach and the full name, such as
-db.shop.skep.internal.
+Every service with ports has an address that never changes and routes to a ready instance
+from any host. Containers in the same application connect by name, such as db:5432. Other
+applications need --may-reach and the full name, such as db.shop.skep.internal.
 
-PORTS lists the ports of the containers. 8080->80 is published: port 8080 answers on every host.
-All others are closed to programs outside of the cluster. CONNS counts the open TCP connections to
-ready instances. It is - when a host does not tell within 2 s.
+PORTS lists the container ports. 8080->80 means that port 8080 is published on every host.
+Other ports are not reachable from outside the cluster. CONNS is the number of open TCP
+connections to ready instances, or - if a host does not respond within 2 seconds.
 
 Examples:
   $ skep services
@@ -45,8 +44,8 @@ const columns: readonly Column<ServiceView>[] = [
 
 export function servicesCommand(host: Host): Command {
   const command = new Command('services')
-    .description('Lists services: their names, addresses and ports.')
-    .argument('[app]', 'only those of this application')
+    .description('Lists the DNS names, addresses and ports of services.')
+    .argument('[app]', 'only list services in this application')
     .details(manual)
     .watchable()
     .action((app: string | undefined) =>

@@ -56,34 +56,34 @@ export function withSpecFlags(command: Command): Command {
   command
     .option(
       '-e, --env <name=value>',
-      'set an environment variable; NAME alone takes the value from your shell',
+      'set an environment variable; omit the value to take it from your shell',
       collect,
     )
     .option('--env-file <file>', 'set environment variables from a file with NAME=VALUE lines', collect)
     .option(
       '-v, --volume <name:path>',
-      "mount a volume, or /DIR of the host; see 'skep volume --help'",
+      "mount a volume or a host directory; see 'skep volume --help'",
       collectMounts('--volume'),
     )
-    .option('-m, --memory <size>', 'memory limit in MiB, or 256M, 1.3G; 0: none (default: 128M)', (text) =>
-      parseMebibytes('-m', text),
+    .option(
+      '-m, --memory <size>',
+      'memory limit, in MiB or with a unit such as 256M or 1.3G; 0 for unlimited (default: 128M)',
+      (text) => parseMebibytes('-m', text),
     )
     .option(
       '--disk <size>',
-      'disk limit, if the storage driver can set one; 0: none (default: 512M)',
+      'disk limit, if the storage driver supports it; 0 for unlimited (default: 512M)',
       (text) => parseMebibytes('--disk', text),
     )
-    .option('--cpus <cores>', 'limit of cores, such as 0.5', (text) => parseCpuMilli('--cpus', text))
-    .option('--cpu-weight <n>', 'share of the CPU when it is busy, 1 to 100 (default: 100)', (text) =>
+    .option('--cpus <cores>', 'CPU limit in cores, such as 0.5', (text) => parseCpuMilli('--cpus', text))
+    .option('--cpu-weight <n>', 'relative CPU share under contention, from 1 to 100 (default: 100)', (text) =>
       parseWhole('--cpu-weight', text, 1, 100),
     )
-    .option('--pids <n>', 'limit of the number of processes; 0: none (default: 1024)', (text) =>
+    .option('--pids <n>', 'maximum number of processes; 0 for unlimited (default: 1024)', (text) =>
       parseWhole('--pids', text, 0, 4_194_304),
     )
-    .option(
-      '--pull <when>',
-      'when a cell pulls the image: missing, always or never (default: missing)',
-      (text) => parseOneOf('--pull', text, ['missing', 'always', 'never']),
+    .option('--pull <when>', 'image pull policy: missing, always or never (default: missing)', (text) =>
+      parseOneOf('--pull', text, ['missing', 'always', 'never']),
     )
     .option('--user <user>', "run the command as this user (default: the image's user)")
     .addOption(
@@ -93,11 +93,11 @@ export function withSpecFlags(command: Command): Command {
     )
     .option(
       '--entrypoint <program>',
-      "run this instead of the image's ENTRYPOINT and CMD; its arguments follow --",
+      "override the image's ENTRYPOINT and CMD; pass arguments after --",
       parseProgram,
     )
-    .option('--privileged', 'give the container all rights on its host')
-    .option('--label <name=value>', 'label the container', collect);
+    .option('--privileged', 'give the container full privileges on its host')
+    .option('--label <name=value>', 'set a container label', collect);
   return withContainerFlags(withSecretFlags(withStepFlags(command)));
 }
 

@@ -16,11 +16,12 @@ import { type Count, type PlanFlag, planCount, printPlans } from './plans.ts';
 import { printChanged, scale } from './scale.ts';
 
 const manual = `
-A service gets as many instances as the last 'skep up' gave it, and another LRP gets one. For
-another number: skep scale NAME N. What runs already stays as it is.
+A Compose service starts with the number of instances set by the last 'skep up'. Any other
+service starts with one. Use 'skep scale NAME N' for a different number. Services that are
+already running are not affected.
 
-Each service starts after those that it depends on. Without NAME it starts the application of
-this directory.
+Services start in dependency order. Without NAME, the command starts the application in the
+current directory.
 
 Examples:
   $ skep start hello
@@ -28,8 +29,8 @@ Examples:
 
 export function startCommand(host: Host): Command {
   const command = new Command('start')
-    .description('Starts stopped LRPs, or all stopped services of an application.')
-    .argument('[name...]', 'NAME of an LRP or an application');
+    .description('Starts the specified services, or all stopped services in an application.')
+    .argument('[name...]', 'service or application name');
   withWaitFlags(command)
     .details(manual)
     .plannable()

@@ -25,15 +25,19 @@ export const withStepFlags = (command: Command): Command =>
   command
     .option(
       '--download <url:path>',
-      'first unpack a tar, tgz or zip there; to check it, add ,sha256=SUM',
+      'download a tar, tgz or zip archive and extract it to PATH before starting; append ,sha256=SUM to verify it',
       collect,
     )
-    .option('--setup <command>', 'run this after the downloads, before the command', collect);
+    .option(
+      '--setup <command>',
+      'setup command to run after the downloads and before the main command',
+      collect,
+    );
 
 export const withUploadFlag = (command: Command): Command =>
   command.option(
     '--upload <file=url>',
-    'POST this file when the command has succeeded; or FILE=PUT:URL',
+    'POST a file to URL after the command succeeds; use FILE=PUT:URL for PUT',
     collect,
   );
 

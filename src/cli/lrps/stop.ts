@@ -23,12 +23,12 @@ import { printChanged } from './scale.ts';
 import { countAtStart } from './start.ts';
 
 const manual = `
-NAME stops every instance and keeps the definition: 'skep start NAME' starts it again.
-NAME/INDEX stops that one instance, and Skep starts a new one in its place. To remove an
-LRP: skep rm NAME.
+Stopping a service stops all its instances but keeps its definition, so you can start it
+again with 'skep start NAME'. If you stop a single instance with NAME/INDEX, Skep replaces
+it. To remove a service, use 'skep rm NAME'.
 
-Without NAME it asks, and stops the application of this directory: each service before those
-that it depends on.
+Without NAME, the command asks for confirmation and stops the application in the current
+directory, in reverse dependency order.
 
 Examples:
   $ skep stop hello
@@ -38,8 +38,8 @@ Examples:
 
 export function stopCommand(host: Host): Command {
   const command = new Command('stop')
-    .description('Stops all instances of LRPs and keeps their definitions, or stops one instance.')
-    .argument('[name...]', 'NAME of an LRP or an application, or NAME/INDEX');
+    .description('Stops services without removing them, or stops a single instance.')
+    .argument('[name...]', 'service, application or NAME/INDEX');
   withWaitFlags(command);
   command
     .details(manual)

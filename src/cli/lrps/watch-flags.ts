@@ -16,13 +16,16 @@ export interface WatchFlags {
 
 export function withWatchFlags(command: Command): Command {
   return command
-    .option('--watch-image', 'report when the registry has a newer image of the same series')
-    .option('--watch-image-every <duration>', 'how often to ask the registry (default: 6h)', (text) =>
+    .option('--watch-image', 'report when the registry has a newer image in the same version series')
+    .option('--watch-image-every <duration>', 'how often to check the registry (default: 6h)', (text) =>
       parseDurationMs('--watch-image-every', text),
     )
-    .option('--auto-update <hours>', 'also update to a newer image, within hours such as 02:00-05:00')
+    .option(
+      '--auto-update <hours>',
+      'automatically deploy newer images during this window, such as 02:00-05:00',
+    )
     .option('--rehearse-image', 'update only after the newer image has passed a rehearsal')
-    .option('--time-zone <zone>', 'of these hours, such as Europe/Berlin (default: that of this machine)');
+    .option('--time-zone <zone>', 'time zone for --auto-update, such as Europe/Berlin (default: local)');
 }
 
 export function withWatchResets(command: Command): Command {

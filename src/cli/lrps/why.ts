@@ -31,22 +31,23 @@ interface Flags {
 }
 
 const manual = `
-Says why something does not run, or why it runs where it does. For an instance without a
-place: which cells had no room, and what the nearest cell lacks. After a crash: how it
-ended, and when Skep tries again. For a failing check: what the check said. While an
-instance starts, its cell tells how far it is: the image, and the check that has not passed
-yet. Below you see the latest events about it.
+Explains why something is not running, or why it was scheduled on its host. For an
+unschedulable instance, it shows which hosts are full and what the closest match is missing.
+After a crash, it shows how the process exited and when Skep will retry. For a failing
+check, it shows the output. For a starting instance, it shows image progress and any pending
+check. Recent events are listed at the end.
 
-With --at it tells what happened at a time: the state, the last change before, the crash,
-the last lines, CPU and memory, the neighbours on the host, and what Skep did. NAME may then
-also be something that was removed. For an application, a route or a volume it tells of the
-services that it has now. A time is 15m (ago), 03:12 (the last one), 2026-11-21T03:12
-(local) or 2026-11-21T03:12Z. For a host or a schedule the default is now.
+Use --at to investigate a past incident. It shows the state at that time, the preceding
+change, any crash, the last log lines, CPU and memory usage, other workloads on the host,
+and how Skep responded. This also works for resources that have since been removed. For an
+application, route or volume, it covers the services that currently belong to it. Specify
+the time as 15m (ago), 03:12 (most recent), 2026-11-21T03:12 (local) or 2026-11-21T03:12Z.
+For hosts and schedules, it defaults to now.
 
-With NAME:PORT it follows a connection to a service: from the name to the instances that
-may answer, and says where it ends. With a route or a URL it follows a client: from the
-DNS over the edge hosts and the certificate to the instances. In a mesh, each answer
-about the present also shows the paths to the hosts.
+With NAME:PORT, the command traces a connection from the service name to its instances and
+reports how far it gets. With a route or URL, it traces a client request through DNS, the
+edge hosts and the certificate to the instances. On a mesh network, reports on the current
+state also show the paths to the hosts.
 
 Examples:
   $ skep why hello
@@ -58,18 +59,14 @@ Examples:
 
 export function whyCommand(host: Host): Command {
   const command = new Command('why')
-    .description('Explains why something is as it is.')
-    .argument(
-      '<name>',
-      'an application, LRP, task, schedule, volume, route or host; NAME/INDEX; or NAME:PORT of a service',
-    )
-    .option('--from <app>', 'with NAME:PORT: the application of the program that connects (default: default)')
-    .option('--at <time>', 'tell what happened at this time')
+    .description('Explains the state of a resource and diagnoses problems.')
+    .argument('<name>', 'application, service, task, schedule, volume, route, host, NAME/INDEX or NAME:PORT')
+    .option('--from <app>', 'application that connects to NAME:PORT (default: default)')
+    .option('--at <time>', 'explain what happened at this time')
     .addOption(
-      new Option(
-        '--kind <kind>',
-        'what NAME is, if several things have that name; alone it means --at now',
-      ).choices(storyKinds),
+      new Option('--kind <kind>', 'resource type, if NAME is ambiguous; --at then defaults to now').choices(
+        storyKinds,
+      ),
     )
     .details(manual)
     .action((name: string, flags: Flags) =>

@@ -6,7 +6,7 @@ import { meshPathsCommand } from './paths.ts';
 import { rekeyCommand } from './rekey.ts';
 
 const manual = `
-A cluster has a mesh when its first host was installed with --mesh.
+A cluster uses a mesh network if its first host was installed with --mesh.
 
 Examples:
   $ skep mesh paths
@@ -14,7 +14,7 @@ Examples:
 
 export function meshCommand(host: Host): Command {
   return new Command('mesh')
-    .description('Looks after the WireGuard network between the hosts.')
+    .description('Manages the WireGuard network between hosts.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(meshPathsCommand(host))
     .addCommand(rekeyCommand(host))

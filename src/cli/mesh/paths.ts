@@ -23,11 +23,12 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-Two hosts talk directly where they can. Otherwise a host with an endpoint relays. HANDSHAKE is
-the last one of the two hosts with each other. MTU is the largest packet that has passed, and
-must be 1280. Each host measures its paths itself, and reports at least every 10 s.
+Hosts connect directly where possible, and otherwise relay through a host with a reachable
+endpoint. HANDSHAKE shows the latest handshake between the two hosts. MTU is the largest
+packet that got through, and must be 1280. Each host measures its own paths and reports at
+least every 10 seconds.
 
-The exit status is 1 when a path is broken or its MTU is too small.
+The exit status is 1 if a path is broken or its MTU is too small.
 
 Examples:
   $ skep mesh paths
@@ -49,9 +50,9 @@ const askPaths = ({ client, signal }: Cli) => client.call('listPaths', {}, { sig
 
 export function meshPathsCommand(host: Host): Command {
   const command = new Command('paths')
-    .summary('show how each two hosts reach each other')
-    .description('Shows the hosts of the mesh, and the path between each two.')
-    .argument('[host]', 'only the paths of this HOST')
+    .summary('show connectivity between each pair of hosts')
+    .description('Shows the hosts in the mesh and the path between each pair.')
+    .argument('[host]', 'only show paths for this host')
     .details(manual)
     .watchable()
     .action((name: string | undefined) => runCli(host, command, (cli) => list(cli, name)));

@@ -10,8 +10,9 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-The host makes the key itself, and only its public half leaves it. Connections stay open.
-If somebody else may have the host's disk, revoke the host: skep cert revoke HOST.
+The key is generated on the host, and the private key never leaves it. Existing connections
+stay open. If the host's disk may be compromised, revoke the host with
+'skep cert revoke HOST'.
 
 Examples:
   $ skep mesh rekey office-1`;
@@ -20,9 +21,9 @@ const lookEveryMs = 250;
 
 export function rekeyCommand(host: Host): Command {
   const command = new Command('rekey')
-    .summary("replace a host's WireGuard key")
-    .description('Lets a host make a new WireGuard key, and waits until the cluster has it.')
-    .argument('<host>', 'a host of the mesh')
+    .summary("rotate a host's WireGuard key")
+    .description('Generates a new WireGuard key on a host and waits for the cluster to receive it.')
+    .argument('<host>', 'host name')
     .addOption(
       new Option('--timeout <time>', 'how long to wait')
         .argParser((text) => parseDurationMs('--timeout', text))

@@ -11,8 +11,9 @@ import { confirm } from '../prompt.ts';
 import { printReport, watch } from './rehearse.ts';
 
 const manual = `
-'skep up --rehearse' and 'skep volume backup VOLUME --drill' begin one. The name of an
-application stands for its newest rehearsal. 'rm' takes the newest that still has a copy.
+Start a rehearsal with 'skep up --rehearse', or a restore drill with
+'skep volume backup VOLUME --drill'. An application name selects its latest rehearsal. For
+'rm', it selects the latest one whose test copy still exists.
 
 Examples:
   $ skep rehearsal ls
@@ -25,25 +26,27 @@ export function rehearsalCommand(host: Host): Command {
   const ls: Command = new Command('ls')
     .alias('list')
     .summary('list rehearsals and drills')
-    .description('Lists rehearsals and drills, the newest first.')
-    .argument('[application]', 'only those of this application')
+    .description('Lists rehearsals and drills, newest first.')
+    .argument('[application]', 'only list services in this application')
     .watchable()
     .action((domain: string | undefined) => runCli(host, ls, (cli) => list(cli, domain)));
   const show: Command = new Command('show')
     .aliases(['inspect', 'describe'])
-    .summary('print the report of one')
-    .description('Prints the report of a rehearsal or a drill, or how far it is.')
+    .summary('show the report for a rehearsal or drill')
+    .description('Shows the report for a rehearsal or drill, or its progress if it is still running.')
     .argument(...nameArgument)
     .action((name: string) => runCli(host, show, (cli) => showOne(cli, name)));
   const rm: Command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('end one, and remove its copy')
-    .description('Cancels a rehearsal or a drill, or removes a copy that was kept. The report stays.')
+    .summary('cancel a rehearsal or drill and remove its test copy')
+    .description(
+      'Cancels a rehearsal or drill, or removes a test copy that was left running. The report is kept.',
+    )
     .argument(...nameArgument)
     .plannable()
     .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));
   const command = new Command('rehearsal')
-    .description('Lists, shows and ends rehearsals of updates and drills of backups.')
+    .description('Manages update rehearsals and restore drills.')
     .usage('COMMAND [OPTIONS]')
     .details(manual);
   for (const one of [ls, show, rm]) command.addCommand(withGlobals(one));

@@ -18,9 +18,10 @@ const pollMs = 500;
 const steadyPolls = 6;
 
 const manual = `
-Point the names of your routes to such an address. When its host fails, another edge host
-takes it within a second. The edge hosts must share a network that lets addresses move.
-Most clouds do not allow that: use their load balancer there.
+Point your routes' DNS records at a floating IP. If its host fails, another edge host takes
+it over within a second. The edge hosts must share a network that allows addresses to move
+between machines. Most cloud providers do not allow this, so use their load balancer
+instead.
 
 Examples:
   $ skep address add 203.0.113.10
@@ -43,29 +44,33 @@ const checked =
 export function addressCommand(host: Host): Command {
   const adding: Command = new Command('add')
     .alias('create')
-    .summary('keep an address on one healthy edge host')
-    .description('Checks that the address is free, and waits until an edge host holds it.')
-    .argument('<address>', 'an IPv4 address that no machine has', checked(publicIpSchema))
-    .option('--interface <name>', 'put it there; without this, each host chooses', checked(interfaceSchema))
+    .summary('add a floating IP')
+    .description('Checks that the address is unused, and waits until it is assigned to an edge host.')
+    .argument('<address>', 'unused IPv4 address', checked(publicIpSchema))
+    .option(
+      '--interface <name>',
+      'network interface to use (default: chosen by each host)',
+      checked(interfaceSchema),
+    )
     .addOption(new Option('--anyway', 'do not check that the address is free').formerly('--force'))
     .plannable()
     .action((address: string, flags: AddFlags) => runCli(host, adding, (cli) => add(cli, address, flags)));
   const listing: Command = new Command('ls')
     .alias('list')
-    .summary('show which host holds each address')
-    .description('Shows which host holds each address now, and which hosts can hold it next.')
+    .summary('list floating IPs and their current hosts')
+    .description('Shows which host currently holds each floating IP, and which hosts it can fail over to.')
     .watchable()
     .action(() => runCli(host, listing, list));
   const removing: Command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('give an address up')
-    .description('Takes the address away from the edge hosts. Routes still answer at their own addresses.')
-    .argument('<address>', 'a public address of the cluster', checked(publicIpSchema))
+    .summary('remove a floating IP')
+    .description("Removes a floating IP. Routes remain reachable at the edge hosts' own addresses.")
+    .argument('<address>', 'floating IP to remove', checked(publicIpSchema))
     .plannable()
     .example('203.0.113.10')
     .action((address: string) => runCli(host, removing, (cli) => remove(cli, address)));
   return new Command('address')
-    .description('Keeps a public address on one healthy edge host.')
+    .description('Manages floating IPs, which fail over between healthy edge hosts.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(withGlobals(adding))
     .addCommand(withGlobals(listing))

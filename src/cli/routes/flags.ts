@@ -39,66 +39,77 @@ export interface RouteFlags extends PasswordFlags {
 
 export const withRouteFlags = (command: Command): Command =>
   command
-    .option('-p, --port <port>', 'port of the containers (default: the only one of the LRP)', (text) =>
+    .option('-p, --port <port>', "container port (default: the service's only port)", (text) =>
       parseWhole('--port', text, 1, 65_535),
     )
     .addOption(
-      choiceOption('--https <mode>', 'redirect to HTTPS (the default), serve both, or only HTTP', [
-        'redirect',
-        'both',
-        'off',
-      ]),
+      choiceOption(
+        '--https <mode>',
+        'redirect to HTTPS (the default), serve both protocols, or serve only HTTP',
+        ['redirect', 'both', 'off'],
+      ),
     )
-    .option('--strip-path', 'remove the path of the route from each request')
+    .option('--strip-path', "strip the route's path prefix from requests")
     .option(
       '--rewrite <rule>',
-      "'EXPRESSION NEW' changes the path, as in '^/old/(.*) /new/$1'; may be repeated",
+      "rewrite the path with 'REGEX REPLACEMENT', such as '^/old/(.*) /new/$1' (repeatable)",
       collectRewrites,
     )
-    .option('--http2', 'speak HTTP/2 without TLS (h2c) to the instances, as gRPC needs')
-    .option('--sticky', 'keep each client with one instance, by a cookie')
-    .option('--per-instance', 'count requests for each instance too')
-    .option('--timeout <duration>', 'how long an instance may be silent (default: 60s; TCP: 24h)', (text) =>
-      parseDurationMs('--timeout', text),
+    .option('--http2', 'connect to instances with cleartext HTTP/2 (h2c), as required for gRPC')
+    .option('--sticky', 'enable cookie-based sticky sessions')
+    .option('--per-instance', 'also collect request metrics per instance')
+    .option(
+      '--timeout <duration>',
+      'how long to wait for data from an instance (default: 60s, or 24h for TCP)',
+      (text) => parseDurationMs('--timeout', text),
     )
-    .option('--max-body <size>', 'refuse larger requests, such as 512k or 10M', parseBytes)
-    .option('--rate-limit <n>', 'most requests a second from one address, on each edge host', (text) =>
+    .option('--max-body <size>', 'maximum request body size, such as 512k or 10M', parseBytes)
+    .option('--rate-limit <n>', 'maximum requests per second per client address, on each edge host', (text) =>
       parseWhole('--rate-limit', text, 1, 1_000_000),
     )
-    .option('--user <name>', 'clients must log in; asks for the password; may be repeated', collect)
-    .option('--password-stdin', 'read the password of --user from standard input')
-    .option('--htpasswd <file>', 'add the users of this file, made by htpasswd -5 or -B')
+    .option(
+      '--user <name>',
+      'require basic authentication and add this user; prompts for the password (repeatable)',
+      collect,
+    )
+    .option('--password-stdin', 'read the password for --user from standard input')
+    .option('--htpasswd <file>', 'add users from a file created with htpasswd -5 or -B')
     .option(
       '--forward-auth <service>',
-      'ask this login service about each request: LRP[:PORT]/PATH',
+      'authorise each request with a forward auth service, given as SERVICE[:PORT]/PATH',
       parseLogin,
     )
     .option(
       '--forward-auth-header <name>',
-      'pass this header of its answer on to the instance; may be repeated',
+      'pass this header from the forward auth response to the instance (repeatable)',
       collectList,
     )
     .option(
       '--trusted-proxy <range>',
-      'believe X-Forwarded-For and -Proto from these addresses; may be repeated',
+      'trust X-Forwarded-For and X-Forwarded-Proto from these addresses (repeatable)',
       collectProxies,
     )
     .option(
       '--allow-from <range>',
-      'let only these addresses in; may be repeated',
+      'only allow clients from these addresses (repeatable)',
       collectRanges('--allow-from'),
     )
     .option(
       '--request-header <header>',
-      "'NAME: VALUE' sets a header, 'NAME:' removes it; may be repeated",
+      "set a request header with 'NAME: VALUE', or remove it with 'NAME:' (repeatable)",
       collectHeaders('--request-header'),
     )
-    .option('--response-header <header>', 'the same for answers', collectHeaders('--response-header'))
+    .option(
+      '--response-header <header>',
+      'set or remove a response header; uses the same syntax as --request-header',
+      collectHeaders('--response-header'),
+    )
     .addOption(
-      choiceOption('--proxy-protocol <version>', 'tell instances the address of the client in this way', [
-        'v1',
-        'v2',
-      ]),
+      choiceOption(
+        '--proxy-protocol <version>',
+        'send client addresses to instances using this PROXY protocol version',
+        ['v1', 'v2'],
+      ),
     );
 
 const resettable =
@@ -107,9 +118,12 @@ const resettable =
 export function withRouteResets(command: Command): Command {
   for (const flag of resettable.split(' ')) command.addOption(new Option(`--no-${flag}`).hideHelp());
   return command
-    .option('--user-rm <name>', 'remove this user; may be repeated', collect)
+    .option('--user-rm <name>', 'remove this user (repeatable)', collect)
     .addOption(
-      new Option('--no-password', 'remove all users, and let everybody in').conflicts(['user', 'htpasswd']),
+      new Option('--no-password', 'remove all users and disable basic authentication').conflicts([
+        'user',
+        'htpasswd',
+      ]),
     );
 }
 

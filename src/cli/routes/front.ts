@@ -17,9 +17,10 @@ interface FrontFlags {
 }
 
 const manual = `
-The old proxy keeps the ports 80 and 443, and needs no change. Skep serves the host names that
-have a route, and passes all others on with TLS unopened. After the last site has moved, remove
-the old proxy and type: skep route front --off
+Your existing proxy keeps listening on ports 80 and 443 and needs no changes. Skep serves
+the hostnames that have a route, and passes all other traffic through without terminating
+TLS. Once you have migrated every site, remove the old proxy and run
+'skep route front --off'.
 
 Examples:
   $ skep route front
@@ -27,10 +28,15 @@ Examples:
 
 export function frontCommand(host: Host): Command {
   const command = new Command('front')
-    .summary('share the ports 80 and 443 with an old proxy')
-    .description('Asks, and puts the edge hosts in front of a proxy that has the ports 80 and 443.')
-    .option('--proxy-protocol', 'tell the old proxy the address of each client; it must expect that')
-    .option('--off', 'undo it. Routes then answer only if the old proxy has left the ports')
+    .summary('share ports 80 and 443 with an existing proxy')
+    .description(
+      'Puts Skep in front of an existing proxy on ports 80 and 443 of the edge hosts, after asking for confirmation.',
+    )
+    .option(
+      '--proxy-protocol',
+      'send client addresses to the existing proxy; it must accept the PROXY protocol',
+    )
+    .option('--off', 'stop sharing the ports; routes then work only if the old proxy has released them')
     .details(manual)
     .plannable()
     .action((flags: FrontFlags) => runCli(host, command, (cli) => changeFront(cli, flags)));

@@ -16,8 +16,8 @@ export interface RouteOption {
 
 export const withRouteOption = (command: Command): Command =>
   command
-    .option('--route <name>', 'add a route to it, such as shop.example.com; may be repeated', collect)
-    .option('--route-port <port>', 'port of the container for --route (default: its only one)', (text) =>
+    .option('--route <name>', 'add a route to the service, such as shop.example.com (repeatable)', collect)
+    .option('--route-port <port>', "container port for --route (default: the service's only port)", (text) =>
       parseWhole('--route-port', text, 1, 65_535),
     );
 

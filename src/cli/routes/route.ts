@@ -19,12 +19,13 @@ import { frontCommand } from './front.ts';
 import { tellEdge, tellRoute, warnAll } from './outcome.ts';
 import { routesCommand } from './routes.ts';
 
-const nameHelp = 'HOST[/PATH]; for TCP :PORT, or HOST:PORT by the server name of TLS';
-const targetHelp = 'LRP[:PORT][=WEIGHT]; weights are 0 to 256 (default: 100)';
+const nameHelp = 'HOST[/PATH] for HTTP, :PORT for TCP, or HOST:PORT for TCP routed by TLS server name (SNI)';
+const targetHelp = 'SERVICE[:PORT][=WEIGHT]; weights range from 0 to 256 (default: 100)';
 
 const manual = `
-Clients reach a route at every edge host, so let its name point to them in the DNS. The exact
-host wins over a wildcard, then the longest path. A route stays when its LRP is removed.
+Every edge host serves every route, so point your DNS records at the edge hosts. An exact
+hostname takes precedence over a wildcard, and then the longest path wins. Removing a
+service does not remove its routes.
 
 Examples:
   $ skep route add shop.example.com web
@@ -36,8 +37,9 @@ Examples:
   $ skep route edge host-a host-b`;
 
 const setManual = `
---user, --request-header and --response-header add or replace one. Other lists are replaced whole.
---no-… takes an option back: --no-sticky, --no-timeout, --no-allow-from, --no-request-header.
+--user, --request-header and --response-header add or replace a single entry. Other list
+options replace the whole list. To reset an option, prefix it with --no-, as in --no-sticky,
+--no-timeout, --no-allow-from or --no-request-header.
 
 Examples:
   $ skep route set shop.example.com blue=90 green=10
@@ -46,13 +48,13 @@ Examples:
 
 export function routeCommand(host: Host): Command {
   return new Command('route')
-    .description('Routes clients from a host name or a port to LRPs.')
+    .description('Routes traffic from a hostname or port to services.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(setCommand(host))
     .addCommand(routesCommand(host).name('ls').alias('list'))
     .addCommand(
-      asShow(routesCommand(host), 'one route, with its options and metrics').example('shop.example.com'),
+      asShow(routesCommand(host), 'a route with its options and metrics').example('shop.example.com'),
     )
     .addCommand(removeCommand(host))
     .addCommand(edgeCommand(host))
@@ -75,9 +77,9 @@ function addCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
     .summary('add a route')
-    .description('Adds a route. It refuses a name that routes to another LRP.')
+    .description('Adds a route. Fails if the name already routes to another service.')
     .argument('<route>', nameHelp)
-    .argument('<lrp...>', targetHelp)
+    .argument('<service...>', targetHelp)
     .plannable()
     .action((name: string, lrps: string[], flags: RouteFlags) =>
       runCli(host, command, async (cli) => {
@@ -90,10 +92,10 @@ function addCommand(host: Host): Command {
 
 function setCommand(host: Host): Command {
   const command = new Command('set')
-    .summary('change the LRPs, weights or options of a route')
-    .description('Changes a route. What you do not name stays.')
+    .summary("change a route's services, weights or options")
+    .description("Changes a route's services, weights or options. Settings you omit are unchanged.")
     .argument('<route>', nameHelp)
-    .argument('[lrp...]', targetHelp)
+    .argument('[service...]', targetHelp)
     .details(setManual)
     .plannable()
     .action((name: string, lrps: string[], flags: RouteFlags) =>
@@ -131,7 +133,9 @@ function removeCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove routes')
-    .description('Asks, and removes routes with their options and users. The LRPs run on.')
+    .description(
+      'Removes routes, including their options and users, after asking for confirmation. The services keep running.',
+    )
     .argument('<route...>', nameHelp)
     .plannable()
     .example('shop.example.com')
@@ -161,16 +165,18 @@ interface EdgeFlags {
 
 function edgeCommand(host: Host): Command {
   const command = new Command('edge')
-    .summary('show or choose the hosts that take clients')
-    .description('Shows or chooses the edge hosts. They run HAProxy, and get the keys of all routes.')
-    .argument('[host...]', 'all edge hosts from now on')
-    .option('--servers', 'let the servers be the edge hosts, as at first')
+    .summary('show or set the hosts that accept incoming traffic')
+    .description(
+      'Shows or sets the edge hosts, which run HAProxy and receive the private keys for all routes.',
+    )
+    .argument('[host...]', 'complete list of edge hosts')
+    .option('--servers', 'use the servers as edge hosts (the initial setting)')
     .option(
       '--proxy-from <range>',
-      'load balancers that send the PROXY protocol; may be repeated',
+      'load balancers that send the PROXY protocol (repeatable)',
       collectRanges('--proxy-from'),
     )
-    .option('--no-proxy-from', 'expect the PROXY protocol from nobody')
+    .option('--no-proxy-from', 'stop accepting the PROXY protocol')
     .plannable()
     .action((hosts: string[], flags: EdgeFlags) =>
       runCli(host, command, (cli) => chooseEdge(cli, hosts, flags)),

@@ -28,8 +28,9 @@ interface Flags {
 }
 
 const manual = `
-The metrics are those of all edge hosts in the last seconds. ERR/S counts answers with status
-5xx, and MS is the mean time until an answer begins. For TCP, REQ/S counts new connections.
+Metrics cover the last few seconds across all edge hosts. ERR/S is the rate of 5xx
+responses, and MS is the average time to first byte. For TCP routes, REQ/S counts new
+connections.
 
 Examples:
   $ skep routes
@@ -47,11 +48,11 @@ const columns: readonly Column<RouteView>[] = [
 
 export function routesCommand(host: Host): Command {
   const command = new Command('routes')
-    .summary('list routes: requests, errors and certificates')
+    .summary('list routes with their traffic, errors and certificates')
     .description('Lists routes, the edge hosts, and the proxy addresses that applications must trust.')
-    .argument('[route]', 'only this one, with its options and the metrics of each LRP and instance')
-    .option('--app <name>', 'only those of this application')
-    .option('--lrp <name>', 'only the routes to this LRP')
+    .argument('[route]', 'show only this route, with its options and metrics per service and instance')
+    .option('--app <name>', 'only list services in this application')
+    .option('--lrp <name>', 'only list routes to this service')
     .details(manual)
     .watchable()
     .action((name: string | undefined, flags: Flags) =>

@@ -25,60 +25,70 @@ interface AgentFlags {
 }
 
 const manual = `
-This is the daemon on a host. The host is a cell that runs containers, unless the settings
-say otherwise. It may also be a server, which keeps the cluster's state and answers its API.
-The agent runs in the foreground and logs JSON lines to standard error. If you stop it
-(SIGTERM) or kill it, its containers run on. The next agent on the host adopts them.
+The agent is the daemon that runs on every host. By default, it runs containers. It can also
+act as a server, which stores the cluster state and serves the API. The agent runs in the
+foreground and logs JSON lines to standard error. If it is stopped (SIGTERM) or killed, its
+containers keep running and are adopted when it restarts.
 
-The first server founds the cluster and makes its certificates. A host that joins needs a
-token once: type 'skep token add' on a server. A token is a secret, so the agent reads it
-from a file or standard input, never from the command line. Certificates renew themselves.
+The first server creates the cluster and its certificates. Other hosts need a token the
+first time they join; create one with 'skep token add' on a server. Because tokens are
+secret, the agent reads them from a file or standard input, never from the command line.
+Certificates renew automatically.
 
-Settings come from a YAML file, and flags override it. docs/reference/settings.md describes
-every setting. If a setting is wrong, the agent does not start, and names the file, the
-line, the field and the reason.
+Settings are read from a YAML file and can be overridden with flags. See
+docs/reference/settings.md for the full list. If a setting is invalid, the agent refuses to
+start and reports the file, line, field and reason.
 
-After SIGHUP the agent reads the file again, and takes what containers may do: cell.devices
-and all of cell.allow…. 'systemctl reload skep' does that with --reload, which fails when the
-file has an error, or when another setting has changed. Those need a restart.
+On SIGHUP, the agent reloads the settings for container permissions: cell.devices and
+cell.allow*. All other settings require a restart. 'systemctl reload skep' uses --reload,
+which fails if the file is invalid or one of those other settings has changed.
 
-With --explain, the brain writes a line for every decision to explain.jsonl in the data
-directory, while this server leads: where it placed an instance, with the score and the
-second-best cell; what it refused and why; what it restarted, moved or stopped, and by which
-rule. SIGUSR2 switches this on and off. docs/placement.md says how to read the file.
+With --explain, the scheduler logs every decision to explain.jsonl in the data directory
+while this server is the leader. It records each placement with its score and runner-up
+host, each rejection with its reason, and the rule behind each restart, move or stop.
+SIGUSR2 toggles this logging. See docs/placement.md for the format.
 
 Examples:
-  The first server of a cluster, which is also a cell:
+  Start the first server, which also runs containers:
     $ skep agent --name host-a --address 10.0.0.1
-  A second server; first type 'skep token add --role server' on the first one:
+  Add a second server, after running 'skep token add --role server' on the first:
     $ skep agent --name host-b --address 10.0.0.2 --join 10.0.0.1:7400 --token-file -
-  A cell that may become a server when the cluster needs one (never: --server=false):
+  Add a host that can be promoted to a server (--server=false prevents this):
     $ skep agent --name host-c --address 10.0.0.3 --server=auto \\
         --join 10.0.0.1:7400 --token-file /root/token`;
 
 export function agentCommand(host: Host): Command {
   return new Command('agent')
-    .description('Runs the daemon of this host: a cell, and maybe a server.')
+    .description("Runs the Skep daemon, which manages this host's containers and can also act as a server.")
     .option('--config <file>', 'read settings from FILE (default: /etc/skep/agent.yaml if it exists)')
-    .option('--name <name>', 'cell id and server name (default: the host name)')
-    .option('--data-dir <dir>', 'keep the data in this directory (default: /var/lib/skep)')
-    .option('--socket <path>', 'socket of the API for root and group skep (default: /run/skep/skep.sock)')
-    .option('--address <address>', 'address of this host to listen on (default: 127.0.0.1)')
-    .option('--server <yes>', 'false: a cell only; auto: a cell that may become a server', parseServer)
-    .option('--join <address...>', 'join the cluster of this server, ADDRESS:PORT')
-    .option('--token-file <file>', 'file with the join token, for a new host; - reads standard input')
-    .option('--insecure', 'use HTTP without TLS, on loopback addresses only')
-    .option('--etcd-endpoints <urls>', 'use this etcd instead of starting one, URL,URL', (text) =>
-      text.split(','),
+    .option('--name <name>', 'name of this host in the cluster (default: the system hostname)')
+    .option('--data-dir <dir>', 'data directory (default: /var/lib/skep)')
+    .option(
+      '--socket <path>',
+      'API socket, accessible to root and the skep group (default: /run/skep/skep.sock)',
     )
-    .option('--zone <zone>', 'zone of this host: hosts that fail together, such as a rack (default: default)')
-    .addOption(choiceOption('--log-level <level>', 'how much to log', ['debug', 'info', 'warn', 'error']))
-    .option('--explain', 'write what the brain decides, and why, to explain.jsonl in the data directory')
+    .option('--address <address>', 'address to listen on (default: 127.0.0.1)')
+    .option(
+      '--server <yes>',
+      'whether to act as a server; auto lets the cluster promote this host when needed',
+      parseServer,
+    )
+    .option('--join <address...>', 'join a cluster through the server at ADDRESS:PORT')
+    .option('--token-file <file>', 'file containing the join token for a new host, or - for standard input')
+    .option('--insecure', 'use HTTP without TLS, on loopback addresses only')
+    .option(
+      '--etcd-endpoints <urls>',
+      'comma-separated URLs of an external etcd to use instead of starting one',
+      (text) => text.split(','),
+    )
+    .option('--zone <zone>', 'failure zone of this host, such as a rack (default: default)')
+    .addOption(choiceOption('--log-level <level>', 'logging level', ['debug', 'info', 'warn', 'error']))
+    .option('--explain', 'log scheduler decisions to explain.jsonl in the data directory')
     .option(
       '--metrics-listen <address>',
-      'also serve /metrics on this loopback ADDRESS:PORT, for a cell without an API',
+      'also serve /metrics on this loopback ADDRESS:PORT, for hosts that do not serve the API',
     )
-    .option('--reload <pid>', 'make the running agent with this process id read its settings again', parsePid)
+    .option('--reload <pid>', 'tell the running agent with this PID to reload its settings', parsePid)
     .details(manual)
     .action(async (flags: AgentFlags) => {
       const { reloadAgent, runAgent } = await import('../../daemon/agent.ts');

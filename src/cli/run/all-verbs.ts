@@ -2,14 +2,14 @@
 import { clusterVerbs, type Verb } from '../verbs.ts';
 
 const programs = 'Programs:';
-const care = 'Care:';
+const care = 'Maintenance:';
 /** In the order of the help. */
 export const verbs: readonly Verb[] = [
   ...clusterVerbs,
   {
     name: 'backup',
     plural: 'backups',
-    summary: 'back up the whole cluster, or save and restore its store',
+    summary: 'back up the cluster, or save and restore its state',
     group: care,
     commands: ['to', 'now', 'show', 'off', 'save', 'ls', 'verify', 'restore', 'rm', 'passphrase', 'step'],
     reads: ['ls', 'verify'],
@@ -17,7 +17,7 @@ export const verbs: readonly Verb[] = [
   },
   {
     name: 'doctor',
-    summary: 'check hosts and cluster, and say how to fix what is wrong',
+    summary: 'diagnose host and cluster problems and suggest fixes',
     group: care,
     reads: true,
     load: async () => (await import('./doctor-command.ts')).doctorCommand,
@@ -25,7 +25,7 @@ export const verbs: readonly Verb[] = [
   {
     name: 'server',
     plural: 'servers',
-    summary: 'list, add and remove servers; recover when most are lost',
+    summary: 'manage servers and recover from loss of quorum',
     group: care,
     commands: ['ls', 'add', 'rm', 'auto', 'defrag', 'recover'],
     reads: ['ls'],
@@ -33,7 +33,7 @@ export const verbs: readonly Verb[] = [
   },
   {
     name: 'ui',
-    summary: 'open the terminal UI (skep alone does)',
+    summary: 'open the terminal UI (the default command)',
     group: programs,
     isProgram: true,
     async load() {
@@ -43,14 +43,14 @@ export const verbs: readonly Verb[] = [
   },
   {
     name: 'completion',
-    summary: 'let the Tab key complete commands, flags and names',
+    summary: 'generate a shell completion script',
     group: programs,
     isProgram: true,
     load: async () => (await import('../completion/command.ts')).completionCommand,
   },
   {
     name: 'agent',
-    summary: 'run the daemon of this host',
+    summary: 'run the Skep daemon on this host',
     group: programs,
     isProgram: true,
     load: async () => (await import('./agent-command.ts')).agentCommand,

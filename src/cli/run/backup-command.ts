@@ -37,7 +37,7 @@ const noPassphrase =
 
 export function backupCommand(host: Host): Command {
   return new Command('backup')
-    .description('Backs up the whole cluster, or saves, verifies and restores its store.')
+    .description('Backs up the whole cluster, or saves, verifies and restores the cluster state.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(toCommand(host))
     .addCommand(nowCommand(host))
@@ -55,9 +55,9 @@ export function backupCommand(host: Host): Command {
 
 function saveCommand(host: Host): Command {
   const command = new Command('save')
-    .summary('save the store in a file')
-    .description('Makes a backup of the store now, and reads it again to check it.')
-    .argument('[file]', 'where to write it; without FILE, the server keeps it with its own backups')
+    .summary('save the cluster state to a file')
+    .description('Saves the cluster state to a file. The file is read back to verify it.')
+    .argument('[file]', "output file (default: store it with the server's own backups)")
     .details(backupTexts.save)
     .action((file: string | undefined) =>
       runCli(host, command, (cli) => (file === undefined ? saveThere(cli) : saveHere(cli, file))),
@@ -115,8 +115,8 @@ function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the backups that a server keeps')
-    .description('Lists the backups on the disk of the server that answers.')
+    .summary('list the backups stored on a server')
+    .description('Lists the backups stored on the server you are connected to.')
     .details(backupTexts.list)
     .watchable()
     .action(() =>
@@ -148,10 +148,10 @@ function columns(now: number): Column<BackupView>[] {
 
 function verifyCommand(host: Host): Command {
   const command = new Command('verify')
-    .summary('check a backup file and show what is in it')
-    .description('Reads a whole backup file, checks it, and shows what is in it.')
-    .argument('<file>', 'a backup on this machine')
-    .option('--passphrase-file <file>', 'check that this passphrase opens the secrets')
+    .summary('verify a backup file and show its contents')
+    .description('Verifies a backup file and shows its contents.')
+    .argument('<file>', 'local backup file')
+    .option('--passphrase-file <file>', 'check that the passphrase in this file decrypts the secrets')
     .details(backupTexts.verify)
     .action((file: string, flags: PassphraseFlags) =>
       runCli(host, command, (cli) => verify(cli, file, flags)),
@@ -204,14 +204,14 @@ interface RestoreFlags extends PassphraseFlags {
 
 function restoreCommand(host: Host): Command {
   const command = new Command('restore')
-    .summary('restore the state of the cluster from a backup')
-    .description('Restores the state of the cluster on this host. Stop its agent first.')
-    .argument('<file>', 'a backup on this machine')
-    .option('--config <file>', "the agent's settings (default: /etc/skep/agent.yaml if it exists)")
-    .option('--data-dir <dir>', "the agent's data directory, instead of the one in the settings")
-    .option('--passphrase-file <file>', 'open the secrets with this passphrase instead of asking')
-    .option('--without-secrets', 'restore even if this host cannot open the secrets')
-    .option('--skip-corrupt', 'leave out records that cannot be read')
+    .summary('restore the cluster state from a backup')
+    .description('Restores the cluster state on this host. Stop the agent first.')
+    .argument('<file>', 'local backup file')
+    .option('--config <file>', 'agent configuration file (default: /etc/skep/agent.yaml if it exists)')
+    .option('--data-dir <dir>', "override the agent's data directory")
+    .option('--passphrase-file <file>', 'read the backup passphrase from this file instead of prompting')
+    .option('--without-secrets', 'restore even if this host cannot decrypt the secrets')
+    .option('--skip-corrupt', 'skip unreadable records')
     .addOption(new Option('--anyway', 'restore even if this host was in another cluster').formerly('--force'))
     .details(backupTexts.restore)
     .action((file: string, flags: RestoreFlags) =>
@@ -254,9 +254,9 @@ async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('remove a backup that a server keeps')
-    .description('Removes a backup from the disk of the server that answers.')
-    .argument('<name>', "as 'skep backup ls' shows it")
+    .summary('remove a backup stored on a server')
+    .description('Removes a backup from the server you are connected to.')
+    .argument('<name>', "backup name, as shown by 'skep backup ls'")
     .plannable()
     .example('NAME')
     .action((name: string) =>

@@ -17,11 +17,11 @@ const keyDeadlineMs = 5 * 60_000;
 
 export function passphraseCommand(host: Host): Command {
   const command = new Command('passphrase')
-    .summary('let a passphrase open the secrets in all new backups')
-    .description('Sets the passphrase that opens the secrets in a backup on any host.')
-    .option('--passphrase-file <file>', 'take it from this file instead of asking')
+    .summary('set the passphrase for secrets in new backups')
+    .description("Sets a passphrase that lets you decrypt a backup's secrets on any host.")
+    .option('--passphrase-file <file>', 'read the passphrase from this file instead of prompting')
     .addOption(
-      new Option('--rm', 'make new backups without a passphrase')
+      new Option('--rm', 'stop using a passphrase for new backups')
         .formerly('--remove')
         .conflicts('passphraseFile'),
     )

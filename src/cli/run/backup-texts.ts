@@ -2,15 +2,16 @@
 
 export const backupTexts = {
   manual: `
-'to' chooses one target for the store, all volumes and the images that no registry has. 'now',
-'show' and 'off' are about that target. 'skep host add --restore' brings everything back.
+Use 'to' to set one backup target for the cluster state, all volumes and any images that are
+not in a registry. 'now', 'show' and 'off' act on that target. To restore everything, use
+'skep host add --restore'.
 
-The other commands are about files that hold only the store.
-Every server makes such a backup each hour. It keeps the newest 24, and the last one of each of
-the past seven days, in the directory "backups" of its data directory. A backup holds every record
-of the store at one moment: LRPs with their environment, instances, tasks, settings, the
-events. Only its owner can read it. Secrets and logins stay encrypted in it: a server of
-the cluster opens them, or the passphrase that you set with 'skep backup passphrase'.
+The other commands work with files that contain only the cluster state. Every server creates
+one hourly, under "backups" in its data directory, and retains the latest 24 plus the last
+one from each of the past seven days. Each file is a point-in-time snapshot of all records:
+services and their environment variables, instances, tasks, settings and events. It is
+readable only by its owner. Secrets and credentials remain encrypted, and can be decrypted
+by one of the cluster's servers or with the passphrase set by 'skep backup passphrase'.
 
 Examples:
   $ skep backup to sftp:bak@nas:/srv/skep
@@ -19,70 +20,74 @@ Examples:
   $ skep backup ls
   $ skep backup verify /mnt/nas/cluster.skep-backup`,
   to: `
-Each backup holds the store with the secrets and the CAs, every volume, and each image that no
-registry has. Skep shows the plan, asks for a passphrase, and prints what you must keep. Repeat
-the command to change an option. It needs the roles admin and console.
+Each backup contains the cluster state (including secrets and CAs), every volume, and any
+images that are not in a registry. Skep shows the plan, prompts for a passphrase and prints
+the recovery details you need to keep. To change an option, run the command again. It
+requires the admin and console roles.
 
 Targets:
-  sftp:USER@HOST:/PATH         or sftp://USER@HOST:PORT//PATH. Without --ssh-key, Skep makes a key
-                               in ~/.ssh. Without --host-key, it shows the server's key to confirm
-  s3:HOST/BUCKET/PATH          with the environment variables AWS_ACCESS_KEY_ID,
-                               AWS_SECRET_ACCESS_KEY and perhaps AWS_DEFAULT_REGION;
-                               or s3:http://HOST:PORT/BUCKET
-  /var/backups/skep/all        a directory below one of cell.backupFolders. With several hosts,
-                               it must be one network disk on all of them
+  sftp:USER@HOST:/PATH     or sftp://USER@HOST:PORT//PATH. Without --ssh-key, Skep generates
+                           a key in ~/.ssh. Without --host-key, it asks you to confirm the
+                           server's key
+  s3:HOST/BUCKET/PATH      or s3:http://HOST:PORT/BUCKET. Set AWS_ACCESS_KEY_ID,
+                           AWS_SECRET_ACCESS_KEY and optionally AWS_DEFAULT_REGION
+  /var/backups/skep/all    a directory under a path in cell.backupFolders. With several
+                           hosts, it must be the same network share on all of them
 
-To leave a volume out: skep volume backup VOLUME --off
+To exclude a volume, run: skep volume backup VOLUME --off
 
 Examples:
   $ skep backup to sftp:bak@nas:/srv/skep
   $ skep backup to s3:s3.example.com/backups/skep --passphrase-file passphrase --yes
   $ skep backup to sftp:bak@nas:/srv/skep --schedule 'every 6h' --keep last=8,daily=14`,
   save: `
-The backup holds the state of one moment, and the cluster works on meanwhile. The file
-appears only when it is complete and checked. Only its owner can read it, and it never
-replaces another file.
+The backup is a point-in-time snapshot, taken while the cluster keeps running. The file
+appears only once it is complete and verified. It is readable only by its owner, and never
+overwrites an existing file.
 
 Examples:
   $ skep backup save cluster.skep-backup
-  With the server's own backups:
+  To store it on the server:
     $ skep backup save`,
   list: `
-Each server has its own backups. To ask another server, use --server.
+Each server keeps its own backups. Use --server to query a different one.
 
 Example:
   $ skep backup ls --server 10.0.0.2:7400`,
   verify: `
-A checksum covers the whole file, so you learn when a part is missing or was changed. The
-exit status is 1 when the file is complete but holds records that Skep cannot read.
+A checksum over the whole file detects truncation or modification. The exit status is 1 if
+the file is intact but contains records that Skep cannot read.
 
 Example:
   $ skep backup verify cluster.skep-backup`,
   passphrase: `
-Without a passphrase, only the servers of this cluster can open the secrets and logins in a
-backup. Set it once: it counts for all later backups, the hourly ones too. Older backups
-keep the passphrase that they had. Skep does not store it.
+Without a passphrase, only this cluster's servers can decrypt the secrets and credentials in
+a backup. Once set, the passphrase applies to all future backups, including the hourly ones.
+Existing backups keep their original passphrase. Skep does not store it.
 
-It also opens the target of 'skep backup to'. With such a target, a server gives it to restic,
-and a new backup follows at once. Otherwise it never leaves this machine.
+The passphrase also unlocks the 'skep backup to' target. If you have such a target, a server
+passes the passphrase to restic and starts a new backup immediately. Otherwise, it never
+leaves this machine.
 
 Examples:
   $ skep backup passphrase
   $ skep backup passphrase --passphrase-file /root/passphrase`,
   restore: `
-This host becomes the only server of its cluster, with the state of the backup and the same
-cluster id. Skep renames the old store and does not delete it. When the agent runs again,
-the cells come back by themselves and adopt what runs. A container stops only to free a volume.
+This host becomes the cluster's only server, with the state from the backup and the same
+cluster ID. The previous etcd data is renamed, not deleted. When you start the agent again,
+the other hosts reconnect automatically and adopt their running containers. A container is
+stopped only if its volume needs to be released.
 
-The backup does not know containers that started after it was made. They run on for 24
-hours, and 'skep events' lists them. Skep starts again what ran at the time of the backup
-and no longer runs.
+Containers started after the backup was taken keep running for 24 hours and are listed by
+'skep events'. Anything that was running at the time of the backup but has since stopped is
+started again.
 
-A server of the cluster has the key of the secrets. Any other host asks for the passphrase.
+The cluster's servers already have the key to decrypt secrets. On any other host, you are
+prompted for the passphrase.
 
-Stop the agents of the other servers first, because they still have the old state. At the
-end, this command prints what to type on those hosts. If all hosts are lost, use
-'skep host add --restore' instead.
+Stop the agents on the other servers first, because they still hold the old state. When the
+restore finishes, it prints the commands to run on those hosts. If you have lost all hosts,
+use 'skep host add --restore' instead.
 
 Example:
   $ systemctl stop skep

@@ -40,14 +40,14 @@ export function toCommand(host: Host): Command {
   const command: Command = withRoutineFlags(
     withKeyFlags(
       new Command('to')
-        .summary('back up the store, all volumes and your images, every night')
-        .description('Sets where and when the whole cluster is backed up, and makes the first backup.')
-        .argument('<target>', 'where the backups go'),
+        .summary('set up nightly backups of the cluster state, volumes and images')
+        .description('Sets the target and schedule for cluster backups, and runs the first backup.')
+        .argument('<target>', 'where to store the backups'),
     ),
   )
-    .option('--passphrase-file <file>', 'take the passphrase from this file instead of asking')
-    .option('--take-over', 'take the target from the cluster that owns it')
-    .option('--plan', 'try the target and show the plan, but change nothing')
+    .option('--passphrase-file <file>', 'read the passphrase from this file instead of prompting')
+    .option('--take-over', 'take over a target that belongs to another cluster')
+    .option('--plan', 'test the target and show the plan without applying it')
     .option('-d, --detach', 'do not wait for the first backup')
     .details(backupTexts.to)
     .action((text: string, flags: Flags) => runCli(host, command, (cli) => setTarget(cli, text, flags)));

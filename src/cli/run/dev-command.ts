@@ -4,10 +4,11 @@ import { parseWhole } from '../core/quantity.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-Starts agents on 127.0.0.1, 127.0.0.2, … of this machine, all with the same ports. Their
-data are in a temporary directory. Ctrl-C stops the agents and removes their containers and
-the directory, unless it holds volumes. Needs root (or the right to use Docker) and etcd:
-apt-get install etcd-server
+Starts local agents on 127.0.0.1, 127.0.0.2 and so on, all using the same ports. Their data
+is stored in a temporary directory. Ctrl-C stops the agents and removes their containers.
+Volumes are kept, so the directory is deleted only if it contains none.
+
+This requires root or permission to use Docker, and etcd (apt-get install etcd-server).
 
 Example:
   $ skep dev --cells 3
@@ -18,15 +19,20 @@ Example:
 export function devCommand(host: Host): Command {
   return new Command('dev')
     .description('Runs a test cluster on this machine, in the foreground.')
-    .option('--cells <n>', 'how many agents to run, 1 to 20', (text) => parseWhole('--cells', text, 1, 20), 3)
+    .option(
+      '--cells <n>',
+      'number of agents to run, from 1 to 20',
+      (text) => parseWhole('--cells', text, 1, 20),
+      3,
+    )
     .option(
       '--servers <n>',
-      'how many of them are servers (default: 3 with 3 cells or more, else 1)',
+      'number of agents that act as servers (default: 3, or 1 with fewer than 3 agents)',
       (text) => parseWhole('--servers', text, 1, 7),
     )
     .option(
       '--port <n>',
-      'the first of three ports: for the API, etcd clients and etcd peers',
+      'first of three ports, used for the API, etcd clients and etcd peers',
       (text) => parseWhole('--port', text, 1, 65_533),
       7400,
     )

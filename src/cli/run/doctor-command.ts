@@ -16,16 +16,17 @@ import { writeBundle } from './bundle.ts';
 import { type Examination, examine } from './examine.ts';
 
 const manual = `
-Checks this host (even if its agent is down), every server, every cell and the cluster:
-engine, disk, memory, kernel, clocks, etcd, backups, majority, versions. The hosts try each
-other's ports, and those of the routes. For each problem it shows what to type. It changes
-nothing, but writes a few KiB to the data directory and removes them, to measure the disk.
+Checks this host (even if its agent is down), every other host and the cluster as a whole.
+The checks cover the container engine, disk, memory, kernel, clocks, etcd, backups, quorum
+and versions. Hosts also test each other's cluster and route ports. Each problem comes with
+a suggested command. Nothing is modified, apart from a few KiB written temporarily to the
+data directory to measure disk speed.
 
-The exit status is 1 when something is bad, and 0 when there are only warnings.
+The exit status is 1 if a check fails, and 0 if there are only warnings.
 
---bundle writes an archive for somebody else who looks for a fault: the findings, status,
-settings, events, metrics, and the ends of the logs. It leaves out the environments of LRPs
-and tasks, and removes what looks like a secret.
+--bundle creates a support archive with the findings, status, settings, events, metrics and
+recent logs. It omits the environment variables of services and tasks, and redacts anything
+that looks like a secret.
 
 Examples:
   $ skep doctor
@@ -40,8 +41,8 @@ interface Flags {
 
 export function doctorCommand(host: Host): Command {
   const command = new Command('doctor')
-    .description('Checks this host, the servers, the cells and the cluster.')
-    .option('--config <file>', "settings of this host's agent (default: /etc/skep/agent.yaml if it exists)")
+    .description('Runs diagnostics on this host and the rest of the cluster.')
+    .option('--config <file>', 'agent configuration file (default: /etc/skep/agent.yaml if it exists)')
 
     .option('--bundle <file>', 'write an archive for a bug report, without secrets')
     .addOption(new Option('--json').hideHelp())

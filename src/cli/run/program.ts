@@ -20,7 +20,7 @@ export function checkVerb(verbs: readonly Verb[], verb: string | undefined): voi
   if (verb === undefined || verb.startsWith('-') || names.includes(verb)) return;
   const meant = didYouMean(verb, [...names, 'help', ...otherNames(verbs).keys()]) ?? '';
   const hint = wayForCommand(verb) ?? `${meant} 'skep --help' lists the commands`.trim();
-  throw new SkepError('InvalidRequest', `there is no command "${verb}"`, { hint });
+  throw new SkepError('InvalidRequest', `unknown command "${verb}"`, { hint });
 }
 
 /** `skep` with these of its commands. None of them ends the process, or prints without `io`. */
@@ -31,9 +31,9 @@ export async function buildProgram(
 ): Promise<Command> {
   const { io } = host;
   const program = new Command('skep')
-    .description('Turns a set of Linux hosts into one cluster that you run from a terminal.')
+    .description('Runs containers on a cluster of Linux hosts that you manage from a terminal.')
     .usage('COMMAND [OPTIONS]')
-    .version(io.version, '-V, --version', 'print the version of this program')
+    .version(io.version, '-V, --version', 'print the client version')
     // Otherwise a command would take the options of its subcommands.
     .enablePositionalOptions();
   for (const { name, summary, isHidden, load } of verbs) {

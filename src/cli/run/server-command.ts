@@ -12,17 +12,18 @@ import { serverCommands } from '../server/command.ts';
 import { rejoinLines } from './print-restoration.ts';
 
 const manual = `
-Use this when most servers are gone for good and nothing can be changed any more. Run it on
-one server that is left, with its agent stopped. That server becomes the only one and keeps
-every LRP, instance and setting that it has. The others then join it again, one by one, with
-empty data. No container stops: the cells come back by themselves and adopt what runs.
+Use this when the cluster has permanently lost quorum and no longer accepts changes. Run it
+on a surviving server with its agent stopped. That server becomes the only one, keeping all
+the services, instances and settings it has stored. The other servers then rejoin one at a
+time with empty state. Containers keep running, and hosts reconnect and adopt them
+automatically.
 
-If more than one server is left, use the one with the highest revision: 'skep status' shows
-it. If the lost servers are only switched off, start them instead: then nothing is lost.
+If several servers survive, choose the one with the highest revision in 'skep status'. If
+the missing servers are only powered off, start them instead, so that nothing is lost.
 
 The command first copies the data to etcd.before-recover-TIME in the data directory.
 
-Example, on the server that is left:
+Example, on the surviving server:
   $ systemctl stop skep
   $ skep server recover
   $ systemctl start skep`;
@@ -41,7 +42,7 @@ interface Flags {
 
 export function serverCommand(host: Host): Command {
   const command = new Command('server')
-    .description('Shows and changes the servers of the cluster.')
+    .description("Manages the cluster's servers.")
     .usage('COMMAND [OPTIONS]')
     .details(groupManual);
   for (const one of serverCommands(host)) command.addCommand(one);
@@ -50,10 +51,10 @@ export function serverCommand(host: Host): Command {
 
 function recoverCommand(host: Host): Command {
   const command = new Command('recover')
-    .summary('make this host the only server, with all its data')
-    .description('Makes this host the only server after most were lost for good.')
-    .option('--config <file>', "the agent's settings (default: /etc/skep/agent.yaml if it exists)")
-    .option('--data-dir <dir>', "the agent's data directory, instead of the one in the settings")
+    .summary("recover from loss of quorum using this server's data")
+    .description('Makes this host the only server after a permanent loss of quorum.')
+    .option('--config <file>', 'agent configuration file (default: /etc/skep/agent.yaml if it exists)')
+    .option('--data-dir <dir>', "override the agent's data directory")
     .details(manual)
     .action((flags: Flags) => runCli(host, command, (cli) => run(cli, flags)));
   return withGlobals(command);

@@ -43,6 +43,8 @@ test('is renewed when it is due, again after a failure, which is told at the end
   expect(asked.length).toBeGreaterThan(1);
   expect(said).toEqual([]);
   clients.close();
-  expect(said).toEqual([expect.stringContaining('context prod was not renewed: no entropy')]);
+  expect(said).toEqual([
+    expect.stringContaining('could not renew the certificate for context prod: no entropy'),
+  ]);
   expect(clock.pendingTimers).toBe(0);
 });

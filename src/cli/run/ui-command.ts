@@ -21,13 +21,13 @@ interface Flags {
 }
 
 const manual = `
-Many keys are those of k9s; ? shows all of them. To leave, type :quit or press Ctrl-C. Open
-consoles run on for ten minutes.
+Many key bindings match k9s; press ? to list them all. To exit, type :quit or press Ctrl-C.
+Open consoles keep running for ten minutes.
 
 Files:
-  ~/.config/skep/keys.yaml      keys by action: "describe: [d, f3]"; --print-keymap lists them
-  ~/.local/state/skep/ui.json   theme, columns and commands typed before
-  ~/.local/state/skep/dumps/    what Ctrl-S saved
+  ~/.config/skep/keys.yaml      key bindings, such as "describe: [d, f3]"; see --print-keymap
+  ~/.local/state/skep/ui.json   theme, columns and command history
+  ~/.local/state/skep/dumps/    output saved with Ctrl-S
 
 Examples:
   $ skep
@@ -39,14 +39,14 @@ Examples:
 export function uiCommand(host: Host, verbs: readonly Verb[]): Command {
   const command = new Command('ui')
     .description('Opens the terminal UI.')
-    .option('--read-only', 'allow no changes; :ro switches this on and off')
-    .addOption(choiceOption('--theme <name>', 'colours to use', themeNames))
+    .option('--read-only', 'start in read-only mode; toggle it with :ro')
+    .addOption(choiceOption('--theme <name>', 'colour theme', themeNames))
     .option(
       '--plain [view]',
-      'print a view as plain lines, for screen readers; VIEW as after ":" (default: pulses)',
+      'print a view as plain text for screen readers; VIEW is any name accepted after ":" (default: pulses)',
     )
-    .option('-w, --watch', 'with --plain: keep running and print a line for each change in the list')
-    .option('--print-keymap', 'print the current keys as keys.yaml, and end')
+    .option('-w, --watch', 'with --plain, keep running and print a line for each change')
+    .option('--print-keymap', 'print the current key bindings in keys.yaml format and exit')
     .details(manual)
     .action((flags: Flags) =>
       runCli(host, command, (cli) => open(cli, verbs, flags), {

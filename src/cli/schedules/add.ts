@@ -36,16 +36,17 @@ interface SetFlags extends TimingFlags {
 }
 
 const addManual = `
-WHEN is five fields of cron, or hourly, 'every 15m', 'daily 02:30' or 'sunday 04:00'. On the
-day when the clocks skip 02:30, its run starts at 03:00. When 02:30 comes twice, only the
-first one runs.
+WHEN is a five-field cron expression, or a phrase such as hourly, 'every 15m', 'daily 02:30'
+or 'sunday 04:00'. If daylight saving time skips 02:30, that run starts at 03:00. If 02:30
+occurs twice, the job runs only the first time.
 
-With --like, each run is a new container with what the service has at that time, as with
-skep task run --like. With --in, the command runs inside one ready instance, as with
-skep exec, and needs the right console. No shell reads the command: for > or |, use sh -c.
+With --like, each run gets a new container with the service's current configuration, as with
+'skep task run --like'. With --in, the command runs inside a ready instance, as with
+'skep exec', which requires the console role. The command is not run through a shell, so use
+sh -c for pipes and redirection.
 
-A run waits while an earlier one has not ended, or no instance is ready. It is recorded as
-missed when the next one is due, or --start-within is over.
+A run is delayed while the previous one is still running or no instance is ready. It is
+recorded as missed once the next run is due or --start-within has elapsed.
 
 Examples:
   $ skep schedule add report '0 3 * * *' --like shop_web --time-limit 1h -- python3 nightly.py
@@ -53,8 +54,8 @@ Examples:
   $ skep schedule add sync hourly registry.local/sync:2 --secret token -v cache:/cache`;
 
 const setManual = `
-The schedule keeps its runs, and all that you do not name. To change anything else, repeat
-skep schedule add with --replace.
+The run history and any settings you omit are preserved. To change a setting that is not
+listed here, run 'skep schedule add' again with --replace.
 
 Examples:
   $ skep schedule set report --schedule '30 4 * * 1-5' --time-limit 2h
@@ -64,10 +65,10 @@ const duration = (flag: string) => (text: string) => parseDurationMs(flag, text)
 
 const withTimingFlags = (command: Command, defaults: readonly [zone: string, window: string]): Command =>
   command
-    .option('--time-zone <zone>', `such as Europe/Berlin${defaults[0]}`)
-    .option('--time-limit <duration>', 'end a run after this time; 0: never', duration('--time-limit'))
+    .option('--time-zone <zone>', `time zone, such as Europe/Berlin${defaults[0]}`)
+    .option('--time-limit <duration>', 'stop a run after this time; 0 for no limit', duration('--time-limit'))
     .option('--start-within <duration>', `how late a run may start${defaults[1]}`, duration('--start-within'))
-    .option('--overlap', 'start a run although an earlier one has not ended');
+    .option('--overlap', 'start a run even if the previous one is still running');
 
 const timingOf = ({ timeZone, startWithin, timeLimit, overlap }: TimingFlags) => ({
   ...(timeZone !== undefined && { timeZone }),
@@ -79,17 +80,17 @@ const timingOf = ({ timeZone, startWithin, timeLimit, overlap }: TimingFlags) =>
 export function scheduleAddCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
-    .summary('run a job at set times')
-    .description('Runs a job at set times.')
+    .summary('create a scheduled job')
+    .description('Creates a scheduled job.')
     .usage('[OPTIONS] NAME WHEN (--like SERVICE | --in SERVICE | IMAGE) [-- COMMAND ARGUMENTS…]')
-    .argument('<name>', 'what it is called: letters, digits, "_" and "-"')
-    .argument('<when>', "such as '0 3 * * *', in quotes")
-    .argument('[command...]', 'the image, unless a service is named, and then the command')
-    .option('--like <service>', 'run it in a new container, like this LRP')
-    .option('--in <service>', 'run it inside one instance of this LRP; NAME:SIDECAR for a sidecar');
-  withTimingFlags(command, [' (default: that of this machine)', ' (default: 1h)'])
-    .option('--replace', 'replace the schedule of this name, and keep its runs')
-    .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
+    .argument('<name>', 'schedule name (letters, digits, "_" and "-")')
+    .argument('<when>', "when to run, in quotes, such as '0 3 * * *'")
+    .argument('[command...]', 'image and command; omit the image with --like or --in')
+    .option('--like <service>', "run in a new container with this service's configuration")
+    .option('--in <service>', 'run inside an instance of this service; use NAME:SIDECAR for a sidecar');
+  withTimingFlags(command, [' (default: local)', ' (default: 1h)'])
+    .option('--replace', 'replace the schedule with the same name, keeping its run history')
+    .option('--app <app>', 'application whose volumes and services the job uses (default: default)');
   withPlacementFlags(withSpecFlags(command))
     .details(addManual)
     .plannable()
@@ -145,15 +146,17 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
 
 export function scheduleSetCommand(host: Host): Command {
   const command = new Command('set')
-    .summary('change the times, limits, image or command of a schedule')
-    .description('Changes the times, limits, image or command of a schedule.')
+    .summary("change a schedule's timing, limits, image or command")
+    .description("Changes a schedule's timing, limits, image or command.")
     .usage('[OPTIONS] NAME [-- COMMAND ARGUMENTS…]')
-    .argument('<name>', 'NAME of a schedule')
-    .argument('[command...]', 'runs instead of its command')
-    .addOption(new Option('--schedule <when>', "such as '0 3 * * *' or 'daily 02:30'").formerly('--cron'))
-    .option('--image <image>', 'another image, if the job has one of its own');
+    .argument('<name>', 'schedule name')
+    .argument('[command...]', 'new command to run')
+    .addOption(
+      new Option('--schedule <when>', "when to run, such as '0 3 * * *' or 'daily 02:30'").formerly('--cron'),
+    )
+    .option('--image <image>', 'new image, for jobs that specify their own');
   withTimingFlags(command, ['', ''])
-    .option('--no-overlap', 'let a run wait until the earlier one has ended')
+    .option('--no-overlap', 'wait for the previous run to finish before starting another')
     .details(setManual)
     .plannable()
     .action((name: string, args: string[], flags: SetFlags) =>

@@ -11,8 +11,8 @@ import {
 } from './steer.ts';
 
 const manual = `
-Each time of a schedule starts at most one task, whatever happens to the servers. A run that
-fails or is missed is a problem in skep status until a later run succeeds.
+Each scheduled run starts at most one task, even if servers fail. 'skep status' reports a
+failed or missed run until a later one succeeds.
 
 Examples:
   $ skep schedule add report '0 3 * * *' --like shop_web -- python3 nightly.py
@@ -21,7 +21,7 @@ Examples:
 
 export function scheduleCommand(host: Host): Command {
   return new Command('schedule')
-    .description('Runs jobs at set times, as cron does, but for the whole cluster.')
+    .description('Runs jobs on a schedule, like a cluster-wide cron.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(scheduleAddCommand(host))
     .addCommand(scheduleSetCommand(host))

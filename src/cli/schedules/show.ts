@@ -56,9 +56,11 @@ export function scheduleListCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list schedules, with their last and next runs')
-    .description('Lists the schedules, with their last and next runs. Times are those of each time zone.')
+    .description(
+      "Lists schedules with their last and next runs. Times are shown in each schedule's time zone.",
+    )
     .details('\nExample:\n  $ skep schedule ls')
-    .option('--app <name>', 'only those of this application')
+    .option('--app <name>', 'only list services in this application')
     .watchable()
     .action(({ app }: { readonly app?: string }) =>
       runCli(host, command, async (cli) => {
@@ -81,8 +83,8 @@ export function scheduleShowCommand(host: Host): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary('show a schedule and its runs')
-    .description('Shows a schedule, its next runs, and the results of its last ones.')
-    .argument('<name>', 'NAME of a schedule')
+    .description('Shows a schedule, its upcoming runs and its recent results.')
+    .argument('<name>', 'schedule name')
     .details('\nExample:\n  $ skep schedule show report')
     .action((name: string) =>
       runCli(host, command, async (cli) => {
@@ -127,7 +129,8 @@ function scheduleLines(schedule: ScheduleView, now: number): string[] {
 }
 
 const logsManual = `
-With --history, --since or --until, it searches all runs that skep schedule show lists.
+With --history, --since or --until, the command searches all runs listed by
+'skep schedule show'.
 
 Examples:
   $ skep schedule logs report
@@ -135,9 +138,9 @@ Examples:
 
 export function scheduleLogsCommand(host: Host): Command {
   const command = new Command('logs')
-    .summary('print what the last run wrote')
-    .description('Prints what the last run of a schedule wrote.')
-    .argument('<name>', 'NAME of a schedule');
+    .summary("show the logs from a schedule's latest run")
+    .description("Shows the logs from a schedule's latest run.")
+    .argument('<name>', 'schedule name');
   const logs = async (cli: Cli, name: string, flags: LogFlags): Promise<number> => {
     const schedule = await getSchedule(cli, name);
     const runs = schedule.runs.flatMap(({ task }) => task ?? []);

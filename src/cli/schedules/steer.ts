@@ -13,14 +13,14 @@ const named = (verb: string, summary: string, description: string): Command =>
   new Command(verb)
     .summary(summary)
     .description(description)
-    .argument('<name>', 'NAME of a schedule')
+    .argument('<name>', 'schedule name')
     .details(`\nExample:\n  $ skep schedule ${verb} report`);
 
 export function scheduleRunCommand(host: Host): Command {
   const command = named(
     'run',
-    'start a run now',
-    'Starts a run now, also of a paused schedule. Prints what it writes, and exits with its status.',
+    'run a scheduled job now',
+    'Runs the job now, even if the schedule is paused. Prints its output and returns its exit status.',
   );
   withWaitFlags(command)
     .plannable()
@@ -58,27 +58,22 @@ function steering(
 }
 
 export function schedulePauseCommand(host: Host): Command {
-  const description = 'Starts no more runs until you resume the schedule. A run that has started continues.';
-  return steering(
-    host,
-    named('pause', 'start no more runs for now', description),
-    'pauseSchedule',
-    'is paused',
-  );
+  const description = 'Suspends future runs until you resume the schedule. A run in progress continues.';
+  return steering(host, named('pause', 'pause a schedule', description), 'pauseSchedule', 'is paused');
 }
 
 export function scheduleResumeCommand(host: Host): Command {
-  const description = 'Continues a schedule with its next time. The times of the pause do not run.';
+  const description = 'Resumes a schedule from its next run. Runs that fell within the pause are skipped.';
   return steering(
     host,
-    named('resume', 'continue a paused schedule', description),
+    named('resume', 'resume a paused schedule', description),
     'resumeSchedule',
     'is active',
   );
 }
 
 export function scheduleRmCommand(host: Host): Command {
-  const description = 'Removes a schedule with its results. A run that has started continues.';
+  const description = 'Removes a schedule and its results. A run in progress continues.';
   const command = named('rm', 'remove a schedule', description)
     .plannable()
     .aliases(['remove', 'delete'])

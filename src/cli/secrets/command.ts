@@ -18,8 +18,9 @@ import { findSecret, requestFor, type StoreFlags, store } from './store.ts';
 
 const texts = {
   secret: {
-    summary: 'keep passwords and keys, and give them to containers',
-    description: 'Keeps passwords and keys encrypted, and gives them to containers. Skep never prints them.',
+    summary: 'manage secrets, such as passwords and keys',
+    description:
+      'Stores passwords and keys encrypted, and makes them available to containers. Skep never prints them.',
     examples: `
   $ skep secret set db-password
   $ skep run web shop:7 --secret db-password,uid=1000,mode=0400
@@ -27,9 +28,9 @@ const texts = {
   $ skep run edge nginx:1.27 --secret tls.key:/etc/nginx/tls.key,signal=HUP`,
   },
   file: {
-    summary: 'keep files of settings, and give them to containers',
+    summary: 'manage configuration files for containers',
     description:
-      "Keeps files and gives them to containers. They are not encrypted: for that, use 'skep secret'.",
+      "Stores files and makes them available to containers. Files are not encrypted, so use 'skep secret' for sensitive data.",
     examples: `
   $ skep file set nginx.conf < nginx.conf
   $ skep run edge nginx:1.27 --file nginx.conf:/etc/nginx/nginx.conf,signal=HUP
@@ -40,15 +41,15 @@ const texts = {
 const exampleNames = { secret: 'db-password', file: 'nginx.conf' };
 
 const manual = (kind: SecretKind): string => `
-'skep run', 'skep update' and 'skep task run' take --${kind} NAME[:PATH][,OPTION…]. The
-container gets a read-only file in memory, by default /run/${kind}s/NAME. A new version
-starts an update of each LRP that uses it.
+'skep run', 'skep update' and 'skep task run' accept --${kind} NAME[:PATH][,OPTION…]. This
+mounts a read-only, in-memory file in the container, at /run/${kind}s/NAME by default. Storing a
+new version updates every service that uses it.
 
-  uid=N, gid=N   the owner of the file (default: root)
-  mode=0400      its mode (default: 0444, or 0440 with an owner)
-  signal=HUP     no update: rewrite the file and send HUP, USR1, USR2 or WINCH
-  env=NAME       an environment variable instead of a file; Docker stores it in the clear
-  ref=NAME       no file; \${NAME} stands for it in the environment, the command and checks
+  uid=N, gid=N   file owner (default: root)
+  mode=0400      file mode (default: 0444, or 0440 if an owner is set)
+  signal=HUP     rewrite the file and send HUP, USR1, USR2 or WINCH instead of updating
+  env=NAME       use an environment variable instead; Docker stores it in plaintext
+  ref=NAME       substitute \${NAME} in the environment, command and checks instead
 
 Examples:${texts[kind].examples}`;
 
@@ -69,7 +70,7 @@ function commandFor(host: Host, kind: SecretKind): Command {
 
 const withStoreFlags = (command: Command): Command =>
   command
-    .option('--no-update', 'only store it: start no update and send no signal')
+    .option('--no-update', 'store the value without updating or signalling services')
     .option('-d, --detach', 'do not wait for the updates');
 
 const parseVersion = (text: string): number => parseWhole('VERSION', text, 1, 999_999_999);
@@ -83,12 +84,12 @@ function setCommand(host: Host, kind: SecretKind): Command {
   const command: Command = withStoreFlags(new Command('set'))
     .summary('store a new version from standard input')
     .description(
-      `Stores standard input byte for byte, at most 500 KiB, and updates the LRPs that use the ${kind}.`,
+      `Stores standard input verbatim (up to 500 KiB) and updates the services that use the ${kind}.`,
     )
     .usage('[OPTIONS] NAME < FILE')
-    .argument('<name>', 'letters, digits, ".", "_" and "-"')
+    .argument('<name>', 'name (letters, digits, ".", "_" and "-")')
     .option('--from-file <file>', 'read this file instead of standard input')
-    .option('--allow-empty', 'store it even if it is empty')
+    .option('--allow-empty', 'allow an empty value')
     // The usual refusal would repeat the value.
     .allowExcessArguments()
     .plannable()
@@ -131,10 +132,10 @@ async function set(cli: Cli, id: SecretId, flags: SetFlags): Promise<number> {
 
 function rollbackCommand(host: Host, kind: SecretKind): Command {
   const command: Command = withStoreFlags(new Command('rollback'))
-    .summary('return to an earlier value')
-    .description(`Stores an earlier value as a new version, and updates the LRPs that use the ${kind}.`)
+    .summary('roll back to an earlier version')
+    .description(`Stores an earlier value as a new version and updates the services that use the ${kind}.`)
     .argument('<name>', `name of the ${kind}`)
-    .argument('[version]', 'its number (default: the one before the newest)', parseVersion)
+    .argument('[version]', 'version number (default: the previous version)', parseVersion)
     .plannable()
     .example(exampleNames[kind])
     .action((name: string, version: number | undefined, flags: StoreFlags) =>
@@ -154,8 +155,8 @@ function rollbackCommand(host: Host, kind: SecretKind): Command {
 function listCommand(host: Host, kind: SecretKind): Command {
   const command: Command = new Command('ls')
     .alias('list')
-    .summary(`list the ${kind}s, and who uses them`)
-    .description(`Lists the ${kind}s with their newest version, and the LRPs and tasks that use them.`)
+    .summary(`list ${kind}s and where they are used`)
+    .description(`Lists ${kind}s with their latest version and the services and tasks that use them.`)
     .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
@@ -180,8 +181,8 @@ function listCommand(host: Host, kind: SecretKind): Command {
 
 function historyCommand(host: Host, kind: SecretKind): Command {
   const command: Command = new Command('history')
-    .summary('list the versions of one')
-    .description(`Lists the versions of a ${kind}. Skep keeps the newest 20, and those in use.`)
+    .summary('show the version history')
+    .description(`Lists the versions of a ${kind}. Skep keeps the latest 20, plus any that are in use.`)
     .argument('<name>', `name of the ${kind}`)
     .example(exampleNames[kind])
     .action((name: string) => runCli(host, command, (cli) => history(cli, { kind, name })));
@@ -219,8 +220,8 @@ async function history(cli: Cli, id: SecretId): Promise<undefined> {
 function removeCommand(host: Host, kind: SecretKind): Command {
   const command: Command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('remove one that nothing uses')
-    .description(`Removes a ${kind} with all its versions. Refuses while an LRP or a task uses it.`)
+    .summary(`remove an unused ${kind}`)
+    .description(`Removes a ${kind} and all its versions. Fails if a service or task is using it.`)
     .argument('<name>', `name of the ${kind}`)
     .plannable()
     .example(exampleNames[kind])
@@ -245,9 +246,9 @@ function removeCommand(host: Host, kind: SecretKind): Command {
 function catCommand(host: Host): Command {
   const command: Command = new Command('cat')
     .summary('print a file')
-    .description('Prints a file byte for byte. On a terminal it escapes control characters.')
+    .description('Prints a file verbatim. Control characters are escaped in a terminal.')
     .argument('<name>', 'name of the file')
-    .argument('[version]', 'its number (default: the newest)', parseVersion)
+    .argument('[version]', 'version number (default: the latest)', parseVersion)
     .action((name: string, version: number | undefined) =>
       runCli(host, command, async (cli) => {
         const file = await cli.client.call(

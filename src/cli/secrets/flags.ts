@@ -19,12 +19,12 @@ export function withSecretFlags(command: Command): Command {
   return command
     .option(
       '--secret <name[:path]>',
-      "give it this secret (default: /run/secrets/NAME); options: 'skep secret --help'",
+      "mount a secret (default path: /run/secrets/NAME); see 'skep secret --help' for options",
       collectUses('secret'),
     )
     .option(
       '--file <name[:path]>',
-      "give it this file of 'skep file' (default: /run/files/NAME)",
+      "mount a file stored with 'skep file' (default path: /run/files/NAME)",
       collectUses('file'),
     );
 }

@@ -28,11 +28,13 @@ export const serverCommands = (host: Host): Command[] => [
 ];
 
 const listManual = `
-A server keeps the cluster's state and answers its API. If half of the servers or more are
-silent, nothing can be changed. LAG is how many entries of the log a server still lacks.
-Below the table you see how many servers the cluster can lose, which server it will add or
-remove by itself, and which hosts could become servers. -o json shows all hosts, with the
-reason if one cannot be a server.
+Servers store the cluster state and serve the API. If half or more of them are unresponsive,
+the cluster loses quorum and cannot accept changes. LAG is the number of log entries that a
+server is behind.
+
+The summary below the table shows how many server failures the cluster can tolerate, any
+planned automatic changes, and which hosts could become servers. -o json lists all hosts and
+explains why any are ineligible.
 
 Example:
   $ skep server ls`;
@@ -40,8 +42,8 @@ Example:
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the servers, and how many the cluster can lose')
-    .description('Lists the servers, and which one the cluster will add or remove by itself.')
+    .summary('list servers and show fault tolerance')
+    .description('Lists the servers, and any that the cluster plans to add or remove automatically.')
     .details(listManual)
     .watchable()
     .action(() => runCli(host, command, list));
@@ -117,10 +119,12 @@ function autoText({ isOn, wanted, replaceAfterMs }: Servers['auto']): string {
 }
 
 const addManual = `
-The host must be a cell that is present. It gets the certificates of a server, starts an
-etcd beside its cell, and votes as soon as it has caught up, some seconds later. Nothing on
-it restarts. Only one server changes at a time. An even number of servers can lose no more
-of them than the odd number below. Ctrl-C stops only the watching.
+The host must be connected to the cluster. It receives server certificates, starts etcd and
+becomes a voting member once it has caught up, usually within seconds. Nothing on the host
+is restarted, and the promotion continues if you press Ctrl-C.
+
+Servers are added or removed one at a time. An even number of servers tolerates no more
+failures than the odd number below it.
 
 Example:
   $ skep server add host-d`;
@@ -128,9 +132,9 @@ Example:
 function addCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
-    .summary('make a host a server')
-    .description('Makes a cell a server as well.')
-    .argument('<host>', 'its name, as `skep hosts` shows it')
+    .summary('promote a host to a server')
+    .description('Promotes a host to a server. The host continues to run containers.')
+    .argument('<host>', 'host name, as shown by `skep hosts`')
     .details(addManual)
     .plannable()
     .action((name: string) =>
@@ -144,14 +148,14 @@ function addCommand(host: Host): Command {
 }
 
 const removeManual = `
-A running server hands over its lead and is only a cell from then on: its containers run
-on. A dead server is removed from the list. Skep refuses to remove a server when no majority
-would be left. --anyway is needed when the cluster could then lose fewer servers.
+A running server hands over leadership and becomes a regular host, and its containers keep
+running. A dead server is removed from the list. Skep refuses any removal that would break
+quorum, and requires --anyway if it would reduce fault tolerance.
 
-The cluster does not make the host a server again by itself; 'skep server add' does. Skep
-revokes the certificates that the host had as a server, so it comes back only as a cell. If
-the host was stolen, 'skep cert revoke NAME' also shuts out its cell. The command ends
-when the etcd of each other server has restarted to learn of the revocation.
+The host is not promoted again unless you run 'skep server add'. Its server certificates are
+revoked, so it can only reconnect as a regular host. If it was stolen, lock it out
+completely with 'skep cert revoke NAME'. The command finishes once etcd has restarted on
+every other server to apply the revocation.
 
 Examples:
   $ skep server rm host-b
@@ -160,11 +164,11 @@ Examples:
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('make a server only a cell, or remove a dead server')
-    .description('Removes a server from the servers of the cluster.')
-    .argument('<server>', 'its name, as `skep server ls` shows it')
+    .summary('demote a server to a regular host, or remove a dead server')
+    .description('Demotes a server to a regular host, or removes a dead server.')
+    .argument('<server>', 'server name, as shown by `skep server ls`')
     .addOption(
-      new Option('--anyway', 'remove it even if the cluster then survives fewer losses').formerly('--force'),
+      new Option('--anyway', 'remove the server even if this reduces fault tolerance').formerly('--force'),
     )
     .details(removeManual)
     .plannable()
@@ -204,11 +208,11 @@ function requireServer(name: string, rows: readonly ServerRow[]): void {
 }
 
 const autoManual = `
-When this is on (the default), the cluster keeps three servers by itself. It chooses hosts
-that have 'server: auto' in their settings. When a server has been silent for ten minutes,
-another host replaces it. The cluster changes one server at a time, and never without a
-majority that answers. 'skep server ls', 'skep status', the page :brain and the events say
-beforehand what it will do.
+By default, the cluster automatically maintains three servers, chosen from hosts configured
+with 'server: auto'. A server that is unresponsive for ten minutes is replaced by another
+host. Servers are changed one at a time, and only while the cluster has quorum. Planned
+changes are announced in 'skep server ls', 'skep status', the UI's :brain page and the event
+log.
 
 Examples:
   $ skep server auto off
@@ -217,13 +221,15 @@ Examples:
 
 function autoCommand(host: Host): Command {
   const command = new Command('auto')
-    .summary('let the cluster add and replace servers by itself, or not')
-    .description('Lets the cluster keep 1, 3 or 5 servers by itself, or not.')
-    .argument('<what>', 'on, off, or how many servers: 1, 3 or 5', (text: string) =>
+    .summary('configure automatic server promotion and replacement')
+    .description('Controls whether the cluster automatically maintains 1, 3 or 5 servers.')
+    .argument('<what>', 'on, off, or the number of servers (1, 3 or 5)', (text: string) =>
       parseOneOf('WHAT', text, ['on', 'off', '1', '3', '5']),
     )
-    .option('--replace-after <time>', 'replace a server that is silent for this long: 10m', (text) =>
-      parseDurationMs('--replace-after', text),
+    .option(
+      '--replace-after <time>',
+      'replace a server that is unresponsive for this long, such as 10m',
+      (text) => parseDurationMs('--replace-after', text),
     )
     .details(autoManual)
     .plannable()

@@ -11,15 +11,16 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-Removed records leave unused space in the file of the store (DB in 'skep server ls'). The
-store uses this space again, but only this command gives it back to the disk.
+Deleted records leave unused space in the etcd database (DB in 'skep server ls'). etcd
+reuses this space, but only defragmenting returns it to the filesystem.
 
-A store that has used up its quota refuses changes. To end that, first remove what you do
-not need and wait five minutes, until the store has forgotten the removed records. Then run
+If the database reaches its quota, the cluster rejects changes. To recover, remove anything
+you do not need, wait five minutes for the deleted records to be compacted, and then run
 this command.
 
-A server does not answer while it works, which takes a few seconds for each gibibyte. So the
-servers do it one at a time, and a leader hands over first. Containers are not affected.
+A server is unavailable while it defragments, which takes a few seconds per GiB. Servers are
+therefore processed one at a time, and the leader steps down first. Containers are not
+affected.
 
 Examples:
   $ skep server defrag
@@ -27,9 +28,9 @@ Examples:
 
 export function defragCommand(host: Host): Command {
   const command = new Command('defrag')
-    .summary('give unused space in the stores back to the disks')
-    .description('Defragments the store of every server, or of the servers that you name.')
-    .argument('[servers...]', 'names of servers, as `skep server ls` shows them')
+    .summary('reclaim unused disk space from etcd')
+    .description('Defragments the etcd database on all servers, or on those you specify.')
+    .argument('[servers...]', 'server names, as shown by `skep server ls`')
     .details(manual)
     .plannable()
     .action((names: string[]) => runCli(host, command, (cli) => defragment(cli, names)));

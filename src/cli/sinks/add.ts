@@ -12,15 +12,16 @@ import { readSecretUrl } from '../secret-url.ts';
 import { hasPassed, sendTest } from './send-test.ts';
 
 const manual = `
-The URL says what kind of sink it is:
+The URL determines the sink type:
   syslog  syslog://HOST (TCP, port 514), syslog-tls://HOST (port 6514)
   loki    https://USER:PASSWORD@HOST, http://HOST:3100
 
-The sink gets the lines from now on. Each cell connects to it from its host. To keep a password
-out of your shell's history, leave the URL out: Skep then asks for it, or reads standard input.
-Skep stores the URL encrypted, and shows only its host.
+Only new log lines are forwarded, and each host connects to the sink directly. To keep a
+password out of your shell history, omit the URL and enter it at the prompt or on standard
+input. Skep stores it encrypted and displays only the hostname.
 
-When the test fails, the sink stays, its lines wait, and the command exits with 1.
+If the test fails, the sink is still added and its logs are queued, but the command exits
+with status 1.
 
 Examples:
   $ skep sink add syslog-tls://logs.example.com --ca ca.pem
@@ -40,16 +41,19 @@ interface Flags {
 export function addCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
-    .summary('add a sink, and test it')
-    .description('Adds a sink. Each cell sends it a test line.')
-    .argument('[url]', 'where the lines go (default: standard input)')
+    .summary('add a log sink and test it')
+    .description('Adds a log sink and sends it a test line from each host.')
+    .argument('[url]', 'URL to send logs to (default: read from standard input)')
     .option('--name <name>', 'name of the sink (default: syslog or loki)')
     .option('--from-file <file>', 'read the URL from this file')
-    .option('--app <name>', 'send only the lines of this application; may be repeated', collect)
-    .option('--tenant <id>', 'the tenant in Loki (X-Scope-OrgID)')
+    .option('--app <name>', 'only send logs from this application (repeatable)', collect)
+    .option('--tenant <id>', 'Loki tenant ID (X-Scope-OrgID)')
     .option('--ca <file>', 'trust the private CA in this file, for this sink only')
-    .option('--replace', 'replace the sink that has this --name, with all its options; waiting lines stay')
-    .option('--no-test', 'send no test line')
+    .option(
+      '--replace',
+      'replace the sink with the same --name, including all its options; queued logs are kept',
+    )
+    .option('--no-test', 'skip the test line')
     .details(manual)
     .plannable()
     .action((_url: unknown, flags: Flags) => runCli(host, command, (cli) => add(cli, command.args, flags)));

@@ -10,9 +10,9 @@ import { listCommand } from './list.ts';
 import { testCommand } from './send-test.ts';
 
 const manual = `
-Each cell sends its own lines, and remembers how far it has got. So a target that was away
-misses nothing that the cell still has. After a broken connection, syslog gets the lines of
-the last 30 s again, so lines may come twice.
+Each host forwards its own logs and tracks its position, so after an outage the sink
+receives everything that is still stored on the host. When a syslog connection drops, the
+last 30 seconds are resent, which can produce duplicates.
 
 Examples:
   $ skep sink add syslog-tls://logs.example.com
@@ -21,7 +21,7 @@ Examples:
 
 export function sinkCommand(host: Host): Command {
   return new Command('sink')
-    .description("Sends the lines of all or some applications to syslog or to Loki's HTTP API.")
+    .description("Forwards logs from some or all applications to syslog or Loki's HTTP API.")
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(listCommand(host))
@@ -33,8 +33,10 @@ export function sinkCommand(host: Host): Command {
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('remove a sink')
-    .description('Removes a sink with its URL. Lines that still wait are not sent. It asks first.')
+    .summary('remove a log sink')
+    .description(
+      'Removes a log sink and its stored URL, after asking for confirmation. Queued logs are not sent.',
+    )
     .argument('<name>', 'a sink from `skep sink ls`')
     .plannable()
     .example('loki')

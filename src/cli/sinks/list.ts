@@ -12,14 +12,14 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-CELLS counts those that are up to date. BEHIND has the age of the oldest line that waits on a
-cell, from 10 s on. Below the table follow the reasons of failures, and the lines that were lost.`;
+CELLS is the number of hosts that are up to date. BEHIND is the age of the oldest queued
+line, shown once it reaches 10 seconds. Errors and lost lines are reported below the table.`;
 
 export function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the sinks, and how far the cells have got')
-    .description('Lists the sinks: whether each works, and which cells are behind.')
+    .summary('list log sinks and their delivery status')
+    .description('Lists log sinks, their health and any hosts that are lagging.')
     .details(manual)
     .watchable()
     .action(() => runCli(host, command, list));

@@ -12,8 +12,8 @@ type TestResult = RouteOutput<'testSink'>;
 
 export function testCommand(host: Host): Command {
   const command = new Command('test')
-    .summary('send a test line from each cell')
-    .description('Sends a test line from each cell. It exits with 1 when one does not arrive.')
+    .summary('send a test line from each host')
+    .description('Sends a test line from each host. Exits with status 1 if any delivery fails.')
     .argument('[names...]', 'sinks from `skep sink ls` (default: all)')
     .action((names: string[]) => runCli(host, command, (cli) => testAll(cli, names)));
   return withGlobals(command);

@@ -21,10 +21,10 @@ interface Flags {
 }
 
 const manual = `
-The audit log notes every change and every console, with who asked for it and from which
-address. A person is known by the name in their certificate, or by their user name on the
-server itself. The cluster keeps a limited number of events and drops the oldest.
-'skep events' also shows what Skep did by itself.
+The audit log records every change and console session, with the user and source address.
+Users are identified by the name in their certificate, or by their system user name when
+working on the server itself. Retention is limited, and the oldest events are dropped first.
+To include Skep's automatic actions, use 'skep events'.
 
 Examples:
   $ skep audit --since 24h
@@ -32,16 +32,16 @@ Examples:
 
 export function auditCommand(host: Host): Command {
   const command = new Command('audit')
-    .description('Shows what people and hosts asked for: who, from where, and what.')
+    .description('Shows the audit log of requests made by users and hosts.')
     .option('-f, --follow', 'keep running and show new events')
-    .option('--who <text>', 'only people or addresses that contain this text')
+    .option('--who <text>', 'filter by users or addresses that contain this text')
     .option(
       '--since <time>',
-      'only what is newer: 15m, 2026-11-21 or 2026-11-21T18:00 (local time), …T18:00Z',
+      'show events since this time: 15m, 2026-11-21, 2026-11-21T18:00 (local) or 2026-11-21T18:00Z',
     )
     .option(
       '-n, --limit <count>',
-      'how many of the last events to search',
+      'number of recent events to search',
       (text) => parseWhole('-n', text, 1, 10_000),
       10_000,
     )

@@ -11,24 +11,25 @@ import type { Host } from '../io.ts';
 import { debugNewerCommand } from '../upgrade/newer-records.ts';
 
 const stateManual = `
-Writes the LRPs, instances, tasks, cells, volumes and applications, and the events. Each
-line is one JSON object: one page of the answers of GET /v1/debug/state. Stored secrets,
-the options of volume drivers and the commands of backups are left out. But the file holds
-the environment of every LRP, and so maybe secrets. Only its owner can read it. Look
-through it before you send it to anybody. The command changes nothing.
+Dumps all services, instances, tasks, hosts, volumes, applications and events, without
+modifying anything. Each line is a JSON object containing one page from GET /v1/debug/state.
+
+Stored secrets, volume driver options and backup commands are omitted. However, the dump
+includes every service's environment variables, which may contain secrets, so review it
+before sharing. The file is readable only by its owner.
 
 Examples:
   $ skep debug state cluster.jsonl
   $ skep debug state | zstd > cluster.jsonl.zst
-  In a checkout of Skep, play faults on a copy of the cluster:
+  To simulate failures on a copy of the cluster, from a Skep source checkout:
     $ npm run sim -- --seeds 50 --from cluster.jsonl`;
 
 const pageDeadlineMs = 60_000;
 
 export function debugStateCommand(host: Host): Command {
   const command = new Command('state')
-    .summary('write down everything that a server knows')
-    .description('Writes down everything that a server knows of the cluster.')
+    .summary("dump a server's view of the cluster state")
+    .description("Dumps a server's view of the cluster state.")
     .argument('[file]', 'a new file to write to (default: standard output)')
     .details(stateManual)
     .action((file: string | undefined) => runCli(host, command, (cli) => state(cli, file)));
@@ -103,7 +104,7 @@ Example:
 
 export function debugCommand(host: Host): Command {
   return new Command('debug')
-    .description('Writes down what an engineer needs for a bug report.')
+    .description('Collects diagnostic information for a bug report.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(debugStateCommand(host))
     .addCommand(debugNewerCommand(host))

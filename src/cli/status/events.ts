@@ -32,10 +32,11 @@ type Row = ClusterEvent & { readonly id: string };
 const eventsMax = 10_000;
 
 const manual = `
-NAME shows only the events of one LRP, instance (NAME/INDEX), task or cell. The cluster
-keeps up to 10,000 events. It first drops the repeated ones of crash loops and frequent
-jobs, and then the oldest. A time is 15m (ago), 03:12 (the last one), 2026-11-21T03:12
-(local) or 2026-11-21T03:12Z.
+NAME filters the events by service, instance (NAME/INDEX), task or host. Specify times as
+15m (ago), 03:12 (most recent), 2026-11-21T03:12 (local) or 2026-11-21T03:12Z.
+
+The cluster retains up to 10,000 events. Repeated events from crash loops and frequent jobs
+are dropped first, followed by the oldest.
 
 Examples:
   $ skep events
@@ -45,21 +46,21 @@ Examples:
 
 export function eventsCommand(host: Host): Command {
   const command = new Command('events')
-    .description('Shows what happened in the cluster, oldest first: who did what, and why.')
-    .argument('[name]', 'only events about this LRP, instance, task or cell')
+    .description('Shows cluster events, oldest first, including who caused them and why.')
+    .argument('[name]', 'filter by service, instance, task or host')
     .option('-f, --follow', 'keep running and show events as they happen')
     .option(
       '-n, --limit <count>',
-      'how many of the last events (default: 200, or all with --since)',
+      'number of recent events to show (default: 200, or all with --since)',
       (text) => parseWhole('-n', text, 1, eventsMax),
     )
-    .option('--request <id>', 'only what this request changed, and what followed from it')
-    .option('--app <name>', 'only events about this application, and about what belongs to it')
+    .option('--request <id>', 'only show events caused directly or indirectly by this request')
+    .option('--app <name>', 'only show events for this application and its resources')
     .addOption(
-      new Option('--host <name>', 'only events about this cell, and about what ran on it').formerly('--cell'),
+      new Option('--host <name>', 'only show events for this host and its workloads').formerly('--cell'),
     )
-    .option('--since <time>', 'only events from this time on')
-    .option('--until <time>', 'only events up to this time')
+    .option('--since <time>', 'show events since this time')
+    .option('--until <time>', 'show events up to this time')
     .option('--utc', 'show times in UTC')
     .details(manual)
     .action((subject: string | undefined, flags: Flags) =>

@@ -8,15 +8,15 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-Begins with what needs attention: no leader, engines that do not answer, instances without
-a place, records that nobody can read.
+Problems are listed first, such as a missing leader, unresponsive container engines,
+unschedulable instances and unreadable records.
 
 Example:
   $ skep status`;
 
 export function statusCommand(host: Host): Command {
   const command = new Command('status')
-    .description('Shows how the cluster is: problems first, then servers, cells and counts.')
+    .description('Shows cluster health: any problems, followed by servers, hosts and totals.')
     .details(manual)
     .watchable()
     .action(() =>

@@ -6,14 +6,14 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-If no server answers, only the version of this program is printed, and the exit status is 7.
+If no server responds, the command prints only the client version and exits with status 7.
 
 Example:
   $ skep version`;
 
 export function versionCommand(host: Host): Command {
   const command = new Command('version')
-    .description('Shows the version of this program and of the server that answers.')
+    .description('Shows the client and server versions.')
     .details(manual)
     .action(() =>
       runCli(host, command, async (cli) => {

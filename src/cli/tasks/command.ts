@@ -6,8 +6,8 @@ import { taskRunCommand, taskWaitCommand } from './run.ts';
 import { taskCancelCommand, taskListCommand, taskRmCommand, taskShowCommand } from './show.ts';
 
 const manual = `
-A task runs an image at most once: when its command has begun, Skep never starts it again,
-whatever happens to its host. Skep keeps the result for a while after the end.
+A task runs at most once. After its command has started, Skep never restarts it, even if its
+host fails. The result is kept for a while after the task finishes.
 
 Example:
   $ skep task run backup registry.local/backup:3 -- backup --full
@@ -15,7 +15,7 @@ Example:
 
 export function taskCommand(host: Host): Command {
   return new Command('task')
-    .description('Runs images once, as tasks.')
+    .description('Runs and manages one-off tasks.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(taskRunCommand(host))
     .addCommand(taskListCommand(host))

@@ -13,17 +13,18 @@ import { hasStored, nothingStored, openStored } from '../logs/stored-logs.ts';
 import { findTask } from '../lookup.ts';
 
 const manual = `
-With -f, the command ends when the task ends. The cell keeps the log after the task is gone:
-then type its whole name. --history also prints earlier tasks of that name.
+With -f, the command exits when the task finishes. Logs remain on the host after a task is
+removed; use the task's full name to read them. --history includes earlier tasks with the
+same name.
 
 Example:
   $ skep task logs -f night`;
 
 export function taskLogsCommand(host: Host): Command {
   const command = new Command('logs')
-    .summary('print what a task writes')
-    .description('Prints what a task writes to standard output and standard error.')
-    .argument('<name>', 'NAME of a task');
+    .summary("show a task's logs")
+    .description("Prints a task's standard output and standard error.")
+    .argument('<name>', 'task name');
   withLogFlags(command)
     .details(manual)
     .action((name: string, flags: LogFlags) =>

@@ -37,24 +37,27 @@ interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags, Pick<ServiceFla
 }
 
 const runManual = `
-Waits until the task has ended, and exits with the status of its command. Prints what the
-task writes; with --result-file, it prints only the content of that file. If no cell has
-room, the exit status is 5, and the task starts as soon as there is room. Ctrl-C stops the
-waiting, not the task.
+Waits for the task to finish, prints its output and returns its exit status. With
+--result-file, only that file's contents are printed. If no host has enough capacity, the
+command exits with status 5 and the task starts once capacity is available. Pressing Ctrl-C
+does not stop the task.
 
-With --like, the task gets the image, entrypoint, user, environment variables, secrets,
-files, volumes, networks and limits that a service has now, but no ports, checks or sidecars.
-Flags change them. Without a command it runs that of the service. It waits however long it
-runs. If the task would bypass a sidecar such as a VPN, Skep asks first. In the directory of
-a Compose file, it also takes a service whose profile is off.
+With --like, the task inherits a service's current image, entrypoint, user, environment
+variables, secrets, files, volumes, networks and limits, but not its ports, checks or
+sidecars. Flags override the inherited values, and the command defaults to the service's
+own. Skep waits without a timeout, and asks for confirmation if the task would bypass a
+sidecar such as a VPN. In a Compose project directory, you can also use a service whose
+profile is not enabled.
 
-With -i, the command gets your input, and you get its output byte for byte. -it adds a
-terminal. Such a task has no log, ends when you disconnect, and needs the right console.
+-i attaches standard input and streams the output byte for byte, and -it also allocates a
+TTY. Interactive tasks are not logged, stop when you disconnect, and require the console
+role.
 
-Without -i, files and pipes get the text unchanged; a terminal gets control characters as
-^[, except colours. Skep keeps only UTF-8 text: other bytes are lost. For binary data, use
--i or encode it, for example with base64. With --like, the exit status is 9 when the command
-succeeded, but a file or pipe got output with lost bytes, lost lines or a hidden secret.
+Without -i, text written to a file or pipe is unchanged. In a terminal, control characters
+other than colours are escaped, for example as ^[. Bytes that are not valid UTF-8 are lost,
+so use -i or an encoding such as base64 for binary data. With --like, the exit status is 9
+if the command succeeded but its redirected output had missing bytes, missing lines or a
+masked secret.
 
 Examples:
   $ skep task run hello busybox -- echo hello
@@ -74,20 +77,23 @@ Example:
 
 export function taskRunCommand(host: Host): Command {
   const command = new Command('run')
-    .summary('run an image once')
-    .description('Runs an image at most once.')
+    .summary('run a one-off task')
+    .description('Runs an image as a one-off task, at most once.')
     .usage('[OPTIONS] (NAME IMAGE | [NAME] --like SERVICE) [-- COMMAND ARGUMENTS…]')
-    .argument('[name]', 'what it is called: letters, digits, "_" and "-"')
-    .argument('[image]', 'such as busybox:1.37')
-    .argument('[command...]', "runs instead of the image's own command")
-    .option('--like <service>', 'run it like this LRP, or like its instance NAME/INDEX')
+    .argument('[name]', 'schedule name (letters, digits, "_" and "-")')
+    .argument('[image]', 'image to run, such as busybox:1.37')
+    .argument('[command...]', "override the image's default command")
+    .option('--like <service>', 'use the configuration of this service or instance (NAME/INDEX)')
     .option('-i, --interactive', 'pass standard input to the command')
-    .option('--result-file <path>', 'a file in the container whose content is the result')
-    .option('--time-limit <duration>', 'end the task when it has run for so long; 0: never', (text) =>
+    .option('--result-file <path>', 'file in the container to return as the result')
+    .option('--time-limit <duration>', 'stop the task after this time; 0 for no limit', (text) =>
       parseDurationMs('--time-limit', text),
     )
-    .option('--callback <url>', 'POST its end and its result there, then delete it; implies --detach')
-    .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
+    .option(
+      '--callback <url>',
+      'POST the final status and result to this URL, then delete the task; implies --detach',
+    )
+    .option('--app <app>', 'application whose volumes and services the job uses (default: default)');
   withSpecFlags(withUploadFlag(command));
   withPlacementFlags(withReachFlags(command));
   withWaitFlags(command);
@@ -103,9 +109,9 @@ export function taskRunCommand(host: Host): Command {
 
 export function taskWaitCommand(host: Host): Command {
   const command = new Command('wait')
-    .summary('wait until a task is over')
-    .description('Waits until a task is over.')
-    .argument('<name>', 'NAME of a task');
+    .summary('wait for a task to finish')
+    .description('Waits for a task to finish.')
+    .argument('<name>', 'task name');
   withTimeoutFlag(command);
   command.details(waitManual).action((name: string, flags: Pick<WaitFlags, 'timeout'>) =>
     runCli(host, command, async (cli) => {

@@ -17,15 +17,15 @@ import { findTask, listTasks, requireWholeName } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
 
 const cancelManual = `
-A task that waits never starts. A task that runs is stopped. Both count as failed, with the
-reason "task was cancelled".
+A pending task never starts, and a running task is stopped. Either way, it is marked as
+failed with the reason "task was cancelled".
 
 Example:
   $ skep task cancel night`;
 
 const rmManual = `
-You can only remove a task that is over. To end one before: skep task cancel NAME. Asks
-first on a terminal; without one, --yes is needed.
+Only finished tasks can be removed. To stop one first, use 'skep task cancel NAME'. The
+command asks for confirmation, or requires --yes when there is no terminal.
 
 Example:
   $ skep task rm night --yes`;
@@ -34,8 +34,8 @@ export function taskCancelCommand(host: Host): Command {
   const command = new Command('cancel')
     .alias('abort')
     .summary('cancel a task')
-    .description('Cancels a task that waits or runs.')
-    .argument('<name>', 'NAME of a task')
+    .description('Cancels a pending or running task.')
+    .argument('<name>', 'task name')
     .details(cancelManual)
     .plannable()
     .action((name: string) =>
@@ -53,9 +53,9 @@ export function taskCancelCommand(host: Host): Command {
 export function taskRmCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('remove a task that is over')
-    .description('Removes a task that is over, with its result.')
-    .argument('<name>', 'NAME of a task')
+    .summary('remove a finished task and its result')
+    .description('Removes a finished task and its result.')
+    .argument('<name>', 'task name')
     .details(rmManual)
     .plannable()
     .action((name: string) =>
@@ -84,8 +84,8 @@ export function taskListCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list tasks')
-    .description('Lists the tasks that wait, that run, and that ended a short while ago.')
-    .option('--app <name>', 'only those of this application')
+    .description('Lists pending, running and recently finished tasks.')
+    .option('--app <name>', 'only list services in this application')
     .option('-w, --watch', 'keep running and show changes as they happen')
     .details(`\n${listManual.trim()}`)
     .action((flags: { watch?: boolean; app?: string }) =>
@@ -112,9 +112,9 @@ export function taskListCommand(host: Host): Command {
 export function taskShowCommand(host: Host): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
-    .summary('show everything about a task')
-    .description('Shows everything about a task, with its result.')
-    .argument('<name>', 'NAME of a task')
+    .summary("show a task's details and result")
+    .description("Shows a task's details and result.")
+    .argument('<name>', 'task name')
     .details(`\n${showManual.trim()}`)
     .action((name: string) =>
       runCli(host, command, async (cli) => {

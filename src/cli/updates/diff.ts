@@ -14,9 +14,9 @@ import {
 } from './definitions.ts';
 
 const manual = `
-Shows what changed from the older definition to the newer one. Without numbers: what the
-last update changed. With one number: what that definition changed. It shows the values of
-environment variables, but not to viewers.
+With two numbers, the command shows the changes from the older definition to the newer one.
+With one, it shows the changes that definition introduced. By default, it shows the latest
+update. Environment variable values are included, except for users with the viewer role.
 
 Examples:
   $ skep diff web
@@ -25,11 +25,11 @@ Examples:
 
 export function diffCommand(host: Host): Command {
   const command = new Command('diff')
-    .description('Shows what differs between two definitions of an LRP.')
+    .description('Compares two definitions (versions) of a service.')
     .usage('[OPTIONS] NAME [NUMBER] [NUMBER]')
-    .argument('<name>', 'NAME of an LRP')
-    .argument('[number]', 'from `skep history` (default: the one that should run now)', parseNumber)
-    .argument('[other]', 'the one to compare it with (default: the one before)', parseNumber)
+    .argument('<name>', 'service name')
+    .argument('[number]', 'definition number from `skep history` (default: the current one)', parseNumber)
+    .argument('[other]', 'definition to compare against (default: the preceding one)', parseNumber)
     .details(manual)
     .action((name: string, number: number | undefined, other: number | undefined) =>
       runCli(host, command, (cli) => compare(cli, name, number, other)),

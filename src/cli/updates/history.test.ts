@@ -98,7 +98,7 @@ test.each([
   [['history', 'nothing'], 3, /no LRP "nothing"/],
   [['rollback', 'web', '9'], 3, /web has no definition 9/],
   [['rollback', 'web', '3'], 2, /web runs definition 3 already/],
-  [['rollback', 'we'], 2, /type the whole name: web/],
+  [['rollback', 'we'], 2, /use the full name: web/],
 ])('%j is refused', async (args, code, said) => {
   const refused = await skep([...args, '-y']);
   expect(refused.err).toMatch(said);

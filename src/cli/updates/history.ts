@@ -16,9 +16,10 @@ import type { Host } from '../io.ts';
 import { readHistory } from './definitions.ts';
 
 const manual = `
-Each update of an LRP makes a definition with a number. Skep keeps the last 20. RUNS is how
-many instances run it now. --message of 'skep update' is what MESSAGE shows.
-Each 'skep up' that changes an application makes a revision. Skep keeps the last 10.
+Each service update creates a numbered definition, and Skep keeps the last 20. RUNS is the
+number of instances currently using it, and MESSAGE comes from 'skep update --message'.
+
+Each 'skep up' that changes an application creates a revision, and Skep keeps the last 10.
 
 Examples:
   $ skep history web
@@ -28,8 +29,8 @@ Examples:
 
 export function historyCommand(host: Host): Command {
   const command = new Command('history')
-    .description('Lists the definitions of an LRP, or the revisions of an application, the newest first.')
-    .argument('[name]', 'NAME of an LRP or an application; none for the application of this directory');
+    .description("Lists a service's definitions or an application's revisions, newest first.")
+    .argument('[name]', 'service or application (default: the application in the current directory)');
   withKindFlags(command)
     .details(manual)
     .action((typed: string | undefined, flags: KindFlags) =>

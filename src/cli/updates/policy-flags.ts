@@ -27,12 +27,12 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
       parseDurationMs(name, value),
     );
   return command
-    .optionsGroup('How to replace the instances:')
-    .option('--message <text>', 'a note for the history')
-    .option('--plan', 'show what would happen, and change nothing')
+    .optionsGroup('Rollout:')
+    .option('--message <text>', 'message to record in the history')
+    .option('--plan', 'preview the changes without applying them')
     .option(
       '--max-parallel <n>',
-      'how many instances to replace at the same time (default: 1; a tenth of more than 10)',
+      'number of instances to replace at once (default: 1, or 10% if there are more than 10)',
       (text) => parseWhole('--max-parallel', text, 1, rolloutAtOnceMax),
     )
     .addOption(
@@ -41,19 +41,26 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
     .addOption(
       time(
         '--healthy-for',
-        'how long a new instance must be healthy before the next one',
+        'how long a new instance must stay healthy before the next is replaced',
         defaults.updateSteadyMs,
       ),
     )
     .addOption(
-      time('--watch-for', 'how long to watch the new instances after the last one', defaults.updateWatchMs),
+      time(
+        '--watch-for',
+        'how long to monitor the service after the last replacement',
+        defaults.updateWatchMs,
+      ),
     )
-    .option('--stop-first', 'let the only instance stop before the new one starts, if both have no room')
-    .option('--delete-data', 'agree that the data in volumes of the image goes; else Skep asks')
+    .option(
+      '--stop-first',
+      'allow a lone instance to stop before its replacement starts, if there is no capacity for both',
+    )
+    .option('--delete-data', 'discard data in anonymous volumes without prompting')
     .addOption(noSnapshotOption())
-    .option('--take-over', 'continue from what another update of this LRP has reached')
+    .option('--take-over', 'supersede an update in progress, continuing from its current state')
     .addOption(untilOption())
-    .option('-d, --detach', 'return at once; the update continues');
+    .option('-d, --detach', 'return immediately and continue in the background');
 }
 
 /** The part of the request that these flags set. */

@@ -21,17 +21,17 @@ import { tellImageData } from '../volumes/image-data.ts';
 import { followRollout } from './follow-rollout.ts';
 
 const manual = `
-The cluster replaces one instance after another, and this command shows how far it is. A
-new instance starts first. The old one stops when the new one is ready or, without a
-check, has run for two seconds. If there is no room for both, or the new one needs the
-data of the old one, the old one stops first.
+The cluster replaces instances one at a time while this command shows the progress. Each old
+instance stops once its replacement is ready or, if there is no check, has been running for
+two seconds. The old instance stops first if there is no capacity for both, or if the
+replacement needs its data.
 
-If a new instance crashes, or is not ready within --ready-within, the restart stops and the
-other instances stay as they are. Ctrl-C ends only this command: the restart continues, and
-'skep cancel NAME' ends it.
+If a new instance crashes or misses the --ready-within deadline, the restart stops and the
+remaining instances are left untouched. The restart continues if you press Ctrl-C; use
+'skep cancel NAME' to stop it.
 
-Without NAME it restarts the application of this directory. A one-shot service that has
-completed runs again only if you name it.
+Without NAME, the command restarts the application in the current directory. Completed
+one-shot services run again only if you specify them by name.
 
 Examples:
   $ skep restart hello
@@ -48,8 +48,8 @@ interface Flags extends PlanFlag {
 
 export function restartCommand(host: Host): Command {
   const command = new Command('restart')
-    .description('Replaces instances of LRPs one after another. It waits until each one runs again.')
-    .argument('[name...]', 'NAME of an LRP or an application, or NAME/INDEX')
+    .description('Performs a rolling restart of services, waiting for each new instance to start.')
+    .argument('[name...]', 'service, application or NAME/INDEX')
     .option(
       '--max-parallel <n>',
       'how many instances to replace at the same time',

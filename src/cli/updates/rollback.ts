@@ -21,16 +21,17 @@ import { steer } from './steer.ts';
 type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
 
 const manual = `
-Without NUMBER: the newest definition before the one that runs now, without those that
-failed. While an update is in progress, that is the one that it replaces: the update is aborted.
-Skep replaces the instances as 'skep update' does. To watch it from another terminal:
-'skep update --watch NAME'.
+By default, a service rolls back to the most recent earlier definition that did not fail. If
+an update is in progress, it is cancelled and the service returns to the definition it had
+before. Instances are replaced as in 'skep update', and you can follow the progress from
+another terminal with 'skep update --watch NAME'.
 
-With --data its volumes return too, to the snapshots from before the update. All instances
-stop for that. The newer data is kept as an old copy. Snapshots need XFS or btrfs.
+--data also restores the volumes from the snapshots taken before the update, which requires
+stopping all instances. The newer data is kept as an old copy. Snapshots require XFS or
+btrfs.
 
-An application returns as a whole to the last revision that worked, with its images, secrets
-and routes. --timeout is then how long to watch.
+An application rolls back as a whole to its last working revision, including images, secrets
+and routes. In this case, --timeout sets how long the command waits.
 
 Examples:
   $ skep rollback web
@@ -41,11 +42,14 @@ Examples:
 
 export function rollbackCommand(host: Host): Command {
   const command = new Command('rollback')
-    .description('Returns an LRP to an earlier definition, or an application to an earlier revision.')
+    .description('Rolls back a service to an earlier definition, or an application to an earlier revision.')
     .usage('[OPTIONS] [NAME [NUMBER]]')
-    .argument('[name]', 'NAME of an LRP or an application; . or none for the application of this directory')
+    .argument(
+      '[name]',
+      'service or application; omit it or use . for the application in the current directory',
+    )
     .argument('[number]', 'the definition or revision, from `skep history`', parseNumber)
-    .option('--data', 'also return the data of its volumes to the time before the update');
+    .option('--data', 'also restore volumes to their state before the update');
   // For an application, the flag is an ordinary timeout.
   withPolicyFlags(withKindFlags(command), '--ready-within, --timeout')
     .details(manual)

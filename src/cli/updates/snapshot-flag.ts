@@ -10,7 +10,7 @@ export interface SnapshotFlag {
 export function noSnapshotOption(): Option {
   const option = new Option(
     '--no-snapshot',
-    'keep no snapshot of the volumes; then their data cannot be rolled back',
+    'skip volume snapshots; you will not be able to roll back the data',
   );
   // There is no --snapshot that it would negate.
   option.negate = false;

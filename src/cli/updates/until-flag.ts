@@ -14,7 +14,7 @@ export interface UntilFlag {
 export const untilOption = (): Option =>
   new Option(
     '--until <state>',
-    'return when all is new and healthy, as on a terminal, or after the cluster has watched it, as without one',
+    'when to return: once all new instances are healthy (default in a terminal), or after the monitoring period (default otherwise)',
   )
     .choices(choices)
     .conflicts('detach');

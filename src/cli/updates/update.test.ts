@@ -147,7 +147,7 @@ describe('an update', () => {
     const unasked = await skep(['update', 'web', '-m', '64']);
     expect(unasked).toMatchObject({
       code: 2,
-      err: expect.stringMatching(/nobody can answer.\n {2}hint: add --yes/),
+      err: expect.stringMatching(/without a terminal.\n {2}hint: add --yes/),
     });
     expect(rollout()).toBeUndefined();
   });
@@ -233,7 +233,7 @@ describe('refused before anything begins', () => {
   test.each([
     [['web'], 2, /nothing to change: name what web should run[\s\S]*--image IMAGE/],
     [['web', 'nginx:1.28'], 2, /"nginx:1.28" is an image[\s\S]*hint: skep update web --image nginx:1.28/],
-    [['we', '-m', '64'], 2, /type the whole name: web/],
+    [['we', '-m', '64'], 2, /use the full name: web/],
     [['nothing', '-m', '64'], 3, /no LRP "nothing"/],
     [['web', '--before', ' ', '-m', '64'], 2, /--before: " " is not a command/],
     [['web', '--watch'], 3, /no update of web is in progress/],

@@ -52,29 +52,35 @@ interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, Stee
 }
 
 const manual = `
-Changes only what you name. Takes the options of 'skep run'. -e and --label add or replace
-one; any other option that may be repeated replaces the whole list. --no-… returns an option
-to its default: --no-memory, --no-check, --no-env, --no-entrypoint. --no-command runs the
-image's own command again.
---secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
---download replaces all downloads, and --setup all commands of the set-up.
---volume adds a mount, or replaces the one at its path. An instance that writes to one stops first.
---sidecar adds a sidecar, or gives it another image. NAME:SIDECAR with --image adds one too.
-Names, -p 8080:80, --may-reach, --egress and --autoscale change at once, and replace no instance.
-So do --watch-image and --auto-update. 'skep image watched' shows what the registries said.
---route adds a route when the update is done. 'skep route' changes and removes routes.
+Accepts the same options as 'skep run', and changes only those you specify. To reset an
+option, prefix it with --no-, as in --no-memory, --no-check, --no-env or --no-entrypoint.
+--no-command restores the image's default command.
 
-Shows what will happen and asks. Then Skep replaces one instance after another: a new one
-starts first, and the old one stops when the new one is healthy. If a new instance crashes,
-stays unhealthy or finds no place, all instances return to the old definition. The cluster
-watches them for a minute after the last one. On a terminal the command does not wait for that.
+Repeatable options, including --download and --setup, replace the whole list. The exceptions
+are:
+  -e, --label       add or replace one entry
+  --secret, --file  add or replace one entry at its latest version; a bare NAME keeps its options
+  --volume          adds a mount, or replaces the one at the same path
+  --sidecar         adds a sidecar or changes its image, as does NAME:SIDECAR with --image
+  --route           adds a route after the update; use 'skep route' to change or remove it
 
-Ctrl-C ends only this command, not the update. --watch, 'skep pause', 'skep resume' and
-'skep cancel' work from any terminal. 'skep history NAME' lists what ran before, and
-'skep rollback NAME' returns to it.
+Changes to DNS names, -p 8080:80, --may-reach, --egress, --autoscale, --watch-image and
+--auto-update take effect immediately, without replacing instances. 'skep image watched'
+shows the results of registry checks.
 
-Exit status: 0 updated, or the instances of --canary are new; 1 the old definition runs
-again; 9 paused; 4 another update replaced it.
+The command shows the plan and asks for confirmation. Skep then performs a rolling update,
+stopping each old instance once its replacement is healthy. An instance with a writable
+mount stops before its replacement starts. If a new instance crashes, stays unhealthy or
+cannot be scheduled, all instances are rolled back. The cluster monitors the service for one
+minute after the last replacement. When run in a terminal, the command returns without
+waiting for this.
+
+The update continues if you press Ctrl-C. You can use --watch, 'skep pause', 'skep resume'
+and 'skep cancel' from any terminal. 'skep history NAME' lists earlier definitions, and
+'skep rollback NAME' restores one.
+
+The exit status is 0 if the service or its --canary instances were updated, 1 if the update
+was rolled back, 4 if another update superseded it, and 9 if it is paused.
 
 Examples:
   $ skep update web --image registry.local/web:8
@@ -88,26 +94,32 @@ Examples:
 
 export function updateCommand(host: Host): Command {
   const command = new Command('update')
-    .description('Changes the image, the command or any option of an LRP, and replaces its instances.')
+    .description("Changes a service's image, command or options, and replaces its instances.")
     .usage('[OPTIONS] NAME[:SIDECAR] [-- COMMAND ARGUMENTS…]')
-    .argument('<name>', 'NAME of an LRP; with :SIDECAR, the options change that sidecar of it')
-    .argument('[command...]', 'run this from now on')
-    .option('--image <image>', 'run this image; for the same name, Skep asks the registry for its newest')
-    .option('-n, --instances <n>', 'how many instances to run', (text) =>
+    .argument('<name>', 'service name; append :SIDECAR to update a sidecar')
+    .argument('[command...]', 'new command to run')
+    .option(
+      '--image <image>',
+      'new image; if the name is unchanged, Skep checks the registry for a newer version',
+    )
+    .option('-n, --instances <n>', 'number of instances to run', (text) =>
       parseWhole('-n', text, 0, maxInstances),
     )
-    .option('--every-cell', 'run one instance on every cell that fits, also on cells that join later')
-    .option('--no-every-cell', 'run a number of instances again: as many as now, or -n');
+    .option('--every-cell', 'run one instance on every eligible host, including hosts that join later')
+    .option(
+      '--no-every-cell',
+      'switch back to a fixed instance count; keeps the current count unless you pass -n',
+    );
   withAutoscaleResets(withAutoscaleFlags(command));
   withWatchResets(withWatchFlags(command));
   withResetFlags(withLrpFlags(command).option(...standbyFlag));
   withRouteOption(command)
-    .option('--env-rm <name>', 'remove this environment variable; may be repeated', collect)
-    .option('--secret-rm <name>', 'take this secret away; may be repeated', collect)
-    .option('--file-rm <name>', 'take this file away; may be repeated', collect)
-    .option('--volume-rm <path>', 'remove the mount at this path, or of this volume; its data stays', collect)
-    .option('--sidecar-rm <name>', 'remove this sidecar; may be repeated', collect)
-    .option('--label-rm <name>', 'remove this label; may be repeated', collect);
+    .option('--env-rm <name>', 'remove this environment variable (repeatable)', collect)
+    .option('--secret-rm <name>', 'remove this secret from the service (repeatable)', collect)
+    .option('--file-rm <name>', 'remove this file from the service (repeatable)', collect)
+    .option('--volume-rm <path>', 'remove a mount by path or volume name; its data is kept', collect)
+    .option('--sidecar-rm <name>', 'remove this sidecar (repeatable)', collect)
+    .option('--label-rm <name>', 'remove this label (repeatable)', collect);
   withPolicyFlags(command)
     .option('--canary <n>', 'replace this many instances, then wait for skep resume or skep cancel', (text) =>
       parseWhole('--canary', text, 1, maxInstances),
@@ -115,7 +127,7 @@ export function updateCommand(host: Host): Command {
     .addOption(
       new Option(
         '--before <command>',
-        'run this once with the new image first; if it fails or runs for more than 1h, nothing changes',
+        'run this command once with the new image first; the update is cancelled if it fails or takes over 1h',
       ).argParser(parseScript),
     );
   withSteerFlags(command)

@@ -12,25 +12,26 @@ import type { HostAction } from './release-file.ts';
 import { openReleaseFile, type ReleaseFile, upgradeHere } from './release-file.ts';
 
 const manual = `
-Sends a release file to the hosts, one after the other. It uses the connection between the
-agent and a server, so it needs no SSH. On each host install.sh checks the file, installs it
-and restarts the agent. If that fails, the host rolls back to its old release by itself.
-Containers run on.
+Sends a release file to each host in turn over the agent's own connection, so SSH is not
+needed. On each host, install.sh verifies the file, installs it and restarts the agent. If
+that fails, the host automatically rolls back to its previous release. Containers keep
+running.
 
-Without a file, the hosts get the release of this command. That is for a cluster that 'skep
-host add' made: the command logs in to a server with ssh, and signs with the key there.
-The hosts keep their etcd. --etcd brings a fix of it, also when they have this version of
-Skep. Add --etcd-minor to move to the next minor version of etcd, after an automatic backup.
+Without a file, hosts are upgraded to this client's release. This works for clusters created
+with 'skep host add': the command connects to a server over SSH and signs the release with
+the key stored there. Hosts keep their current etcd unless you supply a patch release with
+--etcd, which works even if Skep is already up to date. Add --etcd-minor to move to the
+next minor version of etcd, after an automatic backup.
 
-Hosts that are only cells come first, --cells of them at a time. Then the servers follow,
-one at a time, the leader last. After each step the command waits until agent, engine,
-instances and servers are well. At the first problem it stops and says why. Type the same
-command again to continue with the other hosts.
+Regular hosts are upgraded first, in batches set by --cells. Servers follow one at a time,
+with the leader last. After each step, the command waits for the agent, container engine,
+instances and servers to be healthy. It stops at the first problem and reports the cause.
+Run it again to continue with the remaining hosts.
 
---plan sends the file and only checks whether every host could install it. --rollback
-takes each host that runs the file's version back to its previous release. It refuses while
-the cluster has records that the older release cannot read, and names them. --local upgrades
-only this host and asks no other.
+--plan sends the file but only checks that every host could install it. --rollback returns
+each host running the file's version to its previous release. If the cluster has records
+that the older release cannot read, it lists them and refuses to continue. --local upgrades
+only this host, without contacting any other.
 
 Examples:
   $ skep upgrade
@@ -55,40 +56,43 @@ interface Flags {
 
 export function upgradeCommand(host: Host): Command {
   const command = new Command('upgrade')
-    .description('Upgrades the hosts of the cluster, one after the other. Containers run on.')
-    .argument('[files...]', 'a release file for each CPU architecture (default: the release of this command)')
+    .description('Performs a rolling upgrade of Skep on all hosts. Containers keep running.')
+    .argument('[files...]', "one release file per CPU architecture (default: this client's release)")
     .option(
       '--cells <n>',
-      'how many cells to upgrade at the same time; servers always go one by one',
+      'number of hosts to upgrade at once; servers are always upgraded one at a time',
       (text) => parseWhole('--cells', text, 1, maxCellsAtOnce),
       1,
     )
     .addOption(
-      new Option('--plan', 'check whether it would work, and change nothing')
+      new Option('--plan', 'check whether the upgrade would work, without applying it')
         .formerly('--check')
         .conflicts('rollback'),
     )
-    .option('--rollback', "take hosts that run the file's version back to their previous release")
+    .option('--rollback', "return hosts running the file's version to their previous release")
     .addOption(
       new Option(
         '--anyway',
-        'with --rollback: roll back although that release cannot read all records',
+        'with --rollback, continue even if the older release cannot read all records',
       ).formerly('--force'),
     )
-    .option('--local', 'this host only')
+    .option('--local', 'upgrade only this host')
     .option(
       '--via <host>',
-      'without a file: how to log in to a server',
+      'SSH destination of a server, when upgrading without a file',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
     .addOption(
-      new Option('--etcd <file>', "without a file: a release of etcd, or 'apt' for the hosts' newest package")
+      new Option(
+        '--etcd <file>',
+        "etcd release file, or 'apt' for the latest package; only when upgrading without a file",
+      )
         .argParser((text, before: readonly string[] | undefined) => [...(before ?? []), text])
         .conflicts(['rollback', 'local']),
     )
     .option(
       '--etcd-minor <version>',
-      'with --etcd: back up the store, then upgrade etcd to this minor version',
+      'with --etcd, back up the cluster state, then upgrade etcd to this minor version',
     )
     .details(manual)
     .action((files: string[], flags: Flags) => runCli(host, command, (cli) => upgrade(cli, files, flags)));

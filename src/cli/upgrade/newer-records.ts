@@ -78,18 +78,18 @@ export async function refuseNewerRecords(cli: Cli, version: string, isForced: bo
 }
 
 const manual = `
-Lists the records that an older release cannot read, and what a rollback would do
-to them. It prints nothing if there are none. The command changes nothing.
+The output describes how a rollback would affect each record, and is empty if there are
+none. This command is read-only.
 
 Example:
   $ skep debug newer --before 0.3.0`;
 
 export function debugNewerCommand(host: Host): Command {
   const command = new Command('newer')
-    .summary('list what an older release cannot read')
+    .summary('list records that an older release cannot read')
     .description('Lists the records that an older release cannot read.')
     .addOption(
-      new Option('--before <release>', 'ask for the releases before this one')
+      new Option('--before <release>', 'check against releases older than this one')
         .choices([...formatBefore.keys()])
         .default('0.2.0'),
     )

@@ -57,15 +57,15 @@ const fileError = (file: string, cause: unknown): unknown =>
 
 export function volumeExportCommand(host: Host): Command {
   const command: Command = new Command('export')
-    .summary('write the data of a volume as a tar')
+    .summary('export a volume as a tar archive')
     .description(
-      'Writes a tar of one moment of a volume. The containers are paused briefly. It needs the role console.',
+      'Exports a crash-consistent copy of a volume as a tar archive, briefly pausing its containers. Requires the console role.',
     )
     .argument(...volumeArgument)
-    .argument('[file]', 'a new file (default: standard output)', '-')
+    .argument('[file]', 'file to create (default: standard output)', '-')
     .option(
       '--pause-limit <time>',
-      'fail rather than pause for longer (default: as for its backups, or 15s)',
+      "fail if containers would be paused for longer (default: the volume's backup setting, or 15s)",
       parsePauseLimit,
     )
     .details(
@@ -127,17 +127,16 @@ interface ImportFlags {
 
 export function volumeImportCommand(host: Host): Command {
   const command: Command = new Command('import')
-    .summary('give a volume the data of a tar')
+    .summary('import a tar archive into a volume')
     .description(
-      'Gives a volume the data of a tar or tar.gz, and creates it if needed. The data from before is kept as an old copy.',
+      "Replaces a volume's data with a tar or tar.gz archive, creating the volume if needed. The previous data is kept as an old copy.",
     )
     .argument(...volumeArgument)
     .argument('[file]', 'the archive (default: standard input)', '-')
     .addOption(
-      new Option(
-        '--host <name>',
-        'the cell that gets the data and becomes the home (default: the home)',
-      ).formerly('--cell'),
+      new Option('--host <name>', 'host to store the volume on (default: its current host)').formerly(
+        '--cell',
+      ),
     )
     .option(...allowMissingOption)
     .details(

@@ -13,11 +13,10 @@ export const repositoryDeadlineMs = 70_000;
 
 export const targetHelp = `
 Targets:
-  /var/backups/skep/data       a directory of the cell, below one of its cell.backupFolders
-  sftp:USER@HOST:/PATH         with --ssh-key and --host-key; or sftp://USER@HOST:PORT//PATH
-  s3:HOST/BUCKET/PATH          with the environment variables AWS_ACCESS_KEY_ID,
-                               AWS_SECRET_ACCESS_KEY and perhaps AWS_DEFAULT_REGION;
-                               or s3:http://HOST:PORT/BUCKET`;
+  /var/backups/skep/data   a host directory under a path in cell.backupFolders
+  sftp:USER@HOST:/PATH     or sftp://USER@HOST:PORT//PATH. Use --ssh-key and --host-key
+  s3:HOST/BUCKET/PATH      or s3:http://HOST:PORT/BUCKET. Set AWS_ACCESS_KEY_ID,
+                           AWS_SECRET_ACCESS_KEY and optionally AWS_DEFAULT_REGION`;
 
 export interface KeyFlags {
   readonly sshKey?: string;
@@ -26,8 +25,8 @@ export interface KeyFlags {
 
 export const withKeyFlags = (command: Command): Command =>
   command
-    .option('--ssh-key <file>', 'for SFTP: a private key without a passphrase')
-    .option('--host-key <file>', "for SFTP: the server's public keys, as ssh-keyscan prints them");
+    .option('--ssh-key <file>', 'SFTP private key, without a passphrase')
+    .option('--host-key <file>', "SFTP server's public keys, in ssh-keyscan format");
 
 export interface RoutineFlags {
   readonly schedule?: string | undefined;
@@ -41,13 +40,13 @@ export const withRoutineFlags = (command: Command): Command =>
   command
     .option(
       '--schedule <when>',
-      "hourly, 'daily 02:30', 'sunday 04:00', 'every 6h', cron or never (default: daily 03:00)",
+      "when to back up: hourly, 'daily 02:30', 'sunday 04:00', 'every 6h', a cron expression or never (default: daily 03:00)",
     )
-    .option('--time-zone <zone>', 'of the schedule (default: that of this machine)')
-    .option('--keep <rule>', 'which backups stay (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
+    .option('--time-zone <zone>', 'time zone for the schedule (default: local)')
+    .option('--keep <rule>', 'retention policy (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
     .option(
       '--pause-limit <time>',
-      'fail rather than pause containers for longer (default: 15s)',
+      'fail if containers would be paused for longer (default: 15s)',
       parsePauseLimit,
     );
 
@@ -58,7 +57,7 @@ export interface SourceFlags extends KeyFlags {
 
 export const withSourceFlags = (command: Command): Command =>
   withKeyFlags(
-    command.option('--from <target>', 'another repository; its password comes from standard input'),
+    command.option('--from <target>', 'use another repository; its password is read from standard input'),
   );
 
 /** The refusal does not repeat the text, because a wrong one often holds a password. */

@@ -46,9 +46,10 @@ interface BackupFlags extends KeyFlags, RoutineFlags {
 }
 
 const manual = `
-'skep backup to' backs up all volumes. This command is for one of them.
-Without options it backs the volume up now. Options change only what they name, and
---to also makes a backup at once. The containers are paused for the last pass.
+This command handles a single volume. To back up all volumes, use 'skep backup to'.
+
+Without options, it starts a backup now. Options change only the settings you specify, and
+--to also starts a backup. Containers are paused while the final changes are copied.
 ${targetHelp}
 
 Examples:
@@ -62,23 +63,31 @@ export function volumeBackupCommand(host: Host): Command {
   const command: Command = withRoutineFlags(
     withKeyFlags(
       new Command('backup')
-        .summary('back a volume up, or set where and when')
-        .description('Backs a volume up with restic, encrypted, or sets where and when that happens.')
+        .summary('back up a volume, or configure its backups')
+        .description(
+          'Creates an encrypted restic backup of a volume, or sets its backup target and schedule.',
+        )
         .argument(...volumeArgument)
-        .option('--to <target>', 'where the backups go; Skep draws a password and shows it once')
-        .option('--password-stdin', 'read the password of a repository that exists'),
+        .option('--to <target>', 'backup target; Skep generates a password and shows it once')
+        .option('--password-stdin', "read an existing repository's password from standard input"),
     ),
   )
     .option(
       '--before <command>',
-      "run this in the instance first; if it fails, the backup fails; '' for none",
+      "command to run in the instance before each backup; if it fails, so does the backup ('' to unset)",
     )
-    .option('--after <command>', "run this in the instance afterwards, also after a failure; '' for none")
-    .option('--in <lrp>', 'where the commands run, if several LRPs write to the volume')
-    .option('--verify', 'back up, then read the whole repository')
-    .option('--drill', 'run its services on a copy from the newest backup; with --schedule: when to do that')
-    .option('--off', 'make no more backups, and forget its own target with the password')
-    .option('--on', "take it into the backups of 'skep backup to' again")
+    .option(
+      '--after <command>',
+      "command to run in the instance after each backup, even a failed one ('' to unset)",
+    )
+    .option('--in <service>', 'service to run the commands in, if several write to the volume')
+    .option('--verify', 'back up, then verify the entire repository')
+    .option(
+      '--drill',
+      'test a restore by running the services on a copy from the latest backup; add --schedule to repeat it',
+    )
+    .option('--off', "disable backups, and forget the volume's own target and password")
+    .option('--on', "include the volume in cluster backups ('skep backup to') again")
     .option('-d, --detach', 'do not wait for the backup')
     .details(manual)
     .plannable()
@@ -197,11 +206,11 @@ async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeB
 
 export function volumeBackupsCommand(host: Host): Command {
   const command: Command = withSourceFlags(new Command('backups'))
-    .summary('list the backups of a volume')
-    .description('Lists the backups in the repository of a volume, the newest first.')
+    .summary("list a volume's backups")
+    .description("Lists the backups in a volume's repository, newest first.")
     .argument(...volumeArgument)
     .addOption(
-      new Option('--host <name>', 'the cell that reads the repository (default: the home)').formerly(
+      new Option('--host <name>', "host to read the repository from (default: the volume's host)").formerly(
         '--cell',
       ),
     )

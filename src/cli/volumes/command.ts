@@ -16,17 +16,18 @@ import { volumeStandbyCommand, volumeTakeoverCommand } from './standby.ts';
 import { volumeUseCommand } from './use.ts';
 
 const manual = `
-A volume lies on the disk of one cell, its home. Whatever mounts it runs there. Skep
-creates a volume when it is first used, and only 'skep volume rm' deletes its data.
+A volume is stored on one host, called its home, and everything that mounts it runs there.
+Skep creates volumes on first use, and only 'skep volume rm' deletes their data.
 
-'skep run', 'skep update' and 'skep task run' mount with -v SOURCE:PATH[:OPTION,…]:
+Mount volumes with -v SOURCE:PATH[:OPTION,…] in 'skep run', 'skep update' or
+'skep task run':
 
-  -v data:/data             the volume "data" of the application, for all instances
-  --volume-each data:/data  data.0, data.1, … With --every-cell: data.CELL
-  -v /srv/www:/www          a directory or file of the host, if the cell's settings allow it
-  ro                        read-only
-  nocopy                    do not fill a new volume with the files of the image
-  create                    create the directory of the host if it is missing
+  -v data:/data             the application's "data" volume, shared by all instances
+  --volume-each data:/data  one per instance: data.0, data.1, … (data.HOST with --every-cell)
+  -v /srv/www:/www          a bind mount, if the host's settings allow it
+  ro                        mount read-only
+  nocopy                    do not populate a new volume from the image
+  create                    create the host directory if it does not exist
 
 Examples:
   $ skep run db postgres:17 --volume data:/var/lib/postgresql/data
@@ -35,7 +36,7 @@ Examples:
 
 export function volumeCommand(host: Host): Command {
   return new Command('volume')
-    .description('Manages volumes: data that outlives containers.')
+    .description('Manages volumes, which store data that outlives containers.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(volumeListCommand(host, 'ls').alias('list'))
     .addCommand(volumeShowCommand(host))

@@ -17,9 +17,9 @@ interface Flags {
 }
 
 const manual = `
-You need this only to choose the home, to start empty although Skep knows data of the
-name, or for storage that every cell reaches. Such storage has no home, and Skep makes no
-copies or backups of it.
+You only need this command to choose a volume's host, to start empty despite existing data
+under the same name, or to use shared storage. Shared storage is not tied to a host, and
+Skep does not copy it or back it up.
 
 Examples:
   $ skep volume add data --cell host-b
@@ -28,15 +28,22 @@ Examples:
 export function volumeCreateCommand(host: Host): Command {
   const command: Command = new Command('add')
     .alias('create')
-    .summary('create a volume on a chosen cell, or with a driver')
-    .description('Creates a volume. It changes nothing when the volume exists like this.')
+    .summary('create a volume on a specific host or with a driver')
+    .description('Creates a volume. Does nothing if an identical volume already exists.')
     .argument(...volumeArgument)
-    .addOption(new Option('--host <name>', 'its home (default: where it is first used)').formerly('--cell'))
-    .option('--driver <name>', 'a volume driver of the container engine (default with --opt: local)')
-    .option('--opt <name=value>', 'an option of the driver; may be repeated', collect)
-    .addOption(new Option('--standby', 'keep a copy on another cell').conflicts(['driver', 'opt']))
     .addOption(
-      new Option('--empty', 'start empty, although data of its name is known').conflicts(['driver', 'opt']),
+      new Option('--host <name>', 'host to store the volume on (default: where it is first used)').formerly(
+        '--cell',
+      ),
+    )
+    .option('--driver <name>', 'Docker volume driver (default with --opt: local)')
+    .option('--opt <name=value>', 'driver option (repeatable)', collect)
+    .addOption(new Option('--standby', 'keep a standby copy on another host').conflicts(['driver', 'opt']))
+    .addOption(
+      new Option('--empty', 'start empty, even if data exists under the same name').conflicts([
+        'driver',
+        'opt',
+      ]),
     )
     .details(manual)
     .plannable()

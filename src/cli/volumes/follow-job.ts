@@ -58,9 +58,9 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
 export function volumeCancelCommand(host: Host): Command {
   const command: Command = new Command('cancel')
     .alias('abort')
-    .summary('end the move, copy or other job of a volume')
+    .summary('cancel a move, copy or other volume job')
     .description(
-      'Ends the job that runs on a volume. Its data stays where it was, and its instances run again. A volume that still waits for its lost data begins empty.',
+      'Cancels the job running on a volume. The data stays in its original location and the instances resume. A volume that is still waiting for lost data to be restored starts empty.',
     )
     .argument(...volumeArgument)
     .plannable()

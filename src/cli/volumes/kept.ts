@@ -18,8 +18,9 @@ interface Flags {
 }
 
 const manual = `
-An image can declare a directory as a VOLUME. If no volume holds that directory, its data
-stays on the cell for ${keptDays} days after its container. -o wide shows where the host has it.
+If nothing is mounted at a path that an image declares as a VOLUME, the data goes into an
+anonymous volume. Skep keeps it on the host for ${keptDays} days after the container is removed. Use
+-o wide to see its location.
 
 Examples:
   $ skep volume kept
@@ -28,13 +29,13 @@ Examples:
 
 export function volumeKeptCommand(host: Host): Command {
   const command: Command = new Command('kept')
-    .summary('list or recover data that containers left outside volumes')
+    .summary('list or recover data left in anonymous volumes')
     .description(
-      'Lists the data that containers have left in a VOLUME of their image, or makes a volume of it.',
+      'Lists the data that containers left in anonymous volumes, or converts it to a named volume.',
     )
-    .argument('[id]', 'the id from the list, or its beginning')
-    .option('--to <volume>', 'make this new volume of it: NAME or APPLICATION/NAME')
-    .addOption(new Option('--rm', 'delete it now').conflicts('to'))
+    .argument('[id]', 'ID from the list, or a prefix of it')
+    .option('--to <volume>', 'convert the data to a new volume, given as NAME or APPLICATION/NAME')
+    .addOption(new Option('--rm', 'delete the data now').conflicts('to'))
     .details(manual)
     .plannable()
     .action((id: string | undefined, flags: Flags) =>

@@ -18,10 +18,10 @@ interface ListFlags {
 
 export function volumeListCommand(host: Host, name = 'volumes'): Command {
   const command: Command = new Command(name)
-    .summary('list volumes: homes, sizes, copies and users')
-    .description('Lists volumes with their home, their size, the free space there, and who uses them.')
-    .option('--app <name>', 'only those of this application')
-    .addOption(new Option('--host <name>', 'only those whose home is this cell').formerly('--cell'))
+    .summary('list volumes with their hosts, sizes, copies and services')
+    .description('Lists volumes with their host, size, available disk space and the workloads that use them.')
+    .option('--app <name>', 'only list services in this application')
+    .addOption(new Option('--host <name>', 'only list volumes stored on this host').formerly('--cell'))
     .watchable()
     .action((flags: ListFlags) => runCli(host, command, (cli) => list(cli, flags)));
   return withGlobals(command);
@@ -60,8 +60,8 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
 export function volumeShowCommand(host: Host): Command {
   const command: Command = new Command('show')
     .aliases(['inspect', 'describe'])
-    .summary('show everything about one volume')
-    .description('Shows one volume: its home, its users, and its other copies.')
+    .summary('show details of a volume')
+    .description("Shows a volume's host, its other copies and the workloads that use it.")
     .argument(...volumeArgument)
     .action((text: string) => runCli(host, command, (cli) => showVolume(cli, text)));
   return withGlobals(command);

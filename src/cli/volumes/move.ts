@@ -12,12 +12,12 @@ import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
 
 const manual = `
-Skep copies the volume while it is in use, stops its instances, copies the rest and starts
-them on the new cell. It waits for tasks that use the volume. Volumes that something mounts
-together move together. If a step fails, the old cell keeps the volume.
+Skep copies the volume while it is in use, then stops its instances, copies the final
+changes and starts them on the new host. It waits for any tasks that use the volume. Volumes
+that are mounted together move together. If a step fails, the volume stays on the old host.
 
-The old data stays on the old cell as VOLUME@EPOCH, until you remove it.
-The move continues after Ctrl-C; 'skep volume cancel' ends it.
+The original data remains on the old host as VOLUME@EPOCH until you remove it. The move
+continues if you press Ctrl-C; use 'skep volume cancel' to stop it.
 
 Example:
   $ skep volume move data host-b`;
@@ -29,12 +29,14 @@ interface Flags {
 
 export function volumeMoveCommand(host: Host): Command {
   const command: Command = new Command('move')
-    .summary('move a volume and its instances to another cell')
-    .description('Moves a volume to another cell. Its instances are away only for the last changes.')
+    .summary('move a volume and its instances to another host')
+    .description(
+      'Moves a volume and its instances to another host. Downtime is limited to copying the final changes.',
+    )
     .argument(...volumeArgument)
-    .argument('<cell>', 'its new home')
-    .option('-d, --detach', 'return at once instead of waiting')
-    .option('--delete-data', 'agree that its instances lose the data in a VOLUME of their image')
+    .argument('<host>', 'destination host')
+    .option('-d, --detach', 'return immediately without waiting')
+    .option('--delete-data', 'allow the instances to lose data in anonymous volumes')
     .details(manual)
     .plannable()
     .action((text: string, cell: string, flags: Flags) =>

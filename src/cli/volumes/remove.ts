@@ -12,12 +12,13 @@ import { confirm } from '../prompt.ts';
 import { findVolume, parseVolume } from './find.ts';
 
 const manual = `
-Deletes the data, its standby copy and all older data. Backups stay. Asks first on a
-terminal; without one, --yes is needed. Refuses while an LRP or a task uses the volume.
-VOLUME@EPOCH deletes only that old copy: 'skep volume show' lists the names.
+Deletes the data, the standby copy and all old copies, but not the backups. The command asks
+for confirmation, or requires --yes when there is no terminal. It fails if a service or task
+is using the volume. To delete just one old copy, specify VOLUME@EPOCH as listed by
+'skep volume show'.
 
-If the home is gone for good and you have no copy or backup, --lost gives the data up.
-Then whatever uses the volume starts on a new and empty one.
+If the volume's host is permanently lost and you have no copy or backup, use --lost to
+abandon the data. Anything that uses the volume then starts with a new, empty one.
 
 Examples:
   $ skep volume rm data
@@ -26,10 +27,10 @@ Examples:
 export function volumeRemoveCommand(host: Host): Command {
   const command: Command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('delete volumes with their data, or older data of one')
-    .description('Removes volumes with their data. You cannot undo it.')
-    .argument('<volume...>', 'NAME, APPLICATION/NAME, or one of them with @EPOCH')
-    .option('--lost', 'its home is gone for good: remove it although it is used')
+    .summary('delete volumes or their old copies')
+    .description('Deletes volumes and their data. This cannot be undone.')
+    .argument('<volume...>', 'NAME or APPLICATION/NAME; append @EPOCH to select an old copy')
+    .option('--lost', 'remove a volume whose host is permanently lost, even if it is in use')
     .details(manual)
     .plannable()
     .action((texts: string[], { lost = false }: { readonly lost?: boolean }) =>

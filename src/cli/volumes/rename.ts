@@ -8,9 +8,14 @@ import type { Host } from '../io.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 
 const manual = `
-The data stays where it is. The volume keeps its backups, its standby copy and its older
-data. Refuses while an LRP or a task uses the volume, or a job works on it. A name
-without APPLICATION/ is one of the application "default".
+No data is moved. The volume keeps its standby copy, old copies and backups, including their
+schedule and password. Renaming fails while a service, task or job is using the volume.
+Names without APPLICATION/ belong to the "default" application.
+
+Backups keep the volume's original name inside the repository, so the --keep retention
+policy counts backups from before and after the rename together. The backup's --in setting
+follows the rename: if the volume moves from blog to blog-new, --in blog_db becomes --in
+blog-new_db.
 
 Examples:
   $ skep volume rename data orders
@@ -18,8 +23,8 @@ Examples:
 
 export function volumeRenameCommand(host: Host): Command {
   const command: Command = new Command('rename')
-    .summary('give a volume another name, also in another application')
-    .description('Gives a volume another name, also in another application.')
+    .summary('rename a volume, or reassign it to another application')
+    .description('Renames a volume, or reassigns it to another application.')
     .argument(...volumeArgument)
     .argument('<new-name>', volumeArgument[1])
     .details(manual)

@@ -29,8 +29,8 @@ interface RestoreFlags extends SourceFlags {
 }
 
 const manual = `
-The service runs on while the cell fetches the backup, and then stops for a moment. The
-data from before is kept: 'skep volume use' returns to it.
+The service keeps running while the host downloads the backup, then stops briefly. The
+previous data is kept, and you can switch back to it with 'skep volume use'.
 ${targetHelp}
 
 Examples:
@@ -40,17 +40,16 @@ Examples:
 
 export function volumeRestoreCommand(host: Host): Command {
   const command: Command = withSourceFlags(new Command('restore'))
-    .summary('give a volume the data of a backup')
+    .summary('restore a volume from a backup')
     .description(
-      'Gives a volume the data of a backup. With --from the volume need not exist, as in a new cluster.',
+      'Restores a volume from a backup. With --from, the volume does not need to exist yet, for example in a new cluster.',
     )
     .argument(...volumeArgument)
-    .argument('[backup]', "its id, as 'skep volume backups' lists it (default: the newest)")
+    .argument('[backup]', "backup ID from 'skep volume backups' (default: the latest)")
     .addOption(
-      new Option(
-        '--host <name>',
-        'the cell that gets the data and becomes the home (default: the home)',
-      ).formerly('--cell'),
+      new Option('--host <name>', 'host to store the volume on (default: its current host)').formerly(
+        '--cell',
+      ),
     )
     .option(...allowMissingOption)
     .option('-d, --detach', 'do not wait for the restore')

@@ -29,10 +29,12 @@ interface StandbyFlags {
 }
 
 const standbyManual = `
-Each refresh pauses the containers of the volume for a moment. The next one comes no sooner
-than 1,000 times that pause. The command says how long the pause will be, also with --plan.
-The other cell needs room for the volume twice.
-When the home is lost, 'skep volume takeover' continues with the copy.
+Each sync briefly pauses the containers that use the volume, and Skep waits at least 1,000
+times the length of that pause before syncing again. The command estimates the pause, and
+you can preview it with --plan. The standby host needs free space for twice the size of the
+volume.
+
+If the volume's host fails, use 'skep volume takeover' to fail over to the copy.
 
 Examples:
   $ skep volume standby data
@@ -51,20 +53,26 @@ function duration(flag: string, field: 'everyMs' | 'pauseLimitMs', description: 
 
 export function volumeStandbyCommand(host: Host): Command {
   const command: Command = new Command('standby')
-    .summary('keep a copy of a volume on another cell')
+    .summary('keep a standby copy of a volume on another host')
     .description(
-      'Keeps a copy of a volume on another cell, in another zone if there is one, and refreshes it.',
+      'Keeps a regularly synced copy of a volume on another host, in a different zone if possible.',
     )
     .argument(...volumeArgument)
-    .addOption(duration('--every', 'everyMs', 'how often to refresh the copy (default: 5m)'))
+    .addOption(duration('--every', 'everyMs', 'sync interval (default: 5m)'))
     .addOption(
-      duration('--pause-limit', 'pauseLimitMs', 'give a refresh up rather than pause longer (default: 5s)'),
+      duration(
+        '--pause-limit',
+        'pauseLimitMs',
+        'abandon a sync if it would pause containers for longer (default: 5s)',
+      ),
     )
-    .addOption(new Option('--host <name>', 'keep the copy on this cell while it is there').formerly('--cell'))
-    .addOption(new Option('--any-cell', 'let Skep choose the cell again').conflicts('cell'))
-    .option('--now', 'refresh the copy now, and wait for it')
     .addOption(
-      new Option('--off', 'keep no copy, and delete the one that exists').conflicts([
+      new Option('--host <name>', 'keep the copy on this host while it is available').formerly('--cell'),
+    )
+    .addOption(new Option('--any-cell', 'choose the standby host automatically again').conflicts('cell'))
+    .option('--now', 'sync now and wait for it to finish')
+    .addOption(
+      new Option('--off', 'disable and delete the standby copy').conflicts([
         'every',
         'pauseLimit',
         'cell',
@@ -128,7 +136,7 @@ async function turnOff(cli: Cli, params: VolumeId): Promise<number> {
 
 export const standbyFlag = [
   '--standby',
-  'keep a copy of its volumes on another cell, refreshed every 5 minutes',
+  'keep standby copies of the volumes on another host, synced every 5 minutes',
 ] as const;
 
 /** For `--standby` of `run` and `update`, before anything is changed: refuses it, or says how long the pause will be. */
@@ -163,18 +171,18 @@ export async function thenKeepStandby(cli: Cli, guid: string, update: Promise<nu
 }
 
 const takeoverManual = `
-The writes since the last refresh of the copy are missing afterwards. Skep says which period
-that is, and asks. If the old home returns, Skep stops its instance and keeps its data as an
-old copy. 'skep volume use' makes that copy active again.
+Failing over loses any writes made since the last sync. Skep shows the affected period and
+asks for confirmation. If the original host returns, Skep stops the instance there and keeps
+its data as an old copy, which you can reactivate with 'skep volume use'.
 
 Example:
   $ skep volume takeover data`;
 
 export function volumeTakeoverCommand(host: Host): Command {
   const command: Command = new Command('takeover')
-    .summary('continue with the standby copy when the home is lost')
+    .summary('fail over to the standby copy')
     .description(
-      'Makes the standby copy of a volume count, because its home is lost. Its instances start there.',
+      "Fails over to the standby copy when a volume's host is lost. The instances start on the standby host.",
     )
     .argument(...volumeArgument)
     .details(takeoverManual)

@@ -14,10 +14,12 @@ import { followJob } from './follow-job.ts';
 import { volumeIfAny } from './new-data.ts';
 
 const manual = `
-Without ID: lists all copies of the volume, also what cells have and the store does not
-know, as after a restore of the store. With ID: stops whatever mounts the volume, and
-starts it on that copy. The active copy becomes an old copy. Definitions stay as they
-are: to return them too, use 'skep rollback --data'.
+Without ID, the command lists all copies of the volume. This includes copies found on hosts
+but missing from the cluster state, for example after a restore.
+
+With ID, it stops everything that mounts the volume and restarts it on the selected copy.
+The previously active data is kept as an old copy. Service definitions are not changed; to
+roll those back too, use 'skep rollback --data'.
 
 Examples:
   $ skep volume use data
@@ -25,10 +27,10 @@ Examples:
 
 export function volumeUseCommand(host: Host): Command {
   const command: Command = new Command('use')
-    .summary('run on a snapshot, or on an old copy')
-    .description('Chooses the active copy of a volume.')
+    .summary('switch a volume to a snapshot or an old copy')
+    .description('Selects which copy of a volume is active.')
     .argument(...volumeArgument)
-    .argument('[id]', 'the id of the copy, from the list')
+    .argument('[id]', 'copy ID from the list')
     .details(manual)
     .plannable()
     .action((text: string, set: string | undefined) =>

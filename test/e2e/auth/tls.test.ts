@@ -173,7 +173,8 @@ async function untilPhase(phase: string, next: string): Promise<void> {
 async function freshListOf(person: string): Promise<CliResult> {
   return eventually('the answer is no longer marked as old', async () => {
     const result = await asPerson(person, ['ps', 'web']);
-    if (result.code === 0 && result.stderr.includes('this answer may be old')) throw new Error(result.stderr);
+    if (result.code === 0 && result.stderr.includes('this response may be out of date'))
+      throw new Error(result.stderr);
     return result;
   });
 }

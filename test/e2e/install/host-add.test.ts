@@ -110,7 +110,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     const root = hosts.add('bare', { address: '10.9.1.7', before: without(...noDocker) });
     const { code, stdout, stderr } = await add('bare');
     expect(stdout, stderr).toMatch(/^ {2}bare +bare +server and cell +10\.9\.1\.7 +Skep [\d.]+, Docker$/m);
-    expect(stderr).toContain('Set up 1 host? There is no terminal');
+    expect(stderr).toContain('Set up 1 host? Cannot prompt');
     expect([code, readdirSync(root), hosts.connections('bare')]).toEqual([2, [], 1]);
   });
 

@@ -138,7 +138,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     const [first, second] = [await backUp('good'), await backUp('good')];
     const { code, text } = await restore('good', []);
     expect(text).toMatch(new RegExp(`Backup ${second} of cluster skep-old[^]*volume data .* good\\d+\\n`));
-    expect(text).toMatch(/volume queue: it has no backup[^]*Are the old hosts off\? .* There is no terminal/);
+    expect(text).toMatch(/volume queue: it has no backup[^]*Are the old hosts off\? .* Cannot prompt/);
     expect(code).toBe(2);
     expect(await restore('good', ['--plan', '--at', first])).toMatchObject({
       code: 0,

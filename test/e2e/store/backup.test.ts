@@ -131,7 +131,7 @@ longTest(
     // Nobody has heard of the others, so nothing is claimed of them, replaced, or placed there.
     const cells = await cluster.skep(['cell', 'ls'], { agent: third });
     for (const lost of [first, second]) {
-      expect(cells.stdout).toMatch(new RegExp(`^${lost.name} +not heard of .*since the restore`, 'm'));
+      expect(cells.stdout).toMatch(new RegExp(`^${lost.name} +not seen .*since the restore`, 'm'));
     }
     await untilRunning('web', 2, third);
     expect((await cluster.skep(['status'], { agent: third })).stdout).toMatch(

@@ -84,7 +84,7 @@ it('a host that is still away is not heard of, and nothing is placed there', unh
     const { leader, cells } = await cluster.client().call('status', {}, call());
     expect([leader?.server, cells]).toEqual([first.name, { present: 2, engineDown: 0, lost: 1 }]);
   });
-  expect(await skep('cells')).toMatch(new RegExp(`^${away.name} +not heard of .*since the restore`, 'm'));
+  expect(await skep('cells')).toMatch(new RegExp(`^${away.name} +not seen .*since the restore`, 'm'));
   expect(await skep('status')).toContain(`not connected since the restore or recovery: ${away.name}`);
   await run('after');
   const cells = (await instancesOf('after')).map(({ cellId }) => cellId);

@@ -17,7 +17,7 @@ export async function types(row: Row, command: string, status = 0): Promise<stri
 export async function decides(row: Row, command: string): Promise<string> {
   const question = await eventually(`${command} asks`, async () => {
     const { stdout } = await shell('h1', `exec 2>&1; ${command}`);
-    if (!stdout.includes('nobody can answer')) throw new Error(stdout);
+    if (!stdout.includes('Cannot prompt')) throw new Error(stdout);
     return stdout;
   });
   await types(row, `${command} --yes`);

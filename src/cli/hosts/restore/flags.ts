@@ -23,26 +23,23 @@ export interface RestoreFlags extends KeyFlags, PassphraseFlags {
 export const withRestoreFlags = (command: Command): Command =>
   withKeyFlags(
     command
-      .optionsGroup('To bring a lost cluster back:')
+      .optionsGroup('Disaster recovery:')
       .addOption(
         new Option(
           '--restore <target>',
-          "bring a lost cluster back, from the target of 'skep backup to' or a .skep-backup file",
+          "restore a cluster from a 'skep backup to' target or a .skep-backup file",
         ).conflicts('via'),
       )
-      .option('--drill', 'try the restore on spare hosts, without harm to the living cluster')
-      .option('--at <backup>', 'restore an earlier backup: its id, or a time')
+      .option('--drill', 'test the restore on spare hosts without affecting the live cluster')
+      .option('--at <backup>', 'restore an earlier backup, selected by ID or time')
       .option(
         '--map <old=new>',
-        'let a new host take the place of an old one; may be repeated',
+        'choose which new host replaces an old one (repeatable)',
         (text, before: readonly string[] | undefined) => [...(before ?? []), text],
       )
-      .option(
-        '--passphrase-file <file>',
-        'take the passphrase of the backup from this file instead of asking',
-      )
+      .option('--passphrase-file <file>', 'read the backup passphrase from this file instead of prompting')
       .option('--old-passphrase-file <file>', 'also try this earlier passphrase on the secrets in a target')
-      .option('--without-secrets', 'restore even if nothing opens the secrets'),
+      .option('--without-secrets', 'restore even if the secrets cannot be decrypted'),
   );
 
 export function refuseWithoutRestore({

@@ -18,20 +18,20 @@ import { wipeScript } from './core/scripts.ts';
 const wipeDeadlineMs = 30 * 60_000;
 
 const manual = `
-Removes what 'skep host add --restore --drill' has put on these hosts: Skep, the containers,
-the volumes, the secrets and the images of the backup. Images from registries stay. A Docker
-that Skep has installed goes too, unless something else uses it. So does the context of the
-drill. It refuses every host that is in a real cluster.
+Removes everything that 'skep host add --restore --drill' installed: Skep itself, and the
+containers, volumes, secrets and images from the backup. The drill's context is deleted too.
+Images pulled from registries are kept. If Skep installed Docker, it is removed unless
+something else uses it. The command refuses to wipe a host that belongs to a real cluster.
 
 Example:
   $ skep host wipe root@spare-a root@spare-b`;
 
 export function hostWipeCommand(host: Host): Command {
   const command = new Command('wipe')
-    .summary('remove the drill of a restore from its hosts')
-    .description('Removes a drill from its hosts over SSH, with all its data.')
+    .summary('clean up hosts after a restore drill')
+    .description('Removes a restore drill and all its data from hosts over SSH.')
     .argument('<hosts...>', 'USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config')
-    .option('--plan', 'show what would happen, and change nothing')
+    .option('--plan', 'preview the changes without applying them')
     .details(manual)
     .action((hosts: string[], { plan }: { readonly plan?: boolean }) =>
       runCli(host, command, (cli) =>

@@ -15,8 +15,9 @@ import { readPemFile } from './pem-file.ts';
 import { asciiName, rootCommand, setCommand } from './settings.ts';
 
 const manual = `
-Skep gets and renews a certificate for the host of every route. Public names get it from
-Let's Encrypt, whose terms you accept by that. Skep signs names such as wiki.internal itself.
+Skep automatically obtains and renews a certificate for each route's hostname. Public names
+use Let's Encrypt, which implies that you accept its terms of service. Internal names such
+as wiki.internal are signed by Skep's own CA.
 
 Examples:
   $ skep https ls
@@ -27,28 +28,31 @@ Examples:
 export function httpsCommand(host: Host): Command {
   const ls: Command = new Command('ls')
     .alias('list')
-    .summary('list the certificates')
-    .description('Lists the certificates of routes, the worst first, and says why one is missing.')
+    .summary('list certificates')
+    .description('Lists route certificates, problems first, and explains why any are missing.')
     .watchable()
     .action(() => runCli(host, ls, list));
   const add: Command = new Command('add')
     .alias('create')
     .summary('add or replace your own certificate')
     .description(
-      'Saves your own certificate. It serves all routes whose host it names. Skep cannot renew it.',
+      'Stores your own certificate and uses it for all routes with a matching hostname. Skep cannot renew it.',
     )
     .argument('<files...>', 'certificate, chain and key, as PEM or DER, in any order')
     .addOption(
-      new Option('--anyway', 'replace the old one even if the new one lacks a host').formerly('--force'),
+      new Option(
+        '--anyway',
+        'replace the old certificate even if the new one does not cover all its hostnames',
+      ).formerly('--force'),
     )
     .plannable()
     .action((files: string[], { force = false }: { force?: boolean }) =>
       runCli(host, add, (cli) => save(cli, files, force)),
     );
   const renew: Command = new Command('renew')
-    .summary('ask for a new certificate now')
-    .description('Asks for a new certificate now, also while Skep waits after a failure.')
-    .argument('<name>', 'as in "skep https ls"', asciiName)
+    .summary('renew a certificate now')
+    .description('Requests a new certificate immediately, even if Skep is backing off after a failure.')
+    .argument('<name>', 'certificate name, as shown by `skep https ls`', asciiName)
     .plannable()
     .example('shop.example.com')
     .action((name: string) => runCli(host, renew, (cli) => askAgain(cli, name)));
@@ -56,12 +60,12 @@ export function httpsCommand(host: Host): Command {
     .aliases(['remove', 'delete'])
     .summary('delete a certificate')
     .description('Deletes a certificate and its key. Skep gets a new one if a route needs it.')
-    .argument('<name>', 'as in "skep https ls"', asciiName)
+    .argument('<name>', 'certificate name, as shown by `skep https ls`', asciiName)
     .plannable()
     .example('shop.example.com')
     .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));
   const command = new Command('https')
-    .description('Manages the certificates that clients of routes see.')
+    .description('Manages TLS certificates for routes.')
     .usage('COMMAND [OPTIONS]')
     .details(manual);
   for (const each of [ls, add, renew, rm]) command.addCommand(withGlobals(each));

@@ -9,10 +9,10 @@ import type { Host } from '../../io.ts';
 import { confirm, mayAsk, readPassword } from '../../prompt.ts';
 
 const manual = `
-Every server needs lego. Put a release from github.com/go-acme/lego into /usr/local/bin:
-Debian's package is too old for many providers. 'lego dnshelp' lists the providers, and
-'lego dnshelp -c PROVIDER' their environment variables. Skep keeps the values encrypted,
-and never shows them.
+Every server needs lego. Install a release from github.com/go-acme/lego in /usr/local/bin,
+because Debian's package is too old for many providers. Run 'lego dnshelp' to list
+providers, and 'lego dnshelp -c PROVIDER' to see their environment variables. Skep stores
+the values encrypted and never displays them.
 
 Examples:
   $ skep https dns hetzner < hetzner.env     # HETZNER_API_TOKEN=…
@@ -29,15 +29,15 @@ interface Flags {
 
 export function dnsCommand(host: Host): Command {
   const command: Command = new Command('dns')
-    .summary('set the DNS provider that proves wildcards')
+    .summary('set the DNS provider for wildcard certificates')
     .description(
-      'Sets the DNS provider that proves wildcards. Reads its variables from standard input, as NAME=VALUE.',
+      'Sets the DNS provider for wildcard certificates. Its variables are read from standard input as NAME=VALUE lines.',
     )
     .usage('[OPTIONS] PROVIDER < FILE')
-    .argument('[provider]', 'its code in lego, such as hetzner or cloudflare')
+    .argument('[provider]', 'lego provider code, such as hetzner or cloudflare')
     .option(
       '--no-dns-check',
-      'do not ask the name servers of the zone for the record, if servers cannot reach them',
+      "skip the DNS propagation check; use this if the servers cannot reach the zone's DNS servers",
     )
     .option('--off', 'delete the provider and its variables')
     .details(manual)

@@ -12,9 +12,9 @@ export function importCommand(host: Host): Command {
   const command: Command = new Command('import')
     .summary("import Traefik's certificates")
     .description(
-      'Saves the certificates of an acme.json, so that HTTPS works before the DNS points to Skep. Skep renews them. A newer certificate stays.',
+      'Imports certificates from acme.json, so that HTTPS works before you point DNS at Skep. They are renewed automatically. Newer certificates are not overwritten.',
     )
-    .argument('<file>', 'the acme.json of Traefik 1, 2 or 3')
+    .argument('<file>', 'acme.json file from Traefik 1, 2 or 3')
     .plannable()
     .action((path: string) => runCli(host, command, (cli) => importFile(cli, path)));
   return withGlobals(command);

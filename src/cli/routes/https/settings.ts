@@ -20,22 +20,26 @@ const more = (text: string, before?: string[]): string[] => [...(before || []), 
 
 export function setCommand(host: Host): Command {
   const command = new Command('set')
-    .summary('show or change where certificates come from')
+    .summary('show or change certificate issuer settings')
     .description(
-      'Changes the settings that you name, and shows all. Repeat an option for a list; it replaces the old list.',
+      'Changes the settings you specify, then prints all settings. Repeat an option to set a list, which replaces the previous one.',
     )
-    .option('--email <address>', 'where the CA can reach you')
-    .option('--no-email', 'give it no address')
-    .option('--directory <url>', 'the ACME directory of another CA')
+    .option('--email <address>', 'contact email address to give to the CA')
+    .option('--no-email', 'remove the contact email address')
+    .option('--directory <url>', 'ACME directory URL of another CA')
     .option('--no-directory', "use Let's Encrypt")
-    .option('--ca <file>', 'trust this private CA too when talking to the directory')
-    .option('--no-ca', 'trust the public ones only')
-    .option('--acme-for <domain>', 'ask the directory for this internal domain too', more)
-    .option('--no-acme-for', 'for none')
-    .option('--internal-for <domain>', "let Skep's CA sign this public domain", more)
-    .option('--no-internal-for', 'for none')
-    .option('--nat-address <address>', 'it forwards to edge hosts, but only from outside', more)
-    .option('--no-nat-address', 'none does')
+    .option('--ca <file>', 'also trust this private CA when connecting to the ACME server')
+    .option('--no-ca', 'trust only public CAs')
+    .option('--acme-for <domain>', 'also use ACME for this internal domain', more)
+    .option('--no-acme-for', 'clear this list of domains')
+    .option('--internal-for <domain>', "use Skep's internal CA for this public domain", more)
+    .option('--no-internal-for', 'clear this list of domains')
+    .option(
+      '--nat-address <address>',
+      'NAT address that forwards to the edge hosts but is only reachable from outside',
+      more,
+    )
+    .option('--no-nat-address', 'clear the list of NAT addresses')
     .plannable()
     .action((flags: Flags) => runCli(host, command, (cli) => set(cli, flags)));
   return withGlobals(command);
@@ -83,7 +87,7 @@ export function rootCommand(host: Host): Command {
   const command = new Command('root')
     .summary('print the root certificate for internal names')
     .description("Prints the certificate of Skep's CA for internal names. Browsers must trust it.")
-    .option('--replace', 'make a new CA, because the key of this one is lost or stolen')
+    .option('--replace', 'create a new CA, if the current key is lost or compromised')
     .plannable()
     .action(({ replace }: { replace?: boolean }) => runCli(host, command, replace ? replaceRoot : printRoot));
   return withGlobals(command);

@@ -25,8 +25,8 @@ type StepOf<S extends Step['step']> = Extract<Step, { step: S }>;
 
 export function stepCommand(host: Host): Command {
   const command = new Command('step')
-    .summary('do a step of host add --restore on this host')
-    .description("Does a step of 'skep host add --restore' on this host. Only that command needs it.")
+    .summary('run one step of a cluster restore on this host')
+    .description("Runs one step of 'skep host add --restore' on this host. For internal use only.")
     .details('\nExample:\n  $ skep backup step < step.json')
     .action(() => runCli(host, command, runStep));
   return withGlobals(command);
