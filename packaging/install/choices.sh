@@ -62,7 +62,7 @@ check_choices() {
     problem 'a cell needs a cluster to join' 'name a server: --join HOST:7400 --token-file FILE, or leave out "cell"'
   fi
   if [ -n "$TOKEN_FILE" ] && [ "$TOKEN_FILE" != - ] && [ ! -r "$TOKEN_FILE" ]; then
-    problem "the token file $TOKEN_FILE cannot be read" 'on a server: skep token create --role cell --print-join'
+    problem "the token file $TOKEN_FILE cannot be read" 'on a server: skep token add --role cell --print-join'
   fi
   # A check leaves standard input alone.
   if [ -n "$TOKEN_FILE" ] && [ "$MODE$TOKEN_FILE" != check- ]; then read_token; fi
@@ -117,6 +117,6 @@ read_token() {
   )
   if ! grep -qE '^SKEP1-[A-Za-z0-9-]+$' "$WORK/token"; then
     problem "this is not a join token; a token begins with SKEP1-" \
-      'on a server: skep token create --role cell --print-join'
+      'on a server: skep token add --role cell --print-join'
   fi
 }

@@ -171,7 +171,7 @@ next_of_every_host() {
 next_of_cell() {
   echo "This host is the cell $(setting name host) of a cluster. Its servers answer for it."
   echo "What to type next, on a server${JOIN:+, such as ${JOIN%:*}}:"
-  hint 'skep cells' 'list the cells, with this one'
+  hint 'skep hosts' 'list the cells, with this one'
   hint 'skep run web nginx:1.27 -n 3 -p 80' 'run three instances of an image'
   echo 'And here:'
   next_of_every_host

@@ -8,7 +8,7 @@ check_join() {
   if [ -z "$JOIN" ] || { [ -z "$REJOIN" ] && [ -f "$(data_folder)/pki/host.json" ]; }; then return 0; fi
   if [ -z "$TOKEN_FILE" ] && ! has_text "$TOKEN" && [ -z "$(setting tokenFile '')" ]; then
     problem "to join $JOIN this host needs a token" \
-      "on a server: skep token create --role $(join_role) --print-join; then --token-file FILE"
+      "on a server: skep token add --role $(join_role) --print-join; then --token-file FILE"
   fi
   # skep host add has tried the port, and a firewall opens it only after this check.
   if [ -n "${SKEP_INSTALL_JOINS_LATER:-}" ]; then return 0; fi
@@ -56,7 +56,7 @@ check_server_is_ours() {
   if [ ! -s "$token_file" ] || ! have base32; then return 0; fi
   pin=$(sed -n 's/^SKEP1-\([a-z2-7]\{52\}\)-.*/\1/p' "$token_file" | tr '[:lower:]' '[:upper:]')
   if [ -z "$pin" ]; then
-    problem 'a part of the token is missing' "copy it again, or make another: skep token create --role $(join_role)"
+    problem 'a part of the token is missing' "copy it again, or make another: skep token add --role $(join_role)"
     return 0
   fi
   pin=$(printf '%s====' "$pin" | base32 -d 2>/dev/null | od -An -v -tx1 | tr -d ' \n')

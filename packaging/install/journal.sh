@@ -234,7 +234,7 @@ keep_if_joined() {
   if agent_runs; then echo '  Its agent keeps trying.'; fi
   echo "  To continue, without a new token: ${SUDO}$CURRENT/install.sh"
   echo '  To give up, in this order:'
-  if is_server; then hint '  skep server remove NAME' 'on another server, as skep server ls names this one'; fi
+  if is_server; then hint '  skep server rm NAME' 'on another server, as skep server ls names this one'; fi
   hint "  skep cert revoke $host" 'on a server'
   echo "    ${SUDO}$CURRENT/install.sh --uninstall --purge --no-drain"
 }

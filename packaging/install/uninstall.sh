@@ -97,7 +97,7 @@ drain_cell() {
     step_ok
   elif set_as_cell && [ -n "$(our_containers)" ]; then
     fail 'a host that is only a cell cannot drain itself, and containers run here' \
-      "on a server: skep cell drain $(setting name host); or stop them without replacements: --no-drain"
+      "on a server: skep host drain $(setting name host); or stop them without replacements: --no-drain"
   elif ! runs_containers; then
     step_ok 'there is no cell here'
   elif [ "$cells" = 1 ]; then
@@ -241,9 +241,9 @@ dockerd_farewell() {
 name_farewell() {
   if [ -z "$HOST_NAME" ] || [ "$ROLE" = cli ] || { [ "$cells" = 1 ] && [ -z "$JOIN" ]; }; then return 0; fi
   echo "If the cluster still runs on other hosts, free the name $HOST_NAME before a host joins with it again. On a server:"
-  echo "  skep server remove $HOST_NAME   # if skep server ls lists it"
+  echo "  skep server rm $HOST_NAME   # if skep server ls lists it"
   echo "  skep cert revoke $HOST_NAME"
-  if [ "$ROLE" != server ]; then echo "  skep cell forget $HOST_NAME   # otherwise a drained host comes back drained"; fi
+  if [ "$ROLE" != server ]; then echo "  skep host forget $HOST_NAME   # otherwise a drained host comes back drained"; fi
 }
 
 farewell() {

@@ -78,7 +78,7 @@ export function meaningOf(typed: string, known: readonly Named[], question: Name
   const what = only === undefined ? 'nothing has the name' : `there is no ${question.noun ?? kindWord(only)}`;
   throw new SkepError('ResourceNotFound', `${what} ${JSON.stringify(kinds.length === 0 ? typed : name)}`, {
     field: 'name',
-    hint: nearHint(name, all) ?? 'to see the names: skep ps, skep task ls, skep cells',
+    hint: nearHint(name, all) ?? 'to see the names: skep ps, skep task ls, skep hosts',
   });
 }
 

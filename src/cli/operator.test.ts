@@ -46,7 +46,7 @@ test('an instance that does not exist is not found, as by every other command', 
   for (const verb of ['ps', 'logs']) {
     const { code, err } = await skep([verb, 'web/7']);
     expect({ verb, code }).toEqual({ verb, code: 3 });
-    expect(err).toMatch(/web\/7 does not exist\n {2}hint: web has the index 0/);
+    expect(err).toMatch(/web\/7 does not exist\n {2}hint: web has index 0/);
   }
 });
 
@@ -113,7 +113,7 @@ test('a watch says when what it shows may be old, and when it is current again',
   const run = runCli(['ps', '-w', 'web'], { server: fixture.api.socketPath });
   await expect.poll(() => run.out.text).toContain('web/0');
   fixture.api.bbs.setAvailable(false);
-  await expect.poll(() => run.err.text).toMatch(/may be out of date/);
+  await expect.poll(() => run.err.text).toMatch(/may be old/);
   fixture.api.bbs.setAvailable(true);
   await expect.poll(() => run.err.text).toMatch(/up to date again/);
   run.signal('SIGINT');

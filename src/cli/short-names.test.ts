@@ -93,7 +93,7 @@ test('a name keeps the meaning that it has in other directories', async () => {
   expect((await skep('stop db -d')).code).toBe(0);
   expect([lrp('db')?.instances, lrp('shop_db')?.instances]).toEqual([0, 1]);
   await fixture.seed({ tasks: [buildTask({ guid: 'web' })] });
-  expect((await skep('why web')).err).toContain('web means the task web');
+  expect((await skep('why web')).err).toContain('web refers to the task web');
   expect((await skep('ps web -o name')).out).toContain('shop_web/0');
 });
 
@@ -328,7 +328,7 @@ test.each([
   ['up --scale=web=2', 'skep scale'],
   ['exec --index 2 web id', 'NAME/INDEX'],
   ['restart -t 5', 'stop_grace_period'],
-  ['cp db:/etc/hosts', 'TARGET is missing: a path'],
+  ['cp db:/etc/hosts', 'TARGET is missing: local path'],
   ['forward db:5432', 'skep forward shop_db 5432'],
   ['forward db 1500:1 1500:2', 'local port 1500 twice'],
   ['cp -r src db:/srv', 'directories are always copied recursively'],

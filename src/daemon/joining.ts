@@ -114,7 +114,7 @@ const tokenFileMaxChars = 4_096;
 /** Throws `InvalidConfig`. The error never repeats the content, which is secret. */
 function readToken(file: string | undefined): TokenText {
   const hint =
-    'on a server: `skep token create --role cell` (or server); write what it prints to a file (0600) and give --token-file FILE, or pipe it to --token-file -';
+    'on a server: `skep token add --role cell` (or server); write what it prints to a file (0600) and give --token-file FILE, or pipe it to --token-file -';
   if (file === undefined) {
     throw new SkepError(
       'InvalidConfig',

@@ -1,4 +1,4 @@
-/** The labels of a cell come from its settings, and from `skep cell label`. Those of the command win. */
+/** The labels of a cell come from its settings, and from `skep host label`. Those of the command win. */
 
 interface Labelled {
   readonly labels?: Readonly<Record<string, string>> | undefined;

@@ -265,7 +265,7 @@ describe('a drain', () => {
     expect(play.places()).toEqual(['0 EVACUATING a', '0 UNCLAIMED']);
     expect(play.refusal()).toMatchObject({
       message: 'volume data is on cell a, which takes nothing now: drained by uid 0: disk swap',
-      change: 'skep cell undrain a; or move the volume: skep volume move data CELL',
+      change: 'skep host undrain a; or move the volume: skep volume move data CELL',
     });
     await play.set(cellSpecKey(a), undefined);
     expect(play.places()).toEqual(['0 RUNNING a']);
@@ -289,7 +289,7 @@ describe('a lost cell with a shared volume', () => {
     const play = await running(shared);
     await play.lose('a');
     expect(play.places()).toEqual(['0 SUSPECT a', '0 UNCLAIMED']);
-    expect(play.refusal()?.change).toContain('make sure that the host is off, then: skep cell forget a');
+    expect(play.refusal()?.change).toContain('make sure that the host is off, then: skep host forget a');
     const { [a]: _forgotten, ...cells } = play.state.roster?.value.cells ?? {};
     await play.set(rosterKey, { v: 1, cells });
     expect(play.places()).toEqual(['0 CLAIMED b']);

@@ -31,7 +31,7 @@ export function copyForwardRequest(
 export function refuseOlderCell(state: ClusterState, cellId: CellId): void {
   const presence = state.cells.get(cellId)?.value;
   if (presence === undefined)
-    throw new SkepError('Unavailable', `cell ${cellId} does not answer`, { hint: 'see: skep cells' });
+    throw new SkepError('Unavailable', `cell ${cellId} does not answer`, { hint: 'see: skep hosts' });
   if (cellKnows(presence, capabilities.copyForward)) return;
   const message = `cell ${cellId} runs an older release, which does not know ${capabilities.copyForward.what}`;
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });

@@ -37,11 +37,11 @@ export function noSuchTask(state: ClusterState, guid: string): SkepError {
 
 export function noSuchCell(state: ClusterState, id: string): SkepError {
   if (Object.hasOwn(state.roster?.value.cells ?? {}, id) || state.cellSpecs.has(id as CellId)) {
-    const hint = `to see since when, and what to do: skep cell show ${id}`;
+    const hint = `to see since when, and what to do: skep host show ${id}`;
     if (!state.cells.has(id as CellId))
       return new SkepError('ResourceNotFound', `cell ${id} is away`, { field: 'id', hint });
   }
-  const hint = didYouMean(id, state.cells.keys()) ?? '`skep cells` lists the cells that are present';
+  const hint = didYouMean(id, state.cells.keys()) ?? '`skep hosts` lists the cells that are present';
   return new SkepError('ResourceNotFound', `there is no cell "${id}"`, { field: 'id', hint });
 }
 

@@ -113,7 +113,7 @@ test('a file sets the other options, a label chooses the cell, and an entrypoint
     '1000',
   ]);
   await skep('run picky --constraint node.labels.disk==ssd --constraint node.role==manager -d', 'true');
-  await shows('why picky', 'skep cell label cell-1 disk=ssd');
+  await shows('why picky', 'skep host label cell-1 disk=ssd');
 });
 
 test('why names the setting, also when no cell gets an instance', async () => {

@@ -31,7 +31,7 @@ it('a busy container shows its CPU and memory in every list', async () => {
   expect(usage?.memoryLimitPercent).toBeGreaterThanOrEqual(23);
   expect((await cluster.skep(['ps'])).stdout).toMatch(/^busy +1\/1 +running +\S+ +\d+ +\d+M +\d+ /m);
   // The CPU of a host needs two readings, so it comes later than that of a container.
-  await eventually('skep cells shows those of the host', async () =>
+  await eventually('skep hosts shows those of the host', async () =>
     expect((await cluster.skep(['cells'])).stdout).toMatch(/ +\d+ +\d+ +\d+ +127\./),
   );
 

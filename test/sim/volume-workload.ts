@@ -285,7 +285,7 @@ export class VolumeWorkload {
     );
   }
 
-  /** As `skep cell drain --move-volumes`, but it does not wait for the moves. */
+  /** As `skep host drain --move-volumes`, but it does not wait for the moves. */
   #drain(): void {
     if (this.#client.cluster.checker.drained.size > 0) return this.#undrainAll();
     const id = this.#cell();

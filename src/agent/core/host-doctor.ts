@@ -244,7 +244,7 @@ function memoryCheck(memory: HostProbe['memory']): Check {
       'memory',
       verdict,
       value,
-      'skep top   # who uses it; skep cell cordon HOST keeps new work away',
+      'skep top   # who uses it; skep host cordon HOST keeps new work away',
     );
   });
 }

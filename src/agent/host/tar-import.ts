@@ -51,7 +51,7 @@ export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>,
     if (isSame) return;
     const message = `${Buffer.from(name, 'latin1').toString()} on the disk of the cell differs from the archive`;
     throw new SkepError('ResourceConflict', message, {
-      hint: 'try again, or name another cell with --cell CELL',
+      hint: 'try again, or name another cell with --host HOST',
     });
   });
 }

@@ -23,7 +23,7 @@ test.each(['another cell', 'the home'])(
     await world.claim('i1');
     await world.clock.advance(30_000);
     expect([world.actual()?.state, world.folders.sets.has('s1')]).toEqual(['CLAIMED', false]);
-    expect(world.waitsFor()).toMatch(/skep volume use data.*skep volume create data --empty$/);
+    expect(world.waitsFor()).toMatch(/skep volume use data.*skep volume add data --empty$/);
 
     await world.putVolume({ isNew: true, startsEmpty: true });
     await world.until(() => world.actual()?.state === 'RUNNING');

@@ -54,7 +54,7 @@ describe('an instance waits, and no empty volume is made', () => {
     [
       'the store has forgotten it',
       (w) => w.onDisk('old', 1, 'v0').then(() => w.putVolume({ isNew: true })),
-      'skep volume create data --empty',
+      'skep volume add data --empty',
     ],
     [
       'it is held',

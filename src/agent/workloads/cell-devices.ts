@@ -123,6 +123,6 @@ export class CellDevices {
     const { cellId } = this.#owner();
     const what = [...wanted].map(deviceText).join(' and ');
     const message = `cell ${cellId} cannot give it ${what}: ${reasons.join('; ') || 'it has too few'}`;
-    return new SkepError('InsufficientResources', message, { hint: `skep cell show ${cellId}` });
+    return new SkepError('InsufficientResources', message, { hint: `skep host show ${cellId}` });
   }
 }

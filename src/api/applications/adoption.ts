@@ -129,7 +129,7 @@ function refuseSilence(
   throw new SkepError(
     'InvalidStateTransition',
     `cell ${silent.cellId} may have the Docker volume ${pattern} with the data of ${volumeText({ domain, name })}, and does not answer: ${silent.why}`,
-    { hint: `bring it back, or: skep cell forget ${silent.cellId}. If the volume is new: --empty ${name}` },
+    { hint: `bring it back, or: skep host forget ${silent.cellId}. If the volume is new: --empty ${name}` },
   );
 }
 

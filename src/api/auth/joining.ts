@@ -57,7 +57,7 @@ export function parseToken(text: string): TokenText {
   if (match === null) {
     throw new SkepError('InvalidRequest', 'this is not a join token', {
       field: 'token',
-      hint: 'it is one line that begins with SKEP1-: `skep token create --role cell` prints one',
+      hint: 'it is one line that begins with SKEP1-: `skep token add --role cell` prints one',
     });
   }
   const [, hash = '', id = '', secret = ''] = match;
@@ -161,7 +161,7 @@ export function admit(
   { token, host }: KnownApplicant,
   now: number,
 ): JoinToken | undefined {
-  const hint = `ask for a new one: \`skep token create --role ${role}\` on a server`;
+  const hint = `ask for a new one: \`skep token add --role ${role}\` on a server`;
   const refusal = (message: string): SkepError => new SkepError('Unauthenticated', message, { hint });
   if (token === undefined || !hasSecret)
     throw refusal('this join token is not known: it was revoked, never made here, or older than the restore');

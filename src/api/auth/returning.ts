@@ -65,7 +65,7 @@ export function checkReturn(
   }
   if (isServer) {
     throw new SkepError('ResourceConflict', `${name} is a server, and signs its own certificate`, {
-      hint: `it does so when its etcd reaches the others. To let it return as a cell: skep server remove ${name}`,
+      hint: `it does so when its etcd reaches the others. To let it return as a cell: skep server rm ${name}`,
     });
   }
 }

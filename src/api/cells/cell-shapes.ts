@@ -81,7 +81,7 @@ export const drainViewSchema = z.object({
    * How long the rest will take at this speed, in ms. Absent while nothing has left, and when nothing more can leave.
    */
   remainingMs: z.number().optional(),
-  /** Before a drain: the updates that it could make fail. `skep cell drain` waits for them. Absent: none. */
+  /** Before a drain: the updates that it could make fail. `skep host drain` waits for them. Absent: none. */
   updates: z.array(z.string()).optional(),
   /** `true`: the cell is drained, and nothing is left there. */
   done: z.boolean(),

@@ -25,6 +25,6 @@ export const rebootObstacles = {
   },
   'no-systemd': {
     text: 'systemd does not run its agent, so Skep cannot reboot it',
-    hint: 'drain it with skep cell drain, reboot it yourself, and end the drain with skep cell undrain',
+    hint: 'drain it with skep host drain, reboot it yourself, and end the drain with skep host undrain',
   },
 } as const satisfies Record<NonNullable<RebootAnswer['obstacle']>, object>;

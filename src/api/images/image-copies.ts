@@ -69,7 +69,7 @@ export function pushTargets(
   const named = [cell].flat();
   const asked = cells.filter(({ cellId }) => named.length === 0 || named.includes(cellId));
   if (asked.length === 0)
-    throw new SkepError('InsufficientResources', 'no cell is present', { hint: 'see: skep cells' });
+    throw new SkepError('InsufficientResources', 'no cell is present', { hint: 'see: skep hosts' });
   const fit = asked.filter((one) => platformText(one) === platform);
   const unfit = asked.find((one) => platformText(one) !== platform);
   if (unfit !== undefined && (fit.length === 0 || named.length > 0)) {

@@ -89,7 +89,7 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
       short: `server ${server} ${isBehind === true ? 'is cut off' : 'does not answer'}`,
     }),
     (some, first) => {
-      const command = ['server', 'remove', first.server];
+      const command = ['server', 'rm', first.server];
       const remove = wayText({ text: `If ${first.server} is gone for good`, command });
       const ways = [
         { text: wayBack(some) },

@@ -87,7 +87,7 @@ function explainSuspect(
   if (state.desired?.get(lrp.guid)?.value.everyCell === true) {
     return {
       summary: `waits for its cell ${lrp.cellId}, which has been away ${sinceText(lrp.updatedAt)}`,
-      hint: `it runs on no other cell. If the cell is gone for good: skep cell forget ${lrp.cellId}`,
+      hint: `it runs on no other cell. If the cell is gone for good: skep host forget ${lrp.cellId}`,
     };
   }
   const lost = `is suspect: its cell ${lrp.cellId} has been lost ${sinceText(lrp.updatedAt)}`;
@@ -247,7 +247,7 @@ export function explainRefusal(refusal: Refusal): Explanation {
   if (refusal.cells === 0) {
     return {
       summary: `${refusal.message} (no cell is present)`,
-      hint: 'start an agent on some host: skep cells',
+      hint: 'start an agent on some host: skep hosts',
     };
   }
   const counts = Object.entries(refusal.counts).map(([filter, count]) => `${filter}: ${count}`);

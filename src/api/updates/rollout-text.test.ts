@@ -18,8 +18,7 @@ const view: RolloutView = {
   to: 3,
 };
 const crashed = { code: 'crashed', text: 'web/0 crashed' };
-const steer =
-  'To continue: skep update --continue web. To roll back to definition 2: skep update --abort web';
+const steer = 'To continue: skep resume web. To roll back to definition 2: skep cancel web';
 
 test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
@@ -67,7 +66,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
 test('a restart has no definitions', () => {
   const { from: _from, to: _to, ...restart } = { ...view, kind: 'restart' };
   expect(rolloutText('web', restart)).toBe(
-    'the restart is in progress: 1 of 3 instances are new. To end it: skep restart --stop web',
+    'the restart is in progress: 1 of 3 instances are new. To end it: skep cancel web',
   );
   expect(rolloutText('web', { ...restart, phase: 'ended', problem: crashed })).toBe(
     'the restart has stopped, because web/0 crashed: 1 of 3 instances are new',

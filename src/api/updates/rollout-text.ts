@@ -31,7 +31,7 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
   const name = rolloutName(rollout);
   const count = `${done} of ${of} instances are new`;
   const because = problem === undefined ? '' : `, because ${problem.text}`;
-  const steer = `To continue: skep update --continue ${guid}. To roll back to definition ${from}: skep update --abort ${guid}`;
+  const steer = `To continue: skep resume ${guid}. To roll back to definition ${from}: skep cancel ${guid}`;
   const watch = `To watch it: skep update --watch ${guid}`;
   switch (phase) {
     case 'preparing':
@@ -49,6 +49,6 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
       if (from === undefined) return `${name} has stopped${because}: ${count}`;
       return `${name} has failed${because}. The LRP is back at definition ${from}. What differs: skep diff ${guid} ${from} ${to}`;
     default:
-      return `${name} is in progress: ${rollout.preparingOn ? preparingText(rollout.preparingOn) : count}. ${from === undefined ? `To end it: skep restart --stop ${guid}` : watch}`;
+      return `${name} is in progress: ${rollout.preparingOn ? preparingText(rollout.preparingOn) : count}. ${from === undefined ? `To end it: skep cancel ${guid}` : watch}`;
   }
 }

@@ -191,6 +191,6 @@ export function refuseOlderCell(
   const message = `cell ${to} runs an older release, which may restore this backup as an empty volume`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'cell',
-    hint: 'upgrade it first with `skep upgrade`, or name another cell with --cell CELL',
+    hint: 'upgrade it first with `skep upgrade`, or name another cell with --host HOST',
   });
 }

@@ -120,7 +120,7 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
         : `Its backups stay in ${volume.backup.target}. Only the backups of the cluster until now have their password.`),
     volume.backup?.last &&
       isLost &&
-      `To continue with a backup instead: skep volume restore ${text} --cell CELL`,
+      `To continue with a backup instead: skep volume restore ${text} --host HOST`,
     older > 0 && `It also deletes ${plural(older, 'set')} of older data.`,
     isLost &&
       users.length > 0 &&

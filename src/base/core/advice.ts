@@ -17,8 +17,9 @@ export interface Advice {
   readonly ways: readonly Way[];
 }
 
+/** Servers still send `--cell` in `Way.command`, because older clients run it. It is displayed as `--host`. */
 export const commandText = (command: readonly string[]): string =>
-  ['skep', ...command].map(shellWord).join(' ');
+  ['skep', ...command].map((word) => shellWord(word === '--cell' ? '--host' : word)).join(' ');
 
 export const wayText = ({ text, command }: Way): string =>
   command === undefined ? text : `${text}: ${commandText(command)}`;

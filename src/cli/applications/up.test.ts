@@ -73,7 +73,7 @@ test('after the time is over or Ctrl-C, it says that the cluster goes on', async
   down.signal('SIGINT');
   expect([await down.code, down.err.text]).toEqual([
     130,
-    expect.stringContaining('stopped watching; the change of shop continues'),
+    expect.stringContaining('Stopped watching; the change of shop continues'),
   ]);
 });
 

@@ -32,7 +32,7 @@ describe('a lost cell', () => {
 
   test('is a problem and a row until it is forgotten', async () => {
     expect((await skep(['status'])).out).toMatch(
-      /PROBLEM +a cell is away: gone for 12 min\. If gone is gone for good: skep cell forget gone/,
+      /PROBLEM +a cell is away: gone for 12 min\. If gone is gone for good: skep host forget gone/,
     );
     expect((await skep(['cells'])).out).toMatch(/^gone +lost +z2 .*not seen for 12m/m);
     expect(JSON.parse((await skep(['cells', '-o', 'json'])).out)).toHaveLength(2);
@@ -48,7 +48,7 @@ describe('a lost cell', () => {
   test('is not forgotten while it is there, or while something is left to replace', async () => {
     expect(await skep(['cell', 'forget', 'a'])).toMatchObject({
       code: 4,
-      err: expect.stringMatching(/cell a is present, so it cannot be forgotten\n.*skep cell drain a/),
+      err: expect.stringMatching(/cell a is present, so it cannot be forgotten\n.*skep host drain a/),
     });
     expect(await skep(['cell', 'forget', 'never'])).toMatchObject({ code: 3 });
     await seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'gone', presence: 'SUSPECT' })] });
@@ -155,7 +155,7 @@ describe('drain', () => {
     await eventually(() => expect(run.err.text).toContain('web/0'));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
-    expect(run.err.text).toContain('the drain continues: skep cell drain --monitor a');
+    expect(run.err.text).toContain('the drain continues: skep host drain --watch a');
     expect(specOf('a')?.drain).toBeDefined();
     const again = start(['cell', 'drain', '--monitor']);
     await eventually(() => expect(again.err.text).toContain('web/0 waits'));
@@ -181,7 +181,7 @@ describe('drain', () => {
 
   test('of a zone means its cells; detached it does not wait', async () => {
     const run = await skep(['cell', 'drain', '--zone', 'z1', '--no-deadline', '--detach']);
-    expect(run).toMatchObject({ code: 0, err: expect.stringContaining('skep cell drain --monitor a') });
+    expect(run).toMatchObject({ code: 0, err: expect.stringContaining('skep host drain --watch a') });
     expect([specOf('a')?.drain?.deadlineAt, specOf('b')]).toEqual([undefined, undefined]);
     expect((await skep(['cells'])).out).toMatch(/^a +drained /m);
   });
@@ -227,7 +227,7 @@ test('show tells what operators want of a cell and what it holds', async () => {
 });
 
 describe('brain', () => {
-  test('skep settings and its first name, skep brain settings, are one command', async () => {
+  test('skep settings and its first name, skep settings, are one command', async () => {
     expect((await skep(['settings', 'maxStarting=7'])).out).toMatch(/^maxStarting +7$/m);
     expect((await skep(['brain', 'settings', 'maxStartingPerCell=3'])).out).toMatch(/^maxStarting +7$/m);
     const { out } = await skep(['settings', '-o', 'json']);

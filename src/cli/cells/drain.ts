@@ -1,4 +1,4 @@
-/** `skep cell drain`: starts everything that runs on some cells elsewhere, then stops it there. */
+/** `skep host drain`: starts everything that runs on some cells elsewhere, then stops it there. */
 
 import type { CellView } from '../../api/endpoints.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
@@ -97,7 +97,7 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   const refused = await begin(cli, cells, flags);
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {
-    cli.note(`The drain continues by itself: skep cell drain --monitor ${cells.join(' ')}`);
+    cli.note(`The drain continues by itself: skep host drain --watch ${cells.join(' ')}`);
     return refused;
   }
   return (await watchDrain(cli, cells)) || refused;
@@ -114,7 +114,7 @@ async function awaitUpdates(cli: Cli, cells: readonly CellId[]): Promise<void> {
     };
     // The request for the drain reports a wrong name or a silent server.
     if ((await look().catch(() => [])).length === 0) continue;
-    const hint = `to begin at once: skep cell drain ${cells.join(' ')} --anyway`;
+    const hint = `to begin at once: skep host drain ${cells.join(' ')} --anyway`;
     await untilNothingLeft(cli, { host: id, late: 'is not drained', limitMs: updatesLimitMs, hint }, look);
   }
 }
@@ -130,7 +130,7 @@ export async function cellsMeant(
   if (names.length > 0 && zone === undefined) return [...new Set(names)] as CellId[];
   if (names.length === 0 && zone === undefined && !isEveryDrain) {
     throw new SkepError('InvalidRequest', 'name the cells to drain, or a zone with --zone', {
-      hint: 'skep cells lists the cells',
+      hint: 'skep hosts lists the cells',
     });
   }
   const { client, signal } = cli;
@@ -142,7 +142,7 @@ export async function cellsMeant(
   const found = views.filter(isMeant).map(({ presence }) => presence.cellId);
   if (found.length === 0) {
     const message = isEveryDrain ? 'no cell is being drained' : `zone "${zone}" has no cell that is present`;
-    throw new SkepError('ResourceNotFound', message, { hint: 'skep cells lists cells and their zones' });
+    throw new SkepError('ResourceNotFound', message, { hint: 'skep hosts lists cells and their zones' });
   }
   return [...new Set([...names, ...found])] as CellId[];
 }

@@ -1,4 +1,4 @@
-/** `skep cell label`: sets and removes the labels of a cell. */
+/** `skep host label`: sets and removes the labels of a cell. */
 
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';

@@ -1,4 +1,4 @@
-/** CPU and memory in the tables of `skep ps` and `skep cells`, from what cells have reported. */
+/** CPU and memory in the tables of `skep ps` and `skep hosts`, from what cells have reported. */
 import { expect, test } from 'vitest';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { eventually } from '../../../test/kit/wait.ts';

@@ -1,4 +1,4 @@
-/** `skep cell shell`: opens a shell on the host of a cell, if the host's settings allow it. */
+/** `skep host shell`: opens a shell on the host of a cell, if the host's settings allow it. */
 
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -16,7 +16,7 @@ from it are terminated. Key bindings, detaching and reattaching work as in 'skep
 
 Examples:
   $ skep host shell host-4
-  $ skep console ls --cell host-4
+  $ skep console ls --host host-4
   $ skep console --session host-4.x7f3k2`;
 
 export function cellShellCommand(host: Host): Command {

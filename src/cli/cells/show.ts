@@ -1,4 +1,4 @@
-/** `skep cell show`: shows one cell, its cordon or drain, and what runs on it. */
+/** `skep host show`: shows one cell, its cordon or drain, and what runs on it. */
 
 import type { DrainView } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';

@@ -1,5 +1,5 @@
 /**
- * `skep cell cordon`, `uncordon`, `undrain` and `forget`: short requests about cells. A refusal for one cell does not
+ * `skep host cordon`, `uncordon`, `undrain` and `forget`: short requests about cells. A refusal for one cell does not
  * stop the others.
  */
 

@@ -50,7 +50,7 @@ Examples:
   $ skep top --all
   $ skep top hello --sort memory
   $ skep top hello --at 03:12
-  $ skep top --cell host-a --at 03:12 --sort memory
+  $ skep top --host host-a --at 03:12 --sort memory
   $ skep top hello/0 --since 02:30 --until 03:30 --every 5m
   $ skep top --routes --since 24h
   $ skep top --once -o json | jq '.[].cpuPercent'`;

@@ -20,8 +20,8 @@ export async function watchDrain(cli: Cli, cells: readonly CellId[]): Promise<nu
   const ask = (id: CellId) => cli.client.call('getDrain', { params: { id } }, { signal: cli.signal });
   const views = await follow(cli, {
     what: 'the drain',
-    howToWatch: `skep cell drain --monitor ${names}`,
-    afterInterrupt: `To take it back: skep cell undrain ${names}`,
+    howToWatch: `skep host drain --watch ${names}`,
+    afterInterrupt: `To take it back: skep host undrain ${names}`,
     everyMs: pollMs,
     ask: () => Promise.all(cells.map(ask)),
     isDone: (now) => now.every(({ done, spec }) => done || spec?.drain === undefined),

@@ -45,7 +45,7 @@ attached users.
 Examples:
   $ skep console ls
   $ skep console ls hello
-  $ skep console ls --cell host-4 -o json`;
+  $ skep console ls --host host-4 -o json`;
 
 export function consoleListCommand(host: Host): Command {
   const command = new Command('ls')
@@ -63,7 +63,7 @@ export function consoleListCommand(host: Host): Command {
 
 async function list(cli: Cli, name: string | undefined, cell: string | undefined): Promise<number> {
   if (name !== undefined && cell !== undefined) {
-    throw new SkepError('InvalidRequest', 'use either NAME or --cell, not both', { field: '--cell' });
+    throw new SkepError('InvalidRequest', 'use either NAME or --host, not both', { field: '--host' });
   }
   const wanted = name === undefined ? undefined : await lrpConsoles(cli, name);
   const cells = wanted?.cells ?? (cell === undefined ? await allCells(cli) : [cell as CellId]);

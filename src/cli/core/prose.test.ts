@@ -71,7 +71,7 @@ test('status tells how far each restart is, and why one has stopped', () => {
   const db = { ...web, name: 'db', done: 0, of: 1, problem };
   const drain = { ...web, kind: 'drain', name: 'host-a' };
   const lines = statusLines(status({ changes: [web, drain, db] }), now, plain);
-  expect(lines.filter((line) => line.includes('asked for'))).toEqual([
+  expect(lines.filter((line) => line.includes('requested'))).toEqual([
     'Restart    web: 2 of 5 instances replaced, requested 3m ago by ann',
     `Restart    db: 0 of 1 instance replaced, requested 3m ago by ann; stopped: ${problem}`,
   ]);

@@ -87,7 +87,7 @@ export async function awaitReturn(
 
 function tellDrained(cli: Cli, host: CellId): void {
   cli.warn(
-    `${host} was told to reboot. It stays drained until it is back, and the cluster then ends the drain. If it does not reboot: skep cell undrain ${host}`,
+    `${host} was told to reboot. It stays drained until it is back, and the cluster then ends the drain. If it does not reboot: skep host undrain ${host}`,
   );
 }
 
@@ -104,6 +104,6 @@ async function takeBack(cli: Cli, host: CellId, isRefused: boolean): Promise<voi
     warn(`${host} was not rebooted, and is in service again.`);
   } catch (error) {
     warn(`${host} may still be drained (${messageOf(error)}).`);
-    warn(`To continue: skep host reboot ${host}. To end the drain: skep cell undrain ${host}`);
+    warn(`To continue: skep host reboot ${host}. To end the drain: skep host undrain ${host}`);
   }
 }

@@ -60,7 +60,7 @@ export function hostRebootCommand(host: Host): Command {
 async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   if (names.length === 0 ? !flags.all && !flags.needed : flags.all) {
     throw new SkepError('InvalidRequest', 'name the hosts to reboot, or give --all or --needed', {
-      hint: 'skep cells lists the hosts',
+      hint: 'skep hosts lists the hosts',
     });
   }
   const { roles, hosts, leftOut } = await survey(cli, names);

@@ -39,7 +39,7 @@ export async function emptyHost(
       .waitsFor;
   cli.note(`${host}: draining`);
   let hasBegun = false;
-  const hint = `see skep cell drain --monitor ${host}. To keep the host: skep cell undrain ${host}`;
+  const hint = `see skep host drain --watch ${host}. To keep the host: skep host undrain ${host}`;
   await untilNothingLeft(cli, { host, late: 'is not empty', limitMs: drainLimitMs, hint }, async () => {
     const waits = await step(hasBegun ? 'continue' : 'begin');
     hasBegun = true;
@@ -150,7 +150,7 @@ export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
 }
 
 export async function forgetHost(cli: Cli, host: CellId): Promise<void> {
-  const hint = `stop its agent, then: skep cell forget ${host}`;
+  const hint = `stop its agent, then: skep host forget ${host}`;
   await untilNothingLeft(cli, { host, late: 'is still connected', limitMs: leaveLimitMs, hint }, async () => {
     const { cell } = await removalPlan(cli, host, true);
     if (cell !== 'away') return cell === 'absent' ? [] : ['its cell is still listed'];

@@ -140,7 +140,7 @@ async function hostNames(
 
 const noSuchHost = (given: string, names: readonly string[]): SkepError =>
   new SkepError('ResourceNotFound', `the cluster has no host ${JSON.stringify(given)}`, {
-    hint: didYouMean(given, names) ?? 'skep cells and skep server ls list the hosts',
+    hint: didYouMean(given, names) ?? 'skep hosts and skep server ls list the hosts',
   });
 
 function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
@@ -189,7 +189,7 @@ async function carryOut(
   } catch (error) {
     const again = `skep host rm ${reached === undefined ? `${host} --no-uninstall` : reached.remote.destination}`;
     cli.warn(
-      `The removal of ${host} has not ended, and it may be drained. To continue: ${again}${force ? ' --force' : ''}`,
+      `The removal of ${host} has not ended, and it may be drained. To continue: ${again}${force ? ' --anyway' : ''}`,
     );
     throw error;
   }

@@ -63,7 +63,7 @@ Examples:
   $ skep logs hello --history --grep 'order 4711'
   $ skep logs hello --history --grep Exception -A 20
   $ skep logs hello --since 03:00 --until 03:20
-  $ skep logs --cell host-b --since 10m
+  $ skep logs --host host-b --since 10m
   $ skep logs -f hello -o jsonl`;
 
 export function logsCommand(host: Host): Command {

@@ -115,7 +115,7 @@ async function namesOf(
   }
   if (application === undefined) {
     if (cell !== undefined) return { about: {}, lrps: undefined, isGone: false };
-    const here = await requireApplicationHere(cli, 'name an LRP, an application, or a cell with --cell NAME');
+    const here = await requireApplicationHere(cli, 'name an LRP, an application, or a cell with --host NAME');
     return await namesOf(cli, [], here, cell);
   }
   const about = { application, kind: 'lrp' } as const;

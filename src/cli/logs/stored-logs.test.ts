@@ -231,7 +231,7 @@ describe('what is missing', () => {
   test('a log that has lost its owner may be that of any LRP', async () => {
     const { b } = await updated();
     b.add(logSource({ kind: 'task', guid: 'xyz', instanceGuid: 'xyz' }), lines(1, 2));
-    expect((await skep(['logs', 'web', '--history'])).err).toMatch(/on b from .* damaged.*--cell b/);
+    expect((await skep(['logs', 'web', '--history'])).err).toMatch(/on b from .* damaged.*--host b/);
     expect((await skep(['logs', 'web', '--since', time(3)])).err).toBe('');
   });
 

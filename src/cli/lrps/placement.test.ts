@@ -59,7 +59,7 @@ test.each(both)('skep task run %j is a rule of the task', async (flags, rules) =
   expect(task?.placement).toEqual(placementSchema.parse(rules));
 });
 
-describe('skep brain settings', () => {
+describe('skep settings', () => {
   test('sets what is named, and shows everything', async () => {
     const { code, out } = await skep(
       'brain',

@@ -1,4 +1,4 @@
-/** `skep ps --cell`: lists the instances on one host, also a lost one. */
+/** `skep ps --host`: lists the instances on one host, also a lost one. */
 import { resolveName } from '../../client/names.ts';
 import { allPages } from '../../client/pages.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';

@@ -129,7 +129,7 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'service.egress.ports': '--egress',
   'env.name': '-e',
   'env.value': '-e',
-  'action.dir': '--dir',
+  'action.dir': '--workdir',
   'action.user': '--user',
   entrypoint: '--entrypoint',
   'setup.from': '--download URL',

@@ -60,7 +60,7 @@ function parseSetup(text: string): RunStep {
   if (isPlain && ['cd', 'export', 'source', '.', 'umask'].includes(path))
     throw new SkepError('InvalidRequest', `--setup: ${path} has no effect on the steps after it`, {
       field: '--setup',
-      hint: `join the commands, as in --setup '${path} … && make', or use --dir or -e`,
+      hint: `join the commands, as in --setup '${path} … && make', or use --workdir or -e`,
     });
   return isPlain ? { kind: 'run', path, args } : { kind: 'run', path: 'sh', args: ['-c', text] };
 }

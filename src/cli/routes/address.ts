@@ -140,7 +140,7 @@ async function remove(cli: Cli, address: string): Promise<number> {
   if (view !== undefined) await confirm(cli, `Clients will get no answer at ${address}. Remove it?`);
   const answer = await cli.client.call('removeAddress', { params: { address } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, answer);
-  const { lacks } = await settle(cli, 'skep cells', async () => {
+  const { lacks } = await settle(cli, 'skep hosts', async () => {
     const { removed = [] } = await cli.client.call('listAddresses', {}, { signal: cli.signal });
     const holders = removed.filter((one) => one.address === address);
     return { lacks: holders.map(({ host }) => ({ text: `${host} still holds it`, isUnderWay: true })) };
@@ -150,5 +150,5 @@ async function remove(cli: Cli, address: string): Promise<number> {
     isUnderWay: false,
   }));
   cli.note(`Removed ${address}.`);
-  return tellLacks(cli, [...lacks, ...away], 'skep cells');
+  return tellLacks(cli, [...lacks, ...away], 'skep hosts');
 }

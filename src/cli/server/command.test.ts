@@ -46,7 +46,7 @@ function afterFailedJoin() {
 test('after a failed join, the hint names the member that joined, and not a healthy server', async () => {
   const { code, err } = await removing('h2', afterFailedJoin());
   expect(code).toBe(3);
-  expect(err).toContain('skep server remove https://10.0.0.2:7402');
+  expect(err).toContain('skep server rm https://10.0.0.2:7402');
   expect(err).not.toContain('did you mean');
 });
 
@@ -56,7 +56,5 @@ test('after a failed join, the doctor names the port that the host needs', async
   onTestFinished(() => api.close());
   const run = runCli(['doctor', '--config', '/nowhere/agent.yaml'], { server: api.socketPath });
   await run.code;
-  expect(run.out.text).toMatch(
-    /server https:..10.0.0.2:7402\n +warn +join .*\n.*peer port.*skep server remove/,
-  );
+  expect(run.out.text).toMatch(/server https:..10.0.0.2:7402\n +warn +join .*\n.*peer port.*skep server rm/);
 });

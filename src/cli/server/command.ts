@@ -199,9 +199,7 @@ function requireServer(name: string, rows: readonly ServerRow[]): void {
   const hint =
     nameless === undefined
       ? [didYouMean(name, servers), `the servers are ${servers.join(', ')}`]
-      : [
-          `a host that has not finished its join is known by its address: skep server remove ${nameless.server}`,
-        ];
+      : [`a host that has not finished its join is known by its address: skep server rm ${nameless.server}`];
   throw new SkepError('ResourceNotFound', `there is no server ${JSON.stringify(name)}`, {
     hint: hint.filter((part) => part !== undefined).join(' '),
   });

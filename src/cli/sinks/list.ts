@@ -64,7 +64,7 @@ function notesOf({ name, cells }: SinkView, now: number): string[] {
     ),
     ...(older.length > 0 ? [`${olderText(older)}: skep upgrade`] : []),
     ...(unknown.length > 0
-      ? [`no report from ${cellsText(unknown)} yet. If that lasts for more than 10 s: skep cells`]
+      ? [`no report from ${cellsText(unknown)} yet. If that lasts for more than 10 s: skep hosts`]
       : []),
   ].map((text) => `${name}: ${text}`);
 }

@@ -6,7 +6,8 @@ import { expect, test, vi } from 'vitest';
 import { crashedOn, lrp } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import type { ApiServer } from '../../../test/kit/api-server.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
-import { parsedLine } from '../../../test/kit/cli/parsed-line.ts';
+import { hiddenSpellings } from '../../../test/kit/cli/hidden-spellings.ts';
+import { parsedLine, wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
 import { hostScenarios } from '../../../test/kit/problems/host-scenarios.ts';
 import { type Scenarios, startScenario } from '../../../test/kit/problems/scenario.ts';
 import { lostHome, volumeScenarios } from '../../../test/kit/problems/volume-scenarios.ts';
@@ -15,6 +16,7 @@ import { until } from '../../../test/kit/wait.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import { problemGroups } from '../../api/status/problem-groups.ts';
+import { commandText } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
 import { serverHealth } from '../../server/quorum/server-health.ts';
 import { findProblems } from '../../server/status/problems.ts';
@@ -26,6 +28,7 @@ const scenarios: Scenarios = { ...hostScenarios, ...workScenarios, ...volumeScen
 /** What the operator chooses where a hint leaves it open. */
 const chosen: Readonly<Record<string, string>> = {
   CELL: 'b',
+  HOST: 'b',
   'HOST…': 'b',
   FILE: join(tmpdir(), `skep-state-${process.pid}.json`),
   TARGET: '/other',
@@ -85,6 +88,7 @@ test('each kind of problem has a state', () => {
   expect(Object.keys(scenarios).sort()).toEqual(Object.keys(problemKinds).sort());
 });
 
+const program = await wholeProgram();
 const cases = Object.entries(scenarios).flatMap(([code, some]) =>
   [some].flat().map((scenario) => [code, scenario] as const),
 );
@@ -97,6 +101,7 @@ test.each(cases)('the advice for %s works as printed', async (code, scenario) =>
   expect.soft(commands.map((words) => words.join(' '))).toEqual(scenario.advises ?? []);
   for (const [at, command] of commands.entries()) {
     const words = command.map((word) => chosen[word] ?? word);
+    expect.soft(hiddenSpellings(program, commandText(words).split(' ').slice(1))).toEqual([]);
     if (needRealHost.includes((await parsedLine(words)).command)) continue;
     expect
       .soft(await refusalOf(at === 0 ? first : await startScenario(scenario), words), words.join(' '))

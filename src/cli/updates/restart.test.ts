@@ -78,7 +78,7 @@ test('Ctrl-C ends only the command, which says how to end the restart', async ()
   await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
-  expect(run.err.text).toContain('the restart continues: skep ps -w web\nTo end it: skep restart --stop web');
+  expect(run.err.text).toContain('the restart continues: skep ps -w web\nTo end it: skep cancel web');
   expect(rollout()?.ended).toBeUndefined();
   const stopped = await fixture.skep(['restart', '--stop', 'web']);
   expect(stopped).toMatchObject({
@@ -106,7 +106,7 @@ test('a second restart is refused and told of the first', async () => {
   const asked = await begun();
   const second = await fixture.skep(['restart', 'web/1']);
   expect(second.code).toBe(4);
-  expect(second.err).toMatch(/a restart of "web" by .* is in progress: 0 of 2[\s\S]*skep restart --stop web/);
+  expect(second.err).toMatch(/a restart of "web" by .* is in progress: 0 of 2[\s\S]*skep cancel web/);
   await end(asked, 2, 2);
   expect(await first.code).toBe(0);
 });

@@ -178,7 +178,7 @@ async function watchRestart(cli: Cli, guid: string, id: string, rest: readonly s
       guid,
       id,
       howToWatch: `skep ps -w ${guid}`,
-      afterInterrupt: `To end it: skep restart --stop ${rest.join(' ')}`,
+      afterInterrupt: `To end it: ${rest.map((guid) => `skep cancel ${guid}`).join('; ')}`,
       isDone: ({ endedAt }) => endedAt !== undefined,
       news(before, now) {
         last = now;

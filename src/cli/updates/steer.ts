@@ -13,6 +13,8 @@ import { watchUpdate } from './watch.ts';
 const orders = ['watch', 'pause', 'continue', 'abort'] as const;
 type Order = (typeof orders)[number];
 
+const commands = { watch: 'update --watch', pause: 'pause', continue: 'resume', abort: 'cancel' };
+
 export interface SteerFlags extends UntilFlag, Partial<Readonly<Record<Order, boolean>>> {
   readonly detach?: boolean;
 }
@@ -54,7 +56,7 @@ export async function steer(
       `--${order} is for an update in progress, and changes nothing else`,
       {
         field: `--${order}`,
-        hint: `leave out the other options: skep update --${order} ${guid}`,
+        hint: `leave out the other options: skep ${commands[order]} ${guid}`,
       },
     );
   }
@@ -87,7 +89,7 @@ export async function steerUpdate(
 function steeredText(guid: string, order: Order, { done, of, from, to }: RolloutView): string {
   if (order === 'continue') return `The update of ${guid} continues: skep update --watch ${guid}`;
   if (order === 'abort') return `${guid} rolls back to definition ${from}: skep update --watch ${guid}`;
-  return `The update of ${guid} is paused: ${done} of ${of} run definition ${to}. To continue: skep update --continue ${guid}`;
+  return `The update of ${guid} is paused: ${done} of ${of} run definition ${to}. To continue: skep resume ${guid}`;
 }
 
 /** An update that has just ended counts, too: the answer is how it ended. */

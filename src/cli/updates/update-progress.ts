@@ -71,7 +71,7 @@ export function updateOutcome(
   skipsWatch = false,
 ): UpdateOutcome | undefined {
   const { phase, from, to, done, of, problem } = now;
-  const steer = `To continue: skep update --continue ${guid}. To roll back to definition ${from}: skep update --abort ${guid}`;
+  const steer = `To continue: skep resume ${guid}. To roll back to definition ${from}: skep cancel ${guid}`;
   const data = now.data === undefined ? [] : [`Warning: ${now.data}`];
   const why = problem?.text ?? 'an operator paused it';
   if (phase === 'canary') {

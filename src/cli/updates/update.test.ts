@@ -185,7 +185,7 @@ describe('an update', () => {
       'paused',
       9,
       /^web: the update is paused with 0 of 2 replaced: the new web\/0 crashed/m,
-      /--continue web/,
+      /skep resume web/,
     ],
   ])('%s: status %i', async (how, status, said, advice) => {
     const run = start(['update', 'web', '-m', '64', '-y']);
@@ -239,7 +239,7 @@ describe('refused before anything begins', () => {
     [['web', '--watch'], 3, /no update of web is in progress/],
     [['web', '--pause'], 3, /no update of "web" is in progress/],
     [['web', '--pause', '--abort'], 2, /'--pause' cannot be used with option '--abort'/],
-    [['web', '--abort', '-m', '64'], 2, /leave out the other options: skep update --abort web/],
+    [['web', '--abort', '-m', '64'], 2, /leave out the other options: skep cancel web/],
     [['web', '--memory', 'much'], 2, /-m: "much" is not a size/],
     [['web', '--canary', '0', '-m', '64'], 2, /--canary: "0"/],
     [['web', '--image', 'Bad Image'], 2, /^skep: --image: has a part "Bad Image"/],

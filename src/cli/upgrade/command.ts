@@ -106,7 +106,7 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
   const version = files.length === 0 ? cli.io.version : oneVersion(files);
   const isForced = flags.force === true;
   if (isForced && action !== 'rollback')
-    throw new SkepError('InvalidRequest', '--force works only with --rollback', { hint: 'leave it out' });
+    throw new SkepError('InvalidRequest', '--anyway works only with --rollback', { hint: 'leave it out' });
   const { via = [], etcd = [], etcdMinor } = flags;
   if (etcdMinor !== undefined && etcd.length === 0)
     throw new SkepError('InvalidRequest', '--etcd-minor requires --etcd', {

@@ -91,5 +91,5 @@ test('after Ctrl-C it says that the host continues, and how to watch it', async 
   const reason = new SkepError('Cancelled', 'interrupted');
   s.interrupt.abort(reason);
   expect(await s.end).toBe(reason);
-  expect(s.said).toEqual(['Stopped watching; the change on h1 continues: skep cell show h1']);
+  expect(s.said).toEqual(['Stopped watching; the change on h1 continues: skep host show h1']);
 });

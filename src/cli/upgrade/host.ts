@@ -237,7 +237,7 @@ async function until<T>(
   const silent = (): SkepError => unhealthy('nothing answered');
   const { found } = await follow<{ found?: T; error?: unknown }>(cli, {
     what: `the change on ${name}`,
-    howToWatch: `skep cell show ${name}`,
+    howToWatch: `skep host show ${name}`,
     everyMs: pollMs,
     ask: () =>
       withDeadline(cli.io.clock, deadlineMs, cli.signal, silent, look).then(
@@ -247,7 +247,7 @@ async function until<T>(
     isDone(answer, waitedMs) {
       if ('found' in answer || waitedMs < deadlineMs) return 'found' in answer;
       throw new SkepError('Timeout', `${name} ${late}: ${escapeText(messageOf(answer.error))}`, {
-        hint: 'see skep cells, skep status and the log of its agent',
+        hint: 'see skep hosts, skep status and the log of its agent',
       });
     },
   });

@@ -72,7 +72,7 @@ export async function refuseNewerRecords(cli: Cli, version: string, isForced: bo
     'InvalidStateTransition',
     `a release before ${version} cannot read ${plural(count, 'record')}`,
     {
-      hint: 'do what is said above, or roll back anyway: --force',
+      hint: 'do what is said above, or roll back anyway: --anyway',
     },
   );
 }

@@ -1,4 +1,4 @@
-/** `skep volume create`: for a chosen home or a driver. Other volumes are created when they are first used. */
+/** `skep volume add`: for a chosen home or a driver. Other volumes are created when they are first used. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -22,7 +22,7 @@ under the same name, or to use shared storage. Shared storage is not tied to a h
 Skep does not copy it or back it up.
 
 Examples:
-  $ skep volume add data --cell host-b
+  $ skep volume add data --host host-b
   $ skep volume add shop/media --opt type=nfs --opt o=addr=nas.example.com --opt device=:/media`;
 
 export function volumeCreateCommand(host: Host): Command {

@@ -35,7 +35,7 @@ ${targetHelp}
 
 Examples:
   $ skep volume restore data
-  $ skep volume restore data 4f2a91c0 --cell host-b
+  $ skep volume restore data 4f2a91c0 --host host-b
   $ skep volume restore shop/data --from s3:s3.example.com/backups/shop --yes < password`;
 
 export function volumeRestoreCommand(host: Host): Command {

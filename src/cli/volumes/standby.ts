@@ -38,7 +38,7 @@ If the volume's host fails, use 'skep volume takeover' to fail over to the copy.
 
 Examples:
   $ skep volume standby data
-  $ skep volume standby data --cell host-c --every 15m
+  $ skep volume standby data --host host-c --every 15m
   $ skep volume standby data --now`;
 
 function duration(flag: string, field: 'everyMs' | 'pauseLimitMs', description: string): Option {

@@ -59,7 +59,7 @@ test('a stack is read back as Swarm has it, and what is missing is named', () =>
   ]);
   expect(notes).toEqual([
     expect.stringContaining('db: Privileges is not in the file'),
-    expect.stringContaining('skep cell label host-b disk=fast'),
+    expect.stringContaining('skep host label host-b disk=fast'),
   ]);
 });
 

@@ -244,7 +244,7 @@ function placementOf(draft: Draft, key: string, { Spec }: SwarmService, { cells,
       const cell = cells.find(({ nodeId }) => nodeId === ID)?.cellId;
       if (value !== undefined && cell !== undefined)
         draft.notes.add(
-          `Its placement needs a label of Swarm's node: skep cell label ${cell} ${shellWord(`${label}=${value}`)}`,
+          `Its placement needs a label of Swarm's node: skep host label ${cell} ${shellWord(`${label}=${value}`)}`,
         );
     }
   }

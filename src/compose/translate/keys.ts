@@ -196,7 +196,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('deploy.rollback_config.failure_action'),
-    'A rollback that fails pauses until you decide. To continue then, use skep update --continue.',
+    'A rollback that fails pauses until you decide. To continue then, use skep resume.',
     'pause',
   ),
   row(

@@ -87,7 +87,7 @@ export const unjoinedCheck = (server: string): Check =>
     'join',
     'warn',
     'this host has begun to join as a server, and has not finished',
-    `let it and the other servers reach each other's etcd peer port, 7402 unless set otherwise. To give up: skep server remove ${server}`,
+    `let it and the other servers reach each other's etcd peer port, 7402 unless set otherwise. To give up: skep server rm ${server}`,
   );
 
 /** About servers that have no problem. */

@@ -46,7 +46,7 @@ export function etcdChecks(metrics: StoreMetrics, etcdBinary?: string): Check[] 
       alarms.length > 0 ? 'bad' : isWell ? 'ok' : 'unknown',
       alarms.join(', ') || (isWell ? 'none' : 'only a majority of the servers can tell'),
       alarms.includes('CORRUPT')
-        ? 'its data differ from the others: skep server remove HOST, then skep server add HOST'
+        ? 'its data differ from the others: skep server rm HOST, then skep server add HOST'
         : 'remove what is not needed, wait five minutes, then: skep server defrag',
     ),
   ];

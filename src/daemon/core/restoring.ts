@@ -44,7 +44,7 @@ export function checkBackup(
   throw new SkepError(
     'ResourceConflict',
     `${path} is of cluster ${header.clusterId}, and this host was in ${known}`,
-    { hint: 'on the right host? --force moves this host to that cluster' },
+    { hint: 'on the right host? --anyway moves this host to that cluster' },
   );
 }
 

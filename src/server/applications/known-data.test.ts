@@ -53,7 +53,7 @@ test('a fixed name stops another project, and a rename brings the data over', as
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   const shop = fileOf('shop', 'pg', 'pg');
   expect(await refusalOf(world.plan(shop))).toMatch(
-    /shop\/pg would start empty, but volume blog\/pg has the same name in Docker, pg,.*stop blog_db and bring the data over: skep down blog && skep volume rename blog\/pg shop\/pg\n.*: skep volume create shop\/pg --empty$/s,
+    /shop\/pg would start empty, but volume blog\/pg has the same name in Docker, pg,.*stop blog_db and bring the data over: skep down blog && skep volume rename blog\/pg shop\/pg\n.*: skep volume add shop\/pg --empty$/s,
   );
   await takeDown(world);
   expect(await refusalOf(world.plan(shop))).toContain(

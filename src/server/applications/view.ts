@@ -266,7 +266,7 @@ function doingOf(applying: Applying, step: Step): string | undefined {
   if (preparing.length > 0) return preparingText(preparing);
   const { done, of } = rolloutCounts(state, rollout);
   const progress = `${done} of ${of} instances are new`;
-  const steer = `skep update --continue ${guid}, or skep update --abort ${guid}`;
+  const steer = `skep resume ${guid}, or skep cancel ${guid}`;
   switch (phaseOf(rollout)) {
     case 'returning':
       return `returns to its old version: ${rollout.change?.back?.problem.text}`;

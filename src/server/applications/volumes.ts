@@ -181,7 +181,7 @@ function refuseVolume(target: Revision, entry: ApplicationVolume, exists: boolea
       'ResourceNotFound',
       `volume ${text} is external, but it does not exist, and no cell has a Docker volume of its name`,
       {
-        hint: `to create it: skep volume create ${text}`,
+        hint: `to create it: skep volume add ${text}`,
       },
     );
   }

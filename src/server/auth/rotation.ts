@@ -231,7 +231,7 @@ function notYet(trust: Trust | undefined): SkepError {
 
 function stillUsed(names: readonly string[]): SkepError {
   return new SkepError('ResourceConflict', `the CAs to drop are still used by ${someOf(names, 10)}`, {
-    hint: 'wait until they have renewed (`skep cert rotate-ca status`); with --force they lose access and must join again with a token',
+    hint: 'wait until they have renewed (`skep cert rotate-ca status`); with --anyway they lose access and must join again with a token',
   });
 }
 

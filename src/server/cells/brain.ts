@@ -72,7 +72,7 @@ const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
     const before = decodeRecord('rebalance', record);
     if (before !== undefined) {
       const message = `a rebalance is under way: ${before.moves.length} of ${before.asked} moves are left`;
-      const hint = '`skep status` shows how far it is, `skep rebalance --stop` ends it';
+      const hint = '`skep status` shows how far it is, `skep rebalance --cancel` ends it';
       throw new SkepError('ResourceConflict', message, { hint });
     }
     const next = requestRebalance(

@@ -113,7 +113,7 @@ describe('drain', () => {
     const cells = await server.client.call('listCells', { query: {} }, limits);
     expect(cells.rows[0]).toMatchObject({ instances: 4, evacuating: 3 });
     const status = await server.client.call('status', {}, limits);
-    expect(status.problems).toContain('being drained: a (4 left): skep cell show a');
+    expect(status.problems).toContain('being drained: a (4 left): skep host show a');
     const all = await server.client.call('listInstances', { query: { guid: 'web', limit: 1 } }, limits);
     expect(all).toMatchObject({ rows: [{ index: 0 }], next: 'web/0' });
     const seen: string[] = [];

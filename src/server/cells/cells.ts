@@ -30,7 +30,7 @@ const forgetCell: Handler<'forgetCell'> = async (context, { params: { id } }, ca
   const state = await currentState(context, call.signal);
   if (state.cells.has(id)) {
     throw new SkepError('InvalidStateTransition', `cell ${id} is present, so it cannot be forgotten`, {
-      hint: `skep cell drain ${id} takes it out of service; stop its agent then`,
+      hint: `skep host drain ${id} takes it out of service; stop its agent then`,
     });
   }
   const held = movableWork(state, id) - keptForVolumes(state, id);
@@ -100,7 +100,7 @@ const uncordonCell: Handler<'uncordonCell'> = async (context, { params }, call) 
   changeSpec(context, call, params.id, ({ cordon, ...spec }) => {
     if (spec.drain !== undefined) {
       const message = `cell ${params.id} is drained, so nothing is placed there`;
-      const hint = `to end the drain: skep cell undrain ${params.id}`;
+      const hint = `to end the drain: skep host undrain ${params.id}`;
       throw new SkepError('InvalidStateTransition', message, { hint });
     }
     if (cordon === undefined) return undefined;
@@ -169,7 +169,7 @@ const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }
 function noSuchLabel({ cells }: ClusterState, id: CellId, name: string): SkepError {
   if (!Object.hasOwn(cells.get(id)?.value.labels ?? {}, name))
     return new SkepError('ResourceNotFound', `cell ${id} has no label "${name}"`, {
-      hint: `to see its labels: skep cell show ${id}`,
+      hint: `to see its labels: skep host show ${id}`,
     });
   return new SkepError('InvalidRequest', `the label "${name}" comes from the settings of cell ${id}`, {
     hint: 'remove it from cell.labels there, and restart its agent',

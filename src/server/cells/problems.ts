@@ -82,7 +82,7 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
     })),
     ...sharingLine('cell.lost', waiting, about, (some) => ({ text: awayText(some, now), hint: startIt })),
     ...sharingLine('cell.lost', missed, about, (some, { cellId }) => {
-      const command = ['cell', 'forget', cellId];
+      const command = ['host', 'forget', cellId];
       const forget = wayText({ text: `If ${cellId} is gone for good`, command });
       const ways = [
         { text: startIt },
@@ -159,7 +159,7 @@ export function drainProblems({ cellSpecs, claimsByCell, tasksByCell }: ClusterS
     (some, first) =>
       withCommand(
         `being drained: ${someNames(some.map(({ cellId, left }) => `${cellId} (${left} left)`))}`,
-        'cell',
+        'host',
         'show',
         first.cellId,
       ),

@@ -59,7 +59,7 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
           'Unavailable',
           `cell ${cellId} did not open the stream within ${defaults.apiDeadlineMs} ms`,
           {
-            hint: `see the state of the cell: skep cell show ${cellId}`,
+            hint: `see the state of the cell: skep host show ${cellId}`,
           },
         );
       try {
@@ -87,7 +87,7 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
         waiting.delete(id);
         stream.refuse(
           new SkepError('Unavailable', `the link of cell ${cellId} ended before it opened the stream`, {
-            hint: 'try again once the cell is back: skep cells',
+            hint: 'try again once the cell is back: skep hosts',
           }),
         );
       }

@@ -233,7 +233,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
     const link = this.#links.get(cellId);
     if (link === undefined) {
       const message = `cell ${cellId} is not connected to server ${this.#options.server}`;
-      throw new SkepError('Unavailable', message, { hint: 'see whether the cell is present: skep cells' });
+      throw new SkepError('Unavailable', message, { hint: 'see whether the cell is present: skep hosts' });
     }
     const either = AbortSignal.any([signal, this.#lifetime.signal]);
     return await this.#streams.open(cellId, request, (message) => link.send(message), either);

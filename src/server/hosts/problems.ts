@@ -32,7 +32,7 @@ function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
         command: ['host', verb, host],
         ...(verb === 'rm' && { loses: 'that host' }),
       },
-      { text: 'give up', command: ['cell', 'undrain', host] },
+      { text: 'give up', command: ['host', 'undrain', host] },
     ),
   };
 }

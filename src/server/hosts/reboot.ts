@@ -47,7 +47,7 @@ async function planOf(
   const isOthers = drain !== undefined && drain.upkeep?.kind !== 'reboot';
   const busy: Obstacle = {
     text: `${drain?.by} is ${drain?.upkeep === undefined ? 'draining' : 'removing'} it`,
-    hint: `wait for that, or end the drain: skep cell undrain ${host}`,
+    hint: `wait for that, or end the drain: skep host undrain ${host}`,
   };
   const isBusy = isOthers && (drain.upkeep !== undefined || held.length > 0);
   const leaving = held.filter(({ staysFor }) => staysFor === undefined).map(({ record }) => record);
@@ -98,7 +98,7 @@ async function askHost(
     return { ...answer, ...(obstacle && { refusal: rebootObstacles[obstacle] }) };
   } catch (error) {
     signal.throwIfAborted();
-    return { refusal: { text: messageOf(error), hint: `see skep cell show ${host}, then try again` } };
+    return { refusal: { text: messageOf(error), hint: `see skep host show ${host}, then try again` } };
   }
 }
 
@@ -143,7 +143,7 @@ function otherReboot({ cellSpecs }: ClusterState, host: CellId): Obstacle | unde
     if (value.cellId === host || value.drain?.upkeep?.kind !== 'reboot') continue;
     return {
       text: `the reboot of ${value.cellId} by ${value.drain.by} has not ended`,
-      hint: `finish it with skep host reboot ${value.cellId}, or give it up with skep cell undrain ${value.cellId}`,
+      hint: `finish it with skep host reboot ${value.cellId}, or give it up with skep host undrain ${value.cellId}`,
     };
   }
   return undefined;

@@ -93,7 +93,7 @@ async function serverObstacles(
   }
 }
 
-/** `--force` of a removal accepts fewer servers, but never the loss of the secrets. */
+/** `--anyway` of a removal accepts fewer servers, but never the loss of the secrets. */
 const keyObstacles = (context: ApiContext, host: CellId, call: Call): Promise<Obstacle[]> =>
   refuseLastHolder(context, host, call).then(
     () => [],
@@ -127,7 +127,7 @@ function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['
     return state.cells.has(host)
       ? {
           text: `${text}, and no other cell fits for that`,
-          hint: `skep plan drain ${host} says why. Move it with skep volume move ${name} CELL, or delete it with skep volume rm ${name}`,
+          hint: `skep host drain --plan ${host} says why. Move it with skep volume move ${name} CELL, or delete it with skep volume rm ${name}`,
         }
       : {
           text: `${text}, and is away`,
@@ -143,7 +143,7 @@ function boundVolumes(state: ClusterState, host: CellId): { obstacle: Obstacle; 
     if (user === undefined) return [];
     const obstacle = {
       text: `it has the only copy of volume ${name}, which cannot move because ${user} runs on every cell`,
-      hint: `to keep its data elsewhere: skep volume backup ${name}. To leave it on the host, add --force`,
+      hint: `to keep its data elsewhere: skep volume backup ${name}. To leave it on the host, add --anyway`,
     };
     return { obstacle, note: `volume ${name} stays on the host, where the cluster cannot reach it` };
   });
@@ -167,7 +167,7 @@ async function imageObstacles(
   } catch (error) {
     signal.throwIfAborted();
     const text = `nobody knows whether it has the only copy of an image: ${messageOf(error)}`;
-    return [{ text, hint: `see skep cell show ${host}. If the host is broken, switch it off first` }];
+    return [{ text, hint: `see skep host show ${host}. If the host is broken, switch it off first` }];
   }
 }
 

@@ -98,7 +98,7 @@ function checkQuery(query: StreamQuery): void {
     refuse('an upgrade has one action', 'arg', `one of ${upgradeActionSchema.options.join(', ')}`);
   }
   if (kind === 'upgrade' && cell === undefined) {
-    refuse('an upgrade is about a cell', 'cell', 'name the cell: skep cells lists them');
+    refuse('an upgrade is about a cell', 'cell', 'name the cell: skep hosts lists them');
   }
   if (kind === 'doctor' && cell === undefined) {
     refuse('doctor is about a cell, not about an instance', 'cell', 'name the cell: cell=host-a');

@@ -110,7 +110,7 @@ test('an instance of a lost cell is said to wait, and keeps nobody from forgetti
   const why = await server.client.call('why', { params: { guid: shipper }, query: {} }, limits);
   expect(why.summary).toMatch(/^1 of 2 ready; shipper\/1 waits for its cell b, which has been away since /);
   const { problems } = await server.client.call('status', {}, limits);
-  expect(problems.join('\n')).toMatch(/a cell is away: b for 10 min.*skep cell forget b/);
+  expect(problems.join('\n')).toMatch(/a cell is away: b for 10 min.*skep host forget b/);
   expect(problems.join('\n')).not.toContain('replacement');
   await seed({ desired: [buildDesired()], actual: [buildActual({ state: 'RUNNING', cellId: 'b' })] });
   const forget = () => server.client.call('forgetCell', { params: { id: b } }, limits);

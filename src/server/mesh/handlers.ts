@@ -64,7 +64,7 @@ const rekeyMeshHost: Handler<'rekeyMeshHost'> = async (context, { params: { name
   const { revision } = await write(context, call, [key], ([record]) => {
     const host = decodeRecord('meshHost', record);
     if (host === undefined) {
-      const hint = '`skep cells` and `skep server ls` list the hosts';
+      const hint = '`skep hosts` and `skep server ls` list the hosts';
       throw new SkepError('ResourceNotFound', `the mesh has no host ${name}`, { hint });
     }
     if (host.needsNewKey === true) return { result: undefined };

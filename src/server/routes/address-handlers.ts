@@ -110,7 +110,7 @@ async function askEdgeHosts(
     ),
     ...silent.map(({ cellId, why }) => `${cellId} cannot check ${wanted.address}: ${why}`),
   ];
-  const hint = 'nothing was changed. If you are sure that the address is free, --force skips this check';
+  const hint = 'nothing was changed. If you are sure that the address is free, --anyway skips this check';
   if (refusal !== undefined) throw new SkepError('InvalidRequest', refusal, { hint });
 }
 

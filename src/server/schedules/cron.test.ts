@@ -68,7 +68,7 @@ test.each([
   const choices = [
     ...hints()
       .join()
-      .matchAll(/skep schedule set night --cron '(.*?)'/g),
+      .matchAll(/skep schedule set night --schedule '(.*?)'/g),
   ];
   await set(choices[choice]?.[1] ?? '');
   expect([await days(), hints()]).toEqual([chosen, []]);

@@ -40,7 +40,7 @@ export function unclearTimesOf(schedule: Schedule): Sentence | undefined {
         ? { text, command: ['schedule', 'set', name, flag, value] }
         : { text: `${text}: write "${key}: ${shellWord(value)}" in the Compose file` };
   return choiceOf(calendarOf(schedule), {
-    schedule: set('--cron', 'cron'),
+    schedule: set('--schedule', 'cron'),
     timeZone: set('--time-zone', 'timeZone'),
   });
 }

@@ -22,6 +22,6 @@ export async function refuseLastHolder(
   );
   if (holders.length !== 1 || holders[0]?.value.server !== server) return;
   throw new SkepError('InsufficientResources', `only ${server} has the key of the secrets`, {
-    hint: '`skep doctor` says why the others lack it. With --force the secrets are lost',
+    hint: '`skep doctor` says why the others lack it. With --anyway the secrets are lost',
   });
 }

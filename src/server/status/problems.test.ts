@@ -97,7 +97,7 @@ const cases: readonly Case[] = [
     roster({ b: lost(3 * minute), c: lost(2 * minute) }),
     {},
     'x 2 cells lost',
-    '2 cells are away: b for 3 min, c for 2 min. If b is gone for good: skep cell forget b',
+    '2 cells are away: b for 3 min, c for 2 min. If b is gone for good: skep host forget b',
   ],
   ['cell.lost b', lrps({ web: [suspect, suspect] }), {}, 'x b lost', '2 instances on lost cell b'],
   [

@@ -107,7 +107,7 @@ test('a voter whose join failed is counted and named, although it has no record'
   const { healths, problems } = await answerOf(says({ a: 'a', b: 'a', c: 'a' }), undefined, { members });
   expect(healths).toEqual(['leader', 'follower', 'follower', 'unknown']);
   expect(problems[0]).toBe(
-    'etcd does not answer on d (1 of 4 servers): if one more is lost, nothing can be changed. If d is gone for good: skep server remove d',
+    'etcd does not answer on d (1 of 4 servers): if one more is lost, nothing can be changed. If d is gone for good: skep server rm d',
   );
 });
 

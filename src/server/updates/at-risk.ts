@@ -47,9 +47,7 @@ function changeOf(rollout: Rollout): Change[] {
   if (change?.pause === undefined)
     return [{ text: phase === 'watching' ? `the watch after ${name}` : name, isPaused: false }];
   const hasFailed = phase === 'paused' && change.pause.problem !== undefined;
-  return hasFailed
-    ? []
-    : [{ text: `${name}, which is paused (skep update --continue ${guid})`, isPaused: true }];
+  return hasFailed ? [] : [{ text: `${name}, which is paused (skep resume ${guid})`, isPaused: true }];
 }
 
 /** What must end before these services pause. Each text follows "waits for". */

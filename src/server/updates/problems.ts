@@ -7,8 +7,8 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { rolloutView } from '../status/running-changes.ts';
 
 const steering = (guid: string): Way[] => [
-  { text: 'continue', command: ['update', '--continue', guid] },
-  { text: 'roll back', command: ['update', '--abort', guid], loses: 'the new instances' },
+  { text: 'continue', command: ['resume', guid] },
+  { text: 'roll back', command: ['cancel', guid], loses: 'the new instances' },
 ];
 
 export function updateProblems(state: ClusterState): FoundProblem[] {

@@ -130,7 +130,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
 function notARestart({ guid, kind }: Rollout): SkepError {
   const message = `no restart of "${guid}" is in progress, but ${kind === 'update' ? 'an' : 'a'} ${kind}`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: `pause it: skep update --pause ${guid}. Return to the definition before: skep update --abort ${guid}`,
+    hint: `pause it: skep pause ${guid}. Return to the definition before: skep cancel ${guid}`,
   });
 }
 

@@ -146,7 +146,7 @@ export function goesOn(state: ClusterState, running: Rollout): SkepError {
   const what = `${kind === 'update' ? 'an' : 'a'} ${kind} of "${guid}"${target} by ${by}`;
   const hint =
     change === undefined
-      ? `wait until it has ended, or end it: \`skep restart --stop ${guid}\``
+      ? `wait until it has ended, or end it: \`skep cancel ${guid}\``
       : `watch it: skep update --watch ${guid}. To continue from there with your own change, add --take-over`;
   return new SkepError('ResourceConflict', `${what} is in progress: ${done} of ${of} instances are new`, {
     hint,

@@ -218,12 +218,12 @@ describe('while one goes on', () => {
       message: expect.stringMatching(/^an update of "web" to /),
     });
     const stop = server.client.call('stopRestart', { params: { guid: web } }, limits);
-    expect(await refusal(stop)).toMatchObject({ hint: expect.stringContaining('skep update --abort web') });
+    expect(await refusal(stop)).toMatchObject({ hint: expect.stringContaining('skep cancel web') });
     await server.seed({ deletes: [rolloutKey(web)] });
     await restart();
     expect(await refusal(begin({ change: { image: 'web:3' } }))).toMatchObject({
       message: expect.stringMatching(/^a restart of "web" by .* is in progress/),
-      hint: expect.stringContaining('skep restart --stop web'),
+      hint: expect.stringContaining('skep cancel web'),
     });
   });
 

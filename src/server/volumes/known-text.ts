@@ -56,8 +56,7 @@ const bringCommands = ({ wanted, data }: KnownDataMatch): string[] => [
   ...(isSameVolume(wanted, data) ? [] : [`skep volume rename ${volumeText(data)} ${volumeText(wanted)}`]),
 ];
 
-const emptyCommand = ({ wanted }: KnownDataMatch): string =>
-  `skep volume create ${volumeText(wanted)} --empty`;
+const emptyCommand = ({ wanted }: KnownDataMatch): string => `skep volume add ${volumeText(wanted)} --empty`;
 
 /** For an instance that waits. It continues by itself after either command. */
 export const waysOn = (known: KnownDataMatch): string =>

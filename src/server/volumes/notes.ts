@@ -43,7 +43,7 @@ function driverNotes(state: ClusterState, lrp: DesiredLrp): string[] {
   const plain = volumesOf(lrp).find((use) => volumeOf(state, use)?.driver === undefined);
   if (driver === undefined || plain === undefined) return [];
   return [
-    `volume ${volumeText(plain)} lies on the disk of a cell: --volume-driver only chooses cells. For a volume of that driver: skep volume create NAME --driver ${driver}`,
+    `volume ${volumeText(plain)} lies on the disk of a cell: --volume-driver only chooses cells. For a volume of that driver: skep volume add NAME --driver ${driver}`,
   ];
 }
 

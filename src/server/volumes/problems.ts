@@ -98,7 +98,7 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
           { text: 'to bring the data over', command: ['volume', 'use', volumeText(volume), data.id] },
           {
             text: 'to start empty',
-            command: ['volume', 'create', volumeText(volume), '--empty'],
+            command: ['volume', 'add', volumeText(volume), '--empty'],
             loses: 'the use of that data',
           },
         ),

@@ -164,7 +164,7 @@ function chooseCell(
     settled.includes(cellId) || explainer?.obstacleOn(state, volumes, cellId) === undefined;
   const chosen = ranked.slice(0, askedCellsMax).find(isOfUse) ?? ranked[0];
   if (chosen !== undefined) return chosen;
-  throw new SkepError('InsufficientResources', 'no other cell can take it', { hint: 'see: skep cells' });
+  throw new SkepError('InsufficientResources', 'no other cell can take it', { hint: 'see: skep hosts' });
 }
 
 /** Copies the volumes to the standby cell, and replaces their standby copies with what has arrived. */

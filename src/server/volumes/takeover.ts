@@ -83,7 +83,7 @@ function requireCopy(state: ClusterState, volume: Volume, named: Volume): DataSe
   if (!hasSet(state, copy))
     throw refusal(
       `${subject} has its copy on ${copy.cellId}, where it is out of reach`,
-      `see: skep cell show ${copy.cellId}`,
+      `see: skep host show ${copy.cellId}`,
     );
   return copy;
 }
@@ -173,7 +173,7 @@ async function confirmCopy(
   await askCell(context, cellId, 'setReady', set, signal, readyDeadlineMs).catch((error: unknown) => {
     throw refusal(
       `cell ${cellId} did not confirm its copy of ${volumeText(volume)}: ${messageOf(error)}`,
-      `see: skep cell show ${cellId}`,
+      `see: skep host show ${cellId}`,
     );
   });
 }

@@ -47,7 +47,7 @@ interface TerminalStreams {
 }
 
 const instead =
-  "use the commands: 'skep ps', 'skep cells', 'skep events', 'skep logs -f'; 'skep --help' lists them all";
+  "use the commands: 'skep ps', 'skep hosts', 'skep events', 'skep logs -f'; 'skep --help' lists them all";
 
 /** Why the terminal UI cannot run here and what to use instead; undefined when it can. */
 export function refusal(env: Environment, { input, output }: TerminalStreams): string | undefined {

@@ -206,7 +206,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(said).toContain(
       'Nothing was undone, because h3 has joined the cluster.\n  Its agent keeps trying.',
     );
-    expect(said).toMatch(/skep server remove .*\n +skep cert revoke h3/);
+    expect(said).toMatch(/skep server rm .*\n +skep cert revoke h3/);
     expect(text('var/lib/skep/pki/host.json')).toBe('key\n');
     for (const name of ['date', 'timeout']) rmSync(join(folder, 'bin', name));
     expect(await install(at('opt/skep/current/install.sh'), 0)).not.toContain('interrupted');

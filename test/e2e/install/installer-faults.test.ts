@@ -365,7 +365,7 @@ describe.skipIf(because(noRoot))('what install.sh tells people to type', () => {
     expect(said).not.toMatch(/\$ \S*skep status/);
     const gone = await install(files.old, undefined, ['--uninstall', '--purge', '--yes']);
     expect(gone.said).toContain('skep cert revoke b4');
-    expect(gone.said).toContain('skep cell forget b4');
+    expect(gone.said).toContain('skep host forget b4');
   });
 
   it('says nothing when its reader goes away after all is done', async () => {

@@ -77,7 +77,7 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   await skep('rm db --yes');
   await cluster.kill(home, 'SIGKILL');
   await eventually('the home is away', async () => expect((await volume()).homeState).toBe('away'));
-  expect(await skep('volume restore data --yes', { code: 7 })).toContain('--cell');
+  expect(await skep('volume restore data --yes', { code: 7 })).toContain('--host');
   expect(await skep('volume restore data --cell cell-1 --yes')).toContain('may still be writing');
   expect(await volume()).toMatchObject({ home: 'cell-1', epoch: 3 });
 

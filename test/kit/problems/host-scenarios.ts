@@ -129,7 +129,7 @@ export const hostScenarios = {
   'state.stale': { prepare: (api) => api.loseQuorum() },
   'server.silent': {
     ...ofServers((server) => (server === 'h4' ? undefined : {})),
-    advises: ['server remove h4'],
+    advises: ['server rm h4'],
   },
   'server.peers': ofServers(undefined, {
     peerLinks: { probeFrom: async ({ server }: { server: string }) => (server === 'h1' ? ['h2'] : []) },
@@ -159,12 +159,12 @@ export const hostScenarios = {
     advises: ['user revoke ann', 'user add ann --role viewer --file FILE'],
   },
   'cells.none': { records: [{ cells: [] }] },
-  'cell.lost': { records: [lostHosts(['b'])], advises: ['cell forget b'] },
+  'cell.lost': { records: [lostHosts(['b'])], advises: ['host forget b'] },
   'zone.lost': { records: [lostHosts(['b', 'c', 'd'], ['a'])], advises: ['brain confirm-loss'] },
-  'cell.draining': { records: [web, { specs: [buildDrained('a')] }], advises: ['cell show a'] },
+  'cell.draining': { records: [web, { specs: [buildDrained('a')] }], advises: ['host show a'] },
   'host.upkeep': {
     records: [{ specs: [buildDrained('a', { upkeep: { kind: 'reboot' } })] }],
-    advises: ['host reboot a', 'cell undrain a'],
+    advises: ['host reboot a', 'host undrain a'],
   },
   'host.unreachable': { prepare: unreached, advises: ['doctor'] },
   'engine.down': { records: [{ cells: [buildCell('a', { engine: { ok: false, name: 'docker' } })] }] },
@@ -178,7 +178,7 @@ export const hostScenarios = {
   'mesh.port': inMesh({ paths: { 'h1 h2': noAnswer, 'h2 h3': noAnswer, 'h2 h4': noAnswer } }),
   'mesh.path': inMesh({ paths: { 'h3 h4': noAnswer } }),
   'mesh.mtu': inMesh({ paths: { 'h3>h1': { largestPacket: 1232 } } }),
-  'mesh.servers': { ...inMesh({}), advises: ['server remove h4'] },
+  'mesh.servers': { ...inMesh({}), advises: ['server rm h4'] },
   'disk.full': reports({ code: 'disk.full' }),
   'disk.files': reports({ code: 'disk.files' }),
   'disk.readonly': reports({ code: 'disk.readonly' }),

@@ -103,7 +103,7 @@ export const volumeScenarios = {
   'volume.conflict': [
     {
       records: [withOldData(), volume('a', { isNew: true })],
-      advises: ['volume use data old', 'volume create data --empty'],
+      advises: ['volume use data old', 'volume add data --empty'],
     },
     {
       records: [restored, withOldData({ volumeId: 'id-data', epoch: 2 }), volume('a')],

@@ -145,7 +145,7 @@ export const workScenarios = {
   },
   'update.waiting': {
     records: [web, update('web', { pause: { at: now, by: 'ann' } })],
-    advises: ['why web', 'update --continue web', 'update --abort web'],
+    advises: ['why web', 'resume web', 'cancel web'],
   },
   'update.failed': {
     records: [web, update('web', { back: { at: now, problem: { code: 'crashed', text: 'web/0 crashed' } } })],
@@ -175,7 +175,7 @@ export const workScenarios = {
   },
   'schedule.times': {
     records: [db, schedule('0 3 */2 * 1')],
-    advises: ['schedule set dump --cron 0 3 1-31/2 * 1', 'schedule set dump --cron 0 3 */2 * +1'],
+    advises: ['schedule set dump --schedule 0 3 1-31/2 * 1', 'schedule set dump --schedule 0 3 */2 * +1'],
   },
   'route.login': {
     records: [

@@ -108,7 +108,7 @@ async function revokeOneOfTwo(notes: Notes): Promise<void> {
     eventually(words, () => type(notes, `ssh root@host-d skep ${words} --yes`, status));
   await onLast('server remove h2 --force');
   const said = await onLast('cert revoke h3', 5);
-  notes.holds('one of two servers must leave before it is revoked', said.includes('skep server remove h3'));
+  notes.holds('one of two servers must leave before it is revoked', said.includes('skep server rm h3'));
   await onLast('server remove h3');
   await onLast('cert revoke h3');
 }

@@ -29,7 +29,7 @@ export async function whileThereIsRoom(
       const { freeBytes, totalBytes } = await cell.volumes.folders.disk();
       if (freeBytes < Math.min(reserveMaxBytes, totalBytes / 10))
         throw new SkepError('InsufficientResources', `${what} does not fit on the disk of the cell`, {
-          hint: what === 'the copy' ? 'make room there' : 'make room, or name another cell with --cell CELL',
+          hint: what === 'the copy' ? 'make room there' : 'make room, or name another cell with --host HOST',
         });
     } while (await pause(cell.clock, 250, over.signal));
   };

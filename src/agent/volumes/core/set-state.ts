@@ -93,7 +93,7 @@ export function disagreement(
   if (record.isNew === true) {
     const hidesData = kept.some((label) => isEarlierDataOfName(label, record, assigned));
     if (record.startsEmpty === true || !hidesData) return undefined;
-    return `volume ${text} is new to the store, but the disk has data of that name. Choose the active copy: skep volume use ${text}; or to start empty: skep volume create ${text} --empty`;
+    return `volume ${text} is new to the store, but the disk has data of that name. Choose the active copy: skep volume use ${text}; or to start empty: skep volume add ${text} --empty`;
   }
 
   const active = kept.find(({ id }) => id === record.data);

@@ -333,9 +333,9 @@ describe('cells out of use', () => {
   test('the smallest change is to take back what an operator did', () => {
     const full = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 } });
     const unusable = 'cordoned by ann';
-    const cordoned = buildAuctionCell('b', { unusable, undo: 'skep cell uncordon b' });
+    const cordoned = buildAuctionCell('b', { unusable, undo: 'skep host uncordon b' });
     const [refusal] = refusals(auction([full, cordoned], [lrp('web', 0, {})]));
-    expect(refusal?.change).toBe('b has room for it but is cordoned by ann: skep cell uncordon b');
+    expect(refusal?.change).toBe('b has room for it but is cordoned by ann: skep host uncordon b');
     const small = { ...cordoned, capacity: full.used };
     expect(refusals(auction([full, small], [lrp('web', 0, {})]))[0]?.change).toBe(
       'free 5 MiB memory on a, or ask for that much less',

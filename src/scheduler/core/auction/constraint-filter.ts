@@ -24,7 +24,7 @@ function changeOf({ cellId }: AuctionCell, one: Constraint, { rules }: Work): st
   const label = labelOf(one.attribute);
   if (label === undefined) return `add a cell with ${textOf(one)}`;
   const how = one.isEqual ? `${label}=${one.value}` : `--rm ${label}`;
-  return `change the labels of a cell, such as: skep cell label ${cellId} ${how}`;
+  return `change the labels of a cell, such as: skep host label ${cellId} ${how}`;
 }
 
 export const constraints: Filter = {

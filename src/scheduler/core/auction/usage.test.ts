@@ -95,8 +95,8 @@ describe('a cell', () => {
     const specs = [buildDrained('a'), { v: 1, cellId: 'b' as CellId, cordon } as const];
     const cells = auctionCells(buildState({ cells: ['a', 'b'], specs }));
     expect(cells.map(({ unusable, undo }) => [unusable, undo])).toEqual([
-      ['drained by uid 0: disk swap', 'skep cell undrain a'],
-      ['cordoned by uid 0', 'skep cell uncordon b'],
+      ['drained by uid 0: disk swap', 'skep host undrain a'],
+      ['cordoned by uid 0', 'skep host uncordon b'],
     ]);
   });
   test('that has no presence is none', () => {

@@ -141,8 +141,8 @@ function evictableOn(state: ClusterState, { cellId, overheadMemoryMb = 0 }: Cell
 
 /** The command that undoes the cordon or the drain. */
 function undoOf(cellId: CellId, spec: CellSpec | undefined): string | undefined {
-  if (spec?.drain !== undefined) return `skep cell undrain ${cellId}`;
-  return spec?.cordon === undefined ? undefined : `skep cell uncordon ${cellId}`;
+  if (spec?.drain !== undefined) return `skep host undrain ${cellId}`;
+  return spec?.cordon === undefined ? undefined : `skep host uncordon ${cellId}`;
 }
 
 /** Why nothing can be placed on a cell now. Undefined: something can. */

@@ -159,7 +159,7 @@ test('the only cell that could run it is being drained', () => {
   const outcome = planned({ room: { c1: 400, c2: 9_000 }, on: ['c2', 'c2'], specs }, { memoryMb: 5_000 });
   expect(outcome.unplaced).toHaveLength(1);
   expect(outcome.warnings).toEqual([
-    'c2 could run it, but takes nothing new now (drained by ann): skep cell undrain c2',
+    'c2 could run it, but takes nothing new now (drained by ann): skep host undrain c2',
   ]);
 });
 

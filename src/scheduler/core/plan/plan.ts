@@ -238,7 +238,7 @@ function presentCells(state: ClusterState, cellIds: readonly CellId[]): Set<Cell
     if (state.cells.has(cellId)) continue;
     throw new SkepError('ResourceNotFound', `there is no cell "${cellId}"`, {
       field: 'cells',
-      hint: '`skep cells` lists the cells that are present',
+      hint: '`skep hosts` lists the cells that are present',
     });
   }
   return new Set(cellIds);

@@ -189,7 +189,7 @@ function waitForOldWriter(state: ClusterState, work: LrpWork, old: ActualLrp, is
     ...(said && { said }),
   } satisfies Cause;
   const change = isAway
-    ? `bring cell ${cellId} back; or make sure that the host is off, then: skep cell forget ${cellId}`
+    ? `bring cell ${cellId} back; or make sure that the host is off, then: skep host forget ${cellId}`
     : `wait until the old ${instanceName(old.guid, old.index)} has stopped`;
   return { ...work, storage: { ...storage, wait: { cause, change }, text: `${storage.text}${change}` } };
 }

@@ -40,7 +40,7 @@ export function pathProblems(map: PathMap, servers: ReadonlySet<string>): FoundP
         { text: 'give one of them an endpoint' },
         {
           text: 'let another host serve',
-          command: ['server', 'remove', b],
+          command: ['server', 'rm', b],
           loses: 'its place among the servers',
         },
       ),

@@ -34,7 +34,7 @@ export function refuseAdding(host: string, candidate: Candidate | undefined, mem
   }
   if (candidate === undefined) {
     throw new SkepError('ResourceNotFound', `host ${host} is not present`, {
-      hint: 'it must be a cell that is present: skep cells lists them',
+      hint: 'it must be a cell that is present: skep hosts lists them',
     });
   }
   if (candidate.serving?.can !== true) {
@@ -48,7 +48,7 @@ export function refuseAdding(host: string, candidate: Candidate | undefined, mem
       'InvalidRequest',
       `there are already ${memberCount} servers, and more are not possible`,
       {
-        hint: 'remove one first: skep server remove NAME',
+        hint: 'remove one first: skep server rm NAME',
       },
     );
   }
@@ -90,7 +90,7 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
   if (force || isCovered || after >= before) return;
   const message = `with ${left} servers instead of ${voters.length} the cluster could lose ${after} of them, and now it can lose ${before}`;
   throw new SkepError('InsufficientResources', message, {
-    hint: 'add another one first: skep server add HOST; or remove it anyway: --force',
+    hint: 'add another one first: skep server add HOST; or remove it anyway: --anyway',
   });
 }
 
@@ -101,7 +101,7 @@ export function refuseCuttingOff(server: string, voters: readonly Voter[]): void
   if (!isSafe || reachable >= majorityOf(voters.length)) return;
   const message = `nothing was revoked: the mesh would drop ${server} at once, and the servers have no majority without its vote`;
   throw new SkepError('InsufficientResources', message, {
-    hint: `first type skep server remove ${server}, and then this command again`,
+    hint: `first type skep server rm ${server}, and then this command again`,
   });
 }
 

@@ -57,7 +57,7 @@ const addRouteCertificate: Handler<'addRouteCertificate'> = async (context, { bo
   if (lost.length > 0 && !body.force) {
     const message = `this would replace the certificate ${name}, but it is not valid for ${lost.join(', ')}`;
     throw new SkepError('ResourceConflict', message, {
-      hint: 'to let Skep get certificates for these, add --force',
+      hint: 'to let Skep get certificates for these, add --anyway',
     });
   }
   const key = routeCertificateKey(name);

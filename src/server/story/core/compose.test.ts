@@ -75,7 +75,7 @@ test('a kill for memory after an update, of a service that was removed since', (
     More
       skep logs web/0 -n 100 --until 2026-03-01T03:12:04Z
       skep events web --since 2026-03-01T02:57Z --until 2026-03-01T03:42Z
-      skep top --cell a --since 2026-03-01T03:04Z --until 2026-03-01T03:13Z"
+      skep top --host a --since 2026-03-01T03:04Z --until 2026-03-01T03:13Z"
   `);
 });
 

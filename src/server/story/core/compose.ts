@@ -171,12 +171,12 @@ function nextCommands(context: StoryContext, host: Story['host']): string[] {
   return [
     ...(other ? [storyCommand({ kind, name: subject, at: other.at })] : []),
     ...(workload ? [`skep logs ${workload.name} -n 100 --until ${timeWord(focusAt)}`] : []),
-    `skep events ${kind === 'cell' ? '--cell ' : ''}${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(context))}`,
+    `skep events ${kind === 'cell' ? '--host ' : ''}${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(context))}`,
     ...(host?.moreEvents && kind !== 'cell'
-      ? [`skep events --cell ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
+      ? [`skep events --host ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
       : []),
     ...(host
-      ? [`skep top --cell ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
+      ? [`skep top --host ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
       : []),
   ];
 }

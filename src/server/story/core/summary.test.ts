@@ -94,7 +94,7 @@ test('the page of a lost host says what stayed down, and promises no replacement
   expect(page).toContain('web/0 was back after 1 min 33 s');
   expect(page).toContain('no cell has tag b');
   expect(page).not.toContain('a replacement will start');
-  expect(next.join()).toContain('skep events --cell a --since');
+  expect(next.join()).toContain('skep events --host a --since');
 });
 
 test('a stop by a person comes first, and the future is not called calm', () => {

@@ -320,7 +320,7 @@ async function backupsFor(
   throw new SkepError('ResourceNotFound', `${cell} finds no repository at ${repository.target}`, {
     hint:
       owner && owner !== cell
-        ? `it was on ${owner}: add --cell ${owner}`
+        ? `it was on ${owner}: add --host ${owner}`
         : 'check the path, and that its disk is mounted',
   });
 }

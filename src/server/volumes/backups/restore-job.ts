@@ -53,11 +53,11 @@ export function receivingCell(state: ClusterState, volume: Volume, wanted: CellI
     const best = cellForData(state, volume);
     if (best !== undefined) return best;
     throw new SkepError('InsufficientResources', 'no cell takes new work', {
-      hint: 'name one with --cell CELL',
+      hint: 'name one with --host HOST',
     });
   }
 
-  const another = { field: 'cell', hint: 'name another cell with --cell CELL' };
+  const another = { field: 'cell', hint: 'name another cell with --host HOST' };
   if (state.cells.get(named)?.value.rootless !== undefined)
     throw new SkepError(
       'InvalidStateTransition',
@@ -81,7 +81,7 @@ export function refuseApart(state: ClusterState, volume: Volume, to: CellId): vo
     const message = `volume ${volumeText(volume)} is mounted together with ${volumeText(id)}, which is on ${home}`;
     throw new SkepError('InvalidRequest', message, {
       field: 'cell',
-      hint: `choose that cell: --cell ${home}`,
+      hint: `choose that cell: --host ${home}`,
     });
   }
 }

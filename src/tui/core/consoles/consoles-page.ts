@@ -84,5 +84,5 @@ function requestOf({ session, target, host }: ConsoleInfo, watch: boolean): Cons
 
 function commandOf(subject: Subject | undefined): string {
   if (subject === undefined) return 'skep console ls';
-  return `skep console ls ${subject.kind === 'cell' ? '--cell ' : ''}${subjectName(subject)}`;
+  return `skep console ls ${subject.kind === 'cell' ? '--host ' : ''}${subjectName(subject)}`;
 }

@@ -110,9 +110,9 @@ describe('its host', () => {
   test('a feed that broke is told, and the rest stays', () => {
     const { driver } = open();
     driver.send(answer('cell', cellViewOf('host-05')));
-    const error = { code: 'Unavailable', message: 'the cell does not answer', hint: 'skep cells' } as const;
+    const error = { code: 'Unavailable', message: 'the cell does not answer', hint: 'skep hosts' } as const;
     driver.send({ kind: 'data', want: 'stats', data: { kind: 'broken', error } });
-    expect(driver.screen()).toContain('the cell does not answer: skep cells');
+    expect(driver.screen()).toContain('the cell does not answer: skep hosts');
     expect(driver.screen()).toContain('ready');
   });
 });

@@ -42,7 +42,7 @@ export function cellPage(id: string, pages: PageFactories): Page {
     kind: 'cell',
     crumb: `cell(${id})`,
     title: `cell ${id}`,
-    command: `skep cell show ${id}`,
+    command: `skep host show ${id}`,
     hintWords: { enter: 'open' },
     others: (facts) => [
       poll('cell', 'getCell', { params: { id: id as CellId } }, statsIntervalMs),

@@ -121,7 +121,7 @@ export function whyText(subject: Subject): TextSpec {
         ...(events.length === 0 ? [] : [gap, heading('Events'), ...events]),
       ];
     },
-    command: () => (isCell ? `skep cell show ${name}` : `skep why ${name}`),
+    command: () => (isCell ? `skep host show ${name}` : `skep why ${name}`),
   };
 }
 

@@ -30,7 +30,7 @@ export function drainPage(cell: string, pages: PageFactories): Page {
       const view = answerOf(facts, 'drain', 'getDrain');
       return [...problemLines(facts), ...(view === undefined ? [] : drainLines(view, context))];
     },
-    command: () => `skep cell drain --monitor ${cell}`,
+    command: () => `skep host drain --watch ${cell}`,
     more: {
       uncordon: () => [
         {

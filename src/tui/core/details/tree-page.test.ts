@@ -127,6 +127,6 @@ describe('of one thing', () => {
   test('the logs of a cell open in a pane', () => {
     const { driver, act } = open({ kind: 'cell', id: 'host-1' });
     driver.send(rows('rows', [instance('web/0')]));
-    expect(act('logs')).toEqual(['command skep logs --cell host-1 -f']);
+    expect(act('logs')).toEqual(['command skep logs --host host-1 -f']);
   });
 });

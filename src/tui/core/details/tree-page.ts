@@ -45,7 +45,7 @@ export function treePage(subject: Subject | undefined): Page {
     kind: 'tree',
     crumb: `tree(${name})`,
     title: `tree of ${name}`,
-    command: root.kind === 'cell' ? `skep cell show ${name}` : `skep ps ${name}`,
+    command: root.kind === 'cell' ? `skep host show ${name}` : `skep ps ${name}`,
     cursor: subject.kind === 'instance' ? subjectName(subject) : undefined,
     want: instancesOf('rows', root.kind === 'cell' ? { cell: name } : { guid: name }),
     filtered: 'rows',

@@ -22,12 +22,12 @@ export function cordonDialog(targets: readonly Target[]): Page {
       changes: [...targetLines(targets), ...say('Skep places nothing new there')],
       keeps: say(runningText(targets)),
       survives: survivesLines(status, true),
-      undo: say(`skep cell uncordon ${cells.join(' ')}`),
+      undo: say(`skep host uncordon ${cells.join(' ')}`),
     }),
     act: ({ reason = '' }) =>
       cells.map((id) => call('cordon', 'cordonCell', { params: { id }, body: { reason } }, true)),
     command: ({ reason }) =>
-      `skep cell cordon ${cells.join(' ')}${reason ? ` --reason ${shellWord(reason)}` : ''}`,
+      `skep host cordon ${cells.join(' ')}${reason ? ` --reason ${shellWord(reason)}` : ''}`,
     done: () => `${title}: Skep places nothing new there`,
   });
 }
@@ -62,7 +62,7 @@ export function uncordonDialog(targets: readonly Target[]): Page {
       ],
       keeps: say('what has moved stays where it is now; skep rebalance spreads it evenly again'),
       survives: survivesLines(status),
-      undo: say(`skep cell ${draining === 0 ? 'cordon' : 'drain'} ${cells.join(' ')}`),
+      undo: say(`skep host ${draining === 0 ? 'cordon' : 'drain'} ${cells.join(' ')}`),
     }),
     act: () =>
       targets.map((target, at) => {
@@ -73,7 +73,7 @@ export function uncordonDialog(targets: readonly Target[]): Page {
       }),
     command: () =>
       targets
-        .map((target, at) => `skep cell ${isDrained(target) ? 'undrain' : 'uncordon'} ${cells[at] ?? ''}`)
+        .map((target, at) => `skep host ${isDrained(target) ? 'undrain' : 'uncordon'} ${cells[at] ?? ''}`)
         .join(' && '),
     done: () => `${title}: takes new work again`,
   });

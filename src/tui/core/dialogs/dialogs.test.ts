@@ -288,7 +288,7 @@ describe('cells', () => {
     driver.press('enter', 'ctrl-u');
     driver.type('10m');
     driver.press('enter', 'enter');
-    expect(driver.screen()).toContain('skep cell drain host-4 --deadline 10m --anyway --reason');
+    expect(driver.screen()).toContain('skep host drain host-4 --deadline 10m --anyway --reason');
     expect(driver.press('enter')).toMatchObject([
       {
         route: 'drainCell',
@@ -333,7 +333,7 @@ describe('cells', () => {
       'nothing: new work may go there',
     );
     const end = drivePage(uncordonDialog([cell('a', 'draining'), cell('b', 'cordoned')]));
-    expect(end.page.command({} as never)).toBe('skep cell undrain a && skep cell uncordon b');
+    expect(end.page.command({} as never)).toBe('skep host undrain a && skep host uncordon b');
     end.press('right');
     expect(end.press('enter')).toMatchObject([{ route: 'undrainCell' }, { route: 'uncordonCell' }]);
   });
@@ -352,7 +352,7 @@ describe('restart', () => {
     expect([asked, more]).toMatchObject([{ route: 'restart', input: { body }, id: 'do0' }, []]);
     expect(driver.send({ kind: 'answer', id: 'do0', value: {} })).toMatchObject([
       { do: 'close' },
-      { do: 'flash', text: '2 LRPs: the restart has begun. To end it: skep restart --stop NAME' },
+      { do: 'flash', text: '2 LRPs: the restart has begun. To end it: skep cancel NAME' },
     ]);
   });
 

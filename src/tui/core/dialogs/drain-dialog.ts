@@ -49,7 +49,7 @@ export function drainDialog(targets: readonly Target[]): Page {
         deadline === 'none' ? '' : `after ${deadline} Skep stops what is still there`,
       ),
       survives: survivesLines(status, true),
-      undo: say(`skep cell undrain ${cells.join(' ')}; what has moved stays where it is`),
+      undo: say(`skep host undrain ${cells.join(' ')}; what has moved stays where it is`),
     }),
     plan: () => call('plan', 'plan', { body: { kind: 'drain', cells: [...cells] } }),
     act: (values, { plan }) =>
@@ -139,7 +139,7 @@ function commandOf(cells: readonly string[], values: Values, plan: Plan | undefi
   const parallel = values['parallel'] === 'all' ? '' : ` --max-parallel ${values['parallel'] ?? ''}`;
   const reason = values['reason'] ? ` --reason ${shellWord(values['reason'])}` : '';
   const all = anyway(plan).anyway === true ? ' --anyway' : '';
-  return `skep cell drain ${cells.join(' ')}${deadline}${parallel}${all}${reason}`;
+  return `skep host drain ${cells.join(' ')}${deadline}${parallel}${all}${reason}`;
 }
 
 /** Milliseconds; null for `none`; undefined when the text is no time. */

@@ -16,7 +16,7 @@ export function restartDialog(targets: readonly Target[], name?: string): Page {
   const isLrp = targets[0]?.subject.kind !== 'instance';
   const title = name ?? titleOf(targets, isLrp ? 'LRPs' : 'instances');
   const lrps = optionsOf(targets);
-  const stop = `skep restart --stop ${lrps.length === 1 || name ? lrps.map(({ guid }) => guid).join(' ') : 'NAME'}`;
+  const stop = `skep cancel ${lrps.length === 1 ? lrps[0]?.guid : 'NAME'}`;
   return actionDialog({
     title: `Restart ${title}`,
     verb: 'Restart',

@@ -172,7 +172,7 @@ export function abortDialog(name: string, rollout: RolloutView): Page {
       undo: say(`skep rollback ${guid} ${to}`),
     }),
     act: () => [call('abort', 'steerUpdate', { params: { guid, order: 'abort' } }, true)],
-    command: () => `skep update --abort ${guid}`,
+    command: () => `skep cancel ${guid}`,
     done: () => `${guid} rolls back to definition ${from}`,
   });
 }

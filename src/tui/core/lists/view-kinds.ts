@@ -37,7 +37,7 @@ function subjectOfEvent({ values }: ViewRow): Subject | undefined {
 }
 
 const listKinds: Readonly<Record<ViewKind, ListKind>> = {
-  cells: { subjectOf: ({ key }) => ({ kind: 'cell', id: key }), command: () => 'skep cells' },
+  cells: { subjectOf: ({ key }) => ({ kind: 'cell', id: key }), command: () => 'skep hosts' },
   lrps: { subjectOf: ({ key }) => lrpOf(key), command: () => 'skep ps' },
   instances: {
     subjectOf: ({ key }) => instanceNamed(key),

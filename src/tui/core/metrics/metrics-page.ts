@@ -84,7 +84,7 @@ function pageOf(state: State): Page {
 
 function commandOf(state: State): string {
   const { kind, name } = state.subject;
-  const list = { instance: '', task: '', host: 'cells --cell ', volume: '--volumes ', route: '--routes ' }[
+  const list = { instance: '', task: '', host: 'cells --host ', volume: '--volumes ', route: '--routes ' }[
     kind
   ];
   const { minutes, typed } = spanIn(state);

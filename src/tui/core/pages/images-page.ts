@@ -29,7 +29,7 @@ export const imagesPage = (cell: string | undefined, pages: PageFactories): Page
     want: poll('images', 'listImages', { query: { cell } }, everyMs),
     isSlow: true,
     hintWords: { enter: 'cell' },
-    command: `skep image ls${cell === undefined ? '' : ` --cell ${cell}`}`,
+    command: `skep image ls${cell === undefined ? '' : ` --host ${cell}`}`,
     content: (list) => ({ columns, rows: rowsOf(list, pages), none: 'There is no image yet.' }),
   });
 
@@ -71,7 +71,7 @@ function removeDialog(row: ImageRow): Page {
     }),
     ready: () => (isUsed ? `it is used by ${usedBy.join(', ') || 'a container'}` : ''),
     act: () => [call('remove', 'removeImage', { body: { image: shortImageId(row), cell } }, true)],
-    command: () => `skep image rm ${shortImageId(row)} --cell ${cell}`,
+    command: () => `skep image rm ${shortImageId(row)} --host ${cell}`,
     done: () => `${cell} has removed ${imageTitle(row)}`,
   });
 }

@@ -203,7 +203,7 @@ const hostShell =
 const hostLogs: ThingEntry<Host> = ({ name }, { context: { settings } }) =>
   runs(
     'logs',
-    '--cell',
+    '--host',
     name,
     ...(settings.at === undefined ? ['-f'] : ['--until', new Date(settings.at).toISOString()]),
   );

@@ -137,7 +137,7 @@ export function standbyDialog(volume: VolumeView): Page {
       return [call('standby', 'setStandby', { params: idOf(volume), body }, true)];
     },
     command: ({ every, cell }) =>
-      `skep volume standby ${text} --every ${every} ${cell === 'any' ? '--any-cell' : `--cell ${cell}`}`,
+      `skep volume standby ${text} --every ${every} ${cell === 'any' ? '--any-cell' : `--host ${cell}`}`,
     done: () => `Skep keeps a standby copy of ${text}`,
   });
 }
@@ -284,7 +284,7 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
         ],
       }),
       act: ({ cell = '' }) => [call('list', 'listVolumeBackups', { params, body: { cell } })],
-      command: ({ cell }) => `skep volume restore ${volume.text} --cell ${cell || 'CELL'}`,
+      command: ({ cell }) => `skep volume restore ${volume.text} --host ${cell || 'CELL'}`,
       done: () => '',
       after: (_values, _seen, listing) => [
         {
@@ -317,7 +317,7 @@ function restoreQuestion(
       undo: say(`to return to the data from before: skep volume use ${text}`),
     },
     call: call('restore', 'restoreVolume', { params: idOf(volume), body: { cell, backup: backup.id } }, true),
-    command: `skep volume restore ${text} ${backup.id} --cell ${cell}`,
+    command: `skep volume restore ${text} ${backup.id} --host ${cell}`,
     done: `the restore of ${text} has begun`,
   });
 }

@@ -101,7 +101,7 @@ function heirsOf({ saved, hosts, maps, begun }: PlanInput): Heirs {
     '--map cannot change, because the store is restored already',
     {
       field: '--map',
-      hint: 'leave it out. Afterwards change the constraints in your files, or set labels: skep cell label',
+      hint: 'leave it out. Afterwards change the constraints in your files, or set labels: skep host label',
     },
   );
 }

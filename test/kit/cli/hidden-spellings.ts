@@ -1,0 +1,25 @@
+/** Finds commands and flags that still work, but that a reader could not look up in the help. */
+import type { Command } from '../../../src/cli/command.ts';
+import { subcommandOf } from '../../../src/cli/usage.ts';
+
+/** @param words the words after `skep` */
+export function hiddenSpellings(program: Command, words: readonly string[]): string[] {
+  const hidden: string[] = [];
+  let command = program;
+  for (const word of words) {
+    const sub = subcommandOf(command, word);
+    if (sub === undefined) break;
+    if (sub.isHidden || sub.name() !== word) hidden.push(word);
+    command = sub;
+  }
+
+  for (const word of words) {
+    if (word === '--') break;
+    const option = command.options.find((one) => one.is(word));
+    if (option === undefined) continue;
+    // The help describes all the `--no-…` resets in one sentence.
+    const isDocumented = !option.hidden || word.startsWith('--no-');
+    if (!isDocumented || ![option.short, option.long].includes(word)) hidden.push(word);
+  }
+  return hidden;
+}
