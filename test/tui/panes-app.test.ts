@@ -151,6 +151,12 @@ test('a shell, a second one beside it, typing in both, a lost line, and back to 
   await settle();
   expect(terminal.screenText()).toContain('one again');
 
+  // This cell does not acknowledge input, so the reconnect has to be confirmed.
+  expect(terminal.screenText()).toContain('input paused');
+  terminal.type('\x1dr');
+  await settle();
+  expect(terminal.screenText()).not.toContain('input paused');
+
   terminal.type('\x1d=');
   await settle();
   expect(terminal.screenText()).toContain('all 2 open panes');
