@@ -94,7 +94,7 @@ test.each([
   [['/ 1 55', 'current/ 2 55'], true],
   [['/ 1 1', 'a/ 2 55', 'a/b/ 3 55 1'], true],
 ])('sizes and mtimes may hide one of the changes %j: %s', (entries, mayHide) => {
-  const newest = Math.max(...listingOf(['/ 1 99 99', 'mapped 2 52 52']).values().map(newestMtimeIn));
+  const newest = Math.max(...Array.from(listingOf(['/ 1 99 99', 'mapped 2 52 52']).values(), newestMtimeIn));
   expect(hidesChanges(listingOf(entries), 50_000, newest)).toBe(mayHide);
 });
 
