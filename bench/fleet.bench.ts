@@ -12,7 +12,7 @@ import { silentLog } from '../src/base/log.ts';
 import { systemClock } from '../src/base/node/system-clock.ts';
 import { systemRng } from '../src/base/node/system-rng.ts';
 import { wsDial } from '../src/base/node/ws-socket.ts';
-import { type LocalAgent, type LocalCluster, localCluster } from '../src/cli/run/local-cluster.ts';
+import { createLocalCluster, type LocalAgent, type LocalCluster } from '../src/cli/run/local-cluster.ts';
 import { type Client, createClient } from '../src/client/client.ts';
 import { encode } from '../src/store/core/codec.ts';
 import { desiredKey } from '../src/store/core/keys.ts';
@@ -75,7 +75,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
 async function startServer(program: readonly string[]): Promise<Server> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-fleet-'));
   const [api, etcdClient, etcdPeer] = (await freePorts(3)) as [number, number, number];
-  const cluster = localCluster({
+  const cluster = createLocalCluster({
     folder,
     cells: 1,
     servers: 1,

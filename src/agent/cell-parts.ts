@@ -101,9 +101,9 @@ export interface CellOptions {
   /** Where the data of `skep cp` waits. Absent: this cell copies no files. */
   readonly spoolDirectory?: string | undefined;
   /** Absent: this cell refuses containers with secrets or files. */
-  readonly secretFolder?: SecretDirectory | undefined;
+  readonly secretsDirectory?: SecretDirectory | undefined;
   /** Absent: this cell refuses containers with volumes. */
-  readonly volumeFolders?: VolumeDirectories | undefined;
+  readonly volumeDirectories?: VolumeDirectories | undefined;
   /** Absent: only the next agent ends a pause that this one leaves. */
   readonly watchdog?: Watchdog | undefined;
   /** Absent: its volumes cannot move, and have no standby copies. */

@@ -50,7 +50,7 @@ export function presenceOf(
         (word) =>
           (word !== capabilities.stepTools.cells || cell.steps.isUsable) &&
           (word !== serviceAddresses || router?.isOn) &&
-          (word !== volumeRecords || options.volumeFolders) &&
+          (word !== volumeRecords || options.volumeDirectories) &&
           (word !== capabilities.logSearch.cells || options.logFiles),
       ),
     ),

@@ -62,7 +62,7 @@ export function contextRenewal(
       if (adopt()) return;
       const client = createClient({ servers: current.servers, tls, tunnel, dial: io.dial, clock: io.clock });
       const before = current;
-      current = await renewed(io, client, before, signal);
+      current = await renewContext(io, client, before, signal);
       source = tlsOf(current);
       // Leaves the file alone if somebody has removed or replaced the context meanwhile.
       const kept = stored();
@@ -129,7 +129,7 @@ function storeServers(
   }
 }
 
-async function renewed(
+async function renewContext(
   io: Pick<RenewalIo, 'makeRequest'>,
   client: Client,
   context: Context,

@@ -1,4 +1,4 @@
-/** `skep`. Only this file knows the process; everything else gets `Io`. */
+/** The entry point of `skep`. Commands reach the process only through `Io`, which tests replace. */
 
 import { existsSync, fstatSync } from 'node:fs';
 import { writeDurablySync } from '../base/durable.ts';
@@ -15,7 +15,7 @@ import { runLine } from './run/line.ts';
 /** Runs one command line, without the program's name. Returns the exit status. */
 export const main = (argv: readonly string[], io: Io): Promise<number> => runLine(argv, io);
 
-/** A serial console, `docker exec -t` and some CI systems give a terminal of 0 by 0. */
+/** A serial console, `docker exec -t` and some CI systems report a terminal size of 0×0. */
 export function withSize<T extends OutStream>(stream: T): T {
   if (stream.isTTY !== true) return stream;
   return Object.assign(stream, { columns: stream.columns || 80, rows: stream.rows || 24 });
@@ -25,7 +25,7 @@ function processIo(): Io {
   return {
     stdout: withSize(process.stdout),
     stderr: withSize(process.stderr),
-    // Only for commands that read input: opening it takes a moment.
+    // Lazy, because opening stdin slows down every command.
     get stdin() {
       return process.stdin;
     },
@@ -39,7 +39,7 @@ function processIo(): Io {
     readFile: readText,
     clock: systemClock,
     dial,
-    // It protects nothing, and loading `node:crypto` would slow every command down.
+    // Request IDs need not be secure, and loading `node:crypto` would slow down startup.
     newRequestId: () =>
       Array.from({ length: 16 }, () => Math.floor(Math.random() * 16).toString(16)).join(''),
     version: version(),
@@ -50,7 +50,7 @@ function processIo(): Io {
       return await x509Maker.request(name);
     },
     writeSecret: (path, text) => writeDurablySync(path, text, { isNew: true }),
-    // Loaded here, since few commands need it. Without stty it is as before: most programs say where they write.
+    // Best effort: without stty, most full-screen programs still work because they position the cursor themselves.
     passNewlines() {
       const { spawnSync } = process.getBuiltinModule('node:child_process');
       spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
@@ -69,20 +69,20 @@ const dial: Dial = async (url, options) => {
 };
 
 /**
- * It is no error when a reader goes away, as `| head` does. But `skep agent` and `skep dev` must live on: Ctrl-C in
- * `skep dev | tee log` ends tee first, and skep must still stop the cluster.
+ * Exits quietly when the pipe closes, as with `| head`. `skep agent` and `skep dev` keep running: Ctrl-C in
+ * `skep dev | tee log` kills tee first, and skep must still stop the cluster.
  */
-function surviveClosedPipe(verb: string | undefined): void {
-  const goesOn = verb === 'dev' || verb === 'agent';
+function handleClosedPipe(verb: string | undefined): void {
+  const keepsRunning = verb === 'dev' || verb === 'agent';
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (!goesOn) process.exit(error.code === 'EPIPE' ? 0 : 1);
+      if (!keepsRunning) process.exit(error.code === 'EPIPE' ? 0 : 1);
     });
   }
 }
 
 if (import.meta.main) {
-  surviveClosedPipe(process.argv[2]);
+  handleClosedPipe(process.argv[2]);
   waitForDistantPeers();
   const code = await main(process.argv.slice(2), processIo());
   if (code !== 0) process.exitCode = code;

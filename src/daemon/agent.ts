@@ -37,16 +37,16 @@ import { type RestartNotice, restartNotice } from './restart-notice.ts';
 import { hostRole, type StartServer } from './role.ts';
 import { repairServing, withClusterOverrides } from './serving-file.ts';
 
-/** etcd may take 20 s of it. systemd kills the agent after 60 s. */
+/** Stopping etcd can take 20 s, and systemd kills the agent after 60 s. */
 const stopDeadlineMs = 40_000;
-/** For the last bytes of sockets and of the log, when all parts have ended. */
+/** Time to flush sockets and the log after shutdown. */
 const lingerMs = 500;
 
-/** Runs until SIGTERM or SIGINT; the exit status. The process ends soon afterwards. */
+/** Runs until SIGTERM or SIGINT and returns the exit status. The process exits shortly afterwards. */
 export async function runAgent(configPath: string | undefined, flags: ConfigOverrides): Promise<number> {
-  // A disk that hangs blocks one thread for each file that it reads or writes. Looking up names and making keys need
-  // threads, too.
+  // A hung disk blocks one thread per file operation, which must not starve DNS lookups and key generation.
   process.env['UV_THREADPOOL_SIZE'] ??= '16';
+
   const stop = new AbortController();
   const restart = restartNotice();
   let log: Log | undefined;
@@ -57,16 +57,18 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
       void restart.mayEnd().then(end);
     });
   }
+
   const load = (): AgentConfig => readAgentConfig(configPath, flags);
   let status = 0;
   let settings: LiveSettings | undefined;
   try {
-    const written = load();
-    const config = withClusterOverrides(written);
+    const fileConfig = load();
+    const config = withClusterOverrides(fileConfig);
     const output = standardError();
     log = pinoLog(config.logLevel, output).with({ agent: config.name });
-    settings = reloadOnSignal(written, load, log);
+    settings = reloadOnSignal(fileConfig, load, log);
     outliveSystemErrors(log);
+
     const explain = explainSwitch({ config, log });
     const context = { config, log, clock: systemClock, rng: systemRng, version: version(), explain };
     const metrics = agentMetrics(config, context.version);
@@ -77,6 +79,7 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
       clock: systemClock,
       log,
     });
+
     try {
       await run({ ...context, metrics, lacks }, flags, settings, restart, stop.signal);
     } finally {
@@ -84,15 +87,16 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
     }
     log.info('agent.stopped');
   } catch (error) {
-    if (!stop.signal.aborted || error !== stop.signal.reason) status = fail(error, log);
+    if (!stop.signal.aborted || error !== stop.signal.reason) status = reportFailure(error, log);
   }
+
   restart.close();
   settings?.close();
   exitWithin(lingerMs, status, log);
   return status;
 }
 
-/** `skep agent --reload`; the exit status. */
+/** `skep agent --reload`. Returns the exit status. */
 export async function reloadAgent(
   pid: number,
   configPath: string | undefined,
@@ -104,7 +108,7 @@ export async function reloadAgent(
     );
     return 0;
   } catch (error) {
-    return fail(error, undefined);
+    return reportFailure(error, undefined);
   }
 }
 
@@ -119,14 +123,14 @@ function agentMetrics({ serverSetting, cell }: AgentConfig, agentVersion: string
   return metrics;
 }
 
-/** The operator sees the message and the hint. The log gets the same with the code. */
-function fail(error: unknown, log: Log | undefined): number {
+/** Prints and logs a fatal error, and returns the exit status. */
+function reportFailure(error: unknown, log: Log | undefined): number {
   const known = error instanceof SkepError ? error : undefined;
   log?.error('agent.failed', { reason: messageOf(error), code: known?.code });
   process.stderr.write(`skep agent: ${messageOf(error)}\n`);
   if (known?.hint !== undefined) process.stderr.write(`  ${known.hint}\n`);
   if (known === undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
-  // After status 2, systemd does not start the agent again, because only an operator can fix the problem.
+  // systemd does not restart the agent after status 2, since invalid settings need a manual fix.
   return known?.code === 'InvalidConfig' && !isShortage(error) ? 2 : 1;
 }
 
@@ -140,6 +144,8 @@ async function run(
   const { config, log } = base;
   raisePriority(log);
   paceCollections();
+
+  // Take ownership of the data directory.
   openDataDirectory(config.dataDir, log);
   const lock = await lockDataDirectory(config.dataDir);
   keepStartFlags(config.dataDir, flags, log);
@@ -147,30 +153,34 @@ async function run(
   mkdirSync(join(config.dataDir, 'etcd'), { recursive: true, mode: 0o700 });
   log.info('agent.starting', { version: base.version, server: config.server, address: config.address });
   repairServing(config, log, base.clock.now());
+
+  // Establish this host's address and certificates, joining the cluster if necessary.
   await prepareMesh(config);
   await untilOwnAddress(base, signal);
   const { address } = inMesh(config);
   const certificates = await preparePki({ ...base, config: { ...config, address } }, signal);
-  // If the server or the cell fails, the other one ends too: no agent may run with only a part.
-  const ending = new AbortController();
-  const until = AbortSignal.any([signal, ending.signal]);
+
+  // Start the components. If one fails they all stop, so the agent never runs half-broken.
+  const shutdown = new AbortController();
+  const until = AbortSignal.any([signal, shutdown.signal]);
   const { context: meshed, done: meshing } = await startMesh({ ...base, certificates }, until);
   const firewall = startFirewall(meshed, until);
   const context = { ...meshed, gate: firewall };
   const listener = await openMetrics(context);
-  const startServer: StartServer = async (started, ending) =>
-    (await import('./server.ts')).startServer({ ...started, explain: base.explain }, ending);
+  const startServer: StartServer = async (started, serverSignal) =>
+    (await import('./server.ts')).startServer({ ...started, explain: base.explain }, serverSignal);
   const server = hostRole(context, startServer, until);
-  const cell = config.cell.enabled ? runCell(context, server, settings, restart, until) : waitFor(until);
+  const cell = config.cell.enabled ? runCell(context, server, settings, restart, until) : untilAborted(until);
   const stalls = watchStalls(context.clock, log, until);
   const watching = base.lacks.run(until, () => firewall?.troubles ?? []);
+
   try {
     const remounted = untilRemounted({ ...context, dataDir: config.dataDir, signal: until });
     await Promise.race([cell, server.failed, remounted.then(() => restart.announce())]);
   } finally {
-    // Also without a signal: systemd starts the next agent only when this one has ended.
+    // Bound the shutdown after a failure too, because systemd cannot restart the agent until it exits.
     exitWithin(stopDeadlineMs, 1, log);
-    ending.abort(new SkepError('Cancelled', 'the agent is ending'));
+    shutdown.abort(new SkepError('Cancelled', 'the agent is ending'));
     await Promise.allSettled([cell, stalls, watching, meshing, firewall?.done, server.stop()]);
     await listener?.close();
     lock.close();
@@ -185,7 +195,7 @@ async function openMetrics({ config, metrics, log }: BaseContext): Promise<Metri
   return listener;
 }
 
-function waitFor(signal: AbortSignal): Promise<void> {
+function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) return resolve();
     signal.addEventListener('abort', () => resolve(), { once: true });

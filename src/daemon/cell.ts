@@ -104,7 +104,7 @@ export async function runCell(
     prober: networkProber(),
     sinkDirectory: join(config.dataDir, 'sinks'),
     spoolDirectory: join(config.dataDir, 'spool'),
-    secretFolder: secretDirectory(config, () => cell.status().engine.remappedTo),
+    secretsDirectory: secretDirectory(config, () => cell.status().engine.remappedTo),
     ...mountParts(context, live),
     backupTools: backupTools(context, images.imageCopies.engine),
     stepHost: stepsOf(config.dataDir, engine, engineOptions),
@@ -171,7 +171,7 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
   const dockerHost = config.dockerHost ?? process.env['DOCKER_HOST'];
   const own = [dataDir, folders.root, config.socket];
   return {
-    volumeFolders: folders,
+    volumeDirectories: folders,
     watchdog: hostWatchdog({
       notes: secretDirectory({ socket: config.socket, dataDir: join(dataDir, 'watchdog') }),
       async program() {

@@ -44,7 +44,7 @@ export async function preparePki(
       if (known !== undefined) folder.writeStoreFiles(known);
       return known && (await resume(context, new HostCertificates(folder, known)));
     case 'store':
-      return await fromOutsideStore(context, folder, signal);
+      return await enrollWithExternalEtcd(context, folder, signal);
     case 'servers':
       return new HostCertificates(folder, await joinCluster(context, folder, signal));
     case 'itself':
@@ -90,7 +90,7 @@ async function resume(context: BaseContext, certificates: HostCertificates): Pro
 }
 
 /** Everybody who may write to an outside etcd may sign certificates. So a host with that access needs no token. */
-async function fromOutsideStore(
+async function enrollWithExternalEtcd(
   context: BaseContext,
   folder: PkiDirectory,
   signal: AbortSignal,

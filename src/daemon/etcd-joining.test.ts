@@ -6,7 +6,7 @@ import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { seededRng } from '../base/core/rng.ts';
 import type { AgentContext } from './context.ts';
-import { bootstrapOf, untilVoter } from './etcd-joining.ts';
+import { prepareBootstrap, promoteToVoter } from './etcd-joining.ts';
 
 test('a member that answers late is asked again, and the agent goes on', async () => {
   const clock = virtualClock();
@@ -18,7 +18,7 @@ test('a member that answers late is asked again, and the agent goes on', async (
     if (asked < 4) throw new SkepError('Unavailable', 'status of the etcd member: no answer within 1000 ms');
     return { learner: false };
   };
-  const done = untilVoter(context, status, new AbortController().signal);
+  const done = promoteToVoter(context, status, new AbortController().signal);
   await clock.advance(10_000);
   await done;
   expect(asked).toBe(4);
@@ -31,7 +31,8 @@ test('a server whose first try to join left no log asks the others again', async
   const config = { name: 'a', join: ['127.0.0.1:1'] };
   const context = { clock: virtualClock(), rng: seededRng(1), config } as unknown as AgentContext;
   // Only a question to the others notices this signal.
-  const begin = () => bootstrapOf(context, folder, 'https://a', AbortSignal.abort(new Error('it asked')));
+  const begin = () =>
+    prepareBootstrap(context, folder, 'https://a', AbortSignal.abort(new Error('it asked')));
   mkdirSync(`${folder}/data/member/snap`, { recursive: true });
   await expect(begin()).rejects.toThrow('it asked');
   mkdirSync(`${folder}/data/member/wal`);

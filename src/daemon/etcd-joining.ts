@@ -20,7 +20,7 @@ export interface Bootstrap {
 }
 
 /** How a new etcd begins. It reads this only while its directory is empty. */
-export async function bootstrapOf(
+export async function prepareBootstrap(
   context: AgentContext,
   dataDir: string,
   peerUrl: string,
@@ -53,7 +53,7 @@ export async function bootstrapOf(
  * Asks for a vote until this member has one. The servers refuse while it has not caught up, or when they are busy. So
  * it asks again.
  */
-export async function untilVoter(
+export async function promoteToVoter(
   context: AgentContext,
   status: () => Promise<{ readonly learner: boolean }>,
   signal: AbortSignal,

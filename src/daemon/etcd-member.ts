@@ -16,7 +16,7 @@ import { type EtcdSupervisor, startEtcd } from '../store/etcd/supervisor.ts';
 import type { AskingStatuses, MemberStatus, Members } from '../store/members.ts';
 import { persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';
-import { bootstrapOf, untilVoter } from './etcd-joining.ts';
+import { prepareBootstrap, promoteToVoter } from './etcd-joining.ts';
 import { etcdProgram } from './etcd-program.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { type MemberStatuses, memberStatuses } from './member-statuses.ts';
@@ -86,7 +86,7 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
   const clientUrl = url(config.ports.etcdClient);
   const peerUrl = url(config.ports.etcdPeer);
   const dataDir = join(config.dataDir, 'etcd');
-  const bootstrap = await bootstrapOf(context, dataDir, peerUrl, signal);
+  const bootstrap = await prepareBootstrap(context, dataDir, peerUrl, signal);
   const program = await etcdProgram(config, log);
   const member = { name: config.name, dataDir, clientUrl, peerUrl, ...program, ...bootstrap };
   const tls = certificates?.storeFiles;
@@ -109,7 +109,7 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
     },
     async ready(waiting) {
       await untilRunning(etcd, peerUrl, context, waiting);
-      await untilVoter(context, () => status.read(waiting), waiting);
+      await promoteToVoter(context, () => status.read(waiting), waiting);
       if (
         await persist(context, waiting, () =>
           members.updatePeerUrl(config.name, peerUrl, { signal: waiting }),

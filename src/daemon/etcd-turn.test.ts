@@ -3,7 +3,7 @@ import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { silentLog } from '../base/log.ts';
 import { etcdTurnKey } from '../store/core/keys.ts';
-import { inTurn } from './etcd-turn.ts';
+import { runInTurn } from './etcd-turn.ts';
 
 const { signal } = new AbortController();
 
@@ -12,7 +12,7 @@ function world(answering: number) {
   const bbs = memoryBbs({ clock });
   const voters = async () => ({ all: 3, answering });
   const turn = (server: string, work: () => Promise<void>) =>
-    inTurn({ server, bbs, log: silentLog }, voters, signal, work);
+    runInTurn({ server, bbs, log: silentLog }, voters, signal, work);
   return { bbs, clock, turn };
 }
 

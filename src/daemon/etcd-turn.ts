@@ -24,7 +24,7 @@ interface Turn {
 const turnMs = 60_000;
 
 /** Throws `Busy` while another server has its turn, and `Unavailable` when too few others answer. */
-export async function inTurn(
+export async function runInTurn(
   { server, bbs, log }: Turn,
   voters: (signal: AbortSignal) => Promise<Voters>,
   signal: AbortSignal,

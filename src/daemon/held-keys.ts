@@ -9,13 +9,13 @@ import { PkiDirectory, type SecretsKeyFile } from './pki-files.ts';
 export class HeldKeys {
   /** The keys that encrypt values, by id. */
   readonly keys = new Map<string, string>();
-  readonly #folder: PkiDirectory;
+  readonly #directory: PkiDirectory;
   /** The newest is last. The others still unwrap what old backups hold. */
   #own: SecretsKeyFile['own'];
 
   constructor(dataDir: string) {
-    this.#folder = new PkiDirectory(dataDir);
-    const file = this.#folder.readSecretsKey();
+    this.#directory = new PkiDirectory(dataDir);
+    const file = this.#directory.readSecretsKey();
     this.#own = file?.own ?? [];
     for (const key of file?.keys ?? []) this.keys.set(idOfKey(key), key);
   }
@@ -45,7 +45,7 @@ export class HeldKeys {
   /** Writes only if the file differs. */
   save(own = this.#own): void {
     const file: SecretsKeyFile = { v: 1, own, keys: [...this.keys.values()] };
-    if (!isDeepStrictEqual(this.#folder.readSecretsKey(), file)) this.#folder.writeSecretsKey(file);
+    if (!isDeepStrictEqual(this.#directory.readSecretsKey(), file)) this.#directory.writeSecretsKey(file);
     this.#own = own;
   }
 }

@@ -14,7 +14,7 @@ import type { AgentConfig } from './core/agent-config.ts';
 import { type HostPki, PkiDirectory, type StoreFiles } from './pki-files.ts';
 
 export class HostCertificates implements RenewedTls {
-  readonly #folder: PkiDirectory;
+  readonly #directory: PkiDirectory;
   readonly #listeners = new Set<() => void>();
   #host: HostPki;
   #store: StoreMaterial | undefined;
@@ -24,8 +24,8 @@ export class HostCertificates implements RenewedTls {
   #wake = new AbortController();
   #lastRequest: Promise<unknown> = Promise.resolve();
 
-  constructor(folder: PkiDirectory, host: HostPki) {
-    this.#folder = folder;
+  constructor(directory: PkiDirectory, host: HostPki) {
+    this.#directory = directory;
     this.#host = host;
     this.#store = storeMaterial(host);
     this.#material = { ...host.cluster, shown: host.shown };
@@ -85,7 +85,7 @@ export class HostCertificates implements RenewedTls {
   };
 
   get storeFiles(): StoreFiles {
-    return this.#folder.storeFilesOf(this.#host);
+    return this.#directory.storeFilesOf(this.#host);
   }
 
   /** This host is no longer a server. It renews at once, to get the certificate of a cell. */
@@ -109,7 +109,7 @@ export class HostCertificates implements RenewedTls {
   replace(given: HostPki): void {
     const { refused } = this.#host;
     const host = refused === undefined ? given : { refused, ...given };
-    this.#folder.writeHost(host);
+    this.#directory.writeHost(host);
     this.#host = host;
     this.#store = storeMaterial(host);
     this.#material = { ...host.cluster, shown: host.shown };
@@ -197,9 +197,9 @@ export function hostAddresses({ address }: Pick<AgentConfig, 'address'>): string
 /** Reads the certificates in the data directory. Undefined without TLS, or before this host has joined. */
 export function hostCertificates({ dataDir, insecure }: AgentConfig): HostCertificates | undefined {
   if (insecure) return undefined;
-  const folder = new PkiDirectory(dataDir);
-  const host = folder.readHost();
-  return host === undefined ? undefined : new HostCertificates(folder, host);
+  const directory = new PkiDirectory(dataDir);
+  const host = directory.readHost();
+  return host === undefined ? undefined : new HostCertificates(directory, host);
 }
 
 function storeMaterial({ store }: HostPki): StoreMaterial | undefined {

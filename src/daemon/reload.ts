@@ -47,7 +47,7 @@ export function reloadOnSignal(first: AgentConfig, load: () => AgentConfig, log:
       return { changed: [], needRestart: [], problem: messageOf(error) };
     }
   };
-  const heed = (): void => {
+  const applyReload = (): void => {
     const outcome: Outcome = { id: randomUUID(), ...reload() };
     try {
       writeFileSync(outcomePath(first), JSON.stringify(outcome), { mode: 0o600 });
@@ -55,13 +55,13 @@ export function reloadOnSignal(first: AgentConfig, load: () => AgentConfig, log:
       log.warn('agent.reload_not_told', { reason: messageOf(error) });
     }
   };
-  process.on('SIGHUP', heed);
+  process.on('SIGHUP', applyReload);
   return {
     now: () => reloadableOf(config),
     onChange(listener) {
       changed = listener;
     },
-    close: () => void process.off('SIGHUP', heed),
+    close: () => void process.off('SIGHUP', applyReload),
   };
 }
 

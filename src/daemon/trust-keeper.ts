@@ -22,7 +22,7 @@ import { encode } from '../store/core/codec.ts';
 import { trustConfirmationPrefix } from '../store/core/keys.ts';
 import type { Replica } from '../store/replica.ts';
 import { refusalsDue } from './core/etcd-trust.ts';
-import { inTurn, type Voters } from './etcd-turn.ts';
+import { runInTurn, type Voters } from './etcd-turn.ts';
 import type { HostCertificates } from './host-certificates.ts';
 
 /** This server's own etcd, and which certificates it trusts. */
@@ -108,7 +108,7 @@ class TrustKeeper {
     const serials = revokedStoreSerials(replica.state);
     await this.#refuseRevoked();
     if (!etcd.isCurrent())
-      await inTurn(this.#keeping, etcd.voters, signal, async () => {
+      await runInTurn(this.#keeping, etcd.voters, signal, async () => {
         log.info('trust.etcd_restarts', { epoch, refused: certificates.refusedSerials });
         await etcd.restart(signal);
       });

@@ -32,7 +32,7 @@ interface VaultOptions {
   readonly dataDir: string;
 }
 
-interface Wish {
+interface KeyRequest {
   /** Make a new key if this server lacks the newest one. No value is lost by that, because the old keys stay. */
   readonly needsKey?: boolean;
   readonly lock?: { readonly passphrase: PassphraseLock | undefined; readonly line: Put };
@@ -98,7 +98,7 @@ export class ServerVault implements Vault, BackupLock {
   }
 
   /** Publishes the public key of this server, takes the keys that wait for it, and passes its own keys on. */
-  async settle(call: CallOptions, { needsKey = false, lock }: Wish = {}): Promise<Settled> {
+  async settle(call: CallOptions, { needsKey = false, lock }: KeyRequest = {}): Promise<Settled> {
     const { bbs } = this.#options;
     const held = this.#held;
     for (let attempt = 0; attempt < attempts; attempt++) {

@@ -101,7 +101,7 @@ export class RuleKeeper {
       this.#claims.wake();
     };
     const watching = kernel.watch({ rules: () => void this.restore(), links }, { signal });
-    this.done = this.#untilDone(watching);
+    this.done = this.#retryUntilDone(watching);
   }
 
   /** Why this host has no rules. */
@@ -136,7 +136,7 @@ export class RuleKeeper {
     await promise;
   }
 
-  async #untilDone(watching: Promise<void>): Promise<void> {
+  async #retryUntilDone(watching: Promise<void>): Promise<void> {
     await Promise.all([
       this.#loop.done,
       this.#saving.done,

@@ -1,6 +1,6 @@
 /**
- * The brain. While this server leads, it compares what should run with what runs, and changes what differs. Every write
- * compares the fence, so a brain that no longer leads cannot write.
+ * The scheduler, which Diego calls the brain. While this server is the leader, it reconciles the actual state with the
+ * desired state. Every write is fenced, so a former leader cannot change anything.
  */
 import type { Clock, Timer } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -22,52 +22,51 @@ export interface BrainOptions {
   readonly log: Log;
   readonly serverName: string;
   /**
-   * When cells could first reach this server, by the monotonic clock. Before that no cell could renew its lease, so its
-   * end does not mean that the cell is lost. For the length of one lease, the first pass therefore waits for cells that
-   * hold work and are away.
+   * When this server became reachable, on the monotonic clock. Cells could not renew their leases before that, so the
+   * first pass waits up to one lease period for missing cells that have work.
    */
   readonly servingSince?: number;
-  /** The brain asks it before each auction. Without it, every cell that is present counts as heard. */
+  /** Reports unresponsive cells before each auction. Without it, every registered cell is assumed to respond. */
   readonly ear?: CellContactSource;
   /** Before an instance stops, the brain waits until all hosts have stopped sending connections to it. */
   readonly routes?: RouteWatch;
-  /** They receive everything that the brain decides: the decision trace and the metrics. */
+  /** Notified of every decision, for the trace and the metrics. */
   readonly observers?: readonly BrainObserver[];
 }
 
-/** What the brain has done since this server leads. All zero while it does not lead. */
+/** Counters for the current leadership term. All zero on a follower. */
 export interface BrainStats {
   readonly leading: boolean;
   readonly passes: number;
-  /** Time of the last pass, with its writes. */
+  /** Duration of the last pass, including its writes. */
   readonly lastPassMs: number;
   /** Decisions that were written. */
   readonly decisions: number;
-  /** Decisions that were not written, because a record had changed. The brain decides them again. */
+  /** Decisions that lost to a concurrent write. A later pass makes them again. */
   readonly conflicts: number;
   readonly placed: number;
-  /** Instances and tasks that have no place now. */
+  /** Instances and tasks that cannot currently be placed. */
   readonly unplaced: number;
 }
 
 export interface Brain {
-  /** Leads until the signal aborts, or until a write is refused because another server leads. Never throws. */
+  /** Runs until the term's signal aborts or a write is fenced by a new leader. Never throws. */
   lead(term: LeaderTerm): Promise<void>;
   stats(): BrainStats;
 }
 
 export function createBrain(options: BrainOptions): Brain {
-  let current: Reign | undefined;
+  let current: TermLoop | undefined;
   let since = options.servingSince;
   return {
     async lead(term) {
-      const reign = new Reign(since === undefined ? options : { ...options, servingSince: since }, term);
-      current = reign;
+      const loop = new TermLoop(since === undefined ? options : { ...options, servingSince: since }, term);
+      current = loop;
       try {
-        await reign.done;
+        await loop.done;
       } finally {
-        if (current === reign) current = undefined;
-        // A leader that lost its own lease may have been stalled. Then no cell could renew one through it either.
+        if (current === loop) current = undefined;
+        // A leader that lost its own lease may have stalled, in which case cells could not renew theirs either.
         if (since !== undefined) since = options.clock.monotonic();
       }
     },
@@ -85,8 +84,8 @@ const notLeading: BrainStats = {
   unplaced: 0,
 };
 
-/** One term of leadership, with its loop and its timer. */
-class Reign {
+/** Runs the scheduling passes of one leadership term. */
+class TermLoop {
   readonly done: Promise<void>;
   readonly #options: BrainOptions;
   readonly #log: Log;
@@ -104,6 +103,7 @@ class Reign {
     const signal = AbortSignal.any([term.signal, this.#ended.signal]);
     this.#term = new Term({ observers: [], ...options, log: this.#log, term, signal });
     this.#log.info('brain.leads', { fence: term.fence.revision });
+
     const loop = startLoop({
       name: 'brain',
       clock: options.clock,
@@ -113,14 +113,16 @@ class Reign {
       everyMs: defaults.convergeSweepMs,
       debounceMs: defaults.convergeDebounceMs,
       maxDelayMs: defaults.convergeMaxDelayMs,
-      pass: ({ sweep }) => this.#pass(sweep, () => loop.hurry()),
+      pass: ({ sweep }) => this.#runPass(sweep, () => loop.hurry()),
     });
+
     const unsubscribe = options.replica.subscribe((touched, state) => {
       if (!this.#term.hear(touched, state)) return;
-      // The storm guard must see the cells that were lost together.
+      // Debounce cell changes, so that a mass failure is seen as one event.
       if (touched.cells.size > 0) loop.wake();
       else loop.hurry();
     });
+
     this.done = loop.done.finally(() => {
       unsubscribe();
       this.#timer?.cancel();
@@ -140,13 +142,14 @@ class Reign {
     };
   }
 
-  /** After a failed pass the loop makes a full one. After a fenced pass the term is over. */
-  async #pass(sweep: boolean, wake: () => void): Promise<void> {
+  /** A failed pass is followed by a full sweep. A fenced pass ends the term. */
+  async #runPass(sweep: boolean, wake: () => void): Promise<void> {
     const { clock } = this.#options;
     const at = clock.now();
     const startedAt = clock.monotonic();
     const before = this.stats();
     this.#passes += 1;
+
     let outcome: PassSummary['outcome'] = 'failed';
     try {
       await this.#term.pass(sweep);
@@ -159,16 +162,20 @@ class Reign {
       return;
     } finally {
       this.#lastPassMs = clock.monotonic() - startedAt;
-      this.#tell({ at, sweep, outcome, before });
+      this.#notifyObservers({ at, sweep, outcome, before });
     }
+
     this.#timer?.cancel();
     const due = this.#term.nextDue;
     this.#timer = due === undefined ? undefined : clock.after(Math.max(0, due - clock.now()), wake);
   }
 
-  #tell(pass: Pick<PassSummary, 'at' | 'sweep' | 'outcome'> & { readonly before: BrainStats }): void {
+  #notifyObservers(
+    pass: Pick<PassSummary, 'at' | 'sweep' | 'outcome'> & { readonly before: BrainStats },
+  ): void {
     const { observers = [], replica } = this.#options;
     if (observers.length === 0) return;
+
     const { before, ...rest } = pass;
     const { passes, lastPassMs, decisions, conflicts, placed, unplaced } = this.stats();
     const { full, count } = this.#term.looked;

@@ -27,7 +27,7 @@ interface Bench {
   certificates: ServerCertificates | undefined;
   /** What the next orders answer. */
   refusal: SkepError | undefined;
-  put(key: string, noun: RecordValue): Promise<void>;
+  put(key: string, decoded: RecordValue): Promise<void>;
   host(name: string, serving?: { can: boolean; is: boolean }): Promise<void>;
   /** Another server leads: the fence of the term that runs is gone. */
   depose(): Promise<void>;
@@ -44,8 +44,8 @@ async function bench(...servers: string[]): Promise<Bench> {
   void replica.run(ending.signal);
   const members = fakeMembers(...servers);
   const ordered: string[] = [];
-  const put = async (key: string, noun: RecordValue): Promise<void> => {
-    await bbs.commit([{ compare: [], puts: [{ key, value: encodeAt(key, noun) }] }], { signal: forever });
+  const put = async (key: string, decoded: RecordValue): Promise<void> => {
+    await bbs.commit([{ compare: [], puts: [{ key, value: encodeAt(key, decoded) }] }], { signal: forever });
     await clock.settle();
   };
   const rng = seededRng(3);

@@ -142,7 +142,7 @@ export class TermWriter {
   }
 
   /** Deletes lines that are older than the newest ones that the event log keeps, and repeated ones before it is full. */
-  async trimJournal(state: ClusterState): Promise<void> {
+  async trimEvents(state: ClusterState): Promise<void> {
     const { size } = state.events;
     const [oldest] = state.events.keys();
     const { bbs, fence, clock, rng, signal } = this.#options;

@@ -191,9 +191,9 @@ export class Term {
     await this.#converge(state);
     await this.placer.place(state, sweep);
     await this.#keepAddresses(state);
-    if (sweep) await this.#evenCells(state);
+    if (sweep) await this.#rebalanceCells(state);
     await this.#writer.flush();
-    if (sweep) await this.#writer.trimJournal(state);
+    if (sweep) await this.#writer.trimEvents(state);
     if (sweep) await this.#writer.trimStrays(state);
     await this.#caughtUp();
     this.#isUnsure = false;
@@ -211,7 +211,7 @@ export class Term {
   }
 
   /** Only if an operator switched it on, and only while nothing needs a place. */
-  async #evenCells(state: ClusterState): Promise<void> {
+  async #rebalanceCells(state: ClusterState): Promise<void> {
     const { clock, signal } = this.#options;
     const now = clock.now();
     const isOn = state.settings?.value.autoRebalance === true && this.placer.waitingCount === 0;

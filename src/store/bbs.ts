@@ -1,6 +1,6 @@
 /**
- * The port to the store: a map from text keys to text values, with revisions. Callers read it, watch it from a revision
- * on, and write with comparisons. The adapters are `etcd/` and `memory/`.
+ * The store's interface, named after Diego's bulletin board system: a versioned key-value store with watches, leases and
+ * compare-and-swap writes. `etcd/` implements it, and test/kit/store/memory has a fake.
  */
 import type { Change, Fence, Mutation, Snapshot, StoredRecord } from './core/records.ts';
 
@@ -19,9 +19,8 @@ export interface RecordPage {
 }
 
 /**
- * Returns at least one page, sorted by key. A page is read only when the caller asks for it, so a slow caller slows the
- * reading down. Throws `Unavailable` without a majority of the servers, and when the store has deleted the revision
- * meanwhile, which takes minutes.
+ * Yields at least one page, sorted by key and read on demand. Throws `Unavailable` without quorum, or if the revision is
+ * compacted during a read that takes minutes.
  */
 export type ReadPages = (options: { readonly signal: AbortSignal }) => AsyncIterable<RecordPage>;
 
@@ -30,13 +29,12 @@ export type { Change, Comparison, Fence, Mutation, Put, Snapshot, StoredRecord }
 /** Gets a snapshot, then every later change, in order and without a gap. */
 export interface BbsObserver {
   /**
-   * The whole content at one revision. It comes again, instead of changes, when the store no longer has the changes
-   * since the last one.
+   * The full contents at one revision. Sent again if the changes that the observer missed have been compacted.
    */
   onSnapshot(snapshot: Snapshot): void;
   /** All changes of one or more transactions. A transaction is never split over two calls. */
   onChanges(changes: readonly Change[], revision: number): void;
-  /** The connection is lost (with the reason) or back (undefined). While it is lost, the observer's copy may be old. */
+  /** Called with a reason when the connection drops and the copy may be stale, and with undefined when it is back. */
   onStale(reason: string | undefined): void;
 }
 
@@ -56,20 +54,20 @@ export interface CallOptions {
 }
 
 /**
- * Every call throws SkepError `Unavailable` when no majority of the servers answers within the deadline. A commit that
- * throws may have been written or not. When the signal aborts, calls reject with its reason.
+ * Every call throws SkepError `Unavailable` if it cannot reach a quorum before the deadline. A commit that
+ * throws may still have been applied. When the signal aborts, calls reject with its reason.
  */
 export interface Bbs {
-  /** Feeds the observer until the signal aborts, then resolves. It reconnects and resumes by itself. */
+  /** Feeds the observer until the signal aborts, then resolves. It reconnects and resumes automatically. */
   follow(observer: BbsObserver, options: CallOptions): Promise<void>;
-  /** Reads some keys. The result shows every write that was committed before the call. */
+  /** Reads some keys. The result includes every write that was committed before the call. */
   read(keys: readonly string[], options: ReadOptions): Promise<ReadResult>;
-  /** Reads all keys with a prefix, sorted by key. The result shows every write that was committed before the call. */
+  /** Reads all keys with a prefix, sorted by key. The result includes every write that was committed before the call. */
   list(prefix: string, options: CallOptions): Promise<Snapshot>;
   /**
-   * Commits each mutation by itself, many in one transaction. With a fence, it throws `Fenced` when the fence no longer
+   * Commits independent mutations, batched into transactions. With a fence, it throws `Fenced` when the fence no longer
    * holds: some of the mutations may have been committed before that moment, none after it. A put under a lease that
-   * has ended throws `ResourceNotFound`. A put that is too large for the store throws `TooLarge`.
+   * has expired throws `ResourceNotFound`. A put that is too large for the store throws `TooLarge`.
    */
   commit(
     mutations: readonly Mutation[],
@@ -77,17 +75,17 @@ export interface Bbs {
   ): Promise<readonly MutationOutcome[]>;
   /** Deletes every key in [from, to) without reading them. */
   deleteRange(from: string, to: string, options: CallOptions & { readonly fence?: Fence }): Promise<void>;
-  /** Creates a lease of `ttlMs`. When it ends, the store deletes the keys that were put under it. */
+  /** Creates a lease of `ttlMs`. When it expires, the store deletes the keys that were put under it. */
   grantLease(ttlMs: number, options: CallOptions): Promise<string>;
-  /** Extends a lease by its full length. False when it has ended. */
+  /** Extends a lease by its full length. False when it has expired. */
   keepAlive(leaseId: string, options: CallOptions): Promise<boolean>;
-  /** The time since a lease was last extended, rounded down to whole seconds. 0 when the lease has ended. */
+  /** The time since a lease was last extended, rounded down to whole seconds. 0 when the lease has expired. */
   leaseAgeMs(leaseId: string, options: CallOptions): Promise<number>;
-  /** Ends a lease now. This is no error when it has already ended. */
+  /** Revokes a lease. Does nothing if it has already expired. */
   revokeLease(leaseId: string, options: CallOptions): Promise<void>;
 }
 
 export interface ReadOptions extends CallOptions {
-  /** Throws at once when the store has no leader or cannot be reached, instead of trying for some seconds. */
+  /** Fails immediately when the store has no leader or cannot be reached, instead of retrying for a few seconds. */
   readonly isImpatient?: boolean;
 }

@@ -12,7 +12,7 @@ import { tlsOf } from '../../src/cli/contexts.ts';
 import { type Context, contextText, parseContext } from '../../src/cli/core/context.ts';
 import { rememberLogins } from '../../src/cli/hosts/logins.ts';
 import { dropFromContext } from '../../src/cli/hosts/other-servers.ts';
-import { whyUnusable } from '../../src/cli/hosts/save-context.ts';
+import { saveAndTestContext } from '../../src/cli/hosts/save-context.ts';
 import type { Remote } from '../../src/cli/hosts/ssh.ts';
 import { tunnelOf } from '../../src/cli/hosts/ssh-tunnel.ts';
 import { createClient } from '../../src/client/client.ts';
@@ -169,7 +169,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
       { server: 'host-b', apiAddress: '127.0.0.1:2', health: 'follower' },
     ];
     const check = () =>
-      whyUnusable(cli, { name: 'ada', context: context() }, {} as Remote, {
+      saveAndTestContext(cli, { name: 'ada', context: context() }, {} as Remote, {
         clusterId: server.clusterId,
         servers,
       });

@@ -11,7 +11,7 @@ import { parse, stringify } from 'yaml';
 import { messageOf } from '../../src/base/core/errors.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { wsDial } from '../../src/base/node/ws-socket.ts';
-import { type LocalAgent, type LocalCluster, localCluster } from '../../src/cli/run/local-cluster.ts';
+import { createLocalCluster, type LocalAgent, type LocalCluster } from '../../src/cli/run/local-cluster.ts';
 import { createClient } from '../../src/client/client.ts';
 import type { AgentConfigInput } from '../../src/daemon/core/agent-config.ts';
 import { freePorts } from './ports.ts';
@@ -83,7 +83,7 @@ export async function e2eCluster(options: E2eOptions): Promise<E2eCluster> {
   const addresses = Array.from({ length: options.cells }, (_, index) => `127.0.0.${index + 1}`);
   const [api, etcdClient, etcdPeer] = (await freePorts(3, addresses)) as [number, number, number];
   const ports = { api, etcdClient, etcdPeer };
-  const cluster = localCluster({
+  const cluster = createLocalCluster({
     folder,
     cells: options.cells,
     servers: options.servers,

@@ -28,7 +28,9 @@ export class SimDisk {
     this.folders.state.canSnapshot = this.#rng.next() < 0.7;
   }
 
-  portsFor(process: SimProcess): Pick<CellOptions, 'volumeFolders' | 'hostPaths' | 'copier' | 'backupTools'> {
+  portsFor(
+    process: SimProcess,
+  ): Pick<CellOptions, 'volumeDirectories' | 'hostPaths' | 'copier' | 'backupTools'> {
     const { folders } = this;
     const slow =
       <A extends unknown[], R>(work: (...all: A) => Promise<R>) =>
@@ -38,7 +40,7 @@ export class SimDisk {
             work.apply(folders, all).then(done, failed);
           });
         });
-    const volumeFolders: VolumeDirectories = {
+    const volumeDirectories: VolumeDirectories = {
       ...folders,
       begin: slow(folders.begin),
       rename: slow(folders.rename),
@@ -46,7 +48,7 @@ export class SimDisk {
       stamp: slow(folders.stamp),
       copy: slow(folders.copy),
       async copyInPasses(from, to, isSnapshot) {
-        const copy = await folders.copyInPasses.call(volumeFolders, from, to, isSnapshot);
+        const copy = await folders.copyInPasses.call(volumeDirectories, from, to, isSnapshot);
         const takeTime = (signal: AbortSignal) =>
           process.clock.sleep(isSnapshot ? 1 : copier.state.runMs, signal);
         return {
@@ -73,6 +75,6 @@ export class SimDisk {
       shiftOwners: lacking,
     };
     const backupTools = { files, repositories: this.#world.target.volumes };
-    return { volumeFolders, hostPaths: fakeHostPaths({ writable: ['/srv'] }), copier, backupTools };
+    return { volumeDirectories, hostPaths: fakeHostPaths({ writable: ['/srv'] }), copier, backupTools };
   }
 }

@@ -121,7 +121,7 @@ export class SimHost {
       host: { facts: async () => ({ memoryMb: 65_536, diskMb: 1_000_000, os, arch }) },
       dial: (url, { signal }) => world.network.dial(process, this.name, url, signal),
       prober: gatedProber(gate),
-      secretFolder: this.#secrets,
+      secretsDirectory: this.#secrets,
       runFile: {
         read: () => this.#runNotes,
         write: async (notes) => {

@@ -116,7 +116,7 @@ export class ArchiveFiles {
   }
 
   #open(): Promise<FileHandle> {
-    const file = namelessFile(this.#folder).catch((error: Error) => {
+    const file = createUnlinkedFile(this.#folder).catch((error: Error) => {
       throw new NoFile(error.message);
     });
     // The first write gets the error.
@@ -130,7 +130,7 @@ export class ArchiveFiles {
 export const blobAt = (path: string): string | undefined =>
   /^blobs\/(sha256\/[a-f\d]{64})$/.exec(path)?.[1]?.replace('/', ':');
 
-async function namelessFile(folder: string): Promise<FileHandle> {
+async function createUnlinkedFile(folder: string): Promise<FileHandle> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const path = join(folder, `skep-image-${randomUUID()}`);
   const file = await open(path, 'ax+', 0o600);

@@ -59,7 +59,7 @@ export async function described(engine: Engine, answer: ImageAnswer): Promise<Im
   const known = remembered.get(engine) ?? new Map<string, Promise<Description>>();
   remembered.set(engine, known);
   if (known.size > rememberedMax) known.clear();
-  const description = known.get(answer.Id) ?? fromContainer(engine, answer.Id);
+  const description = known.get(answer.Id) ?? inspectWithContainer(engine, answer.Id);
   known.set(answer.Id, description);
   description.catch(() => known.delete(answer.Id));
   // The store also has images that it cannot run, such as those of other platforms.
@@ -71,7 +71,7 @@ function unlessAway(error: unknown): undefined {
 }
 
 /** A container gets the settings of its image. This one never starts. */
-function fromContainer(engine: Engine, id: string): Promise<Description> {
+function inspectWithContainer(engine: Engine, id: string): Promise<Description> {
   const name = `skep-look-${id.slice(-64, -48)}`;
   // All who wait share the answer, so none of them may cancel the question. It has a deadline.
   const call = { what: `read the settings of image ${id}`, signal: new AbortController().signal };

@@ -33,13 +33,13 @@ export async function serveForward(
     for await (const chunk of pipe.output) await socket.send(pack(chunk));
     await sendControl(socket, { kind: 'endInput' });
   };
-  const toContainer = async (): Promise<void> => {
+  const pipeToContainer = async (): Promise<void> => {
     for await (const chunk of freeing(dataOf(patientIncoming(socket, 'the client')))) await pipe.write(chunk);
     pipe.end();
   };
   try {
     await sendControl(socket, opened);
-    await Promise.race([Promise.all([toClient(), toContainer()]), untilAborted(signal)]);
+    await Promise.race([Promise.all([toClient(), pipeToContainer()]), untilAborted(signal)]);
   } catch (error) {
     pipe.reset();
     throw error;

@@ -83,7 +83,7 @@ interface Call {
 
 /** The copy gets its name only when it is whole, so no program ever starts on half of it. */
 async function copyIn(source: string, root: string, below: string, call: Call): Promise<string | undefined> {
-  const target = join(await parentIn(root, below), basename(below));
+  const target = join(await createParent(root, below), basename(below));
   if ((await readdir(source)).length === 0 && existsSync(target)) return undefined;
   const draft = join(root, '.skep-joining');
   const removeDraft = () => run(['rm', '-rf', '--one-file-system', '--', draft], call);
@@ -108,7 +108,7 @@ async function copyIn(source: string, root: string, below: string, call: Call): 
 }
 
 /** Makes the directories on the way, and follows no link out of the volume. */
-async function parentIn(root: string, below: string): Promise<string> {
+async function createParent(root: string, below: string): Promise<string> {
   let parent = root;
   for (const part of dirname(below).split('/')) {
     const next = join(parent, part);

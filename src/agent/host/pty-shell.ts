@@ -132,7 +132,7 @@ export function ptyShell({ clock, log, commandOf = hostCommand }: PtyShellOption
       hasExited = true;
       exit.resolve(status);
     });
-    ordinaryShare(pid, log);
+    resetCpuShare(pid, log);
     const terminal = new ReadStream(fd);
     // Without a listener, an error between two reads would end the agent. The next read reports it.
     terminal.on('error', (error) => log.debug('host_shell.terminal', { reason: error.message }));
@@ -164,7 +164,7 @@ export function ptyShell({ clock, log, commandOf = hostCommand }: PtyShellOption
 }
 
 /** The agent has a higher priority than other programs, also when memory runs out. The shell must not inherit that. */
-function ordinaryShare(pid: number, log: Log): void {
+function resetCpuShare(pid: number, log: Log): void {
   try {
     setPriority(pid, 0);
     writeFileSync(`/proc/${pid}/oom_score_adj`, '0');

@@ -61,16 +61,16 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
 }
 
 async function inMemory<T>(
-  { keyFolder, rng }: ResticOptions,
+  { keyDirectory, rng }: ResticOptions,
   files: Readonly<Record<string, Uint8Array>>,
   use: (folder: string) => Promise<T>,
 ): Promise<T> {
   const owner = randomName(rng);
   try {
-    for (const [name, content] of Object.entries(files)) keyFolder.write(owner, name, content);
-    return await use(keyFolder.pathOf(owner, ''));
+    for (const [name, content] of Object.entries(files)) keyDirectory.write(owner, name, content);
+    return await use(keyDirectory.pathOf(owner, ''));
   } finally {
-    keyFolder.remove(owner);
+    keyDirectory.remove(owner);
   }
 }
 

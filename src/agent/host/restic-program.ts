@@ -27,7 +27,7 @@ export interface ResticOptions {
   readonly backupFolders: readonly string[];
   readonly cacheFolder: string;
   /** In memory, and for nothing else. ssh reads its key only from a file. */
-  readonly keyFolder: SecretDirectory;
+  readonly keyDirectory: SecretDirectory;
   readonly clock: Clock;
   readonly rng: Rng;
   /** For tests. */
@@ -49,13 +49,13 @@ interface Agent extends Pick<ResticOptions, 'clock' | 'rng'> {
 export function resticOptions({ config, clock, rng }: Agent, cache: string): ResticOptions {
   const cacheFolder = join(config.dataDir, cache);
   // Another data directory gives another place in memory, which the secrets of containers do not share.
-  const keyFolder = secretDirectory({ socket: config.socket, dataDir: cacheFolder });
-  return { backupFolders: config.cell.backupFolders, cacheFolder, keyFolder, clock, rng };
+  const keyDirectory = secretDirectory({ socket: config.socket, dataDir: cacheFolder });
+  return { backupFolders: config.cell.backupFolders, cacheFolder, keyDirectory, clock, rng };
 }
 
 /** An agent that was killed has left these. */
-export function removeLeftKeys({ keyFolder }: ResticOptions): void {
-  for (const owner of keyFolder.owners()) keyFolder.remove(owner);
+export function removeLeftKeys({ keyDirectory }: ResticOptions): void {
+  for (const owner of keyDirectory.owners()) keyDirectory.remove(owner);
 }
 
 export async function withRestic<T>(
@@ -64,17 +64,17 @@ export async function withRestic<T>(
   signal: AbortSignal,
   use: (restic: Restic) => Promise<T>,
 ): Promise<T> {
-  const { keyFolder, rng } = options;
+  const { keyDirectory, rng } = options;
   const typed = parseTarget(repository.target);
   if (typed === undefined) throw new SkepError('InvalidRequest', `${repository.target} is no target`);
   const target = typed.kind === 'folder' ? await allowedFolder(options, typed.path, signal) : typed;
   const owner = randomName(rng);
   try {
-    const flags = target.kind === 'sftp' ? sshFlags(keyFolder, owner, target, repository.keys) : [];
-    const sshStderr = (): string => `${keyFolder.read(owner, 'log') ?? ''}`;
+    const flags = target.kind === 'sftp' ? sshFlags(keyDirectory, owner, target, repository.keys) : [];
+    const sshStderr = (): string => `${keyDirectory.read(owner, 'log') ?? ''}`;
     return await use(new Restic(options, repository, target, { flags, sshStderr }, signal));
   } finally {
-    keyFolder.remove(owner);
+    keyDirectory.remove(owner);
   }
 }
 
@@ -97,7 +97,7 @@ async function allowedFolder(
   const { backupFolders } = options;
   const resolved = await ask(options, ['realpath', '-mz', '--', typed, ...backupFolders], signal);
   const [path = '', ...allowed] = resolved.split('\0').slice(0, -1);
-  if (allowed.some((folder) => path.startsWith(`${folder.replace(/\/$/, '')}/`)))
+  if (allowed.some((directory) => path.startsWith(`${directory.replace(/\/$/, '')}/`)))
     return { kind: 'folder', path };
   const where =
     backupFolders.length === 0 ? 'to no directory' : `only to directories below ${backupFolders.join(', ')}`;
@@ -108,7 +108,7 @@ async function allowedFolder(
 }
 
 function sshFlags(
-  folder: SecretDirectory,
+  directory: SecretDirectory,
   owner: string,
   target: Extract<BackupTarget, { kind: 'sftp' }>,
   { ssh }: BackupKeys,
@@ -116,8 +116,8 @@ function sshFlags(
   if (ssh === undefined)
     throw new SkepError('InvalidRequest', 'a target on SFTP needs an SSH key and a host key');
   const write = (name: string, text: string): string => {
-    folder.write(owner, name, Buffer.from(text));
-    return folder.pathOf(owner, name);
+    directory.write(owner, name, Buffer.from(text));
+    return directory.pathOf(owner, name);
   };
   // ssh cannot read a key that Windows has saved.
   const key = write('key', `${ssh.key.replaceAll('\r', '').trimEnd()}\n`);

@@ -9,11 +9,11 @@ import { secretDirectory } from './secret-directory.ts';
 test('ssh gets its key without the line ends of Windows', async () => {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
-  const keyFolder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const keyDirectory = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
   const options = {
     backupFolders: [],
     cacheFolder: dataDir,
-    keyFolder,
+    keyDirectory,
     clock: virtualClock(),
     rng: seededRng(1),
   };
@@ -21,7 +21,7 @@ test('ssh gets its key without the line ends of Windows', async () => {
   const written = await resticRepositories(options).open(
     { target: 'sftp:u@127.0.0.1:/b', keys },
     new AbortController().signal,
-    async () => keyFolder.owners().map((owner) => String(keyFolder.read(owner, 'key'))),
+    async () => keyDirectory.owners().map((owner) => String(keyDirectory.read(owner, 'key'))),
   );
   expect(written).toEqual(['BEGIN\nkey\nEND\n']);
 });

@@ -89,7 +89,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
         if (!(run.isLive && hasRaced(end))) requireSuccess(end);
       }),
     receive: (path, line, signal) =>
-      inScratch(async (scratch) => {
+      runInTempDirectory(async (scratch) => {
         const [config, log] = [join(scratch, 'rsyncd.conf'), join(scratch, 'log')];
         await fs.writeFile(config, daemonConfig);
         const options = { env: { ...env, SKEP_SET: path, SKEP_LOG: log }, clock, stdio: 'pipe' } as const;
@@ -131,7 +131,7 @@ export function copyOnHost(
 }
 
 function withFlags(run: CopyRun, work: (flags: string[]) => Promise<void>): Promise<void> {
-  return inScratch(async (scratch) => {
+  return runInTempDirectory(async (scratch) => {
     const list = join(scratch, 'paths');
     // rsync would take a name that begins with "#" or ";" for a comment.
     if (run.paths !== undefined)
@@ -301,7 +301,7 @@ async function* untilBroken(output: Readable, clock: Clock): AsyncGenerator<Uint
   }
 }
 
-async function inScratch(work: (folder: string) => Promise<void>): Promise<void> {
+async function runInTempDirectory(work: (folder: string) => Promise<void>): Promise<void> {
   const folder = await fs.mkdtemp(join(tmpdir(), 'skep-copy-'));
   try {
     await work(folder);

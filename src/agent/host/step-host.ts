@@ -45,7 +45,11 @@ export function stepHost(
     busybox = findBusybox();
     if (busybox === undefined)
       throw new SkepError('InvalidConfig', 'this cell has no static busybox: apt-get install busybox-static');
-    return (await import('../steps/tools.ts')).stepTools({ ...options, busybox, commands: await commands() });
+    return (await import('../steps/tools.ts')).setUpStepTools({
+      ...options,
+      busybox,
+      commands: await commands(),
+    });
   };
   return {
     isUsable() {

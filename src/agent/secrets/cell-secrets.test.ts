@@ -15,7 +15,7 @@ const db = { name: 'db', version: 1 };
 async function fixture(lrp: Partial<DesiredLrpInput> = {}, app: ImageScript = {}) {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   const folder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
-  const world = await cellWorld({ secretFolder: folder, images: { app } });
+  const world = await cellWorld({ secretsDirectory: folder, images: { app } });
   onTestFinished(async () => {
     await world.stopAgent();
     rmSync(dataDir, { recursive: true });

@@ -39,7 +39,7 @@ interface Instances extends Owners {
 }
 
 interface Options {
-  readonly secretFolder?: SecretDirectory | undefined;
+  readonly secretsDirectory?: SecretDirectory | undefined;
   readonly links: Pick<Links, 'request'>;
   readonly runtime: Pick<Runtime, 'kill'>;
   readonly clock: Clock;
@@ -60,7 +60,7 @@ export class CellSecrets {
 
   constructor(options: Options) {
     this.#options = options;
-    for (const owner of options.secretFolder?.owners() ?? []) this.#heldBy(owner);
+    for (const owner of options.secretsDirectory?.owners() ?? []) this.#heldBy(owner);
   }
 
   /** Makes sure that this host has all values. Throws `SecretAway`, or the reason why it will not get one. */
@@ -93,7 +93,9 @@ export class CellSecrets {
 
   #hidesOf(work: SecretUser & Work): ContainerIdentity['hides'] {
     if (usesOf(work).some(({ kind }) => kind === 'secret')) return 'secrets';
-    return this.#options.secretFolder !== undefined && spelledIn(work).length > 0 ? 'passwords' : undefined;
+    return this.#options.secretsDirectory !== undefined && spelledIn(work).length > 0
+      ? 'passwords'
+      : undefined;
   }
 
   /**
@@ -153,7 +155,7 @@ export class CellSecrets {
   }
 
   #noteSpelled(owner: string, work: Work): void {
-    const spelled = this.#options.secretFolder === undefined ? [] : spelledIn(work);
+    const spelled = this.#options.secretsDirectory === undefined ? [] : spelledIn(work);
     if (spelled.length > 0) this.#heldBy(owner).noteSpelled(spelled);
   }
 
@@ -193,10 +195,10 @@ export class CellSecrets {
   }
 
   #heldBy(owner: string): HeldSecrets {
-    const { secretFolder } = this.#options;
-    if (secretFolder === undefined)
+    const { secretsDirectory } = this.#options;
+    if (secretsDirectory === undefined)
       throw new SkepError('InvalidConfig', 'this cell has no place for secrets');
-    const held = this.#held.get(owner) ?? new HeldSecrets(secretFolder, owner);
+    const held = this.#held.get(owner) ?? new HeldSecrets(secretsDirectory, owner);
     this.#held.set(owner, held);
     return held;
   }

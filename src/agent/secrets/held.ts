@@ -47,7 +47,7 @@ export interface Fetched {
 }
 
 export class HeldSecrets {
-  readonly #folder: SecretDirectory;
+  readonly #directory: SecretDirectory;
   readonly #owner: string;
   /** It is written last, so without it the files are not complete. */
   #note: Note | undefined;
@@ -56,8 +56,8 @@ export class HeldSecrets {
   readonly #replaced = new Map<string, string[]>();
   #hide: Hide | undefined;
 
-  constructor(folder: SecretDirectory, owner: string) {
-    this.#folder = folder;
+  constructor(directory: SecretDirectory, owner: string) {
+    this.#directory = directory;
     this.#owner = owner;
     try {
       this.#note = noteSchema.parse(JSON.parse(this.#read('note').toString()));
@@ -77,7 +77,7 @@ export class HeldSecrets {
     this.#spelled = spelled;
     this.#hide = undefined;
     try {
-      this.#folder.write(this.#owner, 'spelled', Buffer.from(JSON.stringify(spelled)));
+      this.#directory.write(this.#owner, 'spelled', Buffer.from(JSON.stringify(spelled)));
     } catch {
       // A container without secrets also starts on a host without a tmpfs. This agent still knows them.
     }
@@ -97,7 +97,8 @@ export class HeldSecrets {
 
   has(uses: readonly KnownUse[]): boolean {
     return (
-      this.#note !== undefined && uses.every((_, at) => this.#folder.read(this.#owner, `${at}`) !== undefined)
+      this.#note !== undefined &&
+      uses.every((_, at) => this.#directory.read(this.#owner, `${at}`) !== undefined)
     );
   }
 
@@ -136,7 +137,7 @@ export class HeldSecrets {
       use.sidecar === sidecar && (use.env ?? use.ref) === undefined
         ? [
             {
-              source: this.#folder.pathOf(this.#owner, use.folder ? `${at}.d` : `${at}`),
+              source: this.#directory.pathOf(this.#owner, use.folder ? `${at}.d` : `${at}`),
               target: pathOf(use),
             },
           ]
@@ -187,33 +188,33 @@ export class HeldSecrets {
   remove(): void {
     // Somebody may still be reading the end of the log.
     this.hider();
-    this.#folder.remove(this.#owner);
+    this.#directory.remove(this.#owner);
   }
 
   #keepOld(file: string): void {
     const older = [this.#read(`${file}.old`).toString(), ...(this.#replaced.get(file) ?? [])];
     this.#replaced.set(file, older.slice(0, replacedMax));
-    this.#folder.write(this.#owner, `${file}.old`, this.#read(file));
+    this.#directory.write(this.#owner, `${file}.old`, this.#read(file));
   }
 
   /** The value and those before it, or the files of a directory. */
   #textsOf(file: string): string[] {
-    const files = this.#folder.readFolder(this.#owner, `${file}.d`)?.filter((one) => isUtf8(one));
+    const files = this.#directory.readFolder(this.#owner, `${file}.d`)?.filter((one) => isUtf8(one));
     const values = files ?? [this.#read(file), this.#read(`${file}.old`)];
     return [...values.map((one) => Buffer.from(one).toString()), ...(this.#replaced.get(file) ?? [])];
   }
 
   #read(name: string): Buffer {
-    return Buffer.from(this.#folder.read(this.#owner, name) ?? []);
+    return Buffer.from(this.#directory.read(this.#owner, name) ?? []);
   }
 
   #write({ at, use, value, entries }: Fetched): void {
-    if (entries !== undefined) this.#folder.writeFolder(this.#owner, `${at}.d`, entries, use);
-    this.#folder.write(this.#owner, `${at}`, value, accessOf(use));
+    if (entries !== undefined) this.#directory.writeFolder(this.#owner, `${at}.d`, entries, use);
+    this.#directory.write(this.#owner, `${at}`, value, accessOf(use));
   }
 
   #save(note: Note): void {
-    this.#folder.write(this.#owner, 'note', Buffer.from(JSON.stringify(note)));
+    this.#directory.write(this.#owner, 'note', Buffer.from(JSON.stringify(note)));
     this.#note = note;
     this.#hide = undefined;
   }

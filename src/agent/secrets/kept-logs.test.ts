@@ -17,7 +17,10 @@ const refusal = /forgot the secrets.*docker logs c1/;
 async function fixture() {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   const folder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
-  const world = await cellWorld({ secretFolder: folder, images: { app: { writes: ['got value of db'] } } });
+  const world = await cellWorld({
+    secretsDirectory: folder,
+    images: { app: { writes: ['got value of db'] } },
+  });
   onTestFinished(async () => {
     await world.stopAgent();
     rmSync(dataDir, { recursive: true });

@@ -104,8 +104,8 @@ export class CellSteps {
    */
   async httpAs<T>(task: Task, signal: AbortSignal, use: (send: SendHttp) => Promise<T>): Promise<T> {
     const tools = await this.standInTools();
-    const { withStandIn } = await import('./stand-in.ts');
-    return await withStandIn({ cell: this.#cell(), tools, task, signal }, use);
+    const { runWithStandIn } = await import('./stand-in.ts');
+    return await runWithStandIn({ cell: this.#cell(), tools, task, signal }, use);
   }
 
   /** The tools to make a container of `standInOwner`. */

@@ -18,7 +18,7 @@ interface Options {
   readonly signal: AbortSignal;
 }
 
-export async function withStandIn<T>(
+export async function runWithStandIn<T>(
   { cell, tools, task, signal }: Options,
   use: (send: SendHttp) => Promise<T>,
 ): Promise<T> {

@@ -28,7 +28,7 @@ export interface ToolsOptions {
 const orderDeadlineMs = 120_000;
 const unanswered = () => new SkepError('Timeout', "Skep's own process in the container does not answer");
 
-export async function stepTools(options: ToolsOptions): Promise<StepTools> {
+export async function setUpStepTools(options: ToolsOptions): Promise<StepTools> {
   const { directory, commands, clock } = options;
   const [work, cache, progress] = [
     join(directory, 'work'),
@@ -37,7 +37,7 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
   ];
   await rm(work, { recursive: true, force: true });
   for (const path of [work, cache, progress]) await mkdir(path, { recursive: true, mode: 0o700 });
-  const mount = { source: await installed(options), target: toolsPath };
+  const mount = { source: await installTools(options), target: toolsPath };
   const runner = new Runner(options.runtime);
   const http = (containerId: string) => containerHttp(runner, clock, containerId);
   const transfers = new Transfers({
@@ -110,7 +110,7 @@ const settingsOf = (
 ];
 
 /** Each version has a directory of its own, so an upgrade changes nothing in a running container. */
-async function installed({ directory, busybox }: ToolsOptions): Promise<string> {
+async function installTools({ directory, busybox }: ToolsOptions): Promise<string> {
   const program = await readFile(busybox);
   const path = join(directory, `bin-${hash('sha256', hash('sha256', program) + runnerScript).slice(0, 12)}`);
   await mkdir(path, { recursive: true });

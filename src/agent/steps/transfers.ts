@@ -100,7 +100,7 @@ export class Transfers {
 
   download(place: StepPlace, step: DownloadStep): Promise<number> {
     const key = DownloadCache.keyOf(place.application, step.from, step.checksum);
-    return this.#withFile(place, async (waiting) => {
+    return this.#runWithTempFile(place, async (waiting) => {
       const fetch = () =>
         this.#byServer(this.#downloads, step.from, waiting, (one) =>
           this.#tries(one, () => this.#fetch(one, step, key), true),
@@ -114,7 +114,7 @@ export class Transfers {
 
   upload(place: StepPlace, step: UploadStep): Promise<number> {
     const { runner } = this.#options;
-    return this.#withFile(place, (waiting) =>
+    return this.#runWithTempFile(place, (waiting) =>
       this.#byServer(this.#uploads, step.to, waiting, async (transfer) => {
         const sum = createHash('md5');
         await this.#save(transfer, runner.output({ ...transfer, user: step.user }, 'read', step.from), sum);
@@ -129,7 +129,7 @@ export class Transfers {
   }
 
   /** Returns the size of the file. */
-  async #withFile(place: StepPlace, work: (transfer: Transfer) => Promise<void>): Promise<number> {
+  async #runWithTempFile(place: StepPlace, work: (transfer: Transfer) => Promise<void>): Promise<number> {
     const file = join(this.#options.work, `${++this.#files}`);
     try {
       await work({ ...place, file, maxBytes: (place.diskMb || this.#options.limits.maxMb) * 2 ** 20 });

@@ -10,7 +10,7 @@ import { type Paused, type PauseLimit, Pauses } from './pauses.ts';
 import type { Watchdog } from './watchdog.ts';
 
 interface Options {
-  readonly volumeFolders?: VolumeDirectories | undefined;
+  readonly volumeDirectories?: VolumeDirectories | undefined;
   readonly watchdog?: Watchdog | undefined;
   readonly runtime: Runtime;
   readonly clock: Clock;
@@ -33,12 +33,12 @@ export class CellVolumes {
     this.#options = options;
     this.leases = new VolumeLeases(options.clock);
     this.watchdog = options.watchdog;
-    this.pauses = new Pauses({ ...options, folders: options.volumeFolders });
+    this.pauses = new Pauses({ ...options, folders: options.volumeDirectories });
   }
 
   get folders(): VolumeDirectories {
-    const { volumeFolders } = this.#options;
-    if (volumeFolders !== undefined) return volumeFolders;
+    const { volumeDirectories } = this.#options;
+    if (volumeDirectories !== undefined) return volumeDirectories;
     throw new SkepError('InvalidConfig', 'this cell has no place for volumes');
   }
 

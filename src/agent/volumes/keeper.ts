@@ -30,7 +30,7 @@ const measure = { firstMs: 20_000, maxMs: 600_000 } as const;
 const measureShare = 1 / 500;
 const mb = 2 ** 20;
 
-type Ports = Pick<CellOptions, 'hostPaths' | 'volumeFolders'>;
+type Ports = Pick<CellOptions, 'hostPaths' | 'volumeDirectories'>;
 
 interface Options {
   assigned(): Assigned;
@@ -115,9 +115,9 @@ export class VolumeKeeper {
   }
 
   async #pass(): Promise<void> {
-    const { hostPaths, volumeFolders } = this.#ports;
+    const { hostPaths, volumeDirectories } = this.#ports;
     const hostMounts = await hostPaths?.allowed();
-    const volumeDisk = volumeFolders && (await this.#lookAtDisk(volumeFolders));
+    const volumeDisk = volumeDirectories && (await this.#lookAtDisk(volumeDirectories));
     const said = { ...(hostMounts && { hostMounts }), ...(volumeDisk && { volumeDisk }) };
     if (JSON.stringify(said) === JSON.stringify(this.#said)) return;
     this.#said = said;

@@ -17,7 +17,7 @@ async function fixture() {
   const clock = virtualClock();
   const { signal } = new AbortController();
   const runtime = fakeRuntime({ clock });
-  const volumeFolders = fakeVolumeDirectories(clock);
+  const volumeDirectories = fakeVolumeDirectories(clock);
   const owner = { clusterId: 'c', cellId: 'a' as CellId, address: '', arch: 'x64' };
   for (const [index, volumeId] of ['v1', 'v1', 'v2'].entries()) {
     const volumes = [{ volumeId, setId: 's', epoch: 1, isReadOnly: false }];
@@ -43,7 +43,15 @@ async function fixture() {
     },
   };
   const agent = () =>
-    new CellVolumes({ runtime, volumeFolders, watchdog, clock, log: silentLog, signal, owner: () => owner });
+    new CellVolumes({
+      runtime,
+      volumeDirectories,
+      watchdog,
+      clock,
+      log: silentLog,
+      signal,
+      owner: () => owner,
+    });
   const volumes = agent();
   const paused = () =>
     runtime

@@ -18,7 +18,7 @@ async function prepared() {
   await folders.begin({ ...record, id: record.data });
   const runtime = { list: async () => [] } as unknown as Runtime;
   const volumes = new CellVolumes({
-    volumeFolders: folders,
+    volumeDirectories: folders,
     runtime,
     clock,
     log,

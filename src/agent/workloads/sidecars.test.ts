@@ -240,7 +240,7 @@ test('each container gets only its own secrets and signals, and no output shows 
   const world = await fixture(
     { secrets: [{ name: 'db', version: 1 }], sidecars: [{ ...vpn, secrets: own }] },
     {
-      secretFolder: secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir }),
+      secretsDirectory: secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir }),
       images: { vpn: { writes: ['value of db, value of key'] } },
     },
   );

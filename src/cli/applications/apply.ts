@@ -1,4 +1,4 @@
-/** Shows the plan of an application, asks, and applies it. `skep up` and `skep rollback` end here. */
+/** Shows a deployment's plan, asks for confirmation, and deploys. Shared by `skep up` and `skep rollback`. */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
@@ -26,24 +26,24 @@ export interface ApplyFlags extends UntilFlag {
   readonly timeout?: number;
 }
 
-/** The server asks registries, and stores each secret by itself. */
+/** Long, because the server queries registries and writes each secret separately. */
 const applyDeadlineMs = 120_000;
 
 export type ApplyRequest = NonNullable<RouteInput<'planApplication'>['body']>;
 
-/** What the client does besides the server. */
-export interface Besides {
-  /** Adds it to the plan. */
+/** Lets a command add client-side work to a deployment, such as filling volumes. */
+export interface DeployHooks {
+  /** Adds that work to the server's plan. */
   readonly amend: (plan: ApplicationPlan) => ApplicationPlan | Promise<ApplicationPlan>;
-  /** Runs when the operator has agreed, before anything is applied. */
-  readonly agreed: (plan: ApplicationPlan) => Promise<void>;
-  /** `true`: that changes the application, so the server must compare it again. */
+  /** Runs after the user confirms, before the deployment starts. */
+  readonly onConfirmed: (plan: ApplicationPlan) => Promise<void>;
+  /** Set this if `onConfirmed` changes the application, which invalidates the plan. */
   readonly isReplanned?: boolean;
-  /** What is applied then, if that allows more than the plan had. */
+  /** The request to deploy, if it differs from the one that was planned. */
   readonly applied?: (plan: ApplicationPlan) => ApplyRequest;
-  /** Printed after a plan that changes something. */
+  /** Printed after a plan that has changes. */
   readonly remarks?: readonly string[];
-  /** Printed after the plan. */
+  /** Printed after every plan. */
   readonly lines?: readonly string[];
 }
 
@@ -53,63 +53,83 @@ export async function planAndApply(
   name: string,
   request: ApplyRequest,
   flags: ApplyFlags,
-  besides?: Besides,
+  hooks?: DeployHooks,
 ): Promise<number> {
-  const params = { name };
-  const waiting = {
-    detach: flags.detach === true,
-    timeout: flags.timeout ?? applyTimeoutMs,
-    // A take-over must know the end, because it brings the old services back after a failure.
-    skipsWatch: flags.takeOver !== true && skipsWatch(cli, flags),
-  };
-  const planned = (body: ApplyRequest) =>
-    askPlan(cli, (limits) => cli.client.call('planApplication', { params, body }, limits));
-  const first = await planned(request).catch((error: unknown) => refuseOlderServer(cli, error));
-  const plan = (await besides?.amend(first)) ?? first;
-  const lines = plan.hasChanges
-    ? [
-        ...applicationPlanLines(plan, cli.paint).map(painted),
-        ...(besides?.remarks ?? []),
-        ...(besides?.lines ?? []),
-      ]
-    : [
-        `${name} runs this already: there is nothing to do.`,
-        ...warningLines(plan, cli.paint).map(painted),
-        ...(besides?.lines ?? []),
-      ];
+  const options = waitOptions(cli, flags);
+  const serverPlan = await fetchPlan(cli, name, request).catch((error: unknown) =>
+    refuseOlderServer(cli, error),
+  );
+  const plan = (await hooks?.amend(serverPlan)) ?? serverPlan;
+
+  const lines = formatPlan(cli, plan, hooks);
   if (flags.plan === true) {
     if (isData(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
     return plan.hasChanges ? exitCodes.changes : exitCodes.done;
   }
   for (const line of lines) cli.note(line);
-  // A take-over hands the ports over later.
+
+  // Success includes working ports and routes, except with --take-over, which switches them later.
   const inForce = async (): Promise<number> =>
-    waiting.detach || flags.takeOver === true ? exitCodes.done : await applicationInForce(cli, plan);
-  const unchanged = async (): Promise<number> => {
-    const { apply } = (await applicationIfAny(cli, name)) ?? {};
-    // The cluster still watches the last change, which may fail yet.
-    if (apply && apply.endedAt === undefined)
-      return await followApply(cli, name, apply.id, { ...waiting, inForce });
-    const code = await untilHealthy(cli, name, waiting, touchedBy(request));
-    return code === exitCodes.done ? await inForce() : code;
-  };
-  if (!plan.hasChanges) return await unchanged();
+    options.detach || flags.takeOver === true ? exitCodes.done : await applicationInForce(cli, plan);
+  const wait = { ...options, inForce };
+  if (!plan.hasChanges) return await waitForCurrentRevision(cli, name, request, wait);
+
   await askAboutPlan(cli, plan, flags);
-  await besides?.agreed(plan);
-  const applied = besides?.applied?.(plan) ?? request;
-  const { basis } = besides?.isReplanned === true ? await planned(applied) : plan;
-  const body = { ...applied, basis, message: flags.message };
+  await hooks?.onConfirmed(plan);
+
+  // The server rejects the deployment if the cluster no longer matches the plan's `basis`.
+  const finalRequest = hooks?.applied?.(plan) ?? request;
+  const { basis } = hooks?.isReplanned === true ? await fetchPlan(cli, name, finalRequest) : plan;
+  const body = { ...finalRequest, basis, message: flags.message };
   const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
-    cli.client.call('applyApplication', { params, body }, { signal, deadlineMs: applyDeadlineMs }),
+    cli.client.call('applyApplication', { params: { name }, body }, { signal, deadlineMs: applyDeadlineMs }),
   );
-  const reloading = plan.services.flatMap((one) => (one.reloads === undefined ? [] : one.name));
-  return await (id === undefined
-    ? unchanged()
-    : followApply(cli, name, id, { ...waiting, inForce, reloading }));
+  if (id === undefined) return await waitForCurrentRevision(cli, name, request, wait);
+
+  const reloading = plan.services.flatMap((service) => (service.reloads === undefined ? [] : service.name));
+  return await followApply(cli, name, id, { ...wait, reloading });
 }
 
-/** The services that the apply does not leave alone. `only` has all that the named ones depend on. */
+const fetchPlan = (cli: Cli, name: string, body: ApplyRequest): Promise<ApplicationPlan> =>
+  askPlan(cli, (limits) => cli.client.call('planApplication', { params: { name }, body }, limits));
+
+function formatPlan(
+  { paint }: Cli,
+  plan: ApplicationPlan,
+  { remarks = [], lines = [] }: Partial<DeployHooks> = {},
+) {
+  if (plan.hasChanges) return [...applicationPlanLines(plan, paint).map(painted), ...remarks, ...lines];
+  return [
+    `${plan.name} runs this already: there is nothing to do.`,
+    ...warningLines(plan, paint).map(painted),
+    ...lines,
+  ];
+}
+
+const waitOptions = (cli: Cli, flags: ApplyFlags) => ({
+  detach: flags.detach === true,
+  timeout: flags.timeout ?? applyTimeoutMs,
+  // --take-over waits out the monitoring period, because it restarts the old services after a failure.
+  skipsWatch: flags.takeOver !== true && skipsWatch(cli, flags),
+});
+
+/** Even with nothing to change, the command only succeeds if the application is healthy. */
+async function waitForCurrentRevision(
+  cli: Cli,
+  name: string,
+  request: ApplyRequest,
+  wait: ReturnType<typeof waitOptions> & { inForce(): Promise<number> },
+): Promise<number> {
+  // The previous deployment can still fail while it is being monitored.
+  const { apply } = (await applicationIfAny(cli, name)) ?? {};
+  if (apply && apply.endedAt === undefined) return await followApply(cli, name, apply.id, wait);
+
+  const code = await untilHealthy(cli, name, wait, touchedBy(request));
+  return code === exitCodes.done ? await wait.inForce() : code;
+}
+
+/** The services being deployed. `only` already includes their dependencies. */
 const touchedBy = ({ spec, only }: ApplyRequest) => only ?? spec?.services.map(({ name }) => name);
 
 async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {

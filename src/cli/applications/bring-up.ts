@@ -1,4 +1,4 @@
-/** Builds, plans and applies what `skep up` has read. */
+/** The main path of `skep up`: builds the images of a loaded Compose project, then plans and deploys it. */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -13,7 +13,7 @@ import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type RehearseFlags, rehearseRequest } from '../rehearsals/rehearse.ts';
 import { type SnapshotFlag, waiverOf } from '../updates/snapshot-flag.ts';
-import { type ApplyFlags, type Besides, planAndApply } from './apply.ts';
+import { type ApplyFlags, type DeployHooks, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
 import { printFindings } from './check.ts';
@@ -22,7 +22,7 @@ import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
 import { defaultLines, missingSettings } from './plan-end.ts';
 import { takeOver } from './take-over.ts';
-import { warnOfOld } from './take-over-facts.ts';
+import { type Move, warnOfOld } from './take-over-facts.ts';
 
 export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
   readonly rehearse?: boolean;
@@ -33,66 +33,76 @@ export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
 }
 
 /** Returns the exit status. */
-export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<number> {
-  const loaded = narrowed(whole);
-  printFindings(cli, loaded.findings);
-  const { reading } = loaded;
-  if (loaded.spec === undefined || reading === undefined)
+export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promise<number> {
+  const selected = selectServices(project);
+  printFindings(cli, selected.findings);
+
+  // Reject invalid input before the build, which can take minutes.
+  const { reading } = selected;
+  if (selected.spec === undefined || reading === undefined)
     throw new SkepError('InvalidRequest', 'nothing was changed, because of what is refused above');
-  const only = loaded.only?.map(({ name }) => name);
+  const only = selected.only?.map(({ name }) => name);
   if (only !== undefined && flags.takeOver === true)
     throw new SkepError('InvalidRequest', '--take-over takes a whole application', {
       field: '--take-over',
       hint: 'leave the names of services out',
     });
-  const keep = only === undefined ? await keptByProfile(cli, reading) : undefined;
-  const filling = { spec: loaded.spec, fills: loaded.fills };
+  const uploads = { spec: selected.spec, fills: selected.fills };
   const refill = [...(flags.refill ?? [])];
-  refuseUnknownRefill(filling, refill);
-  const { spec, warnings, missing } = await buildImages(cli, loaded, flags, whole.builds);
-  const empty = flags.empty?.map((typed) => volumeNamed(typed, reading, spec));
-  const wish = {
-    spec,
-    only,
-    keep,
-    pull: flags.pull,
-    refill,
-    adopt: choicesOf(flags.adopt),
-    empty,
-    ...waiverOf(flags),
-  };
+  refuseUnknownRefill(uploads, refill);
+  const adopt = parseAdoptFlags(flags.adopt);
+
+  // Build the images, and assemble the request.
+  const keep = only === undefined ? await keptByProfile(cli, reading) : undefined;
+  const { spec, warnings, missing } = await buildImages(cli, selected, flags, project.builds);
+  const empty = flags.empty?.map((name) => volumeNamed(name, reading, spec));
+  const request = { spec, only, keep, pull: flags.pull, refill, adopt, empty, ...waiverOf(flags) };
+
   if (flags.rehearse === true) {
     for (const warning of warnings) cli.warn(`Warning: ${warning}`);
-    return await rehearseRequest(cli, spec.name, wish, flags);
+    return await rehearseRequest(cli, spec.name, request, flags);
   }
-  const backups = await dueBackups(cli, spec.name, loaded.backups);
-  const besides: Besides = {
+
+  // Builds, uploads and backup settings are the client's work, so the server's plan does not include them.
+  const backups = await dueBackups(cli, spec.name, selected.backups);
+  const hooks: DeployHooks = {
     amend: (plan) => withBackups(withBuilds(plan, warnings, missing), backups),
-    async agreed(plan) {
-      // The apply notes which state of the directory each volume has got.
-      for (const name of await fillVolumes(cli, filling, plan)) if (!refill.includes(name)) refill.push(name);
+    async onConfirmed(plan) {
+      // Listing a volume in `refill` makes the server record which version of the directory it holds.
+      for (const name of await fillVolumes(cli, uploads, plan)) if (!refill.includes(name)) refill.push(name);
     },
     remarks: defaultLines(reading.project, spec),
     lines: await missingSettings(cli, reading.project, spec),
   };
-  const move = { project: reading.project, wish, flags, besides };
-  if (flags.takeOver !== true) await warnOfOld(cli, move);
-  const apply = (sent: typeof wish): Promise<number> =>
-    flags.takeOver === true
-      ? takeOver(cli, { ...move, wish: sent })
-      : planAndApply(cli, spec.name, sent, flags, besides);
-  const applying = apply(wish).catch((error: unknown) => {
-    if (!isFromOlderServer(error)) throw error;
-    cli.warn(`Warning: ${heldBackText('the server')}`);
-    return apply({ ...wish, spec: withoutDockerDefaults(spec) });
-  });
-  const code = await applying.catch((error: unknown) => {
-    throw withNetworkLine(error, reading, spec);
-  });
+
+  const code = await deploy(cli, { project: reading.project, request, flags, hooks }).catch(
+    (error: unknown) => {
+      throw withNetworkLine(error, reading, spec);
+    },
+  );
   return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
 }
 
-/** The server compares only names. To build an image that no cell has is a change too. */
+/** Deploys the application, or migrates it from Swarm or Compose. Retries without the fields that an older server rejects. */
+async function deploy(cli: Cli, deployment: Move): Promise<number> {
+  const { request, flags, hooks } = deployment;
+  const send = (spec: ApplicationSpec): Promise<number> =>
+    flags.takeOver === true
+      ? takeOver(cli, { ...deployment, request: { ...request, spec } })
+      : planAndApply(cli, spec.name, { ...request, spec }, flags, hooks);
+
+  if (flags.takeOver !== true) await warnOfOld(cli, deployment);
+
+  try {
+    return await send(request.spec);
+  } catch (error) {
+    if (!isFromOlderServer(error)) throw error;
+    cli.warn(`Warning: ${heldBackText('the server')}`);
+    return await send(withoutDockerDefaults(request.spec));
+  }
+}
+
+/** The server only compares image names, but rebuilding an image that no cell has is a change too. */
 function withBuilds(
   plan: ApplicationPlan,
   warnings: readonly string[],
@@ -108,8 +118,8 @@ function withBuilds(
   };
 }
 
-/** Nothing is built, filled or set up for the services that stay as they are. */
-function narrowed(loaded: Loaded): Loaded {
+/** With `skep up SERVICE...`, drops the builds, uploads and backup settings of all other services. */
+function selectServices(loaded: Loaded): Loaded {
   const { only, builds, fills, backups = [] } = loaded;
   if (only === undefined) return loaded;
   const mounted = only.flatMap(({ lrp }) => volumeMounts(lrp).map(({ volume }) => volume));
@@ -128,7 +138,7 @@ function narrowed(loaded: Loaded): Loaded {
   };
 }
 
-/** As under Compose, a service continues when its profile is off. Undefined: none does, so an older server is enough. */
+/** As in Compose, services of inactive profiles keep running. Undefined if there are none, which older servers accept. */
 async function keptByProfile(cli: Cli, { project, inactive }: Reading): Promise<string[] | undefined> {
   const view = inactive.length === 0 ? undefined : await applicationIfAny(cli, project.name);
   const kept =
@@ -138,19 +148,19 @@ async function keptByProfile(cli: Cli, { project, inactive }: Reading): Promise<
   return some(kept.map(({ name }) => name));
 }
 
-/** Such a server refuses the plan, so nothing has changed yet. */
+/** An older server rejects these fields while planning, so it is safe to retry. */
 const isFromOlderServer = (error: unknown): boolean =>
   error instanceof SkepError &&
   /^spec\.services\.\d+\.lrp\.(dockerDefaults|noRestart)$/.test(error.field ?? '');
 
-/** A volume with a `name:` has that name in the cluster, but people also type its key. */
+/** Accepts a volume's key in the Compose file as well as its `name:`. */
 function volumeNamed(typed: string, { project }: Reading, { volumes }: ApplicationSpec): string {
   const dockerName = project.volumes?.[typed]?.name;
   if (dockerName === undefined || volumes.some(({ name }) => name === typed)) return typed;
   return volumes.find(({ adopt }) => adopt === dockerName)?.name ?? typed;
 }
 
-function choicesOf(texts: readonly string[] | undefined): Record<string, CellId> | undefined {
+function parseAdoptFlags(texts: readonly string[] | undefined): Record<string, CellId> | undefined {
   const pairs = texts?.map((text) => {
     const [, volume, cell] = /^([^=]+)=([^=]+)$/.exec(text) ?? [];
     if (volume !== undefined) return [volume, cell as CellId] as const;
@@ -162,7 +172,7 @@ function choicesOf(texts: readonly string[] | undefined): Record<string, CellId>
   return pairs && Object.fromEntries(pairs);
 }
 
-/** Only the cluster knows its networks, and only this side knows the line. */
+/** Adds the file and line to the server's error about an unknown external network. */
 function withNetworkLine(error: unknown, { project, sources }: Reading, spec: ApplicationSpec): unknown {
   if (!(error instanceof SkepError)) return error;
   const name = spec.externalNetworks.find((_name, at) => error.field === `spec.externalNetworks.${at}`);

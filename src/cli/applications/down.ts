@@ -47,7 +47,7 @@ export function downCommand(host: Host): Command {
   withFollowFlags(command)
     .details(manual)
     .action((name: string | undefined, flags: Flags) =>
-      runCli(host, command, async (cli) => await down(cli, await nameOf(cli, name), flags)),
+      runCli(host, command, async (cli) => await takeDown(cli, await nameOf(cli, name), flags)),
     );
   return withGlobals(command);
 }
@@ -63,7 +63,7 @@ async function nameOf(cli: Cli, name = '.'): Promise<string> {
   });
 }
 
-async function down(
+async function takeDown(
   cli: Cli,
   name: string,
   { plan, forget = false, detach = false, timeout = applyTimeoutMs }: Flags,

@@ -11,7 +11,7 @@ import { formatAge } from '../core/format.ts';
 import type { PolicyFlags } from '../updates/policy-flags.ts';
 import { waiverOf } from '../updates/snapshot-flag.ts';
 import { planAndApply } from './apply.ts';
-import { withData } from './undo.ts';
+import { prepareDataRollback } from './undo.ts';
 
 export async function printRevisions(
   cli: Cli,
@@ -94,6 +94,6 @@ export async function rollBackApplication(
     `Revision ${target.number} is ${formatAge(target.at, cli.io.clock.now())} old, by ${target.by}${said}.`,
   );
   if (target.text !== undefined) cli.warn(`It failed before: ${target.text}`);
-  const besides = flags.data === true ? await withData(cli, view, target) : undefined;
-  return await planAndApply(cli, name, { to: target.number, ...waiverOf(flags) }, flags, besides);
+  const hooks = flags.data === true ? await prepareDataRollback(cli, view, target) : undefined;
+  return await planAndApply(cli, name, { to: target.number, ...waiverOf(flags) }, flags, hooks);
 }

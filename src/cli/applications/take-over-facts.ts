@@ -7,7 +7,7 @@ import { refuseUnseenData, type TakeOverFacts, titleOf } from '../../compose/tak
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
 import { ifAllowed } from '../lookup.ts';
-import type { ApplyFlags, ApplyRequest, Besides } from './apply.ts';
+import type { ApplyFlags, ApplyRequest, DeployHooks } from './apply.ts';
 import { applicationIfAny } from './find.ts';
 import { OldServices } from './old-services.ts';
 
@@ -17,9 +17,9 @@ export const surveyDeadlineMs = 30_000;
 
 export interface Move {
   readonly project: Project;
-  readonly wish: ApplyRequest & { readonly spec: ApplicationSpec };
+  readonly request: ApplyRequest & { readonly spec: ApplicationSpec };
   readonly flags: ApplyFlags;
-  readonly besides: Besides;
+  readonly hooks: DeployHooks;
 }
 
 export function surveyOf({ client, signal }: Cli, { volumes }: ApplicationSpec) {
@@ -29,10 +29,10 @@ export function surveyOf({ client, signal }: Cli, { volumes }: ApplicationSpec) 
 
 export async function gatherTakeOverFacts(
   cli: Cli,
-  { wish, flags }: Move,
+  { request, flags }: Move,
   found: Awaited<ReturnType<OldServices['look']>>,
 ) {
-  const { spec, empty = [] } = wish;
+  const { spec, empty = [] } = request;
   const { rows: volumes } = await cli.client.call(
     'listVolumes',
     { query: { domain: spec.name } },
@@ -62,7 +62,7 @@ export async function gatherTakeOverFacts(
 
 /** For `skep up` without the flag. A machine without Docker has nothing to say. */
 export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
-  const { spec } = move.wish;
+  const { spec } = move.request;
   const late = () => new SkepError('Timeout', 'the engine does not answer');
   const found = await withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
     new OldServices({ ...cli, signal }, move.project, spec).look(),

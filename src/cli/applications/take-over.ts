@@ -50,15 +50,15 @@ const portMs = 45_000;
 
 /** Returns the exit status. */
 export async function takeOver(cli: Cli, move: Move): Promise<number> {
-  const { project, wish, flags } = move;
-  const { name } = wish.spec;
+  const { project, request, flags } = move;
+  const { name } = request.spec;
   if (flags.detach === true)
     throw new SkepError(
       'InvalidRequest',
       '--take-over cannot return at once, because this command stops the old services',
       { field: '--detach', hint: 'leave --detach out' },
     );
-  const olds = new OldServices(cli, project, wish.spec);
+  const olds = new OldServices(cli, project, request.spec);
   const found = await olds.look();
   if (found.elsewhere !== undefined) throw found.elsewhere;
   if (found.own.length === 0)
@@ -157,14 +157,14 @@ class TakeOver {
 
   /** The plan lacks the ports that old services hold, because the cluster would refuse them. */
   async #startNew(): Promise<number> {
-    const { wish, flags, besides } = this.#move;
+    const { request, flags, hooks } = this.#move;
     const [cli, scene, spec] = [this.#cli, this.#scene, this.#spec];
     // While an old service ran, its directory had the newest data.
     const mounted = this.#up('first').flatMap((old) => allMounts(serviceFor(spec, old)?.lrp ?? {}));
     const refill = spec.volumes.flatMap(({ name, fill }) =>
       fill && mounted.some((one) => one.kind === 'volume' && one.volume === name) ? name : [],
     );
-    const planned = () => ({ ...wish, refill: [...(wish.refill ?? []), ...refill] });
+    const planned = () => ({ ...request, refill: [...(request.refill ?? []), ...refill] });
     // Once the old container has stopped, nothing shows which of several Docker volumes it had.
     const applied = ({ volumes }: ApplicationPlan): ApplyRequest => ({
       ...planned(),
@@ -177,23 +177,23 @@ class TakeOver {
     let watching: Promise<void> = Promise.resolve();
     const amend = async (plan: ApplicationPlan): Promise<ApplicationPlan> => {
       refuseTakeOver(scene, plan);
-      const amended = await besides.amend(plan);
+      const amended = await hooks.amend(plan);
       return { ...amended, hasChanges: amended.hasChanges || scene.own.some(({ isUp }) => isUp) };
     };
-    const agreed = async (plan: ApplicationPlan): Promise<void> => {
+    const onConfirmed = async (plan: ApplicationPlan): Promise<void> => {
       this.hasBegun = true;
       await this.#olds.stop(this.#up('first'));
-      await besides.agreed(plan);
+      await hooks.onConfirmed(plan);
       await this.#untilFree(applied(plan), this.#up('first'));
       watching = this.#stopAwaited(AbortSignal.any([cli.signal, ended.signal]));
     };
     const shown = { ...planned(), spec: withoutPorts(spec, this.#up('first', 'port')) };
-    const lines = [...takeOverLines(scene), ...(besides.lines ?? [])];
+    const lines = [...takeOverLines(scene), ...(hooks.lines ?? [])];
     try {
       return await planAndApply(cli, spec.name, shown, flags, {
-        ...besides,
+        ...hooks,
         amend,
-        agreed,
+        onConfirmed,
         lines,
         applied,
         isReplanned: true,
@@ -284,8 +284,8 @@ class TakeOver {
     stopped: readonly Old[],
     cli: Cli,
   ): Promise<number> {
-    const { wish, flags } = this.#move;
-    const [params, body] = [{ name: spec.name }, { ...wish, refill: [], pull: false, spec }];
+    const { request, flags } = this.#move;
+    const [params, body] = [{ name: spec.name }, { ...request, refill: [], pull: false, spec }];
     const limits = { signal: cli.signal, deadlineMs: surveyDeadlineMs };
     await this.#untilFree(body, stopped, cli);
     const { basis } = await cli.client.call('planApplication', { params, body }, limits);

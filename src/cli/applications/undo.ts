@@ -11,14 +11,18 @@ import type { Cli } from '../cli.ts';
 import { follow } from '../follow.ts';
 import { listLrps } from '../lookup.ts';
 import { carryOutUndo } from '../volumes/undo.ts';
-import type { Besides } from './apply.ts';
+import type { DeployHooks } from './apply.ts';
 
 const returned = ({ volumes }: UndoPlan) =>
   volumes.flatMap(({ name, snapshot }) => (snapshot ? [{ name, at: snapshot.at }] : []));
 const timeOf = (undo: UndoPlan): number => Math.min(...returned(undo).map(({ at }) => at));
 
 /** Throws when no data could return. */
-export async function withData(cli: Cli, view: ApplicationView, target: RevisionFacts): Promise<Besides> {
+export async function prepareDataRollback(
+  cli: Cli,
+  view: ApplicationView,
+  target: RevisionFacts,
+): Promise<DeployHooks> {
   const undos = await undosOf(cli, view, target);
   if (undos.length === 0) {
     throw new SkepError(
@@ -60,7 +64,7 @@ export async function withData(cli: Cli, view: ApplicationView, target: Revision
           : [`These stop before the data returns: ${othersOf(plan).join(', ')}`]),
       ],
     }),
-    async agreed(plan) {
+    async onConfirmed(plan) {
       cli.warn(`If this is interrupted, repeat it: skep rollback --app ${view.name} ${target.number} --data`);
       await remove(cli, view.name, othersOf(plan));
       for (const undo of undos) await carryOutUndo(cli, undo);

@@ -84,11 +84,11 @@ export function settingsCommand(host: Host): Command {
     .argument('[settings...]', 'NAME=VALUE')
     .details(settingsManual)
     .plannable()
-    .action((changes: string[]) => runCli(host, command, (cli) => settings(cli, changes)));
+    .action((changes: string[]) => runCli(host, command, (cli) => showOrChangeSettings(cli, changes)));
   return withGlobals(command);
 }
 
-async function settings(cli: Cli, changes: readonly string[]): Promise<undefined> {
+async function showOrChangeSettings(cli: Cli, changes: readonly string[]): Promise<undefined> {
   const { client, signal } = cli;
   const body = Object.fromEntries(changes.map(parseChange));
   const now =

@@ -103,7 +103,7 @@ class Stage {
     if (type === 'symlink') await symlink(linkname ?? '', path);
     else if (type === 'link') await this.#link(name, linkname ?? '', path);
     else if (type !== 'file' && type !== 'contiguous-file') return tally.leaveOut(name);
-    await this.#describe(path, header);
+    await this.#applyMetadata(path, header);
     tally.files += 1;
   }
 
@@ -143,7 +143,10 @@ class Stage {
     await link(first, path);
   }
 
-  async #describe(path: string, { type, mode = 0, uid = 0, gid = 0, mtime, pax }: TarHeader): Promise<void> {
+  async #applyMetadata(
+    path: string,
+    { type, mode = 0, uid = 0, gid = 0, mtime, pax }: TarHeader,
+  ): Promise<void> {
     const { keepsOwners } = this.#unpacking;
     if (keepsOwners) await lchown(path, Number(pax?.['uid'] ?? uid), Number(pax?.['gid'] ?? gid));
     if (type !== 'symlink') await chmod(path, mode & (keepsOwners ? 0o7777 : 0o1777));
@@ -159,7 +162,7 @@ class Stage {
       // Last, because a directory without the right to write can be neither filled nor moved.
       for (const [relative, header] of [...this.#directories].reverse()) {
         const isOwn = relative !== '.' || this.#unpacking.name !== '';
-        if (header !== undefined && isOwn) await this.#describe(join(target, relative), header);
+        if (header !== undefined && isOwn) await this.#applyMetadata(join(target, relative), header);
       }
     } catch (error) {
       throw new SkepError('ResourceConflict', messageOf(error), {

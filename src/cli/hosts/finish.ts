@@ -5,7 +5,7 @@ import type { HostPlan } from './core/plan.ts';
 import { patiently } from './install.ts';
 import { rememberLogins } from './logins.ts';
 import { statusOf } from './members.ts';
-import { saveContext, whyUnusable } from './save-context.ts';
+import { saveAndTestContext, saveContext } from './save-context.ts';
 import type { Remote } from './ssh.ts';
 
 /** Returns whether commands reach the cluster from here. */
@@ -27,7 +27,7 @@ export async function finish(
       : undefined;
   if (local?.clusterId === status.clusterId) return true;
   const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName, done));
-  const why = await whyUnusable(cli, saved, server, status);
+  const why = await saveAndTestContext(cli, saved, server, status);
   if (why === undefined) return true;
   cli.warn(`skep: the cluster runs, but the context ${saved.name} does not work from here: ${why}`);
   cli.warn(

@@ -67,7 +67,7 @@ export const firewallScriptOf = ({ files }: Program): string => textOf(files, 'p
 export async function ownProgram(cli: Cli): Promise<Program> {
   if (isBuilt) return programOf(await filesIn(import.meta.dirname));
   cli.note('Building Skep from this checkout…');
-  return await inScratch(async (scratch) => {
+  return await runInTempDirectory(async (scratch) => {
     const out = join(scratch, 'dist');
     await runTool(cli, process.execPath, [join(top, 'scripts/build.ts'), '--out', out], top);
     const files = await filesIn(out);
@@ -142,7 +142,7 @@ async function fromNpm(cli: Cli, name: string, version: string, file: string): P
     if (manifest.includes(`"${version}"`) && existsSync(join(folder, file)))
       return await readFile(join(folder, file));
   }
-  return await inScratch(async (scratch) => {
+  return await runInTempDirectory(async (scratch) => {
     await runTool(
       cli,
       'npm',
@@ -191,7 +191,7 @@ async function filesIn(folder: string): Promise<Files> {
   return files;
 }
 
-export async function inScratch<T>(work: (folder: string) => Promise<T>): Promise<T> {
+export async function runInTempDirectory<T>(work: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-'));
   try {
     return await work(folder);

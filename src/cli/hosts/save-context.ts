@@ -112,7 +112,7 @@ async function addUser({ io }: Cli, server: Remote): Promise<string> {
 }
 
 /** Where the servers cannot be reached directly, it makes the context go through ssh. Undefined: the context works. */
-export async function whyUnusable(
+export async function saveAndTestContext(
   cli: Cli,
   { name, context, missesServer }: Saved,
   server: Remote,

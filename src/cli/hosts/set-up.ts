@@ -45,7 +45,7 @@ export async function setUp(
   await openFirewalls(cli, visits, survey);
   const founder = plan.hosts.find(({ action }) => action === 'found');
   const key =
-    founder === undefined ? cluster?.key : await foundersKey(await visits.visit(founder.destination));
+    founder === undefined ? cluster?.key : await ensureReleaseKey(await visits.visit(founder.destination));
   const releases = await releasesOf(cli, survey, key);
   const names = plan.hosts.map(({ name }) => name);
   const progress = hostProgress(cli, names);
@@ -122,7 +122,7 @@ function notFounded(): never {
 }
 
 /** The key is on the founder before anything pins it. A run that was cut has left one, and its uploads fit only that. */
-async function foundersKey(founder: Visited): Promise<KeyObject> {
+async function ensureReleaseKey(founder: Visited): Promise<KeyObject> {
   const kept = await readKey(founder);
   if (kept?.asymmetricKeyType === 'ed25519' && founder.facts.pinned === '') return kept;
   const { privateKey } = generateKeyPairSync('ed25519');

@@ -27,7 +27,7 @@ export type GatewayIo = Pick<Io, 'env' | 'clock'>;
 const ownBelievedMs = 5_000;
 
 /** Whoever can reach a socket there can use its login. */
-function privateFolder({ env }: GatewayIo): string {
+function createPrivateDirectory({ env }: GatewayIo): string {
   const uid = process.getuid?.();
   const folder = join(env['TMPDIR'] || '/tmp', `skep-ssh-${uid}`);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -52,7 +52,7 @@ export class Gateway {
     this.login = login;
     // The path of a socket has room for about 100 bytes.
     const name = createHash('sha256').update(`${clusterId} ${login}`).digest('hex').slice(0, 12);
-    this.#socket = join(privateFolder(io), name);
+    this.#socket = join(createPrivateDirectory(io), name);
     this.#relayMark = `${this.#socket}.relay`;
   }
 

@@ -59,7 +59,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const target = checkedTarget('TARGET', text);
   const { backup: old } = await client.call('getClusterBackup', {}, { signal: cli.signal });
   const isOther = old === undefined || targetKey(old.target) !== targetKey(target);
-  const files = await loginFiles(cli, target, flags, isOther);
+  const files = await prepareCredentialFiles(cli, target, flags, isOther);
   const place = { target, ...keysOf(cli, target, files, isOther) };
   const { plan, entered } = await requestPlan(cli, place, flags);
   const { schedule, keep, takeOver, pauseLimit: pauseLimitMs } = flags;
@@ -102,7 +102,12 @@ async function requestPlan(cli: Cli, place: RouteInput<'planClusterBackup'>['bod
   return { plan: await request({ ...place, keep, passphrase: entered }), entered };
 }
 
-async function loginFiles(cli: Cli, text: string, flags: KeyFlags, isOther: boolean): Promise<KeyFlags> {
+async function prepareCredentialFiles(
+  cli: Cli,
+  text: string,
+  flags: KeyFlags,
+  isOther: boolean,
+): Promise<KeyFlags> {
   const target = parseTarget(text);
   const given = [flags.sshKey, flags.hostKey].filter((file) => file !== undefined).length;
   if (target?.kind !== 'sftp' || given === 2 || (given === 0 && !isOther)) return flags;

@@ -13,7 +13,7 @@ import { systemClock } from '../../base/node/system-clock.ts';
 import { wsDial } from '../../base/node/ws-socket.ts';
 import { createClient } from '../../client/client.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { type LocalAgent, type LocalCluster, localCluster } from './local-cluster.ts';
+import { createLocalCluster, type LocalAgent, type LocalCluster } from './local-cluster.ts';
 
 export interface DevOptions {
   readonly cells: number;
@@ -30,7 +30,7 @@ export async function runDev(options: DevOptions): Promise<number> {
   const stop = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => askToStop(stop));
   const folder = mkdtempSync(join(tmpdir(), 'skep-dev-'));
-  const cluster = localCluster({
+  const cluster = createLocalCluster({
     folder,
     cells: options.cells,
     servers: options.servers,

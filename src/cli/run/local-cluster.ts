@@ -55,7 +55,7 @@ export interface LocalCluster {
   stop(graceMs: number): Promise<void>;
 }
 
-export function localCluster(options: LocalClusterOptions): LocalCluster {
+export function createLocalCluster(options: LocalClusterOptions): LocalCluster {
   const agents = Array.from({ length: options.cells }, (_, index) => layOut(options, index));
   const first = agents[0];
   if (first === undefined) throw new SkepError('InvalidRequest', 'a cluster needs at least one cell');

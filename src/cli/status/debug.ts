@@ -50,7 +50,7 @@ async function state(cli: Cli, path: string | undefined): Promise<undefined> {
   const read = { records: 0, revision: 0 };
   await whileAnswering(cli, 'Reading the state', async ({ signal }) => {
     const lines = pages(cli, read, signal);
-    if (path !== undefined) return await intoNewFile(path, lines);
+    if (path !== undefined) return await writeNewFile(path, lines);
     for await (const line of lines) if (!io.stdout.write(line)) await drained(io, signal);
   });
   cli.note(`${read.records} records of revision ${read.revision}, with the environments of LRPs`);
@@ -58,7 +58,7 @@ async function state(cli: Cli, path: string | undefined): Promise<undefined> {
 }
 
 /** Only the owner may read it, and it never replaces a file. */
-async function intoNewFile(path: string, lines: AsyncIterable<string>): Promise<void> {
+async function writeNewFile(path: string, lines: AsyncIterable<string>): Promise<void> {
   try {
     await writeDurably(path, lines, { isNew: true });
   } catch (error) {

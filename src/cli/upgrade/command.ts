@@ -129,8 +129,8 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
         etcd: etcdUpgrade,
       });
     if (files.length > 0 || action === 'rollback') return await send(files);
-    const { withOwnRelease } = await import('./own-release.ts');
-    return await withOwnRelease(cli, { via, etcd, etcdMinor }, send);
+    const { runWithOwnRelease } = await import('./own-release.ts');
+    return await runWithOwnRelease(cli, { via, etcd, etcdMinor }, send);
   }
   if (files.length === 0)
     throw new SkepError('InvalidRequest', '--local needs a release file', { field: 'FILE' });

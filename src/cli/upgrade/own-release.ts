@@ -20,7 +20,13 @@ import {
   type Visits,
   withVisits,
 } from '../hosts/members.ts';
-import { type Etcd, inScratch, makeRelease, ownProgram, type ReleaseOptions } from '../hosts/release.ts';
+import {
+  type Etcd,
+  makeRelease,
+  ownProgram,
+  type ReleaseOptions,
+  runInTempDirectory,
+} from '../hosts/release.ts';
 import { forHosts } from '../hosts/survey.ts';
 import type { EtcdUpgrade } from './cluster.ts';
 import { backUpServers, pendingServers, refuseOverrides } from './etcd-upgrade.ts';
@@ -40,7 +46,7 @@ export interface OwnRelease {
 }
 
 /** The files last as long as `work`. There are none when every host has this version, and keeps its etcd. */
-export async function withOwnRelease<T>(
+export async function runWithOwnRelease<T>(
   cli: Cli,
   { via, etcd, etcdMinor }: OwnRelease,
   work: (files: readonly ReleaseFile[], etcd?: EtcdUpgrade) => Promise<T>,
@@ -80,7 +86,7 @@ export async function withOwnRelease<T>(
       (name) => hosts.find(({ facts }) => facts.name === name) ?? [],
     );
     const minor = step && { ...step, backUp: () => backUpServers(cli, backupHosts, step.target) };
-    return await inScratch(async (folder) => {
+    return await runInTempDirectory(async (folder) => {
       const files = await packReleases(cli, folder, etcds, { key, permitsEtcdUpgrade: step !== undefined });
       return await work(files, etcd.length > 0 ? { versions, minor } : undefined);
     });

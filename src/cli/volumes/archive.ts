@@ -105,13 +105,13 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
       close();
     }
   }
-  if (file !== '-') await intoFile(archive(), file);
+  if (file !== '-') await writeArchive(archive(), file);
   else for await (const chunk of archive()) await written(cli, chunk);
   cli.note(`Exported ${volumeText(query)}: ${sizeText(bytes)}.`);
 }
 
 /** The file gets its name only when it is complete. */
-async function intoFile(data: AsyncIterable<Uint8Array>, file: string): Promise<void> {
+async function writeArchive(data: AsyncIterable<Uint8Array>, file: string): Promise<void> {
   try {
     // It opens the file first, so nothing is paused for a file that cannot be written.
     await writeDurably(file, data, { draft: `${file}.${process.pid}.part` });

@@ -39,12 +39,12 @@ export function volumeKeptCommand(host: Host): Command {
     .details(manual)
     .plannable()
     .action((id: string | undefined, flags: Flags) =>
-      runCli(host, command, (cli) => kept(cli, id ?? '', flags)),
+      runCli(host, command, (cli) => manageKeptData(cli, id ?? '', flags)),
     );
   return withGlobals(command);
 }
 
-async function kept(cli: Cli, id: string, { to, rm }: Flags): Promise<undefined> {
+async function manageKeptData(cli: Cli, id: string, { to, rm }: Flags): Promise<undefined> {
   const { client, signal } = cli;
   const { rows: all, silent } = await client.call('listKeptData', {}, { signal });
   for (const { cellId, why } of silent) cli.warn(`${cellId} did not say what it keeps: ${why}`);

@@ -59,11 +59,11 @@ export class Draft {
   /** Declares it under a key that no other has, and returns the key. */
   declare(section: 'networks' | 'volumes' | 'secrets' | 'configs', name: string, fields: Data): string {
     const all = this.sections[section];
-    const request =
+    const baseKey =
       keyIn(this.stack, name)
         .replace(/\{\{.*?\}\}/g, '')
         .replace(/[^\w.-]|^[._-]+|[._-]+$/g, '') || 'data';
-    for (let key = request; ; key += '_') {
+    for (let key = baseKey; ; key += '_') {
       const entry = {
         name: !fields['external'] && name === `${this.name}_${key}` ? undefined : name,
         ...fields,

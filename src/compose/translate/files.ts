@@ -33,7 +33,12 @@ const holdsKeys = (path: string, text: string): boolean => keyName.test(path) ||
 export function carry(
   { contents }: Job,
   spot: Spot,
-  { path, item, wish, isSecret }: { path: string; item: DiskItem; wish: string; isSecret?: boolean },
+  {
+    path,
+    item,
+    preferredName,
+    isSecret,
+  }: { path: string; item: DiskItem; preferredName: string; isSecret?: boolean },
 ): Carried | undefined {
   if (item.kind === 'missing') return spot.refuse(`${path} does not exist.`);
   if (item.kind === 'unreadable') return spot.refuse(`Skep cannot read ${path}: ${item.why}.`);
@@ -46,7 +51,7 @@ export function carry(
       );
     return {
       kind,
-      use: { name: contents.add(kind, wish, item.packed.base64), folder: true, ...item.owner },
+      use: { name: contents.add(kind, preferredName, item.packed.base64), folder: true, ...item.owner },
       text: item.text,
     };
   }
@@ -54,7 +59,7 @@ export function carry(
     return spot.refuse(
       `${path} is larger than ${secretMaxBytes / 1_024} KiB, so it cannot travel with the application. Mount its directory writable, or put it into the image.`,
     );
-  const name = contents.add(kind, wish, item.base64);
+  const name = contents.add(kind, preferredName, item.base64);
   const { uid, gid, mode } = item.access;
   return { kind, use: { name, uid, gid, mode: octalOf(mode) }, text: item.text };
 }
@@ -147,12 +152,12 @@ function contentOf(
   const { name, external, file, environment, content } = declared;
   const kind = section === 'secrets' ? 'secret' : 'file';
   if (external) return { kind, use: { name: contents.keep(kind, name, stored), folder }, text: '' };
-  const wish = name.startsWith(`${project.name}_`) ? name.slice(project.name.length + 1) : name;
-  if (wish === name) spot.at('name').note(`Its name in the cluster is ${project.name}_${name}.`);
+  const preferredName = name.startsWith(`${project.name}_`) ? name.slice(project.name.length + 1) : name;
+  if (preferredName === name) spot.at('name').note(`Its name in the cluster is ${project.name}_${name}.`);
   if (file !== undefined) {
     const path = cleanPath(file);
     const item = disk.get(path) ?? { kind: 'missing' };
-    return carry(job, spot.at('file'), { path, item, wish, isSecret: kind === 'secret' });
+    return carry(job, spot.at('file'), { path, item, preferredName, isSecret: kind === 'secret' });
   }
   if (content === undefined)
     return environment === undefined
@@ -170,5 +175,5 @@ function contentOf(
   const isSecret =
     environment !== undefined || parts.some((part) => passwords.isSecret(part)) || holdsKeys('', content);
   const real = isSecret ? 'secret' : kind;
-  return { kind: real, use: { name: contents.add(real, wish, base64Of(content)) }, text: content };
+  return { kind: real, use: { name: contents.add(real, preferredName, base64Of(content)) }, text: content };
 }

@@ -123,7 +123,7 @@ function addLocal(
   } else if (item.kind === 'missing') {
     mounted.tmpfs.push({ path, options: 'ro' });
   } else {
-    const carried = carry(job, spot, { path: local, item, wish: slugOf(local) });
+    const carried = carry(job, spot, { path: local, item, preferredName: slugOf(local) });
     if (carried === undefined) return;
     mounted.carried.push({ ...carried, use: { ...carried.use, path } });
     if (!mount.read_only)

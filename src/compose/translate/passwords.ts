@@ -134,9 +134,9 @@ export class Passwords {
 
   /** People repeat a password in a check or in the URL of another service. */
   #withoutSpelled(text: string): TextPart[] {
-    for (const [value, wish] of this.#spelled) {
+    for (const [value, preferredName] of this.#spelled) {
       if (!text.includes(value)) continue;
-      const secret = this.#store(wish, value, true);
+      const secret = this.#store(preferredName, value, true);
       return text
         .split(value)
         .flatMap((piece, at) => [...(at > 0 ? [secret] : []), ...this.#withoutSpelled(piece)]);

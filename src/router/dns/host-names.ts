@@ -29,7 +29,7 @@ import {
 } from './name-server.ts';
 import { NamesDirectory } from './names-directory.ts';
 import { ResolvFiles } from './resolv-files.ts';
-import { letPass, openDirectory, putText, readText } from './text-file.ts';
+import { allowTraversal, openDirectory, putText, readText } from './text-file.ts';
 import { ViewServers, type ViewServersOptions } from './view-servers.ts';
 
 export interface HostNamesOptions {
@@ -244,7 +244,7 @@ export class HostNames implements Names {
     await openDirectory(folder);
     await openDirectory(join(folder, 'dns'));
     // The name servers are no root, and the data directory may be closed to others.
-    await letPass(dirname(folder));
+    await allowTraversal(dirname(folder));
   }
 
   async #lookAfterAll(range: string): Promise<void> {

@@ -37,7 +37,7 @@ export async function openDirectory(path: string): Promise<void> {
 }
 
 /** Lets other users pass through a directory. They still cannot list it. */
-export async function letPass(path: string): Promise<void> {
+export async function allowTraversal(path: string): Promise<void> {
   const { mode } = await stat(path);
   if ((mode & 0o011) !== 0o011) await chmod(path, (mode & 0o7777) | 0o011);
 }

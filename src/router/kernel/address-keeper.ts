@@ -38,7 +38,7 @@ export interface AddressKeeperOptions extends KeepalivedOptions {
 }
 
 const requestSchema = z.object({ duties: z.array(addressDutySchema), proxy: proxyUseSchema });
-type Wish = z.infer<typeof requestSchema>;
+type AddressRequest = z.infer<typeof requestSchema>;
 
 const pace = { everyMs: 1_000, debounceMs: 0, maxDelayMs: 0 };
 /** Somebody may have flushed the rules or changed the interfaces. */
@@ -52,8 +52,8 @@ export class AddressKeeper implements Addresses {
   readonly #keepalived: Keepalived;
   readonly #updates: UpdateWatcher;
   /** The next agent continues with it, even if no server answers. */
-  readonly #wishFile: string;
-  #wish: Wish;
+  readonly #requestFile: string;
+  #desired: AddressRequest;
   /** Runs only while there are duties. */
   #loop: Loop | undefined;
   #changed: (() => void) | undefined;
@@ -68,13 +68,13 @@ export class AddressKeeper implements Addresses {
     this.#options = options;
     this.#keepalived = new Keepalived(options);
     this.#updates = new UpdateWatcher('keepalived', options);
-    this.#wishFile = join(options.folder, 'duties.json');
-    this.#wish = readRequest(this.#wishFile);
-    this.take(this.#wish.duties, undefined);
+    this.#requestFile = join(options.folder, 'duties.json');
+    this.#desired = readRequest(this.#requestFile);
+    this.take(this.#desired.duties, undefined);
   }
 
   take(duties: readonly AddressDuty[], proxy: ProxyUse | undefined): void {
-    this.#wish = { duties: [...duties], proxy: proxy ?? this.#wish.proxy };
+    this.#desired = { duties: [...duties], proxy: proxy ?? this.#desired.proxy };
     if (duties.length > 0) this.#loop ??= this.#startLoop();
     this.#loop?.wake();
   }
@@ -99,11 +99,11 @@ export class AddressKeeper implements Addresses {
   #startLoop(): Loop {
     const end = new AbortController();
     const pass = async (): Promise<void> => {
-      const request = this.#wish;
+      const request = this.#desired;
       const isDone = await this.#pass(request);
       if (!isDone || request.duties.length > 0) return;
       await rm(this.#options.folder, { recursive: true, force: true });
-      if (request !== this.#wish) return;
+      if (request !== this.#desired) return;
       this.#loop = undefined;
       end.abort();
     };
@@ -112,7 +112,7 @@ export class AddressKeeper implements Addresses {
   }
 
   /** Returns whether keepalived follows the request. */
-  async #pass(request: Wish): Promise<boolean> {
+  async #pass(request: AddressRequest): Promise<boolean> {
     const { duties, proxy } = request;
     const { own, clock, signal } = this.#options;
     const unsaved = await failureOf(this.#save(request));
@@ -145,10 +145,10 @@ export class AddressKeeper implements Addresses {
     await this.#updates.poll(() => keepalivedPid(this.#options.folder, 'main'), restart);
   }
 
-  async #save(request: Wish): Promise<void> {
+  async #save(request: AddressRequest): Promise<void> {
     if (request.duties.length === 0) return;
     await mkdir(this.#options.folder, { recursive: true });
-    await this.#options.putText(this.#wishFile, JSON.stringify(request));
+    await this.#options.putText(this.#requestFile, JSON.stringify(request));
   }
 
   async #load(rules: string): Promise<void> {
@@ -200,7 +200,7 @@ export class AddressKeeper implements Addresses {
 const failureOf = (work: Promise<unknown>): Promise<string | undefined> =>
   work.then(() => undefined, messageOf);
 
-function readRequest(path: string): Wish {
+function readRequest(path: string): AddressRequest {
   try {
     return requestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch {

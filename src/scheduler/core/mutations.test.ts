@@ -52,10 +52,10 @@ const context = () => {
 };
 
 function write(store: MemoryStore, mutations: readonly Mutation[]): boolean[] {
-  for (const { key, value, noun } of mutations.flatMap(({ puts }) => puts)) {
+  for (const { key, value, decoded } of mutations.flatMap(({ puts }) => puts)) {
     // Who wrote it takes it for what is read.
     const kind = parseKey(key)?.kind ?? 'event';
-    if (noun !== undefined) expect(decode(kind, value)).toStrictEqual({ ok: true, value: noun });
+    if (decoded !== undefined) expect(decode(kind, value)).toStrictEqual({ ok: true, value: decoded });
   }
   return store.commit(mutations, undefined).map(({ committed }) => committed);
 }

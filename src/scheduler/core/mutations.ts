@@ -69,7 +69,11 @@ function withConditions(mutation: Mutation, { lostCell, drainedBy }: Decision): 
 const asRead = ({ key, revision }: Versioned<unknown>): Comparison => ({ key, revision });
 const absent = (key: string): Comparison => ({ key, revision: 0 });
 
-const putOf = (key: string, noun: ActualLrp | Task): Put => ({ key, value: encodeAt(key, noun), noun });
+const putOf = (key: string, decoded: ActualLrp | Task): Put => ({
+  key,
+  value: encodeAt(key, decoded),
+  decoded,
+});
 
 const handlers: Handlers = {
   create({ guid, index, domain, definition, former }, { now, unique }) {

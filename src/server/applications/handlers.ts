@@ -33,7 +33,7 @@ import { storeSecrets } from './secrets.ts';
 import { applicationRow, applicationView, type ViewContext } from './view.ts';
 import { settleVolumes } from './volumes.ts';
 
-async function seeingOf(context: ApiContext, { signal, caller }: Call): Promise<ViewContext> {
+async function viewContextOf(context: ApiContext, { signal, caller }: Call): Promise<ViewContext> {
   const state = await currentState(context, signal);
   const now = context.clock.now();
   const view = routeViewer(state, now, context.dispatcher.edge?.reports());
@@ -52,15 +52,17 @@ async function seeingOf(context: ApiContext, { signal, caller }: Call): Promise<
 }
 
 const listApplications: Handler<'listApplications'> = async (context, _input, call) => {
-  const seeing = await seeingOf(context, call);
-  const rows = [...seeing.state.applications.values()].map(({ value }) => applicationRow(seeing, value));
-  return { revision: seeing.state.revision, rows: rows.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+  const viewContext = await viewContextOf(context, call);
+  const rows = [...viewContext.state.applications.values()].map(({ value }) =>
+    applicationRow(viewContext, value),
+  );
+  return { revision: viewContext.state.revision, rows: rows.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 };
 
 const getApplication: Handler<'getApplication'> = async (context, { params }, call) => {
   const application = existingApplication(await currentState(context, call.signal), params.name);
   const revision = await readRevision(context, application, application.history[0].number, call.signal);
-  return applicationView(await seeingOf(context, call), application, revision);
+  return applicationView(await viewContextOf(context, call), application, revision);
 };
 
 const getApplicationSpec: Handler<'getApplicationSpec'> = async (context, { params, query }, call) => {

@@ -56,22 +56,22 @@ function healthOf(
     : { ...none, health: 'bad', why: 'does not exist' };
 }
 
-export function applicationRow(seeing: ViewContext, application: Application): ApplicationRow {
+export function applicationRow(viewContext: ViewContext, application: Application): ApplicationRow {
   const { name, apply, history, middlewares } = application;
   const lrps = application.services.map((one) => ({
     service: one.name,
     guid: one.guid,
-    lrp: ownLrp(seeing.state, name, one.guid),
+    lrp: ownLrp(viewContext.state, name, one.guid),
   }));
-  const healths = lrps.map(({ service, lrp }) => ({ service, ...healthOf(seeing, application, lrp) }));
-  const routes = application.routes.flatMap((route) => seeing.routeOf(route) ?? []);
+  const healths = lrps.map(({ service, lrp }) => ({ service, ...healthOf(viewContext, application, lrp) }));
+  const routes = application.routes.flatMap((route) => viewContext.routeOf(route) ?? []);
   const sum = <T>(all: readonly T[], of: (one: T) => number): number =>
     all.reduce((total, one) => total + of(one), 0);
   const counted = routes.flatMap(({ traffic }) => traffic ?? []);
   const published = lrps.flatMap(({ lrp }) => lrp?.service?.publish ?? []);
   return {
     name,
-    ...verdictOf(seeing.state, application, healths, routes),
+    ...verdictOf(viewContext.state, application, healths, routes),
     wanted: sum(healths, (one) => one.wanted),
     ready: sum(healths, (one) => one.ready),
     completed: sum(healths, (one) => one.completed),
@@ -83,7 +83,7 @@ export function applicationRow(seeing: ViewContext, application: Application): A
     members: lrps.map(({ service, guid, lrp }) => ({
       service,
       guid,
-      cells: lrp ? cellsOf(seeing.state, lrp) : [],
+      cells: lrp ? cellsOf(viewContext.state, lrp) : [],
       sidecars: lrp?.sidecars?.map((one) => one.name) ?? [],
     })),
     addresses: [
@@ -97,7 +97,7 @@ export function applicationRow(seeing: ViewContext, application: Application): A
       traffic: { rate: sum(counted, (one) => one.rate), errorRate: sum(counted, (one) => one.errorRate) },
     }),
     middlewares,
-    follow: seeing.followOf(name),
+    follow: viewContext.followOf(name),
   };
 }
 
@@ -143,23 +143,23 @@ function verdictOf(
 }
 
 export function applicationView(
-  seeing: ViewContext,
+  viewContext: ViewContext,
   application: Application,
   revision: Revision,
 ): ApplicationView {
-  const { state, now } = seeing;
+  const { state, now } = viewContext;
   const { name, apply, history } = application;
-  const services = application.services.map((one) => serviceView(seeing, application, one));
+  const services = application.services.map((one) => serviceView(viewContext, application, one));
   const serviceOf = (guid: string): string => services.find((one) => one.guid === guid)?.name ?? guid;
   const present = revision.services.filter((one) => services.some((other) => other.name === one.name));
   const applying = { state, application, revision, now };
   return {
-    ...applicationRow(seeing, application),
+    ...applicationRow(viewContext, application),
     services,
     volumes: volumesIn(state, name).map((volume) => ({ name: volume.name, home: volume.home })),
     connections: [
       ...application.routes.flatMap((from) =>
-        (seeing.routeOf(from)?.targets ?? []).map(({ guid, port }) => ({
+        (viewContext.routeOf(from)?.targets ?? []).map(({ guid, port }) => ({
           kind: 'route' as const,
           from,
           to: serviceOf(guid),
@@ -181,19 +181,19 @@ export function applicationView(
 }
 
 function serviceView(
-  seeing: ViewContext,
+  viewContext: ViewContext,
   application: Application,
   { name, guid }: Application['services'][number],
 ): ApplicationServiceView {
-  const lrp = ownLrp(seeing.state, application.name, guid);
+  const lrp = ownLrp(viewContext.state, application.name, guid);
   const slots =
     lrp === undefined
       ? []
-      : [...(seeing.state.actual.get(guid) ?? [])].sort(([a], [b]) => a - b).slice(0, instancesMax);
+      : [...(viewContext.state.actual.get(guid) ?? [])].sort(([a], [b]) => a - b).slice(0, instancesMax);
   return {
     name,
     guid,
-    ...healthOf(seeing, application, lrp),
+    ...healthOf(viewContext, application, lrp),
     image: lrp?.image,
     definition: lrp?.generation,
     instances: slots
@@ -204,7 +204,7 @@ function serviceView(
       name: one.name,
       image: one.image,
       volumes: volumeNames(one),
-      ended: [...(seeing.state.actual.get(guid)?.values() ?? [])].filter(({ ordinary }) =>
+      ended: [...(viewContext.state.actual.get(guid)?.values() ?? [])].filter(({ ordinary }) =>
         one.completes === 'must'
           ? ordinary?.value.state === 'RUNNING'
           : ordinary?.value.endedSidecars?.includes(one.name),

@@ -114,7 +114,7 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
       },
     );
   }
-  const wasServer = which === first.name && (await leavesStore(context, first.name, force, call));
+  const wasServer = which === first.name && (await removeFromEtcd(context, first.name, force, call));
   const key = hostKey(first.name);
   const serials = found.map(({ serial }) => serial);
   const { revision } = await write(context, call, [key], ([host]) => {
@@ -146,7 +146,12 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
  * Removes a server from the store first, because etcd checks certificates only when somebody connects. Throws as `skep
  * server remove` does. Then nothing is revoked.
  */
-async function leavesStore(context: ApiContext, name: CellId, force: boolean, call: Call): Promise<boolean> {
+async function removeFromEtcd(
+  context: ApiContext,
+  name: CellId,
+  force: boolean,
+  call: Call,
+): Promise<boolean> {
   const members = (await context.members?.list({ signal: call.signal })) ?? [];
   if (!members.some(({ server }) => server === name)) return false;
   if (context.mesh !== undefined)

@@ -182,7 +182,7 @@ async function rehearse(
     application: follow.name,
     purpose: 'follow',
     key: begun?.startsWith(change) ? begun : `${change} ${follow.turn}`,
-    wish: applyRequestOf(spec),
+    request: applyRequestOf(spec),
   });
   if (state === 'passed') return { rehearsal: name };
   if (state === 'going') return { state: 'rehearsing', text: name ?? text, rehearsal: name };

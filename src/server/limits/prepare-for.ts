@@ -19,12 +19,12 @@ import { isOwnLrp, leadsOnlyTo, ownSecrets } from './core/owners.ts';
 import { needsOfImages } from './images.ts';
 import { narrowed } from './narrow.ts';
 
-type Wish = HandlerInput<'planApplication'>['body'];
+type PlanRequest = HandlerInput<'planApplication'>['body'];
 
 export async function prepareFor(
   context: ApiContext,
   name: string,
-  request: Wish,
+  request: PlanRequest,
   call: Call,
 ): Promise<Prepared> {
   const { caller, signal } = call;
@@ -78,7 +78,7 @@ const taken = (what: string, field?: string): SkepError =>
 async function ownReason(
   context: ApiContext,
   name: string,
-  request: Wish,
+  request: PlanRequest,
   error: unknown,
   signal: AbortSignal,
 ): Promise<unknown> {

@@ -23,7 +23,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   const { since: from, until: to } = query;
   const isWanted = (cellId: CellId): boolean => query.cell === undefined || query.cell === cellId;
   const present = presentOn(state, query);
-  const seen = cellsInJournal(state, query);
+  const seen = cellsInEvents(state, query);
   const mayHaveLines = (cellId: CellId): boolean =>
     query.cell === cellId || present.has(cellId) || (seen?.has(cellId) ?? true);
   const asked: CellsToAsk['asked'][number][] = [];
@@ -42,7 +42,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
     const end = present.has(cellId) || (from ?? 0) > lostAt ? to : Math.min(to ?? lostAt, lostAt);
     missing.push({ reason: 'away', cellId, from, to: end, text: awayText });
   }
-  for (const [cellId, lastAt] of absentInJournal(state)) {
+  for (const [cellId, lastAt] of absentInEvents(state)) {
     if (!isWanted(cellId) || !mayHaveLines(cellId) || away.some((cell) => cell.cellId === cellId)) continue;
     // The brain has not noted its loss yet.
     if (state.roster?.value.cells[cellId]) missing.push({ reason: 'away', cellId, from, to, text: awayText });
@@ -59,7 +59,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
 }
 
 /** The cells that events name and that are not present, each with the time of its last event. */
-function absentInJournal(state: ClusterState): Map<CellId, number> {
+function absentInEvents(state: ClusterState): Map<CellId, number> {
   const absent = new Map<CellId, number>();
   for (const { cellId, at } of state.events.values())
     if (cellId !== undefined && !state.cells.has(cellId as CellId)) absent.set(cellId as CellId, at);
@@ -97,7 +97,7 @@ function presentOn(state: ClusterState, query: LogSearch): Map<CellId, string[]>
 }
 
 /** Undefined: the event log has forgotten a part of the period, or the search is about everything. */
-function cellsInJournal(state: ClusterState, query: LogSearch): Set<string> | undefined {
+function cellsInEvents(state: ClusterState, query: LogSearch): Set<string> | undefined {
   const [oldest] = state.events.values();
   const isFull = state.events.size >= defaults.eventsThinned;
   // Who asks only for the last lines does not mean those from before the event log.

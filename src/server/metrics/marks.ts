@@ -33,7 +33,7 @@ export function marksOf(
     ...(kind === 'instance' && series.length === 0 ? [] : subjects).flatMap((subject) =>
       updatesOf(state, subject.split('/')[0] as ProcessGuid),
     ),
-    ...fromJournal(
+    ...fromEvents(
       state,
       subjects,
       (cell, at) => cells.has(cell) && at >= firstAt,
@@ -58,7 +58,7 @@ function updatesOf(state: ClusterState, guid: ProcessGuid): Mark[] {
 }
 
 /** A host that is still away has sent no rows. The events of its instances name it. */
-function fromJournal(
+function fromEvents(
   { events }: ClusterState,
   subjects: readonly string[],
   wasOn: (cell: string, at: number) => boolean,

@@ -16,7 +16,7 @@ export type Demand = {
   readonly purpose: 'follow' | 'watch';
   /** Stands for the change, such as a commit. Each key is rehearsed once. */
   readonly key: string;
-} & ({ readonly wish: ApplyRequest } | { readonly subject: () => Promise<Subject> });
+} & ({ readonly request: ApplyRequest } | { readonly subject: () => Promise<Subject> });
 
 export interface RehearsalResult {
   /** `going` lasts until the copy is removed, so that the real change finds its room. */
@@ -47,8 +47,8 @@ export async function demandRehearsal(
   );
   if (known !== undefined) return verdictOf(known);
   try {
-    const subject = await ('wish' in demand
-      ? requestedSubject(context, application, demand.wish, call)
+    const subject = await ('request' in demand
+      ? requestedSubject(context, application, demand.request, call)
       : demand.subject());
     return verdictOf(
       await beginRehearsal(context, call, await planFor(context, subject, call), { purpose, key }),

@@ -23,8 +23,13 @@ import { conclude, rehearsalsOf } from './records.ts';
 import { drillSubject, requestedSubject } from './subjects.ts';
 
 async function planned(context: ApiContext, { params, body }: HandlerInput<'planRehearsal'>, call: Call) {
-  const { pauseLimitMs, keepMs: _keepMs, ...wish } = body;
-  return await planFor(context, await requestedSubject(context, params.name, wish, call), call, pauseLimitMs);
+  const { pauseLimitMs, keepMs: _keepMs, ...request } = body;
+  return await planFor(
+    context,
+    await requestedSubject(context, params.name, request, call),
+    call,
+    pauseLimitMs,
+  );
 }
 
 const planRehearsal: Handler<'planRehearsal'> = async (context, input, call) =>

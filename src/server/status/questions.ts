@@ -103,14 +103,14 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
 async function planUpdate(
   context: ApiContext,
   state: ClusterState,
-  { guid, ...wish }: Extract<PlanRequest, { kind: 'update' }>,
+  { guid, ...request }: Extract<PlanRequest, { kind: 'update' }>,
   call: Call,
 ): Promise<Plan> {
   refuseOlderHosts(state, capabilities.definitions);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
   const running = activeRollout(state, guid);
-  const imageDigest = await pinRequested(context, state, desired, wish, call.signal);
-  const pinned = await withPinnedSidecars(context, desired, wish, call.signal);
+  const imageDigest = await pinRequested(context, state, desired, request, call.signal);
+  const pinned = await withPinnedSidecars(context, desired, request, call.signal);
   const now = context.clock.now();
   const { next, atOnce, isDone } = requestedUpdate(state, desired, running, { ...pinned, imageDigest }, now);
   await admitNewVolumes(context, next, desired, call.signal);
@@ -124,7 +124,7 @@ async function planUpdate(
   const { notes = [] } = reached.length === 0 ? {} : await admitService(context, next, desired, call.signal);
   notes.push(...autoscaleNotes(state, desired, next), ...mountNotes(state, desired, next));
   notes.push(...passwordWarnings(state, desired, next), ...(isDone ? [] : sidecarNotes(context, guid, next)));
-  if (wish.before !== undefined) notes.push(...leftOutBefore(next));
+  if (request.before !== undefined) notes.push(...leftOutBefore(next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {
     return { ...emptyPlan(settingsSummary(reached, watched)), ...known };
@@ -134,10 +134,10 @@ async function planUpdate(
   }
   if (isDone) return { ...emptyPlan(`nothing would change: ${guid} runs this already`), ...known };
 
-  unfinishedTask(state, running, wish.before !== undefined);
+  unfinishedTask(state, running, request.before !== undefined);
   const before =
-    wish.before && taskBefore(state, next, taskName(state, guid, next.generation), wish.before, now);
-  const { stopFirst, noOverlap, canary } = wish;
+    request.before && taskBefore(state, next, taskName(state, guid, next.generation), request.before, now);
+  const { stopFirst, noOverlap, canary } = request;
   const question = { kind: 'update', next, atOnce, stopFirst, noOverlap, canary, before } as const;
   const [planned, { warnings: ofImages, deletes: declared }] = await Promise.all([
     planOf(context, state, question, call),

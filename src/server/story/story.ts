@@ -37,7 +37,7 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   }
   const kind = kindOf(state, name, asked && [asked]);
   if (kind === undefined && asked === 'cell') throw noSuchCell(state, name);
-  const scene = storyContextOf(state, {
+  const storyContext = storyContextOf(state, {
     kind: kind ?? asked ?? 'lrp',
     name,
     index,
@@ -45,8 +45,8 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
     now,
   });
   const [lines, metrics] = await Promise.all([
-    linesOf(context, scene, signal),
-    metricsOf(context, state, scene, signal),
+    linesOf(context, storyContext, signal),
+    metricsOf(context, state, storyContext, signal),
   ]);
   // Lines and metrics may outlast all events of a removed LRP.
   if (kind === undefined && lines.lines.length === 0 && metrics.usage === undefined) {
@@ -60,7 +60,7 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
     const message = `Skep remembers no ${asked ?? 'LRP, task, schedule or cell'} "${name}"`;
     throw new SkepError('ResourceNotFound', message, { field: 'name', hint });
   }
-  return composeStory(state, scene, { ...lines, ...metrics }, seesValues(caller));
+  return composeStory(state, storyContext, { ...lines, ...metrics }, seesValues(caller));
 };
 
 const sidecarOf = (incident: ClusterEvent | undefined): string | undefined =>
@@ -104,14 +104,14 @@ async function linesOf(
 async function metricsOf(
   context: SearchContext,
   state: ClusterState,
-  scene: StoryContext,
+  storyContext: StoryContext,
   signal: AbortSignal,
 ): Promise<Omit<Evidence, 'lines' | 'missingLines'>> {
-  const { workload, cellId: known, incident, states } = scene;
-  const period = { ...minutesOf(scene), stepMinutes: 1 };
+  const { workload, cellId: known, incident, states } = storyContext;
+  const period = { ...minutesOf(storyContext), stepMinutes: 1 };
   const cells = new Set([known, ...states.map(({ cellId }) => cellId)].filter((one) => one !== undefined));
   // A loss of the host before the subject came there is no gap in its story.
-  const wasLost = scene.own.some(
+  const wasLost = storyContext.own.some(
     ({ type, at }) => (type === 'instance.suspect' || type === 'cell.lost') && at >= period.since,
   );
   const missingMetrics: string[] = [];

@@ -18,7 +18,7 @@ import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { newestImages } from './newest-images.ts';
 import { goesOn, openRollout } from './update-request.ts';
 
-type Wish = HandlerInput<'restart'>['body']['lrps'][number];
+type RestartRequest = HandlerInput<'restart'>['body']['lrps'][number];
 
 /** Either all restarts begin, or none. */
 const restart: Handler<'restart'> = async (context, { body }, call) => {
@@ -64,7 +64,7 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
   };
 };
 
-function describe({ indexes }: Wish, desired: DesiredLrp, atOnce: number): string {
+function describe({ indexes }: RestartRequest, desired: DesiredLrp, atOnce: number): string {
   const count = new Set(indexes).size || wantedInstances(desired);
   return `restart of ${count === 1 ? 'one instance' : `${count} instances, ${atOnce} at a time`}`;
 }
@@ -78,7 +78,7 @@ function refuseOldServers(state: ClusterState): void {
   });
 }
 
-function refuseTwice(lrps: readonly Wish[]): void {
+function refuseTwice(lrps: readonly RestartRequest[]): void {
   const twice = lrps.find(({ guid }, place) => lrps.findIndex((one) => one.guid === guid) !== place);
   if (twice === undefined) return;
   throw new SkepError('InvalidRequest', `LRP "${twice.guid}" is named twice`, {
@@ -92,7 +92,7 @@ function refuseSecond(state: ClusterState, record: StoredRecord | undefined): vo
   if (running !== undefined && watchEndOf(running) === undefined) throw goesOn(state, running);
 }
 
-function refuseUnwanted(desired: DesiredLrp, { guid, indexes = [] }: Wish): void {
+function refuseUnwanted(desired: DesiredLrp, { guid, indexes = [] }: RestartRequest): void {
   const index = indexes.find((one) => !isWanted(desired, one));
   if (index === undefined) return;
   const valid = wantedInstances(desired) === 0 ? 'it has none' : `its indexes are ${indexesText(desired)}`;

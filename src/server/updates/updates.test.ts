@@ -35,10 +35,10 @@ beforeEach(async () => {
 });
 afterEach(() => server.close());
 
-type Wish = RouteInput<'startUpdate'>['body'];
-const begin = (body: Wish, guid = web) =>
+type UpdateRequest = RouteInput<'startUpdate'>['body'];
+const begin = (body: UpdateRequest, guid = web) =>
   server.client.call('startUpdate', { params: { guid }, body }, limits);
-const planned = (body: Wish, guid = web) =>
+const planned = (body: UpdateRequest, guid = web) =>
   server.client.call('plan', { body: { kind: 'update', guid, ...body } }, limits);
 const steer = (order: 'pause' | 'continue' | 'abort') =>
   server.client.call('steerUpdate', { params: { guid: web, order } }, limits);
@@ -79,7 +79,7 @@ test('number 1 has the author of the LRP', async () => {
 });
 
 describe('it is refused, and nothing changes,', () => {
-  test.each<[string, Wish, object]>([
+  test.each<[string, UpdateRequest, object]>([
     [
       'with another definition than was shown',
       { ...second, ifDefinition: 4 },
@@ -145,7 +145,7 @@ describe('it is refused, and nothing changes,', () => {
 });
 
 test('an update that changes nothing restarts nothing', async () => {
-  const same: Wish = { change: { image: 'web:1', labels: {}, env: [] } };
+  const same: UpdateRequest = { change: { image: 'web:1', labels: {}, env: [] } };
   expect(await planned(same)).toMatchObject({
     summary: 'nothing would change: web runs this already',
     differences: [],
@@ -187,7 +187,7 @@ test.each([
 describe('while one goes on', () => {
   test('the second operator learns what runs, and may take over. It returns to what is known to work', async () => {
     await begin(second);
-    const third: Wish = { change: { image: 'web:3' } };
+    const third: UpdateRequest = { change: { image: 'web:3' } };
     const refused = {
       code: 'ResourceConflict',
       message: expect.stringMatching(
@@ -278,7 +278,7 @@ describe('while one goes on', () => {
 });
 
 describe('a command before it', () => {
-  const migrated: Wish = { ...second, before: ['migrate', '--all'] };
+  const migrated: UpdateRequest = { ...second, before: ['migrate', '--all'] };
   const task = (name: string) => server.replica.state.tasks.get(name as TaskGuid)?.value;
 
   test('is a task with the new image', async () => {
@@ -296,7 +296,7 @@ describe('a command before it', () => {
 
   test('never runs beside another one. Who takes over waits for it', async () => {
     await begin(migrated);
-    const third: Wish = { change: { image: 'web:3' }, takeOver: true };
+    const third: UpdateRequest = { change: { image: 'web:3' }, takeOver: true };
     const refused = { hint: 'wait for it, or end it: skep task cancel web-before-2' };
     expect(await refusal(begin({ ...third, before: ['migrate'] }))).toMatchObject(refused);
     expect(await refusal(planned({ ...third, before: ['migrate'] }))).toMatchObject(refused);

@@ -148,18 +148,18 @@ const planStandby: Handler<'planStandby'> = async (context, { body }, call) => {
   return pauseOutlook(pauseFacts(state, [first, ...kin, ...more], limitMs));
 };
 
-const setStandby: Handler<'setStandby'> = async (context, { params, body: { now, ...wish } }, call) => {
+const setStandby: Handler<'setStandby'> = async (context, { params, body: { now, ...request } }, call) => {
   const state = await currentState(context, call.signal);
   const volume = existingVolume(state, params);
   const all = togetherWith(state, volume);
   for (const one of all) refuseFixed(state, one);
-  if (wish.cell) requireCell(state, wish.cell);
-  if (wish.cell && wish.cell === volume.home)
-    throw new SkepError('InvalidRequest', `${wish.cell} is the home of ${volumeText(volume)}`, {
+  if (request.cell) requireCell(state, request.cell);
+  if (request.cell && request.cell === volume.home)
+    throw new SkepError('InvalidRequest', `${request.cell} is the home of ${volumeText(volume)}`, {
       field: 'cell',
       hint: 'choose another cell for the copy',
     });
-  const owners = wish.cell ? whyOtherOwners(state, volume, wish.cell) : undefined;
+  const owners = request.cell ? whyOtherOwners(state, volume, request.cell) : undefined;
   if (owners !== undefined)
     throw new SkepError('InvalidStateTransition', owners, {
       hint: 'choose a cell with the same userns-remap',
@@ -167,9 +167,9 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
 
   const old = volume.standby || standbySettingSchema.parse({});
   const setting = {
-    everyMs: wish.everyMs ?? old.everyMs,
-    pauseLimitMs: wish.pauseLimitMs ?? old.pauseLimitMs,
-    cell: wish.cell === null ? undefined : (wish.cell ?? old.cell),
+    everyMs: request.everyMs ?? old.everyMs,
+    pauseLimitMs: request.pauseLimitMs ?? old.pauseLimitMs,
+    cell: request.cell === null ? undefined : (request.cell ?? old.cell),
   };
   const since = context.clock.now();
   const job =

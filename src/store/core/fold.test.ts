@@ -153,30 +153,30 @@ describe('records', () => {
 
 describe('what this process writes itself', () => {
   const key = actualKey(web, 0);
-  const noun = claimed(0, cellA, 'one');
-  const own = { compare: [], puts: [{ key, value: encode('actual', noun), noun }] };
+  const decoded = claimed(0, cellA, 'one');
+  const own = { compare: [], puts: [{ key, value: encode('actual', decoded), decoded }] };
 
   test('is not read again, once, when it comes back', () => {
     const state = new MutableState();
     state.expect([own]);
-    apply(state, put(key, noun));
+    apply(state, put(key, decoded));
     expect(state.actual.get(web)?.get(0)?.ordinary).toMatchObject({ key, revision });
-    expect(state.actual.get(web)?.get(0)?.ordinary?.value).toBe(noun);
-    apply(state, put(key, noun));
-    expect(state.actual.get(web)?.get(0)?.ordinary?.value).not.toBe(noun);
-    expect(state.actual.get(web)?.get(0)?.ordinary?.value).toEqual(noun);
+    expect(state.actual.get(web)?.get(0)?.ordinary?.value).toBe(decoded);
+    apply(state, put(key, decoded));
+    expect(state.actual.get(web)?.get(0)?.ordinary?.value).not.toBe(decoded);
+    expect(state.actual.get(web)?.get(0)?.ordinary?.value).toEqual(decoded);
   });
 
   test('counts under its key and with its text only', () => {
     const state = new MutableState();
     state.expect([own]);
-    apply(state, put(key, { ...noun, crashCount: 3 }));
+    apply(state, put(key, { ...decoded, crashCount: 3 }));
     expect(state.actual.get(web)?.get(0)?.ordinary?.value.crashCount).toBe(3);
-    apply(state, put(actualKey(web, 1), noun));
+    apply(state, put(actualKey(web, 1), decoded));
     expect(state.corrupt.get(actualKey(web, 1))).toContain('index');
     const other = actualKey(web, 2);
-    state.expect([{ compare: [], puts: [{ key: other, value: encode('actual', noun), noun }] }]);
-    apply(state, put(other, noun));
+    state.expect([{ compare: [], puts: [{ key: other, value: encode('actual', decoded), decoded }] }]);
+    apply(state, put(other, decoded));
     expect(state.corrupt.get(other)).toContain('index');
   });
 });

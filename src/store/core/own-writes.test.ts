@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { OwnWrites } from './own-writes.ts';
 import type { Mutation } from './records.ts';
 
-const writing = (key: string, noun?: unknown): Mutation => ({
+const writing = (key: string, decoded?: unknown): Mutation => ({
   compare: [],
-  puts: [{ key, value: `text of ${key}`, noun }],
+  puts: [{ key, value: `text of ${key}`, decoded }],
 });
 
 test('what is noted is given once, for the same text', () => {

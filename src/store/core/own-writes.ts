@@ -6,7 +6,7 @@ import type { Mutation } from './records.ts';
 
 interface Own {
   value: string;
-  readonly noun: unknown;
+  readonly decoded: unknown;
 }
 
 /** Twice what a leader writes at once in a mass start. Beyond it the oldest are dropped and parsed as usual. */
@@ -23,7 +23,8 @@ export class OwnWrites {
   /** Remembers the writes that carry their parsed content. */
   note(mutations: readonly Mutation[]): void {
     for (const { puts } of mutations) {
-      for (const { key, value, noun } of puts) if (noun !== undefined) this.#byKey.set(key, { value, noun });
+      for (const { key, value, decoded } of puts)
+        if (decoded !== undefined) this.#byKey.set(key, { value, decoded });
     }
     for (const key of this.#byKey.keys()) {
       if (this.#byKey.size <= ownMax) return;
@@ -39,6 +40,6 @@ export class OwnWrites {
     this.#byKey.delete(key);
     // Tables that the map has outgrown still refer to the entry, and would keep its text until a full collection.
     own.value = '';
-    return own.noun;
+    return own.decoded;
   }
 }

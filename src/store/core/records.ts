@@ -30,7 +30,7 @@ export interface Put {
   readonly value: string;
   readonly leaseId?: string | undefined;
   /** The parsed content of `value`, so that the writer recognises it when it comes back. It is never stored. */
-  readonly noun?: unknown;
+  readonly decoded?: unknown;
 }
 
 /** Changes that are written together or not at all. Each key appears at most once in puts and deletes. */

@@ -88,7 +88,7 @@ const probeBytes = 1_048_576;
  * Tries to write to the disk. Returns the error for the operator; undefined when writing works, or when the disk is not
  * the cause.
  */
-export async function diskRefusal(dataDir: string): Promise<SkepError | undefined> {
+export async function probeDiskWrite(dataDir: string): Promise<SkepError | undefined> {
   const path = `${dataDir}/.room`;
   try {
     const file = await open(path, 'w', 0o600);

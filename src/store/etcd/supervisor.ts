@@ -14,11 +14,11 @@ import { defaults } from '../../model/defaults.ts';
 import { argsThatDiffer, type EtcdMemberConfig, type EtcdTls, etcdArgs } from '../core/etcd-args.ts';
 import { explainExit } from '../core/etcd-output.ts';
 import {
-  diskRefusal,
   hasNeverServed,
   markFirstStart,
   markServed,
   prepareDirectory,
+  probeDiskWrite,
   renameToOld,
 } from './data-directory.ts';
 import { type EtcdProcess, endEtcd, findEtcd, isAlive, spawnEtcd, waitForEnd } from './etcd-process.ts';
@@ -215,7 +215,7 @@ class Supervision implements EtcdSupervisor {
       log.warn('etcd.restarted_for_options', { pid: living.pid, options: differ });
       await endEtcd(living, clock);
     }
-    const refusal = await diskRefusal(dataDir);
+    const refusal = await probeDiskWrite(dataDir);
     if (refusal !== undefined) throw refusal;
     if (this.#mustBeginAnew) await this.#beginAnew();
     await markFirstStart(this.#options);
@@ -284,7 +284,7 @@ class Supervision implements EtcdSupervisor {
    */
   async #untilDiskTakes(): Promise<boolean> {
     for (;;) {
-      const refusal = await diskRefusal(this.#options.dataDir);
+      const refusal = await probeDiskWrite(this.#options.dataDir);
       if (refusal === undefined) return !this.#signal.aborted;
       this.#failed(refusal);
       if (!(await this.#pause(diskLookMs))) return false;
@@ -316,7 +316,7 @@ class Supervision implements EtcdSupervisor {
       const { code, message, hint, isRemoved = false } = explainExit(tail, exit);
       this.#isRemoved ||= isRemoved;
       if (isRemoved) return new SkepError(code, message, { hint });
-      return (await diskRefusal(this.#options.dataDir)) ?? new SkepError(code, message, { hint });
+      return (await probeDiskWrite(this.#options.dataDir)) ?? new SkepError(code, message, { hint });
     } catch (error) {
       if (this.#signal.aborted) return undefined;
       return new SkepError('Internal', `etcd cannot be watched: ${messageOf(error)}`, { cause: error });

@@ -136,11 +136,11 @@ test('mail and syslog connect directly', async () => {
 
 test('restic gets the proxy for a target on S3', async () => {
   const proxy = await httpProxy();
-  const keyFolder = secretDirectory({ socket: join(folder, 'skep.sock'), dataDir: folder });
+  const keyDirectory = secretDirectory({ socket: join(folder, 'skep.sock'), dataDir: folder });
   const repositories = resticRepositories({
     backupFolders: [],
     cacheFolder: folder,
-    keyFolder,
+    keyDirectory,
     clock,
     rng: seededRng(1),
   });

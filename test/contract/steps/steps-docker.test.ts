@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CellNetwork } from '../../../src/agent/cell-network.ts';
 import type { CellParts } from '../../../src/agent/cell-parts.ts';
 import { findBusybox } from '../../../src/agent/host/step-host.ts';
-import { withStandIn } from '../../../src/agent/steps/stand-in.ts';
+import { runWithStandIn } from '../../../src/agent/steps/stand-in.ts';
 import { crashText } from '../../../src/api/lrps/crash-text.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
@@ -279,7 +279,7 @@ longTest('a task without a container sends a request from its own kind of networ
   const post = async (more: object) => {
     const task = desireTask(taskSpecSchema.parse({ guid: 'ended', image: testImage, ...more }), 0);
     const options = { cell: around, tools: await cell.tools(), task, signal };
-    return await withStandIn(options, (send) => send(request, async ({ status }) => status));
+    return await runWithStandIn(options, (send) => send(request, async ({ status }) => status));
   };
   await expect(post({})).rejects.toThrow('connection refused');
   expect(await post(onHost)).toBe(302);

@@ -18,11 +18,11 @@ import { smallDisk } from '../../kit/volumes/small-disk.ts';
 beforeEach(beginCell);
 
 function open<T>(target: string, keys: BackupKeys, use: (open: FileRepository) => Promise<T>): Promise<T> {
-  const keyFolder = secretDirectory({ socket: join(cell.root, 'socket'), dataDir: cell.root });
+  const keyDirectory = secretDirectory({ socket: join(cell.root, 'socket'), dataDir: cell.root });
   const options = {
     backupFolders: [join(target, '..')],
     cacheFolder: join(cell.root, 'cache'),
-    keyFolder,
+    keyDirectory,
     clock,
     rng,
   };

@@ -68,7 +68,7 @@ async function fixture(instances = 1) {
     engine: { status: { ok: true } },
   };
   const gather = (volumeId: string) => images.joinAll(volumeId);
-  const volumes = new CellVolumes({ ...tools, volumeFolders: folders, gather } as never);
+  const volumes = new CellVolumes({ ...tools, volumeDirectories: folders, gather } as never);
   const files = imageFiles(dataDir, clock, log);
   const allowed = { allowFolders: [], allowReadOnlyFolders: [], allowDockerSocket: false };
   const images: ImageVolumes = new ImageVolumes({

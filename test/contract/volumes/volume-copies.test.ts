@@ -54,7 +54,7 @@ function cellOn(disk: string) {
   const users: object[] = [];
   const runtime = { list: async () => users } as unknown as Runtime;
   const owner = () => ({}) as never;
-  const volumes = new CellVolumes({ volumeFolders: folders, runtime, clock, log, signal, owner });
+  const volumes = new CellVolumes({ volumeDirectories: folders, runtime, clock, log, signal, owner });
   const images = { ensure: async () => undefined };
   const sockets = directSockets(0);
   const copies = new CellCopies({ volumes, images, clock, log, rng }, { copier, directSockets: sockets });

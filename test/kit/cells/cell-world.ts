@@ -39,8 +39,8 @@ export interface CellWorldOptions {
   readonly hostShell?: OpenHostShell;
   readonly devices?: Host['devices'];
   readonly witness?: Witness;
-  readonly secretFolder?: SecretDirectory;
-  readonly volumeFolders?: VolumeDirectories;
+  readonly secretsDirectory?: SecretDirectory;
+  readonly volumeDirectories?: VolumeDirectories;
   readonly lacks?: HostProblemSource;
   readonly router?: Router;
   readonly stepHost?: CellOptions['stepHost'];
@@ -89,8 +89,8 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       createEmulator: fakeEmulator,
       hostShell: options.hostShell,
       witness: options.witness,
-      secretFolder: options.secretFolder,
-      volumeFolders: options.volumeFolders,
+      secretsDirectory: options.secretsDirectory,
+      volumeDirectories: options.volumeDirectories,
       lacks: options.lacks,
       router: options.router,
       stepHost: options.stepHost,

@@ -53,7 +53,7 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
   };
   const owner = () => ({ clusterId: 'test', cellId: cellId as CellId, address: '' });
   const volumes = new CellVolumes({
-    volumeFolders: folders,
+    volumeDirectories: folders,
     runtime: runtime as Runtime,
     clock,
     log,

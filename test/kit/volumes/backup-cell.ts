@@ -105,18 +105,18 @@ export async function serve(
     return await copyInPasses(from, to, false);
   };
   const volumes = new CellVolumes({
-    volumeFolders: disk,
+    volumeDirectories: disk,
     runtime,
     clock,
     log,
     signal,
     owner: () => ({}) as never,
   });
-  const keyFolder = secretDirectory({ socket: join(cell.root, 'socket'), dataDir: cell.root });
+  const keyDirectory = secretDirectory({ socket: join(cell.root, 'socket'), dataDir: cell.root });
   const repositories = resticRepositories({
     backupFolders: [join(cell.root, 'backups')],
     cacheFolder: join(cell.root, 'cache'),
-    keyFolder,
+    keyDirectory,
     clock,
     rng,
     ...options,

@@ -78,7 +78,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
       prober: runtime.prober,
       meter: fakeMeter(clock),
       createEmulator: fakeEmulator,
-      volumeFolders: folders,
+      volumeDirectories: folders,
       hostPaths,
       clock,
       rng: seededRng(++starts),

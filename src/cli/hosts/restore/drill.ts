@@ -5,7 +5,7 @@ import { exitCodes } from '../../core/exit-codes.ts';
 import type { HostPlan } from '../core/plan.ts';
 import { patiently } from '../install.ts';
 import { statusOf, type Visits } from '../members.ts';
-import { saveContext, whyUnusable } from '../save-context.ts';
+import { saveAndTestContext, saveContext } from '../save-context.ts';
 import type { Remote } from '../ssh.ts';
 import { drillFaultLines, drillReportLines } from './core/drill-prose.ts';
 import type { Outcome } from './core/prose.ts';
@@ -21,7 +21,7 @@ export async function saveDrillContext(
 ): Promise<string> {
   const status = await patiently(cli, cli.note, () => statusOf(server));
   const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, name, hosts));
-  const why = await whyUnusable(cli, saved, server, status);
+  const why = await saveAndTestContext(cli, saved, server, status);
   if (why !== undefined) cli.warn(`skep: the context ${saved.name} does not work from here: ${why}`);
   return saved.name;
 }

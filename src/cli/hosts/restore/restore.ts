@@ -11,7 +11,7 @@ import { finish } from '../finish.ts';
 import { install } from '../install.ts';
 import type { Visits } from '../members.ts';
 import type { Tell } from '../progress.ts';
-import { inScratch } from '../release.ts';
+import { runInTempDirectory } from '../release.ts';
 import { refuseTakenName } from '../save-context.ts';
 import { setUp } from '../set-up.ts';
 import { showPlan } from '../show-plan.ts';
@@ -45,7 +45,7 @@ export const restoreCluster = (
   options: RestoreOptions,
   ends: Ends,
 ): Promise<number> =>
-  inScratch(async (scratch) => {
+  runInTempDirectory(async (scratch) => {
     const prepared = await prepare(cli, visits, options, scratch);
     const { backup, found, begun } = prepared;
     refuseTakenName(cli, ends.name, options.isDrill ? begun?.clusterId : backup.saved.clusterId);

@@ -27,7 +27,7 @@ async function afterCrash(writes: string[]) {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   const folder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
   const app = { writes };
-  const world = await cellWorld({ secretFolder: folder, images: { app } });
+  const world = await cellWorld({ secretsDirectory: folder, images: { app } });
   onTestFinished(async () => {
     await world.stopAgent();
     rmSync(dataDir, { recursive: true });

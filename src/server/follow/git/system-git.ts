@@ -40,7 +40,7 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
   let reads = 0;
   /** One reader runs at a time, because each is a process of Node. */
   let lastReader: Promise<unknown> = Promise.resolve();
-  async function inSession<T>(signal: AbortSignal, work: (session: Session) => Promise<T>): Promise<T> {
+  async function runInSession<T>(signal: AbortSignal, work: (session: Session) => Promise<T>): Promise<T> {
     await emptied;
     await mkdir(folder, { recursive: true, mode: 0o700 });
     const own = await mkdtemp(join(await realpath(folder), 'work-'));
@@ -52,13 +52,13 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
     }
   }
   return {
-    headOf: (source, signal) => inSession(signal, (session) => headOf(session, source)),
-    hostKeysOf: (url, signal) => inSession(signal, (session) => hostKeysOf(session, url)),
-    keyPair: (key, comment, signal) => inSession(signal, (session) => keyPair(session, key, comment)),
+    headOf: (source, signal) => runInSession(signal, (session) => headOf(session, source)),
+    hostKeysOf: (url, signal) => runInSession(signal, (session) => hostKeysOf(session, url)),
+    keyPair: (key, comment, signal) => runInSession(signal, (session) => keyPair(session, key, comment)),
     async read(source, request, since, signal) {
       if (reads >= readsMax) throw new SkepError('Busy', `the server is fetching ${readsMax} other commits`);
       reads++;
-      return await inSession(signal, async (session) => {
+      return await runInSession(signal, async (session) => {
         await session.logIn(source);
         const head = await fetchHead(session, source);
         const files = await writeFiles(session, head.commit);

@@ -100,7 +100,7 @@ async function obtain(order: LegoOrder, place: LegoPlace): Promise<string> {
   const { provider, settings } = order;
   // lego 5 takes its flags after the verb. Debian's build does not tell its version.
   const isFive = (await lego(['run', '--help'], place)).output.includes('--dns.resolvers');
-  const folder = await newFolder(place);
+  const folder = await createDirectory(place);
   try {
     for (const [name, text] of Object.entries(filesOf(order))) {
       await mkdir(dirname(join(folder, name)), { recursive: true });
@@ -156,7 +156,7 @@ function filesOf({ settings, accountKey, accountUrl, request }: LegoOrder): Reco
 }
 
 /** Also deletes what a killed agent has left. */
-async function newFolder({ legoFolder, clock }: LegoPlace): Promise<string> {
+async function createDirectory({ legoFolder, clock }: LegoPlace): Promise<string> {
   await mkdir(legoFolder, { recursive: true, mode: 0o700 });
   for (const name of await readdir(legoFolder)) {
     const old = await stat(join(legoFolder, name)).catch(() => undefined);

@@ -51,7 +51,7 @@ function planLines(plan: ApplicationPlan): Line[] {
 interface Change {
   readonly name: string;
   readonly title: string;
-  readonly wish: NonNullable<RouteInput<'planApplication'>['body']>;
+  readonly request: NonNullable<RouteInput<'planApplication'>['body']>;
   readonly command: string;
   /** What the operator must know besides the plan. */
   notes(plan: ApplicationPlan): readonly Line[];
@@ -61,14 +61,14 @@ interface Change {
 
 /** The server refuses the plan if the application has changed since it was made. */
 function planning(
-  { name, title, wish, command, notes, back }: Change,
+  { name, title, request, command, notes, back }: Change,
   pages: PageFactories,
 ): Asking<'planApplication'> {
   const params = { name };
   return {
     title,
     route: 'planApplication',
-    input: { params, body: wish },
+    input: { params, body: request },
     ...(back && { back, failed: (error) => ({ page: back(problemText(error)) }) }),
     answered: (plan) => ({
       page: actionDialog({
@@ -87,7 +87,7 @@ function planning(
           ),
         }),
         act: () => [
-          call('apply', 'applyApplication', { params, body: { ...wish, basis: plan.basis } }, true),
+          call('apply', 'applyApplication', { params, body: { ...request, basis: plan.basis } }, true),
         ],
         command: () => command,
         done: () => `the change of ${name} has begun`,
@@ -113,7 +113,7 @@ export function editApplicationDialog(name: string, pages: PageFactories): Page 
       ),
     ];
     return askNow(
-      planning({ name, title, wish: { spec }, command: `skep up -f FILE ${name}`, notes, back }, pages),
+      planning({ name, title, request: { spec }, command: `skep up -f FILE ${name}`, notes, back }, pages),
     );
   };
   return askFirst({
@@ -143,7 +143,7 @@ export function revisionDialog(name: string, { number, text }: RevisionFacts, pa
   const title = `Roll back to revision ${number} of ${name}`;
   return askFirst(
     planning(
-      { name, title, wish: { to: number }, command: `skep rollback --app ${name} ${number}`, notes },
+      { name, title, request: { to: number }, command: `skep rollback --app ${name} ${number}`, notes },
       pages,
     ),
   );

@@ -30,7 +30,7 @@ export function changeSpec(
     title: `Update ${guid}`,
     verb: 'Update',
     fields: [],
-    wish: () => ({ change, ...counted, ...switched }),
+    request: () => ({ change, ...counted, ...switched }),
     command: () => (onlyImage ? `skep update ${guid} --image ${change.image}` : ''),
   });
   return {

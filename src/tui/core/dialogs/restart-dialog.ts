@@ -49,14 +49,14 @@ export function restartDialog(targets: readonly Target[], name?: string): Page {
   });
 }
 
-interface Wish {
+interface RestartRequest {
   readonly guid: ProcessGuid;
   indexes?: number[];
 }
 
 /** All instances of one LRP go into one request. */
-function optionsOf(targets: readonly Target[]): readonly Wish[] {
-  const options = new Map<ProcessGuid, Wish>();
+function optionsOf(targets: readonly Target[]): readonly RestartRequest[] {
+  const options = new Map<ProcessGuid, RestartRequest>();
   for (const { subject } of targets) {
     const guid = guidOf(subject);
     const request = options.get(guid) ?? { guid };

@@ -18,19 +18,19 @@ import { lrpDialog } from './lrp-dialog.ts';
 import { type Line, planLines, say, survivesLines } from './plan-lines.ts';
 
 type UpdateBody = NonNullable<RouteInput<'startUpdate'>['body']>;
-type Wish = Pick<UpdateBody, 'change' | 'to' | 'instances'>;
+type UpdateRequest = Pick<UpdateBody, 'change' | 'to' | 'instances'>;
 
 interface UpdateWords extends Pick<ActionSpec, 'title' | 'verb' | 'fields'> {
   readonly guid: ProcessGuid;
   readonly pages: PageFactories;
-  wish(values: Values): Wish;
+  request(values: Values): UpdateRequest;
   command(values: Values): string;
 }
 
 export function updateSpec(words: UpdateWords): ActionSpec {
-  const { guid, pages, wish, ...more } = words;
+  const { guid, pages, request, ...more } = words;
   const bodyOf = (values: Values, { rollouts }: Seen) => ({
-    ...wish(values),
+    ...request(values),
     // The operator has seen that the plan continues from there.
     ...(isUpdateInProgress(rollouts?.[guid]) ? { takeOver: true } : {}),
   });
@@ -135,7 +135,7 @@ function imageSpec({ desired: { guid, image } }: LrpView, pages: PageFactories):
     verb: 'Update',
     // Mostly only the end changes.
     fields: [{ id: 'image', label: 'image', initial: image, isKept: true, problem: imageProblem }],
-    wish: (values) => ({ change: { image: typed(values) } }),
+    request: (values) => ({ change: { image: typed(values) } }),
     command: (values) => `skep update ${guid} --image ${typed(values)}`,
   });
 }
@@ -149,7 +149,7 @@ export function rollbackDialog(name: string, to: number, pages: PageFactories): 
       title: `Roll back to definition ${to} of ${guid}`,
       verb: 'Roll back',
       fields: [],
-      wish: () => ({ to }),
+      request: () => ({ to }),
       command: () => `skep rollback ${guid} ${to}`,
     }),
   );

@@ -34,7 +34,7 @@ function variableSpec({ desired: { guid, env } }: LrpView, pages: PageFactories)
     title: `Update ${guid}`,
     verb: 'Update',
     fields: [{ id: 'variable', label: 'variable', initial: '', problem: (text) => problemOf(text, env) }],
-    wish: (values) => ({ change: { env: changed(env, typed(values)) } }),
+    request: (values) => ({ change: { env: changed(env, typed(values)) } }),
     command(values) {
       const { name, value } = typed(values);
       const flag = value === undefined ? ['--env-rm', name] : ['--env', `${name}=${value}`];
