@@ -90,7 +90,7 @@ export interface Io {
 }
 
 /** Another command to run in place of this one, as `skep show h1` runs `skep host show h1`. */
-export interface Delegation {
+interface Delegation {
   readonly words: readonly string[];
   /** It inherits the flags of this command, except these. */
   readonly without?: readonly string[];

@@ -96,3 +96,9 @@ test.each([
 
 test('the name of a cell shows its host', async () =>
   expect((await top('a --since 1h')).out).toMatch(/^CELL .* DISK%\na /));
+
+test.each(['hosts', 'nodes'])('top %s shows the hosts, unless a service has that name', async (name) => {
+  expect((await top(`${name} --since 1h`)).asks).toMatchObject([{ of: 'host' }]);
+  await fixture.seedLrp(name, 1);
+  expect((await top(`${name} --since 1h`)).asks).toMatchObject([{ of: 'instance', name }]);
+});
