@@ -40,7 +40,7 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
   let isAsking = false;
   let isDue = false;
   const hasRoutes = (): boolean => newest !== undefined && needsProxy(newest.list);
-  const late = (): Error => new SkepError('Timeout', 'the proxy does not answer');
+  const late = (): Error => new SkepError('Timeout', 'the proxy is not responding');
 
   const metrics = async (): Promise<Pick<TrafficMessage, 'rows' | 'problem'>> => {
     try {

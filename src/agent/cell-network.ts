@@ -126,11 +126,11 @@ export class CellNetwork {
   ): Promise<T> {
     const { router, clock } = this.#options;
     if (work.networkMode === 'none') return await create(spec);
-    if (work.networkMode === 'host') this.#refuseLimits(work, 'the container uses the network of the host');
+    if (work.networkMode === 'host') this.#refuseLimits(work, 'the container uses host networking');
     const newcomer = router && (await this.#newcomer(spec, work, signal));
     const place = newcomer && (await router?.place(newcomer, { signal }));
     if (newcomer === undefined || place === undefined) {
-      this.#refuseLimits(work, 'it has no service addresses');
+      this.#refuseLimits(work, 'service networking is not available there');
       return await create(spec);
     }
     const { application, exposed, instanceGuid } = newcomer;
@@ -262,8 +262,8 @@ export class CellNetwork {
         exposed.some((one) => one.hostPort === hostPort && one.protocol === protocol),
       );
       if (port === undefined || address === '' || instance === undefined) continue;
-      const message = `host port ${port.hostPort} routes to ${instance.guid}/${instance.index} here`;
-      const hint = `give that instance another port: skep restart ${instance.guid}`;
+      const message = `host port ${port.hostPort} is in use by ${instance.guid}/${instance.index} on this host`;
+      const hint = `restart that instance to assign it a different port: skep restart ${instance.guid}`;
       throw new SkepError('InsufficientResources', message, { hint });
     }
   }
@@ -340,11 +340,11 @@ export class CellNetwork {
   #refuseLimits(work: DesiredLrp | Task, why: string): void {
     const hasEgress = rightsOf(work).egress !== undefined;
     if (!hasEgress && work.innerNetworks === undefined) return;
-    const limit = hasEgress ? 'egress rules' : 'networks that keep services apart';
+    const limit = hasEgress ? 'egress rules' : 'isolated networks';
     throw new SkepError(
       'InvalidRequest',
-      `cell ${this.#options.config.cellId} cannot limit where containers connect to, because ${why}`,
-      { hint: `see why: skep doctor. Or run the LRP on other cells, or without ${limit}` },
+      `host ${this.#options.config.cellId} cannot restrict outbound traffic, because ${why}`,
+      { hint: `see why: skep doctor. Or run the service on other hosts, or without ${limit}` },
     );
   }
 }

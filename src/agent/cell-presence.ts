@@ -76,7 +76,7 @@ function isolationOf(
 ): Partial<CellPresence> {
   const rootless = rootlessOf(config, status);
   if (rootless === undefined) return status.remappedTo ? { remappedTo: ownerText(status.remappedTo) } : {};
-  const problem = 'its agent is not root, so it cannot keep the owners of files';
+  const problem = 'its agent is not running as root, so it cannot preserve file ownership';
   return {
     rootless,
     requiredTags: [...(config.requiredTags ?? []), rootlessTag],

@@ -230,7 +230,10 @@ class RunningCell implements Cell {
     const { cellId, address, outerAddress } = this.#options.config;
     const { clusterId } = this.#links;
     if (clusterId !== undefined) return { clusterId, cellId, address, outerAddress, arch: process.arch };
-    throw new SkepError('Unavailable', 'no server has welcomed this cell yet, so its cluster is unknown');
+    throw new SkepError(
+      'Unavailable',
+      'this host has not connected to a server yet, so its cluster is unknown',
+    );
   }
 
   #find(target: StreamTarget, previous: boolean): Container | undefined {

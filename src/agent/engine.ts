@@ -57,7 +57,7 @@ export interface EngineOptions {
 
 export function watchEngine(options: EngineOptions): Engine {
   const { runtime, clock, log, signal } = options;
-  let status: EngineStatus = { ok: false, name: 'unknown', reason: 'not asked yet' };
+  let status: EngineStatus = { ok: false, name: 'unknown', reason: 'not checked yet' };
   let isKnown = false;
   let answersSince = 0;
   let asking: Promise<boolean> | undefined;
@@ -137,6 +137,6 @@ const statusOf = ({
 });
 
 const tooLate = (): SkepError =>
-  new SkepError('Unavailable', `the container engine does not answer within ${probeDeadlineMs / 1000}s`, {
-    hint: 'look at it with "docker info", restart it with "systemctl restart docker"',
+  new SkepError('Unavailable', `the container engine did not respond within ${probeDeadlineMs / 1000}s`, {
+    hint: 'check it with "docker info", or restart it with "systemctl restart docker"',
   });

@@ -25,7 +25,8 @@ export async function answerReboot(
   { rebooter, config, log }: RebootParts,
   { order }: RebootRequest,
 ): Promise<RebootAnswer> {
-  if (rebooter === undefined) throw new SkepError('InvalidStateTransition', 'its kernel names no boot');
+  if (rebooter === undefined)
+    throw new SkepError('InvalidStateTransition', 'its kernel does not report a boot ID');
   const { hostBoot, hasSystemd } = rebooter;
   const obstacle = config?.allowReboot !== true ? 'not-allowed' : hasSystemd ? undefined : 'no-systemd';
   if (order === undefined) {

@@ -56,7 +56,7 @@ export class Stats implements StreamService<StatsRequest> {
   async serve(socket: Socket, request: StatsRequest, signal: AbortSignal): Promise<void> {
     const look: Look = { instanceGuid: request.instanceGuid };
     if (look.instanceGuid !== undefined && this.#wanted([look]).length === 0) {
-      throw new SkepError('NotRunning', 'its container does not run, so there is nothing to measure', {
+      throw new SkepError('NotRunning', 'no usage data, because its container is not running', {
         hint: 'see "skep why" for the reason',
       });
     }

@@ -35,9 +35,13 @@ export class Upgrades implements StreamService<UpgradeRequest> {
   async serve(socket: Socket, request: UpgradeRequest, signal: AbortSignal): Promise<void> {
     const { installer } = this.#options;
     if (installer === undefined) {
-      throw new SkepError('InvalidStateTransition', 'the agent of this host was not set up by install.sh', {
-        hint: 'upgrade it as it was set up, or set it up from a release file',
-      });
+      throw new SkepError(
+        'InvalidStateTransition',
+        'the agent on this host was not installed by install.sh',
+        {
+          hint: 'upgrade it the way it was installed, or reinstall it from a release file',
+        },
+      );
     }
     await sendControl(socket, { kind: 'opened' });
     const input = payloads(socket);
@@ -80,7 +84,7 @@ export class Upgrades implements StreamService<UpgradeRequest> {
   async #alone<T>(task: () => Promise<T>): Promise<T> {
     if (this.#isBusy) {
       throw new SkepError('ResourceConflict', 'another upgrade of this host is in progress', {
-        hint: 'wait until it has ended, then run the same command again',
+        hint: 'wait for it to finish, then run the same command again',
       });
     }
     this.#isBusy = true;
@@ -105,7 +109,7 @@ function parseOrder(payload: Uint8Array | undefined): UpgradeOrder {
   const text = new TextDecoder().decode((payload ?? new Uint8Array()).subarray(0, 4_096));
   const parsed = upgradeOrderSchema.safeParse(jsonOf(text));
   if (parsed.success) return parsed.data;
-  throw new SkepError('InvalidRequest', 'the agent does not know this kind of upgrade', {
+  throw new SkepError('InvalidRequest', 'the agent does not support this kind of upgrade', {
     hint: 'your skep may be newer than the agent: upgrade this host with install.sh --from-file FILE',
   });
 }

@@ -109,8 +109,8 @@ function checkServer(_host: string, { subjectaltname }: PeerCertificate): Error 
   const identity = identityOfNames(subjectaltname);
   if (identity?.roles.includes('server') === true) return undefined;
   const who =
-    identity === undefined ? 'nobody of the cluster' : `${identity.name} (${identity.roles.join('+')})`;
-  return Object.assign(new Error(`its certificate is that of ${who}, not of a server`), {
+    identity === undefined ? 'an unknown identity' : `${identity.name} (${identity.roles.join('+')})`;
+  return Object.assign(new Error(`its certificate belongs to ${who}, which is not a server`), {
     code: 'ERR_TLS_CERT_ALTNAME_INVALID',
   });
 }

@@ -2,8 +2,8 @@
 import { messageOf, SkepError } from './core/errors.ts';
 
 const startHint =
-  'start the agent there: sudo systemctl start skep (without systemd: sudo skep agent). Or ask another server: --server HOST:PORT';
-const firstHint = 'to make a cluster, or to get a context for yours: skep host add USER@HOST';
+  'start the agent: sudo systemctl start skep (without systemd: sudo skep agent). Or use another server: --server HOST:PORT';
+const firstHint = 'to create a cluster or connect to an existing one: skep host add USER@HOST';
 
 /**
  * Translates the error of a socket that could not be opened, or that broke.
@@ -16,17 +16,17 @@ export function connectionError(error: unknown, address: string): SkepError {
   switch (code) {
     case 'EACCES':
     case 'EPERM':
-      return new SkepError('Unauthorized', `no permission to open ${address}`, {
+      return new SkepError('Unauthorized', `permission denied while connecting to ${address}`, {
         ...details,
-        hint: 'run the command as root (sudo), or join the group skep: `sudo usermod -aG skep $USER`, then log in again',
+        hint: 'run the command with sudo, or join the skep group: `sudo usermod -aG skep $USER`, then log in again',
       });
     case 'ENOENT':
-      return new SkepError('Unavailable', `no agent answers: there is no socket at ${address}`, {
+      return new SkepError('Unavailable', `cannot connect to the agent: there is no socket at ${address}`, {
         ...details,
         hint: startHint,
       });
     case 'ECONNREFUSED':
-      return new SkepError('Unavailable', `nobody answers at ${address}: no server runs there`, {
+      return new SkepError('Unavailable', `cannot connect to ${address}: no server is running there`, {
         ...details,
         // A machine without an agent and without a context ends up at this address.
         hint: address === '127.0.0.1:7400' ? `${firstHint}. On a host, ${startHint}` : startHint,
@@ -40,28 +40,28 @@ export function connectionError(error: unknown, address: string): SkepError {
     case 'CERT_NOT_YET_VALID':
       return new SkepError(
         'Unauthenticated',
-        `cannot trust the certificate of ${address}: ${messageOf(error)}`,
+        `cannot verify the certificate of ${address}: ${messageOf(error)}`,
         {
           ...details,
-          hint: 'another program may answer there, or your context belongs to another cluster: `skep ctx show`',
+          hint: 'another process may be listening there, or your context is for a different cluster: `skep ctx show`',
         },
       );
     case 'ECONNRESET':
     case 'EPROTO':
       return new SkepError('Unavailable', `the connection to ${address} failed: ${messageOf(error)}`, {
         ...details,
-        hint: 'a cluster with TLS answers only with a context (`skep ctx ls`) or on its local socket; for details, type `journalctl -u skep` on that host',
+        hint: 'a cluster with TLS requires a context (`skep ctx ls`) or its local socket; for details, run `journalctl -u skep` on that host',
       });
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return new SkepError('Unavailable', `cannot find the host of ${address}`, {
+      return new SkepError('Unavailable', `cannot resolve ${address}`, {
         ...details,
-        hint: 'check the spelling of the address, or give an IP address',
+        hint: 'check the hostname, or use an IP address',
       });
     default:
       return new SkepError('Unavailable', `the connection to ${address} failed: ${messageOf(error)}`, {
         ...details,
-        hint: 'check on that host that the agent runs: `systemctl status skep`; its log: `journalctl -u skep`',
+        hint: 'check that the agent is running on that host: `systemctl status skep`; for its logs: `journalctl -u skep`',
       });
   }
 }

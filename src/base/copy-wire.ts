@@ -119,7 +119,7 @@ export class CopyWire {
 }
 
 const lost = () => new SkepError('Unavailable', 'the connection was lost');
-const unexpected = () => new SkepError('Unavailable', 'a message does not belong to this copy');
+const unexpected = () => new SkepError('Unavailable', 'unexpected message during the copy');
 
 export function oneOf<K extends CopyMessage['kind']>(
   message: CopyMessage | Uint8Array,

@@ -40,8 +40,8 @@ function ownerIn(header: object): Pick<DirectoryEntry, 'owner'> {
 }
 
 const tooLarge = (what: string): SkepError =>
-  new SkepError('TooLarge', `the directory has more than ${what}`, {
-    hint: 'put it into the image, or into a volume',
+  new SkepError('TooLarge', `the directory exceeds the limit of ${what}`, {
+    hint: 'add it to the image, or use a volume',
   });
 
 /** Counts entries, and throws at the first that is too much. */
@@ -57,7 +57,7 @@ function budget(): (bytes: number) => void {
 /** The same content gives the same bytes: times are left out. Links are not followed. */
 export async function packDirectory(folder: string): Promise<Buffer> {
   const top = await stat(folder);
-  if (!top.isDirectory()) throw new SkepError('InvalidRequest', `${folder} is no directory`);
+  if (!top.isDirectory()) throw new SkepError('InvalidRequest', `${folder} is not a directory`);
   const tar = pack();
   const spend = budget();
   const walk = async (below: string): Promise<void> => {
@@ -78,7 +78,7 @@ export async function packDirectory(folder: string): Promise<Buffer> {
       else if (found.isDirectory()) {
         tar.entry({ ...header, type: 'directory' });
         await walk(name);
-      } else throw new SkepError('InvalidRequest', `${path} is no file, directory or link`);
+      } else throw new SkepError('InvalidRequest', `${path} is not a file, directory or symlink`);
     }
   };
   const mode = top.mode & 0o777;
@@ -90,7 +90,7 @@ export async function packDirectory(folder: string): Promise<Buffer> {
   await walk('');
   tar.finalize();
   const packed = gzipSync(await buffer(tar), { level: 9 });
-  if (packed.length > secretMaxBytes) throw tooLarge('500 KiB when it is compressed');
+  if (packed.length > secretMaxBytes) throw tooLarge('500 KiB compressed');
   return packed;
 }
 
@@ -111,9 +111,9 @@ export async function unpackDirectory(packed: Uint8Array): Promise<DirectoryEntr
     const isTop = kind === 'directory' && path === '';
     if (isTop && owned.owner === undefined) continue;
     if (kind !== 'file' && kind !== 'directory' && kind !== 'symlink')
-      throw wrong(name, 'is no file, directory or symbolic link');
+      throw wrong(name, 'is not a file, directory or symlink');
     if ((path === '' && !isTop) || parts.includes('..')) throw wrong(name, 'is outside the directory');
-    if (entries.has(path)) throw wrong(name, 'is there twice');
+    if (entries.has(path)) throw wrong(name, 'appears twice');
     entries.set(path, {
       path,
       kind,
@@ -125,7 +125,8 @@ export async function unpackDirectory(packed: Uint8Array): Promise<DirectoryEntr
   for (const path of entries.keys()) {
     for (const { index } of path.matchAll(/\//g)) {
       const above = entries.get(path.slice(0, index));
-      if (above !== undefined && above.kind !== 'directory') throw wrong(path, 'lies below a link or a file');
+      if (above !== undefined && above.kind !== 'directory')
+        throw wrong(path, 'is nested under a symlink or a file');
     }
   }
   return [...entries.values()];

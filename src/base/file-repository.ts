@@ -58,5 +58,5 @@ export async function claimTarget(
   const owner = { ...who, generation: (before?.generation ?? 0) + 1 };
   await store.write({ 'owner.json': Buffer.from(`${JSON.stringify(owner)}\n`) }, ownerTags(owner));
   if (ownerIn(await store.snapshots())?.id !== who.id)
-    throw new SkepError('ResourceConflict', 'another cluster has taken the target at the same time');
+    throw new SkepError('ResourceConflict', 'another cluster claimed the backup target at the same time');
 }

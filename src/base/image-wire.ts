@@ -144,7 +144,7 @@ export class ImageWire {
   }
 
   #unexpected(): SkepError {
-    return new SkepError('Unavailable', `${this.#peer} sent a message that does not belong to an image`);
+    return new SkepError('Unavailable', `unexpected message from ${this.#peer} during the image transfer`);
   }
 }
 
@@ -157,11 +157,11 @@ export function contentOf(
   sizeOf: (digest: string, place: number) => number | undefined,
 ): ImageContent {
   const read = readJson(imageConfigSchema, config.toString());
-  if (read === undefined) throw new SkepError('InvalidRequest', 'the config of the image cannot be read');
+  if (read === undefined) throw new SkepError('InvalidRequest', 'cannot read the image config');
   const layers = (read.rootfs.diff_ids ?? []).map((digest, place) => {
     const bytes = sizeOf(digest, place);
     if (bytes !== undefined) return { digest, bytes };
-    throw new SkepError('InvalidRequest', `layer ${digest.slice(7, 19)} is missing or damaged`);
+    throw new SkepError('InvalidRequest', `layer ${digest.slice(7, 19)} is missing or corrupt`);
   });
   const platform = platformText(platformOf(read.os, read.architecture));
   return { id: `sha256:${hash('sha256', config)}`, config, platform, layers };
@@ -201,7 +201,7 @@ export function unpackPiece(packed: Uint8Array, { bytes }: Piece): Uint8Array | 
 }
 
 export const damagedPiece = ({ digest }: Piece): SkepError =>
-  new SkepError('Unavailable', `a piece of layer ${digest.slice(7, 19)} arrived damaged`);
+  new SkepError('Unavailable', `layer ${digest.slice(7, 19)} was corrupted in transit`);
 
 export interface SendWatcher {
   onProgress(bytes: number, bytesTotal: number): void;

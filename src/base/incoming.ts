@@ -6,7 +6,7 @@ import type { Socket } from './socket.ts';
 /** @param peer the other end, for messages */
 export function incoming(socket: Socket, peer: string, clock: Clock, ms: number) {
   const from = patientIncoming(socket, peer);
-  const late = () => new SkepError('Timeout', `${peer} has sent nothing for ${ms / 1_000} s`);
+  const late = () => new SkepError('Timeout', `received no data from ${peer} for ${ms / 1_000} s`);
   return { ...from, next: () => within(clock, ms, late, from.next()) };
 }
 

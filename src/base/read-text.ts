@@ -38,12 +38,12 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   const zeroAt = encoding === 'utf-8' ? bytes.indexOf(0) : -1;
   if (zeroAt >= 0) {
     const order = zeroAt % 2 === 0 ? 'BE' : 'LE';
-    throw new SkepError('InvalidConfig', `${name} is not text in UTF-8: it holds bytes that are zero`, {
+    throw new SkepError('InvalidConfig', `${name} is not UTF-8 text: it contains NUL bytes`, {
       hint: `if it is UTF-16, save it as UTF-8: iconv -f UTF-16${order} -t UTF-8 ${name} > NEW-FILE`,
     });
   }
   if (encoding === 'utf-8' && !isUtf8(bytes)) {
-    throw new SkepError('InvalidConfig', `${name}:${firstWrongLine(bytes)}: this line is not in UTF-8`, {
+    throw new SkepError('InvalidConfig', `${name}:${firstWrongLine(bytes)}: invalid UTF-8`, {
       hint: `save the file as UTF-8; from Latin-1: iconv -f ISO-8859-1 -t UTF-8 ${name} > NEW-FILE`,
     });
   }

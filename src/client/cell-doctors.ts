@@ -36,7 +36,7 @@ export async function askCellDoctors(asking: AskCells, cells: readonly CellId[])
 
 async function askOne({ client, clock, signal }: AskCells, cell: CellId): Promise<CellDoctor> {
   const late = (): SkepError =>
-    new SkepError('Unavailable', `it did not answer within ${answerDeadlineMs / 1_000} s`);
+    new SkepError('Unavailable', `no response within ${answerDeadlineMs / 1_000} s`);
   try {
     return await withDeadline(clock, answerDeadlineMs, signal, late, async (within) => {
       const socket = await client.openStream({ kind: 'doctor', cell }, { signal: within });
@@ -44,7 +44,7 @@ async function askOne({ client, clock, signal }: AskCells, cell: CellId): Promis
       within.addEventListener('abort', stop, { once: true });
       try {
         for await (const answer of readData(socket, cellDoctorSchema)) return answer;
-        throw new SkepError('Unavailable', 'it sent no answer');
+        throw new SkepError('Unavailable', 'empty response');
       } finally {
         within.removeEventListener('abort', stop);
         socket.close();

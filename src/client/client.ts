@@ -85,8 +85,8 @@ const patienceOf = (name: RouteName): number =>
   paths[name].method === 'GET' ? defaults.apiDeadlineMs : defaults.changeCallMs;
 
 const noAnswer = ({ address }: Endpoint, deadlineMs: number): SkepError =>
-  new SkepError('Unavailable', `${address} did not answer within ${deadlineMs / 1_000} s`, {
-    hint: 'its agent or its host hangs: ask another server with --server HOST:PORT or SKEP_SERVER',
+  new SkepError('Unavailable', `${address} did not respond within ${deadlineMs / 1_000} s`, {
+    hint: 'the agent or its host is unresponsive. Try another server with --server HOST:PORT or SKEP_SERVER',
   });
 
 /** Throws `InvalidRequest` for an invalid address. It connects when it is first used. */

@@ -44,14 +44,14 @@ export async function listConsoles(asking: Asking, cells: readonly CellId[]): Pr
 
 function askCell({ client, clock, signal }: Asking, cell: CellId): Promise<ConsoleList> {
   const late = (): SkepError =>
-    new SkepError('Unavailable', `${cell} did not answer within ${answerDeadlineMs / 1_000} s`);
+    new SkepError('Unavailable', `${cell} did not respond within ${answerDeadlineMs / 1_000} s`);
   return withDeadline(clock, answerDeadlineMs, signal, late, async (within) => {
     const socket = await client.openStream({ kind: 'consoles', cell }, { signal: within });
     const stop = (): void => socket.close();
     within.addEventListener('abort', stop, { once: true });
     try {
       for await (const answer of readData(socket, consoleListSchema)) return answer;
-      throw new SkepError('Unavailable', 'the cell sent no answer');
+      throw new SkepError('Unavailable', 'empty response from the host');
     } finally {
       within.removeEventListener('abort', stop);
       socket.close();
@@ -84,7 +84,7 @@ export async function closeConsole(
     socket.close();
   }
   signal.throwIfAborted();
-  throw new SkepError('Unavailable', `the connection was lost before console ${session} had ended`, {
-    hint: 'see whether it still exists: skep console ls',
+  throw new SkepError('Unavailable', `the connection was lost while closing console ${session}`, {
+    hint: 'check whether it is still open: skep console ls',
   });
 }

@@ -74,7 +74,7 @@ export async function openDataStream(
     const opened = await next();
     if (!(opened instanceof Uint8Array) && opened.kind === 'opened')
       return { opened, read, done, send, close };
-    throw new SkepError('Internal', 'the cell did not open the stream');
+    throw new SkepError('Internal', 'the host did not open the stream');
   } catch (error) {
     close();
     throw error;
@@ -83,6 +83,6 @@ export async function openDataStream(
 
 function explainOlderServer(error: unknown): never {
   if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
-  const message = 'the server runs an older release, which does not know skep cp and skep forward';
+  const message = 'the server is running an older release that does not support skep cp and skep forward';
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });
 }

@@ -44,7 +44,7 @@ async function answerOf(
     const request = start({ method: 'GET', path, headers, agent: false, signal, timeout: silenceMs });
     request.on('timeout', () =>
       request.destroy(
-        new SkepError('Unavailable', `${endpoint.address} has sent nothing for ${silenceMs / 1_000} s`),
+        new SkepError('Unavailable', `received no data from ${endpoint.address} for ${silenceMs / 1_000} s`),
       ),
     );
     request.on('error', (error) => {
@@ -64,8 +64,8 @@ async function refusalOf(response: IncomingMessage, { address }: Endpoint): Prom
     return errorFromBody(JSON.parse(text));
   } catch {
     // Something other than a Skep agent answered.
-    return new SkepError('Unavailable', `${address} answered with status ${response.statusCode}`, {
-      hint: 'check the address: another program may listen there',
+    return new SkepError('Unavailable', `${address} responded with status ${response.statusCode}`, {
+      hint: 'check the address: another process may be listening there',
     });
   }
 }

@@ -36,9 +36,13 @@ async function readSaved(editor: string, path: string): Promise<Uint8Array> {
   try {
     return await readFile(path);
   } catch (error) {
-    throw new SkepError('Cancelled', `the editor "${editor}" left no file: nothing was changed`, {
-      cause: error,
-    });
+    throw new SkepError(
+      'Cancelled',
+      `the file is missing after the editor "${editor}" exited: nothing was changed`,
+      {
+        cause: error,
+      },
+    );
   }
 }
 
@@ -51,12 +55,12 @@ function runEditor(editor: string, path: string): Promise<void> {
     child.on('error', (error) => reject(unusable(editor, error.message)));
     child.on('exit', (code, signal) => {
       if (code === 0) resolve();
-      else if (code === 127 || code === 126) reject(unusable(editor, 'it cannot be started'));
+      else if (code === 127 || code === 126) reject(unusable(editor, 'failed to start'));
       else
         reject(
           new SkepError(
             'Cancelled',
-            `the editor ended with ${signal ?? `status ${code}`}: nothing was changed`,
+            `the editor exited with ${signal ?? `status ${code}`}: nothing was changed`,
           ),
         );
     });
@@ -65,5 +69,5 @@ function runEditor(editor: string, path: string): Promise<void> {
 
 const unusable = (editor: string, reason: string): SkepError =>
   new SkepError('InvalidConfig', `the editor "${editor}": ${reason}`, {
-    hint: 'set EDITOR to one that is installed',
+    hint: 'set EDITOR to an installed editor',
   });

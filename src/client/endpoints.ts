@@ -26,8 +26,8 @@ export function endpointsOf({
 function endpointOf(text: string, tls: ClientOptions['tls'], tunnel: ClientOptions['tunnel']): Endpoint {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || (url.protocol !== 'http:' && (url.protocol !== 'https:' || tls === undefined))) {
-    throw new SkepError('InvalidRequest', `"${text}" is not the address of a server`, {
-      hint: 'write http://host:port, such as http://127.0.0.1:7400; https://host:port wants a context',
+    throw new SkepError('InvalidRequest', `invalid server address "${text}"`, {
+      hint: 'use http://host:port, such as http://127.0.0.1:7400; https://host:port requires a context',
     });
   }
   const isSecure = url.protocol === 'https:';
@@ -56,7 +56,7 @@ export class Endpoints {
   #believedUntil = 0;
 
   constructor(all: readonly Endpoint[], clock: Clock) {
-    if (all.length === 0) throw new SkepError('InvalidRequest', 'no server is named');
+    if (all.length === 0) throw new SkepError('InvalidRequest', 'no server specified');
     this.#all = all;
     this.#clock = clock;
   }
@@ -95,7 +95,7 @@ export class Endpoints {
       this.#believedUntil = this.#clock.monotonic() + believedMs;
       return await answer;
     } finally {
-      over.abort(new SkepError('Cancelled', 'the read is over'));
+      over.abort(new SkepError('Cancelled', 'the request has finished'));
     }
   }
 
@@ -122,13 +122,9 @@ export class Endpoints {
       if (this.#at === at) this.#at = (at + 1) % this.#all.length;
       if (reasons.length === silentBeforeTurn && (await tunnel?.turn(signal))) due += silentBeforeTurn;
     }
-    throw new SkepError(
-      'Unavailable',
-      `no server of the cluster can be reached: ${[...new Set(reasons)].join('; ')}`,
-      {
-        hint: 'check the network and the agents there. If the servers have other addresses now: skep ctx set --address HOST. If only ssh reaches them: skep ctx set --ssh USER@HOST',
-      },
-    );
+    throw new SkepError('Unavailable', `cannot reach any server: ${[...new Set(reasons)].join('; ')}`, {
+      hint: 'check the network and that the agents are running. If the addresses have changed: skep ctx set --address HOST. If the servers are only reachable over SSH: skep ctx set --ssh USER@HOST',
+    });
   }
 
   /** Throws the error again. A server that gave no answer is tested before its next use. */
@@ -140,7 +136,7 @@ export class Endpoints {
   /** Why the server gives no answer. Undefined: it answered, perhaps with a refusal. */
   async #silence(endpoint: Endpoint, signal: AbortSignal): Promise<string | undefined> {
     const late = (): SkepError =>
-      new SkepError('Unavailable', `${endpoint.address} gives no answer within ${tryDeadlineMs / 1_000} s`);
+      new SkepError('Unavailable', `${endpoint.address} did not respond within ${tryDeadlineMs / 1_000} s`);
     try {
       await withDeadline(this.#clock, tryDeadlineMs, signal, late, (inner) =>
         requestJson(endpoint, requestLine(paths.version, {}), {}, inner),

@@ -44,8 +44,8 @@ async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): Async
   }
   if (signal.aborted) return;
   const { code, reason } = await socket.closed;
-  throw new SkepError('Unavailable', `the server ended the connection: ${reason || `code ${code}`}`, {
-    hint: 'connect again; `skep status` shows whether the cluster is well',
+  throw new SkepError('Unavailable', `the server closed the connection: ${reason || `code ${code}`}`, {
+    hint: 'try again, or check the cluster with `skep status`',
   });
 }
 
@@ -55,7 +55,7 @@ function parsed(message: string): unknown {
     return JSON.parse(message);
   } catch (cause) {
     throw new SkepError('Internal', 'the server sent a message that is not JSON', {
-      hint: 'check the address: another program may answer there',
+      hint: 'check the address: another process may be listening there',
       cause,
     });
   }

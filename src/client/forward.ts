@@ -115,7 +115,7 @@ class RunningForward implements Forward {
           throw error;
         }
         // The reason may have a time in it, and so change with each try.
-        if (waitMs === firstRetryMs) this.#report(`${error.message}; new connections wait`);
+        if (waitMs === firstRetryMs) this.#report(`${error.message}; holding new connections`);
         if (error.code === 'Unavailable') this.#server = await this.#answeringServer(signal);
       }
       await clock.sleep(waitMs, signal);
@@ -163,10 +163,10 @@ async function listen(server: Server, { local, remote }: PortPair): Promise<numb
     return (server.address() as AddressInfo).port;
   } catch (error) {
     const other = local < 55_536 ? local + 10_000 : local - 10_000;
-    const hint = `name another local port, as in ${other}:${remote}, or take any free one with :${remote}`;
+    const hint = `use a different local port, as in ${other}:${remote}, or any free one with :${remote}`;
     if (errnoOf(error) === 'EADDRINUSE')
-      throw new SkepError('ResourceExists', `port ${local} of this machine is taken`, { hint });
-    const why = errnoOf(error) === 'EACCES' ? 'only root may' : messageOf(error);
-    throw new SkepError('InvalidRequest', `cannot listen on port ${local} of this machine: ${why}`, { hint });
+      throw new SkepError('ResourceExists', `local port ${local} is already in use`, { hint });
+    const why = errnoOf(error) === 'EACCES' ? 'it requires root' : messageOf(error);
+    throw new SkepError('InvalidRequest', `cannot listen on local port ${local}: ${why}`, { hint });
   }
 }

@@ -5,7 +5,8 @@ import type { LogReader } from './log-source.ts';
 import { parseJson } from './stream.ts';
 
 /** What an older server means. It has no place among the reasons of cells. */
-export const olderServerText = 'this server runs an older release, which cannot search earlier containers';
+export const olderServerText =
+  'this server is running an older release that cannot search the logs of previous containers';
 
 /**
  * The messages of the answer. An older server gives none. Ends when the signal aborts, and throws `Unavailable` when
@@ -26,8 +27,7 @@ export async function* searchLogs(
   try {
     for await (const data of socket.messages) {
       const message = logMessageSchema.safeParse(typeof data === 'string' ? parseJson(data) : undefined).data;
-      if (message === undefined)
-        throw new SkepError('Unavailable', 'the server sent lines that cannot be read');
+      if (message === undefined) throw new SkepError('Unavailable', 'the server sent malformed log lines');
       yield message;
       if (message.type === 'end') return;
     }
@@ -39,9 +39,9 @@ export async function* searchLogs(
   const { code, reason } = await socket.closed;
   throw new SkepError(
     'Unavailable',
-    `the search broke off: ${reason || `the connection was lost (code ${code})`}`,
+    `the search was interrupted: ${reason || `the connection was lost (code ${code})`}`,
     {
-      hint: 'try again; `skep status` shows whether the servers and cells answer',
+      hint: 'try again, or check the cluster with `skep status`',
     },
   );
 }

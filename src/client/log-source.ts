@@ -127,15 +127,15 @@ async function readOnce(
   const end = await socket.closed;
   // Without `follow` a log may simply end. With it, an exit frame comes last.
   if (!query.follow && end.code === 1000) return {};
-  const why = end.reason || `the server or the cell ended it without a reason (code ${end.code})`;
-  throw new SkepError('Unavailable', `the connection to the log of ${query.target} was lost: ${why}`, {
-    hint: 'try again; `skep status` shows whether the servers and cells answer',
+  const why = end.reason || `closed unexpectedly by the server or host (code ${end.code})`;
+  throw new SkepError('Unavailable', `lost the log stream of ${query.target}: ${why}`, {
+    hint: 'try again, or check the cluster with `skep status`',
   });
 }
 
 function frameOf(payload: Uint8Array): LogFrame {
   const parsed = logFrameSchema.safeParse(parseJson(new TextDecoder().decode(payload)));
-  if (!parsed.success) throw new SkepError('Unavailable', 'the cell sent a log line that cannot be read');
+  if (!parsed.success) throw new SkepError('Unavailable', 'the host sent a malformed log line');
   return parsed.data;
 }
 

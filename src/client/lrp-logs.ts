@@ -47,7 +47,7 @@ export interface LrpLogs {
 }
 
 export const awayText = ({ guid, index, cellId }: ActualLrp): string =>
-  `lines of ${instanceName(guid, index)} on ${cellId} are missing: the host is away`;
+  `logs of ${instanceName(guid, index)} on ${cellId} are unavailable: the host is down`;
 
 /** Ends when the signal aborts. Throws when the list of instances is lost for good. All logs are closed by then. */
 export async function followLrpLogs(retry: Retry, logs: LrpLogs): Promise<void> {
@@ -151,7 +151,7 @@ class Follower {
       (end) => ({ end }),
       (error: unknown) => {
         if (this.#current.has(id)) return { error };
-        const text = `its host is away, so its last lines are missing. When it is back: skep logs ${name} --history`;
+        const text = `its host is down, so its last lines are missing. When it is back: skep logs ${name} --history`;
         return this.#away.has(id) ? { error: new SkepError('Unavailable', text) } : { end: {} };
       },
     );

@@ -74,9 +74,9 @@ export async function requestJson(
     throw withRequestId(explained(errorFromBody(body), endpoint), line.method, headers[requestIdHeader]);
   throw new SkepError(
     'Unavailable',
-    `${endpoint.address} answered with status ${status}, but not as a Skep agent does`,
+    `${endpoint.address} responded with status ${status} and does not appear to be a Skep agent`,
     {
-      hint: 'check the address: another program may listen there',
+      hint: 'check the address: another process may be listening there',
     },
   );
 }
@@ -85,7 +85,7 @@ export async function requestJson(
 function explained(error: SkepError, { address }: Endpoint): SkepError {
   if (error.code !== 'ResourceNotFound' || !error.message.startsWith('there is nothing at ')) return error;
   return new SkepError(error.code, error.message, {
-    hint: `${address} probably runs an older release than this command. Upgrade the cluster first: skep upgrade`,
+    hint: `${address} is probably running an older release than this client. Upgrade the cluster first: skep upgrade`,
   });
 }
 
@@ -216,7 +216,7 @@ function readAll(stream: Readable): Promise<Buffer> {
       chunks.push(chunk);
       bytes += chunk.length;
       if (bytes > answerMaxBytes)
-        stream.destroy(new SkepError('TooLarge', `the answer is larger than ${answerMaxBytes} bytes`));
+        stream.destroy(new SkepError('TooLarge', `the response is larger than ${answerMaxBytes} bytes`));
     });
     stream.on('error', reject).on('end', () => resolve(Buffer.concat(chunks)));
   });

@@ -37,7 +37,7 @@ export async function* retried<T>(retry: Retry, open: () => AsyncIterable<T>): A
   while (!signal.aborted) {
     try {
       for await (const message of open()) {
-        if (lostAt !== undefined) retry.note('-- connected again --');
+        if (lostAt !== undefined) retry.note('-- reconnected --');
         hasAnswered = true;
         lostAt = undefined;
         waitMs = firstWaitMs;
@@ -47,7 +47,7 @@ export async function* retried<T>(retry: Retry, open: () => AsyncIterable<T>): A
     } catch (error) {
       if (signal.aborted) return;
       if (!hasAnswered || !(error instanceof SkepError && error.retryable)) throw error;
-      if (lostAt === undefined) retry.note(`-- ${error.message}; trying again --`);
+      if (lostAt === undefined) retry.note(`-- ${error.message}; retrying --`);
       lostAt ??= clock.monotonic();
       if (clock.monotonic() - lostAt > patienceMs) throw error;
     }
@@ -62,8 +62,8 @@ export async function* watchRows<T>(retry: Retry, query: WatchQuery): AsyncGener
   let wasStale = false;
   for await (const message of retried(retry, () => retry.client.watch(query, { signal: retry.signal }))) {
     if (message.type === 'stale') {
-      if (message.reason !== '') retry.note(`-- this may be old: ${message.reason} --`);
-      else if (wasStale) retry.note('-- this is up to date again --');
+      if (message.reason !== '') retry.note(`-- output may be stale: ${message.reason} --`);
+      else if (wasStale) retry.note('-- output is up to date again --');
       wasStale = message.reason !== '';
       continue;
     }

@@ -18,7 +18,7 @@ type StreamMessage =
 export async function* readStream(socket: Socket): AsyncGenerator<StreamMessage> {
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
-    if (frame === undefined) throw new SkepError('Unavailable', 'the cell sent a frame of an unknown kind');
+    if (frame === undefined) throw new SkepError('Unavailable', 'the host sent an unknown frame type');
     if (frame.channel === 'control') yield { kind: 'control', control: parseControl(frame.payload) };
     else yield { kind: 'data', channel: frame.channel, payload: frame.payload };
   }
@@ -27,7 +27,7 @@ export async function* readStream(socket: Socket): AsyncGenerator<StreamMessage>
 function parseControl(payload: Uint8Array): Control {
   const parsed = controlSchema.safeParse(parseJson(new TextDecoder().decode(payload)));
   if (parsed.success) return parsed.data;
-  throw new SkepError('Unavailable', 'the cell sent a control message of an unknown kind');
+  throw new SkepError('Unavailable', 'the host sent an unknown control message');
 }
 
 /** Undefined when the text is not JSON. */
@@ -55,7 +55,7 @@ export async function* readData<T>(socket: Socket, schema: z.ZodType<T>): AsyncG
   for await (const message of readStream(socket)) {
     if (message.kind === 'data') {
       const parsed = schema.safeParse(parseJson(new TextDecoder().decode(message.payload)));
-      if (!parsed.success) throw new SkepError('Unavailable', 'the cell sent data of an unknown kind');
+      if (!parsed.success) throw new SkepError('Unavailable', 'the host sent data in an unknown format');
       yield parsed.data;
     } else if (message.control.kind === 'error') {
       const { code, message: text, hint } = message.control;

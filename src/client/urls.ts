@@ -66,9 +66,9 @@ export async function openWithArguments(
   if (query.kind !== 'exec' || length <= urlMaxChars) return await open(query);
   const socket = await open({ ...rest, argsFollow: true }).catch((error: unknown) => {
     if (!(error instanceof SkepError) || error.field !== 'argsFollow') throw error;
-    const message = `the arguments are too long for this server: ${length} bytes in a URL, and it takes ${urlMaxChars}`;
+    const message = `the arguments are too long for this server: the URL is ${length} bytes, and the limit is ${urlMaxChars}`;
     throw new SkepError('TooLarge', message, {
-      hint: 'the server has an older release: upgrade it, or pass a script as input: skep exec -i NAME -- sh < FILE',
+      hint: 'the server is running an older release. Upgrade it, or pass a script on standard input: skep exec -i NAME -- sh < FILE',
       cause: error,
     });
   });
@@ -86,7 +86,7 @@ async function openWithProcess(
     if (!(error instanceof SkepError) || error.field !== 'arg') throw error;
     throw new SkepError(
       'InvalidStateTransition',
-      'the server has an older release, which does not know -e and -w',
+      'the server is running an older release that does not support -e and -w',
       {
         hint: 'upgrade it: skep upgrade. Until then: skep exec NAME -- env NAME=VALUE COMMAND',
         cause: error,

@@ -94,9 +94,9 @@ async function* readMessages(
   const { reason } = await socket.closed;
   throw new SkepError(
     'Unavailable',
-    reason === '' ? 'the connection to the server was lost' : `the server ended the view: ${reason}`,
+    reason === '' ? 'the connection to the server was lost' : `the server closed the connection: ${reason}`,
     {
-      hint: 'connect again; `skep status` shows whether the cluster is well',
+      hint: 'try again, or check the cluster with `skep status`',
     },
   );
 }
@@ -107,6 +107,6 @@ function filledIn(rows: readonly (ViewRow | string)[], known: ReadonlyMap<string
     if (typeof row !== 'string') return row;
     const before = known.get(row);
     if (before !== undefined) return before;
-    throw new SkepError('Internal', `the server says that row ${row} is as before, but never sent it`);
+    throw new SkepError('Internal', `the server marked row ${row} as unchanged, but never sent it`);
   });
 }

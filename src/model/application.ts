@@ -20,13 +20,13 @@ export const applicationNameSchema = z
   .max(63, 'must be at most 63 characters')
   .regex(
     /^[a-z0-9][a-z0-9_-]*$/,
-    'may only hold small letters, digits, "_" and "-", and must begin with a letter or digit',
+    'may only contain lowercase letters, digits, "_" and "-", and must start with a letter or digit',
   );
 
 const serviceKeySchema = z
   .string()
   .max(63, 'must be at most 63 characters')
-  .regex(/^[\w.-]+$/, 'may only hold letters, digits, ".", "_" and "-"');
+  .regex(/^[\w.-]+$/, 'may only contain letters, digits, ".", "_" and "-"');
 
 /** The fields mean what they mean in an update of an LRP, and have the same defaults. */
 const updatePolicySchema = z.strictObject({
@@ -173,7 +173,7 @@ function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSp
   const guids: string[] = services.map(({ lrp }) => lrp.guid);
   const secretNames = secrets.map((one) => `${one.kind} ${one.name}`);
   yield* twice([
-    ...guids.map((guid) => `LRP ${guid}`),
+    ...guids.map((guid) => `service ${guid}`),
     ...volumes.map((one) => `volume ${one.name}`),
     ...routes.map((one) => `route ${routeName(one)}`),
     ...secretNames,
@@ -184,13 +184,13 @@ function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSp
   for (const service of services) yield* serviceProblems(name, service, services, new Set(secretNames));
   const ordered = inDependencyOrder(services);
   const circle = services.filter((one) => !ordered.includes(one)).map((one) => one.name);
-  if (circle.length > 0) yield `services depend on each other in a circle: ${circle.join(', ')}`;
+  if (circle.length > 0) yield `dependency cycle detected: ${circle.join(', ')}`;
   for (const route of routes) {
     const other = route.targets.find(({ guid }) => !guids.includes(guid));
-    if (other) yield `route ${routeName(route)} points to ${other.guid}, which is no service of ${name}`;
+    if (other) yield `route ${routeName(route)} points to ${other.guid}, which is not a service of ${name}`;
   }
   for (const { kind, name: own, external, base64 } of secrets) {
-    if (external && base64 !== undefined) yield `${kind} ${own} is external, so it can have no value`;
+    if (external && base64 !== undefined) yield `${kind} ${own} is external, so it cannot have a value`;
     if (!external && !own.startsWith(`${name}_`)) yield `the name of ${kind} ${own} must begin with ${name}_`;
   }
 }
@@ -198,7 +198,7 @@ function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSp
 function* twice(names: readonly string[]): Generator<string> {
   const seen = new Set<string>();
   for (const name of names) {
-    if (seen.has(name)) yield `${name} is there twice`;
+    if (seen.has(name)) yield `${name} is specified twice`;
     seen.add(name);
   }
 }
@@ -210,10 +210,10 @@ function* serviceProblems(
   secrets: ReadonlySet<string>,
 ): Generator<string> {
   const guid = lrpNameOf(application, name);
-  if (lrp.guid !== guid) yield `the LRP of service ${name} must be named ${guid}, and not ${lrp.guid}`;
+  if (lrp.guid !== guid) yield `lrp.guid of service ${name} must be ${guid}, not ${lrp.guid}`;
   if (lrp.domain !== application) yield `the domain of service ${name} must be ${application}`;
   if (canary !== undefined && canary >= lrp.instances && !(lrp.everyCell || lrp.autoscale))
-    yield `the canary of service ${name} must be below its number of instances, ${lrp.instances}`;
+    yield `the canary count of service ${name} must be less than its number of instances, ${lrp.instances}`;
   for (const one of schedules) {
     const whole = scheduleNameOf(scheduleOwner(lrp, one.sidecar), one.name);
     if (!scheduleNameSchema.safeParse(whole).success) yield `the name of schedule ${whole} is too long`;
@@ -222,10 +222,10 @@ function* serviceProblems(
   for (const { service, condition } of dependsOn) {
     const other = services.find((one) => one.name === service);
     if (other === undefined)
-      yield `service ${name} depends on ${service}, which is no service of ${application}`;
+      yield `service ${name} depends on ${service}, which is not a service of ${application}`;
     else if (condition === 'completed' && other.lrp.completes === undefined)
-      yield `service ${name} waits until ${service} has completed, but ${service} is restarted when it ends`;
+      yield `service ${name} waits for ${service} to complete, but ${service} is restarted whenever it exits`;
   }
   for (const use of usesOf(lrp).map(secretText))
-    if (!secrets.has(use)) yield `service ${name} names ${use}, which is not listed`;
+    if (!secrets.has(use)) yield `service ${name} refers to ${use}, which is not defined`;
 }

@@ -34,7 +34,7 @@ export interface Capability {
   readonly servers?: string;
   /** The word that each cell must know. Absent: cells need none. */
   readonly cells?: string;
-  /** Ends the sentence "… runs an older release, which does not know". */
+  /** Ends the sentence "… is running an older release that does not support". */
   readonly what: string;
   /** The format of a record that has one of `fields`. */
   readonly format: number;
@@ -48,15 +48,15 @@ export interface Capability {
 export const capabilities = {
   // As the leader, an older server would take every replacement back.
   rollouts: { servers: rolloutRecords, what: 'restarts', format: 1 },
-  keptFailures: { servers: keptFailures, what: 'failed tasks that are kept', format: 1 },
+  keptFailures: { servers: keptFailures, what: 'keeping failed tasks', format: 1 },
   definitions: { servers: rolloutRecords, cells: newFields, what: 'updates', format: 2 },
-  services: { cells: serviceAddresses, what: 'the addresses of services', format: 2 },
+  services: { cells: serviceAddresses, what: 'service networking', format: 2 },
   volumes: { servers: volumeRecords, cells: volumeRecords, what: 'volumes and mounts', format: 2 },
   // An older cell keeps the old name beside its sets, and does not start empty beside data of the name.
   knownData: {
     servers: 'known-data',
     cells: 'known-data',
-    what: 'volumes that start empty beside known data',
+    what: 'starting a volume empty despite existing data',
     format: 3,
     fields: { volume: ['startsEmpty', 'backedUpAs'], event: ['type=volume.renamed'] },
   },
@@ -67,11 +67,11 @@ export const capabilities = {
     fields: { httpsSettings: ['dnsProvider'] },
   },
   // An older cell gives the files of a directory to one owner.
-  directoryOwners: { cells: 'directory-owners', what: 'several owners in a directory', format: 1 },
+  directoryOwners: { cells: 'directory-owners', what: 'directories with multiple owners', format: 1 },
   dockerDefaults: {
     servers: 'docker-defaults',
     cells: 'docker-defaults',
-    what: 'Docker\'s default rights and restart: "no"',
+    what: 'Docker\'s default capabilities and restart: "no"',
     format: 3,
     fields: {
       desired: ['dockerDefaults', 'noRestart'],
@@ -81,14 +81,18 @@ export const capabilities = {
     },
   },
   dockerRights: {
-    what: "cells that give Docker's default rights",
+    what: "hosts with Docker's default capabilities",
     format: 1,
     fields: { presence: ['allowed.allowDockerRights'] },
   },
   // Without the field a job only refuses more.
-  allowMissing: { what: 'restores that lack a VOLUME', format: 1, fields: { volume: ['job.allowMissing'] } },
+  allowMissing: {
+    what: 'restores with a missing VOLUME',
+    format: 1,
+    fields: { volume: ['job.allowMissing'] },
+  },
   // The home reports them again until another image has started.
-  laterWriters: { what: 'writers after a backup', format: 1, fields: { volume: ['laterWriters'] } },
+  laterWriters: { what: 'tracking writes after a backup', format: 1, fields: { volume: ['laterWriters'] } },
   // Without the fields, a cell compares only the epochs of the active copy, as before.
   restoredVolumes: {
     what: 'volumes that were used or renamed after a backup',
@@ -96,24 +100,28 @@ export const capabilities = {
     fields: { volume: ['restoredEpoch', 'laterWriters.sidecar'], discard: ['ifEpoch', 'ifNamed'] },
   },
   // Without the fields, a plan lacks a warning.
-  dataGaps: { what: 'data that went back', format: 1, fields: { volume: ['gaps', 'sets.gaps'] } },
+  dataGaps: { what: 'tracking data rollbacks', format: 1, fields: { volume: ['gaps', 'sets.gaps'] } },
   // The cell reports them again. An older cell starts what has completed before a restore.
   oneShotRuns: {
     cells: 'one-shot-runs',
-    what: 'the runs of one-shot services',
+    what: 'run history for one-shot services',
     format: 1,
     fields: { presence: ['runs'] },
   },
   // The cell reports them again. Without them, a restored definition starts on data that a later one has used.
   lastStarts: {
     servers: 'last-starts',
-    what: 'the last starts of LRPs',
+    what: 'service start history',
     format: 1,
     fields: { presence: ['lastStarts'] },
   },
-  moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
+  moreFound: {
+    what: 'long lists of volume copies',
+    format: 1,
+    fields: { presence: ['volumeDisk.moreFound'] },
+  },
   boundAddresses: {
-    what: 'containers that are bound to their addresses',
+    what: 'pinned container addresses',
     format: 1,
     fields: { presence: ['bindsAddresses'] },
   },
@@ -122,24 +130,28 @@ export const capabilities = {
   routeOptions: {
     servers: 'route-options',
     cells: 'route-options',
-    what: 'routes with HTTP/2, trusted proxies, rewrites or a login service',
+    what: 'routes with HTTP/2, trusted proxies, rewrites or forward auth',
     format: 3,
     fields: { route: laterRouteFields, revision: laterRouteFields.map((field) => `routes.${field}`) },
   },
   imageWatch: {
     servers: 'image-watch',
     cells: 'image-watch',
-    what: 'watched images',
+    what: 'automatic image updates',
     format: 3,
     fields: { desired: ['watchImage'], revision: ['services.lrp.watchImage'] },
   },
   // The next answer of the registry has it again.
-  highestTags: { what: 'versions of other series', format: 1, fields: { imageWatch: ['highestTag'] } },
+  highestTags: {
+    what: 'notices about new major versions',
+    format: 1,
+    fields: { imageWatch: ['highestTag'] },
+  },
   imagePrune: { cells: 'image-prune', what: 'skep image prune', format: 1 },
   logLimits: {
     servers: 'log-limits',
     cells: 'log-limits',
-    what: 'rate limits of logs',
+    what: 'log rate limits',
     format: 3,
     fields: {
       desired: ['logLinesPerSecond', 'logBytesPerSecond'],
@@ -147,7 +159,7 @@ export const capabilities = {
       revision: ['services.lrp.logLinesPerSecond', 'services.lrp.logBytesPerSecond'],
     },
   },
-  pathLogins: { servers: 'path-logins', cells: 'path-logins', what: 'logins for a path', format: 1 },
+  pathLogins: { servers: 'path-logins', cells: 'path-logins', what: 'per-path authentication', format: 1 },
   requestWait: {
     servers: 'request-wait',
     what: 'the setting requestWaitSeconds',
@@ -171,7 +183,7 @@ export const capabilities = {
   clusterBackups: {
     servers: 'cluster-backups',
     cells: 'cluster-backups',
-    what: 'backups of the whole cluster',
+    what: 'cluster backups',
     format: 4,
     fields: {
       volume: ['noBackup', 'backup.ofCluster', 'backup.forCluster', 'backup.inRun', 'job.run'],
@@ -181,7 +193,7 @@ export const capabilities = {
   },
   suspendedBackups: {
     servers: 'suspended-backups',
-    what: "how to keep a volume's backup settings while backups are off",
+    what: "keeping a volume's backup settings while backups are off",
     format: 5,
     fields: { volume: ['suspendedBackup'] },
   },
@@ -197,13 +209,13 @@ export const capabilities = {
   // The certificate decides the rights, so an older release that drops these fields widens none.
   applicationUsers: {
     servers: 'application-users',
-    what: 'users for one application',
+    what: 'application-scoped users',
     format: 1,
     fields: { certificate: ['limit', 'roles=deployer', 'roles=observer'], user: ['application'] },
   },
   // Without the fields, grants reach as far as they do in an older release.
   resolvedGrants: {
-    what: 'the owners of secrets, and grants that were taken back',
+    what: 'secret ownership and revoked grants',
     format: 1,
     fields: { secret: ['owner'], grants: ['revokedFolders'] },
   },
@@ -218,13 +230,13 @@ export const capabilities = {
   // As the leader, an older server would apply no commit.
   follows: {
     servers: 'follows',
-    what: 'followed repositories',
+    what: 'deploying from Git',
     format: 3,
     fields: { event: ['type=follow.changed'] },
   },
   // Without the fields a first commit waits, a tag is found again by the next sync, and `by` tells who gave a value.
   followedValues: {
-    what: 'followed tags, and the origin of values',
+    what: 'deploying from Git tags',
     format: 1,
     fields: {
       follow: ['isTag', 'approvesFirst', 'head.isHarmless', 'staleVolumes'],
@@ -232,16 +244,20 @@ export const capabilities = {
     },
   },
   // The message of the revision names the commit too.
-  commits: { what: 'the commits of revisions', format: 1, fields: { application: ['history.commit'] } },
+  commits: {
+    what: 'recording the commit of a revision',
+    format: 1,
+    fields: { application: ['history.commit'] },
+  },
   droppedEvents: {
     servers: 'dropped-events',
-    what: 'gaps in the events',
+    what: 'marking gaps in the event log',
     format: 3,
     fields: { event: ['type=events.dropped'] },
   },
   readinessEvents: {
     servers: 'readiness-events',
-    what: 'events about readiness',
+    what: 'readiness events',
     format: 3,
     fields: { event: ['type=instance.ready', 'type=instance.unready'] },
   },
@@ -287,12 +303,12 @@ export const capabilities = {
     },
   },
   copyForward: { cells: 'copy-forward', what: 'skep cp and skep forward', format: 1 },
-  logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },
+  logSearch: { cells: 'log-search', what: 'searching stored logs', format: 1 },
   // As the leader, an older server would delete the task without a word.
   callbacks: {
     servers: 'callbacks',
     cells: 'callbacks',
-    what: 'callbacks of tasks',
+    what: 'task callbacks',
     format: 3,
     fields: {
       task: ['completionCallbackUrl', 'callbackError', 'callbackGaveUpAt'],
@@ -301,33 +317,33 @@ export const capabilities = {
   },
   // Only hosts of a mesh report them, and no older release joins one.
   outerAddresses: {
-    what: 'the outer addresses of hosts',
+    what: 'public IPs for hosts',
     format: 1,
     fields: { presence: ['outerAddress'], actual: ['netInfo.outerAddress'] },
   },
-  requestIds: { what: 'the ids of requests', format: 1, fields: { event: ['requestId'] } },
-  provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
+  requestIds: { what: 'request IDs', format: 1, fields: { event: ['requestId'] } },
+  provedCopies: { cells: 'proved-copies', what: 'verifying copies by content', format: 1 },
   wholePresence: {
     servers: 'format-3',
-    what: 'all that cells report',
+    what: 'extended host reports',
     format: 1,
     fields: { presence: ['writtenIn', 'alsoKnows', 'capabilities', 'writerFormats'] },
   },
   // A cell reports both fields again when an older server has dropped them.
   imageData: {
     cells: 'image-data',
-    what: 'the data in a VOLUME of an image',
+    what: "keeping data in an image's VOLUME",
     format: 1,
     fields: { actual: ['imageData'], presence: ['keptData'] },
   },
   // Without the field an older leader guards the directory as one of the main container.
   sidecarData: {
-    what: 'the VOLUMEs of sidecars',
+    what: 'VOLUME paths in sidecars',
     format: 1,
     fields: { actual: ['imageData.folders.sidecar'] },
   },
   // Without the field the old name gets an empty volume, as it does under that release.
-  earlierNames: { what: 'the earlier names of volumes', format: 1, fields: { volume: ['earlierNames'] } },
+  earlierNames: { what: 'volume rename history', format: 1, fields: { volume: ['earlierNames'] } },
   schedules: {
     servers: 'schedules',
     what: 'schedules',
@@ -347,16 +363,20 @@ export const capabilities = {
   },
   // The sentence beside the cause names the sidecar too.
   sidecarCrashes: {
-    what: 'which sidecar crashed',
+    what: 'sidecar crash details',
     format: 1,
     fields: { actual: ['crashCause.sidecar'], task: ['crashCause.sidecar'] },
   },
   // An older server lets the other certificates in, as it did before.
-  restoredUsers: { what: 'the users of a restored store', format: 1, fields: { restored: ['userSerials'] } },
+  restoredUsers: {
+    what: 'tracking users across a restore',
+    format: 1,
+    fields: { restored: ['userSerials'] },
+  },
   // The cell reports them again.
-  endedSidecars: { what: 'sidecars that have ended', format: 1, fields: { actual: ['endedSidecars'] } },
+  endedSidecars: { what: 'completed sidecars', format: 1, fields: { actual: ['endedSidecars'] } },
   stepCrashes: {
-    what: 'which step ran out of memory',
+    what: 'out-of-memory details for steps',
     format: 1,
     fields: { actual: ['crashCause.step'], task: ['crashCause.step'] },
   },
@@ -364,7 +384,7 @@ export const capabilities = {
   steps: {
     servers: 'steps',
     cells: 'steps',
-    what: 'set-ups, downloads, uploads and other steps',
+    what: 'setup, download, upload and other steps',
     format: 3,
     fields: {
       desired: ['setup', 'main'],
@@ -377,7 +397,7 @@ export const capabilities = {
   stepTools: { cells: 'step-tools', what: 'running steps', format: 1, fields: { presence: ['steps'] } },
   // A required tag keeps an older leader away from such a cell.
   isolation: {
-    what: 'cells without root or with remapped users',
+    what: 'rootless hosts and user namespace remapping',
     format: 1,
     fields: { presence: ['rootless', 'remappedTo'] },
   },
@@ -398,13 +418,13 @@ export const capabilities = {
   },
   // Without the field the next try comes sooner. The text of the failure has the figure too.
   declinedPauses: {
-    what: 'pauses that would not fit',
+    what: 'pause estimates',
     format: 1,
     fields: { volume: ['standby.failed.expectedMs'] },
   },
-  portTries: { cells: 'port-tries', what: 'tries of ports', format: 1 },
+  portTries: { cells: 'port-tries', what: 'port probes', format: 1 },
   // An older cell would run the command without them.
-  execOptions: { cells: 'exec-options', what: '-e and -w of skep exec', format: 1 },
+  execOptions: { cells: 'exec-options', what: '-e and -w for skep exec', format: 1 },
   // An older cell would start a container for it.
   tasksInside: {
     cells: 'tasks-inside',

@@ -41,7 +41,7 @@ export const cellLabelsSchema = z.record(
   z
     .string()
     .max(256)
-    .regex(/^\P{Cc}*$/u, 'must be one line'),
+    .regex(/^\P{Cc}*$/u, 'must be a single line'),
 );
 
 export const cellSpecSchema = z.object({

@@ -5,7 +5,7 @@ import { isIp } from './ip.ts';
 import { serviceNameSchema } from './service.ts';
 
 export const hostNamePattern = /^[a-z\d_][\w-]*(\.[\w-]+)*$/i;
-const hostName = z.string().max(253).regex(hostNamePattern, 'is not a host name such as example.org');
+const hostName = z.string().max(253).regex(hostNamePattern, 'must be a hostname, such as example.org');
 
 /** It becomes one word of host names, so capitals and dots make no difference there. */
 export const networkNameSchema = z
@@ -13,7 +13,7 @@ export const networkNameSchema = z
   .max(62, 'must be at most 62 characters')
   .regex(
     /^[a-zA-Z0-9][\w.-]*$/,
-    'may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit',
+    'may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit',
   );
 
 export const containerNetworkShape = {
@@ -34,7 +34,9 @@ export const containerNetworkShape = {
     .optional(),
   /** Networks inside its application. With this field, it reaches only the LRPs of the application that are on one of them. */
   innerNetworks: z
-    .array(z.string().regex(/^[\w.-]{1,128}$/, 'may only hold up to 128 letters, digits, ".", "_" and "-"'))
+    .array(
+      z.string().regex(/^[\w.-]{1,128}$/, 'may only contain up to 128 letters, digits, ".", "_" and "-"'),
+    )
     .max(32)
     .optional(),
   /** The domain of its host name. */
@@ -62,7 +64,7 @@ export const containerNetworkShape = {
   dnsSearch: z.array(hostName).max(5).optional(),
   /** Options of its resolver, such as `ndots:2`. */
   dnsOptions: z
-    .array(z.string().regex(/^[a-z\d-]{1,32}(:\d{1,3})?$/, 'is not an option such as ndots:2'))
+    .array(z.string().regex(/^[a-z\d-]{1,32}(:\d{1,3})?$/, 'must be a DNS option, such as ndots:2'))
     .max(16)
     .optional(),
 };

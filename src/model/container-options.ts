@@ -31,7 +31,7 @@ const securityOption =
 const folder = /^(?!\/(proc|sys|dev)$|\/proc\/)(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u;
 
 const text = (isRight: (value: string) => boolean, expected: string) =>
-  z.string().max(1_024, { abort: true }).refine(isRight, `is not ${expected}`);
+  z.string().max(1_024, { abort: true }).refine(isRight, `must be ${expected}`);
 
 const areDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length;
 
@@ -42,10 +42,10 @@ export const capabilitySchema = text(
 
 export const deviceNameSchema = text(
   (name) => /^[a-z][a-z\d-]{0,62}$/.test(name),
-  'the name of a device, such as zigbee: small letters, digits and "-". The setting cell.devices gives names to paths',
+  'a device name from the cell.devices setting, such as zigbee (lowercase letters, digits and "-")',
 ).refine(
   (name) => name !== gpu,
-  '"gpu" means the GPUs that cells find by themselves. Ask for one with --gpu 1',
+  '"gpu" is reserved for automatically detected GPUs. Request one with --gpu 1',
 );
 
 const limit = z.number().int().min(-1, 'must be -1 (unlimited) or more');
@@ -60,18 +60,18 @@ const ulimitSchema = z
   })
   .refine(
     ({ soft, hard }) => hard === -1 || (soft !== -1 && soft <= hard),
-    'the soft limit must not be above the hard limit',
+    'the soft limit must not exceed the hard limit',
   )
   .refine(
     ({ name, hard }) => name !== 'nofile' || hard !== -1,
-    'Linux needs a number for nofile, such as 1048576',
+    'nofile cannot be unlimited: use a number, such as 1048576',
   );
 
 const sysctlSchema = z.strictObject({
   /** Name of a kernel parameter, such as `net.core.somaxconn`. Most need the setting `cell.allowSysctls`. */
   name: text(
     (name) => ownSysctl.test(name),
-    'a parameter of one container (net.*, fs.mqueue.*, kernel.msg*, kernel.sem, kernel.shm*). Set it on the host',
+    'a namespaced sysctl (net.*, fs.mqueue.*, kernel.msg*, kernel.sem, kernel.shm*). Set others on the host',
   ),
   /** Its value. */
   value: text((value) => /^[ -~]+$/.test(value), 'a value such as 1024'),
@@ -79,7 +79,7 @@ const sysctlSchema = z.strictObject({
 
 const tmpfsSchema = z.strictObject({
   /** Directory of the container that is kept in memory. Its files count for the memory limit. */
-  path: text((path) => folder.test(path), 'a directory for files, such as /tmp'),
+  path: text((path) => folder.test(path), 'a directory, such as /tmp'),
   /** Options of the mount, such as `size=64m,exec`. */
   options: text(
     (options) => options.split(',').every((option) => tmpfsOption.test(option)),
@@ -128,13 +128,13 @@ export const containerOptionsShape = {
   ulimits: z
     .array(ulimitSchema)
     .max(16)
-    .refine((all) => areDistinct(all.map(({ name }) => name)), 'must name each limit once')
+    .refine((all) => areDistinct(all.map(({ name }) => name)), 'must not contain duplicate limits')
     .optional(),
   /** Kernel parameters of the container. */
   sysctls: z
     .array(sysctlSchema)
     .max(64)
-    .refine((all) => areDistinct(all.map(({ name }) => name)), 'must name each parameter once')
+    .refine((all) => areDistinct(all.map(({ name }) => name)), 'must not contain duplicate parameters')
     .optional(),
   /** Size of `/dev/shm` in MiB. Absent: 64. */
   shmMb: z
@@ -152,7 +152,7 @@ export const containerOptionsShape = {
   tmpfs: z
     .array(tmpfsSchema)
     .max(64)
-    .refine((all) => areDistinct(all.map(({ path }) => path)), 'must name each directory once')
+    .refine((all) => areDistinct(all.map(({ path }) => path)), 'must not contain duplicate directories')
     .optional(),
   /** `true`: the cell fills in templates such as `{{.Task.Slot}}` in the values of `env`. */
   templates: z.boolean().optional(),
@@ -165,7 +165,7 @@ export const containerOptionsShape = {
     .optional(),
   /** More groups of its user, by name or number. */
   groupAdd: z
-    .array(text((name) => /^\w[\w.-]{0,31}$/.test(name), 'the name or number of a group'))
+    .array(text((name) => /^\w[\w.-]{0,31}$/.test(name), 'a group name or ID'))
     .max(64)
     .optional(),
   /** Protections to change, such as `seccomp=unconfined`. They need the setting `cell.allowOptions`. */

@@ -27,4 +27,4 @@ export function withoutDockerDefaults<Spec extends Pick<ApplicationSpec, 'servic
 
 /** @param host such as `cell host-b` */
 export const heldBackText = (host: string): string =>
-  `${host} runs an older release. So services keep strict rights and an open input, get no swap, and are restarted in spite of restart: "no". To change that: skep upgrade, then skep up`;
+  `${host} is running an older release, so services run with restricted capabilities, an open stdin and no swap, and are restarted despite restart: "no". To fix this, run skep upgrade, then skep up`;

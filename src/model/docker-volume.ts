@@ -8,7 +8,7 @@ export const dockerVolumePatternSchema = z
   .max(255, 'must be at most 255 characters')
   .refine(
     (text) => /^[a-zA-Z0-9][\w.-]*$/.test(text.replace(perInstanceTemplate, 'x')),
-    'may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit',
+    'may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit',
   );
 
 /** Undefined: this host's volume of that name is not meant. Otherwise the slot that its name has, if any. */

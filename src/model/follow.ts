@@ -4,14 +4,14 @@ import { applicationNameSchema } from './application.ts';
 
 export const followsMax = 200;
 
-export const commitSchema = z.string().regex(/^[\da-f]{40}$/, 'must be the 40 digits of a commit');
+export const commitSchema = z.string().regex(/^[\da-f]{40}$/, 'must be a full 40-character commit hash');
 export const shortCommit = (commit: string): string => commit.slice(0, 7);
 
 /** Git's own rules, without the signs that nobody needs. */
 const branchSchema = z
   .string()
   .max(200)
-  .regex(/^(?!.*(\.\.|\/[/.]|[/.]$|\.lock$))\w[\w.+@/-]*$/, 'must be the name of a branch, such as main');
+  .regex(/^(?!.*(\.\.|\/[/.]|[/.]$|\.lock$))\w[\w.+@/-]*$/, 'must be a branch name, such as main');
 
 const pathSchema = z
   .string()
@@ -25,7 +25,7 @@ const pathSchema = z
 export const hostKeySchema = z
   .string()
   .max(4_096)
-  .regex(/^[a-z][\w@.-]+ [A-Za-z\d+/]+=*$/, 'must be the type and the text of a public key');
+  .regex(/^[a-z][\w@.-]+ [A-Za-z\d+/]+=*$/, 'must be a public key, including its type');
 
 export const followSettingsShape = {
   /** The address of the repository, for SSH or HTTPS. */
@@ -38,7 +38,7 @@ export const followSettingsShape = {
   envFiles: z.array(pathSchema).max(16).default([]),
   /** Also run the services of these Compose profiles. */
   profiles: z
-    .array(z.string().regex(/^[\w.*-]{1,63}$/, 'must be the name of a profile'))
+    .array(z.string().regex(/^[\w.*-]{1,63}$/, 'must be a profile name'))
     .max(64)
     .default([]),
   /** How often the leader asks the repository. */

@@ -57,8 +57,8 @@ export function hostMountRefusal(
     allowed.sockets.find((path) => isWithin(path, source)) ??
     allowed.own.find((path) => isWithin(path, source) || isWithin(source, path));
   if (guarded !== undefined && !allowed.allowDockerSocket) {
-    const what = isWithin(source, guarded) ? source : `${source}, which holds ${guarded}`;
-    const text = `does not allow ${what}: it gives the rights of root on the host`;
+    const what = isWithin(source, guarded) ? source : `${source}, which contains ${guarded}`;
+    const text = `does not allow ${what}: it grants root access to the host`;
     return { text, hint: 'set cell.allowDockerSocket to true' };
   }
   const isIn = (list: readonly string[]) => list.some((folder) => isWithin(source, folder));
@@ -69,7 +69,7 @@ export function hostMountRefusal(
   }
   if (readOnly) return undefined;
   const hint = `mount it with :ro, or add ${source} to cell.allowFolders`;
-  return { text: `allows ${source} only read-only`, hint };
+  return { text: `only allows read-only access to ${source}`, hint };
 }
 
 /** The directory of the host that a volume with the local driver and `o=bind` stands for. Undefined: it is no such volume. */

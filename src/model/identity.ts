@@ -65,14 +65,14 @@ export function rolesWith(right: Right): readonly Role[] {
 
 /** What each right allows, as it ends the sentence "… may not change workloads or cells". */
 export const rightMeanings: Readonly<Record<Right, string>> = {
-  none: 'ask for the version or join',
-  read: 'see the state of the cluster',
-  change: 'change workloads, cells or settings',
+  none: 'query the version or join the cluster',
+  read: 'view the cluster state',
+  change: 'change workloads, hosts or settings',
   admin: 'change users, tokens, certificates, members, alert channels or sinks',
-  console: 'enter containers',
-  server: 'speak as a server',
-  cell: 'speak as a cell',
-  host: 'speak as a host of the cluster',
+  console: 'access containers',
+  server: 'act as a server',
+  cell: 'act as a worker host',
+  host: 'act as a cluster host',
 };
 
 export interface Identity {

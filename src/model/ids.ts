@@ -12,9 +12,10 @@ export const guidSchema = z
   .string()
   .min(1, 'must not be empty')
   .max(maxIdLength, `must be at most ${maxIdLength} characters`)
-  .regex(spelled, 'may only hold letters, digits, "_" and "-"');
+  .regex(spelled, 'may only contain letters, digits, "_" and "-"');
 
-const hostLikeRule = 'may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit';
+const hostLikeRule =
+  'may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit';
 
 /** Host names may hold dots, so cell ids may too. */
 export const cellIdSchema = z

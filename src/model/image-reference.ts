@@ -18,30 +18,31 @@ export function imageProblem(image: string): string | undefined {
   const fault = faultOf(image);
   if (fault === undefined) return undefined;
   const meant = mended(image);
-  return `${fault}: write ${faultOf(meant) === undefined ? `"${meant}"` : 'it as in "nginx:1.27" or "registry.example.org/team/app:2"'}`;
+  return `${fault}: use ${faultOf(meant) === undefined ? `"${meant}"` : 'a reference such as "nginx:1.27" or "registry.example.org/team/app:2"'}`;
 }
 
 function faultOf(image: string): string | undefined {
   const url = scheme.exec(image)?.[0];
-  if (url !== undefined) return `must not have the scheme "${url}"`;
+  if (url !== undefined) return `must not include the scheme "${url}"`;
   const { name, tag, digest } = splitImage(image);
   if (name === '') return 'has no name';
-  if (name.length > nameMaxChars) return `has a name of more than ${nameMaxChars} characters`;
+  if (name.length > nameMaxChars) return `has a name longer than ${nameMaxChars} characters`;
   const parts = name.split('/');
-  if (parts.includes('')) return 'has a "/" too many';
+  if (parts.includes('')) return 'has an extra "/"';
   const [first = ''] = parts;
   if (parts.length > 1 && isRegistry(first)) {
-    if (!registry.test(first)) return `names a registry "${first}" that is no host name or IPv4 address`;
+    if (!registry.test(first))
+      return `has an invalid registry "${first}" (expected a hostname or IPv4 address)`;
     parts.shift();
   }
   const wrong = parts.find((each) => !part.test(each));
   if (wrong !== undefined) {
     const isUpper = part.test(wrong.toLowerCase());
-    return isUpper ? `has capital letters in "${wrong}"` : `has a part "${wrong}" that no image can have`;
+    return isUpper ? `has uppercase letters in "${wrong}"` : `has an invalid path component "${wrong}"`;
   }
-  if (tag !== undefined && !tagForm.test(tag)) return `has a tag "${tag}" that no image can have`;
+  if (tag !== undefined && !tagForm.test(tag)) return `has an invalid tag "${tag}"`;
   if (digest !== undefined && !digestForm.test(digest))
-    return `has a digest that is not "sha256:" and 64 digits`;
+    return 'has an invalid digest (expected "sha256:" and 64 hex digits)';
   return undefined;
 }
 

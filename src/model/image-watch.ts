@@ -20,7 +20,7 @@ export const watchImageSchema = z.strictObject({
   /** When Skep may begin an update by itself, such as `02:00-05:00`. Absent: it only reports a new image. */
   autoUpdate: z
     .string()
-    .regex(hoursForm, 'must be two different times of the day, such as 02:00-05:00 or 00:00-24:00')
+    .regex(hoursForm, 'must be a time range, such as 02:00-05:00 or 00:00-24:00')
     .optional(),
   /** The time zone of these hours, such as `Europe/Berlin`. Absent: UTC. */
   timeZone: z.string().min(1).max(64).optional(),

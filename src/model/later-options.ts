@@ -15,7 +15,7 @@ export function laterOptionOf(work: Work): string | undefined {
   if (work.healthcheck !== undefined) return "Docker's health checks";
   if (work.placement.constraints !== undefined) return 'placement constraints';
   if (fixedPorts.length > 64) return 'more than 64 host ports';
-  if (fixedPorts.some(({ protocol }) => protocol === 'udp')) return 'host ports for UDP';
+  if (fixedPorts.some(({ protocol }) => protocol === 'udp')) return 'UDP host ports';
   const isLong = Object.entries(labels).some(([name, value]) => name.length > 128 || value.length > 1_024);
   return isLong ? 'long labels' : undefined;
 }

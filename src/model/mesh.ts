@@ -15,7 +15,7 @@ export const meshMtu = 1280;
 /** A public key of WireGuard: 32 bytes in base64. */
 export const meshKeySchema = z
   .string()
-  .regex(/^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/, 'must be a public key of WireGuard');
+  .regex(/^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/, 'must be a WireGuard public key');
 
 /** It goes into the settings of WireGuard, so it is never a name, and never other text. */
 export const meshEndpointSchema = z

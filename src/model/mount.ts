@@ -38,7 +38,7 @@ const volumeMountSchema = z.strictObject({
 const hostMountSchema = z.strictObject({
   kind: z.literal('host'),
   /** A directory or file of the host. The settings of the cell must allow it. */
-  source: absolute('of the host').or(z.literal('/')),
+  source: absolute('on the host').or(z.literal('/')),
   /** `true`: a missing directory is created. Otherwise the container waits for it. */
   create: z.boolean().optional(),
   ...placeShape,
@@ -50,4 +50,7 @@ export type Mount = Readonly<z.infer<typeof mountSchema>>;
 export const mountsSchema = z
   .array(mountSchema)
   .max(64)
-  .refine((all) => new Set(all.map(({ path }) => path)).size === all.length, 'must name each path once');
+  .refine(
+    (all) => new Set(all.map(({ path }) => path)).size === all.length,
+    'must not contain duplicate paths',
+  );

@@ -8,66 +8,66 @@ import type { CellId } from './ids.ts';
 /** The phrase for each code. */
 const phrases = {
   /** An operator asked for it. */
-  asked: ({ by }) => `${by} asked to stop it`,
+  asked: ({ by }) => `stop requested by ${by}`,
   /** An older release wrote only the phrase. */
   told: ({ said }) => said ?? '',
   scaled: ({ count }) => `scaled to ${count}`,
-  removed: () => 'the LRP was removed',
-  unknown: () => 'there is no such LRP',
-  missing: () => 'the index has no instance',
+  removed: () => 'the service was removed',
+  unknown: () => 'the service does not exist',
+  missing: () => 'an instance is missing',
   /** Instance `by` of `priority` needs the room. */
-  preempted: ({ by, priority }) => `makes room for ${by}, which has priority ${priority}`,
-  replaced: ({ cellId }) => `its replacement runs on ${cellId}`,
+  preempted: ({ by, priority }) => `preempted by ${by}, which has priority ${priority}`,
+  replaced: ({ cellId }) => `its replacement is running on ${cellId}`,
   crashed: ({ count }) => `restart after crash ${count}`,
 
   'cell-lost': ({ cellId }) => lostText(cellId),
   /** Only in events of older releases. */
-  'cell-lost-in-drain': ({ cellId }) => `cell ${cellId} was lost while it was being drained`,
-  'cell-back': ({ cellId }) => `cell ${cellId} came back before a replacement ran`,
-  'cell-back-drained': ({ cellId }) => `cell ${cellId} came back and is being drained`,
+  'cell-lost-in-drain': ({ cellId }) => `host ${cellId} was lost while it was being drained`,
+  'cell-back': ({ cellId }) => `host ${cellId} came back before a replacement started`,
+  'cell-back-drained': ({ cellId }) => `host ${cellId} came back and is being drained`,
   'cell-back-drained-unstarted': ({ cellId }) =>
-    `cell ${cellId} came back and is being drained; the instance never ran there`,
-  'cells-fit': ({ count }) => (count === 1 ? '1 cell fits' : `${count} cells fit`),
-  bound: ({ cellId }) => `whether it belongs to cell ${cellId} has changed`,
-  'cell-unfit': ({ cellId }) => `cell ${cellId} does not fit it any more`,
-  'cell-forgotten': ({ cellId }) => `cell ${cellId} was forgotten`,
-  'not-started': ({ cellId, minutes }) => `cell ${cellId} did not start it within ${minutes} minutes`,
-  'not-stopped': ({ cellId, minutes }) => `cell ${cellId} did not stop it within ${minutes} minutes`,
+    `host ${cellId} came back and is being drained; the instance never ran there`,
+  'cells-fit': ({ count }) => (count === 1 ? '1 host is eligible' : `${count} hosts are eligible`),
+  bound: ({ cellId }) => `its assignment to host ${cellId} has changed`,
+  'cell-unfit': ({ cellId }) => `host ${cellId} is no longer eligible`,
+  'cell-forgotten': ({ cellId }) => `host ${cellId} was forgotten`,
+  'not-started': ({ cellId, minutes }) => `host ${cellId} did not start it within ${minutes} minutes`,
+  'not-stopped': ({ cellId, minutes }) => `host ${cellId} did not stop it within ${minutes} minutes`,
 
-  drained: ({ cellId }) => `cell ${cellId} is being drained`,
-  'drained-by-force': ({ cellId }) => `cell ${cellId} is being drained by force`,
+  drained: ({ cellId }) => `host ${cellId} is being drained`,
+  'drained-by-force': ({ cellId }) => `host ${cellId} is being forcibly drained`,
   'drain-deadline': ({ cellId }) => `the drain of ${cellId} reached its deadline`,
-  stays: ({ cellId }) => `it can stay on cell ${cellId}, because no replacement runs yet`,
-  empty: () => 'no instance and no task is left on it',
-  rebooted: () => 'its host is back from the reboot',
+  stays: ({ cellId }) => `it can stay on host ${cellId}, because no replacement is running yet`,
+  empty: () => 'no instances or tasks are left on it',
+  rebooted: () => 'the host has finished rebooting',
 
-  'volume-held': ({ volume, said }) => `nothing may mount volume ${volume} now: ${said}`,
+  'volume-held': ({ volume, said }) => `volume ${volume} is locked: ${said}`,
   'volume-moved': ({ volume, to }) =>
-    `volume ${volume} ${to === undefined ? 'was removed' : `is on ${to} now`}`,
+    `volume ${volume} ${to === undefined ? 'was removed' : `is now on ${to}`}`,
 
-  rebalanced: ({ from, to }) => `it moves from ${from} to ${to}, so that the cells are evenly used`,
-  restarted: ({ by }) => `${by} asked to restart it`,
-  updated: ({ definition }) => `it is replaced by definition ${definition}`,
-  returned: ({ definition }) => `the LRP returns to definition ${definition}`,
-  'not-replaced': () => 'nothing replaces it after all',
-  'gives-way': () => 'its replacement needs its place',
-  renewed: ({ count, of }) => `${count} of ${of} are new`,
+  rebalanced: ({ from, to }) => `moving from ${from} to ${to} to rebalance the hosts`,
+  restarted: ({ by }) => `restart requested by ${by}`,
+  updated: ({ definition }) => `updating to definition ${definition}`,
+  returned: ({ definition }) => `rolling back to definition ${definition}`,
+  'not-replaced': () => 'its replacement was cancelled',
+  'gives-way': () => 'it must stop before its replacement can start',
+  renewed: ({ count, of }) => `${count} of ${of} replaced`,
 
-  'moves-left': ({ count, of }) => `${count} of ${of} moves are left`,
+  'moves-left': ({ count, of }) => `${count} of ${of} moves remaining`,
 
   'task-expired': () => 'not started within time limit',
-  'task-late': ({ minutes }) => `it did not end within ${minutes} minutes`,
+  'task-late': ({ minutes }) => `it did not finish within ${minutes} minutes`,
   /** `said` is the step that its cell reported last. */
   'task-limit': ({ said }) =>
     `it reached its time limit${said === undefined ? '' : `, last seen at ${said}`}`,
-  'task-cell-lost': ({ cellId }) => `cell ${cellId} was lost before it started the task`,
-  'task-cell-drained': ({ cellId }) => `cell ${cellId} is being drained and had not started the task`,
+  'task-cell-lost': ({ cellId }) => `host ${cellId} was lost before it started the task`,
+  'task-cell-drained': ({ cellId }) => `host ${cellId} is being drained and had not started the task`,
   'task-lost': () => 'cell disappeared before completion',
   'task-drained': () => 'cell was drained before completion',
-  'task-kept': () => 'it was kept long enough after its completion',
-  'task-unresolved': () => 'whoever was resolving it did not delete it',
+  'task-kept': () => 'its retention period has expired',
+  'task-unresolved': () => 'the client that collected its result did not delete it',
 
-  forgotten: () => 'it was removed and nothing of it is left',
+  forgotten: () => 'it was removed and has no instances left',
 } satisfies Record<string, (cause: Fields) => string>;
 export type MoveCode = keyof typeof phrases;
 
@@ -99,7 +99,7 @@ export type MoveCause = Fields & { readonly code: MoveCode };
 
 export function moveText(cause: MoveCause): string {
   const phrase = (phrases[cause.code] as (cause: Fields) => string)(cause);
-  const unreplaced = cause.isUnreplaced === true ? '; no replacement runs yet' : '';
+  const unreplaced = cause.isUnreplaced === true ? '; no replacement is running yet' : '';
   return phrase + unreplaced + (cause.lostCell === undefined ? '' : `; ${lostText(cause.lostCell)}`);
 }
 
@@ -110,4 +110,4 @@ export const andLost = (cause: MoveCause, cellId: CellId | undefined): MoveCause
 });
 
 const lostText = (cellId: string | undefined): string =>
-  cellId === undefined || cellId === '' ? 'it names no cell' : `cell ${cellId} is lost`;
+  cellId === undefined || cellId === '' ? 'it is not assigned to a host' : `host ${cellId} is lost`;

@@ -31,7 +31,7 @@ export function needsOf(work: DesiredLrp | Task): Needs | undefined {
   if (known.has(work)) return known.get(work);
   const [rights, devices] = [rightsOf(work), devicesOf(work)];
   const words = [
-    ...rights.map((right) => `${rightText(right)}${right.isDockers ? ' as in Docker' : ''}`),
+    ...rights.map((right) => `${rightText(right)}${right.isDockers ? " (Docker's default)" : ''}`),
     ...(limitsEgress ? ['egress rules'] : []),
     ...(runsSteps ? ['a static busybox'] : []),
     ...(hasSidecars ? ['sidecars'] : []),

@@ -10,10 +10,10 @@ const takingNothing: readonly string[] = [
 /** Why the engine can make no new container; undefined when it can. Those that run keep running. */
 export function noNewContainers(problems: readonly HostProblem[] = []): string | undefined {
   if (problems.some(({ code }) => code === 'network.docker'))
-    return 'Docker has lost its firewall rules (on that host: systemctl restart docker)';
+    return "Docker's firewall rules are missing (on that host: systemctl restart docker)";
   const disk = problems.find(
     ({ code, figure, ofEngine }) =>
       ofEngine === true && (takingNothing.includes(code) || (code === 'disk.full' && figure === 0)),
   );
-  return disk && `the disk of ${disk.path} takes no new container`;
+  return disk && `the disk at ${disk.path} cannot hold new containers`;
 }

@@ -6,7 +6,7 @@ import { processGuidSchema } from './ids.ts';
 const word = z.string().min(1, 'must not be empty').max(128);
 export const labelNameSchema = word.regex(
   /^[a-zA-Z0-9][a-zA-Z0-9._/-]*$/,
-  'may only hold letters, digits, ".", "_", "/" and "-", and must begin with a letter or digit',
+  'may only contain letters, digits, ".", "_", "/" and "-", and must start with a letter or digit',
 );
 
 /** On which cells it may run. */

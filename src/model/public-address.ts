@@ -8,13 +8,13 @@ export const publicAddressesMax = 32;
 export const publicIpSchema = z.string().refine(isIpv4, {
   error: ({ input }) =>
     isIpv6(String(input))
-      ? 'is an IPv6 address, and Skep moves only IPv4 addresses'
-      : 'is not one IPv4 address such as 203.0.113.10',
+      ? 'is an IPv6 address, but floating IPs must be IPv4'
+      : 'must be a single IPv4 address, such as 203.0.113.10',
 });
 
 export const interfaceSchema = z
   .string()
-  .regex(/^\w[\w.-]{0,14}$/, 'is not a network interface such as eth0');
+  .regex(/^\w[\w.-]{0,14}$/, 'must be a network interface, such as eth0');
 
 export const wantedAddressSchema = z.object({
   address: publicIpSchema,

@@ -109,11 +109,11 @@ export function refusalText(cause: RefusalCause): string {
     case 'start-limit':
       return startLimit;
     case 'cell-start-limit':
-      return `${startLimit} of every cell with room`;
+      return `${startLimit} on every host with free capacity`;
     case 'preempts':
-      return `waiting for instances of lower priority to stop on cell ${cellId}`;
+      return `waiting for lower-priority instances to stop on host ${cellId}`;
     case 'no-cells':
-      return `${noCell}: all cells are away, or none has joined`;
+      return `${noCell}: all hosts are down, or none has joined`;
     case 'no-usable-cell':
       return `${noCell}: none of ${count} is usable (${said})`;
     case 'platform':
@@ -128,39 +128,39 @@ export function refusalText(cause: RefusalCause): string {
     case 'constraints':
       return `${noCell} with ${wanted.join(' and ')}`;
     case 'home':
-      return `${noCell}: it stays with its data on cell ${cellId}, which ${said}`;
+      return `${noCell}: it is pinned to its data on host ${cellId}, which ${said}`;
     case 'target':
-      return `${noCell}: it is being moved to cell ${cellId}, which ${said}`;
+      return `${noCell}: it is being moved to host ${cellId}, which ${said}`;
     case 'own-cell':
-      return `it runs only on cell ${cellId}, which ${said}`;
+      return `it can only run on host ${cellId}, which ${said}`;
     case 'same-cell-as':
-      return `${noCell}: none that it may use runs an instance of ${listed(wanted)}`;
+      return `${noCell}: no eligible host runs an instance of ${listed(wanted)}`;
     case 'not-with':
-      return `${noCell}: all that it may use run an instance of ${listed(wanted)}, and it must not share one`;
+      return `${noCell}: it must not share a host with ${listed(wanted)}, which runs on every eligible host`;
     case 'repelled':
-      return `${noCell}: what runs there must not share one with it`;
+      return `${noCell}: every eligible host runs a service that must not share a host with it`;
     case 'max-per-cell':
-      return `${noCell}: each that it may use runs ${count} of ${listed(wanted)}, its most per cell`;
+      return `${noCell}: every eligible host already runs ${count} of ${listed(wanted)}, the maximum per host`;
     case 'host-ports':
-      return `${noCell}: host port ${wanted.join(', ')} is taken on all that it may use`;
+      return `${noCell}: host port ${wanted.join(', ')} is in use on every eligible host`;
     case 'rights':
       return `${noCell} that allows ${wanted.join(' and ')}`;
     case 'devices':
       return `${noCell} with ${wanted.join(' and ')}`;
     case 'devices-in-use':
-      return `insufficient resources: no cell that it may use has ${wanted.join(' and ')} free`;
+      return `insufficient resources: no eligible host has ${wanted.join(' and ')} available`;
     case 'service-addresses':
-      return `${noCell} with service addresses, which its egress rules need`;
+      return `${noCell} with service networking, which its egress rules require`;
     case 'sidecars':
-      return `${noCell} with a release that knows sidecars`;
+      return `${noCell} with a release that supports sidecars`;
     case 'steps':
       return `${noCell} with a static busybox, which its steps need`;
     case 'rootless':
-      return `${noCell}: those that it may use run without root`;
+      return `${noCell}: all eligible hosts are rootless`;
     case 'recovery':
       return wanted.length === 0
-        ? 'it waits until the restore of the cluster has its hosts and images'
-        : `it waits until ${wanted[0]} runs again`;
+        ? 'waiting for the cluster restore to add its hosts and images'
+        : `waiting for ${wanted[0]} to start`;
     case 'none':
       return noCell;
   }
@@ -170,21 +170,21 @@ function mountsText(code: MountCode, { wanted = [], cellId, said }: RefusalCause
   const what = wanted.join(', ');
   switch (code) {
     case 'volume-home':
-      return `volume ${what} is on cell ${cellId}, which ${said}`;
+      return `volume ${what} is on host ${cellId}, which ${said === 'is away' ? 'is down' : said}`;
     case 'volume-held':
-      return `it waits for volume ${what}: ${said}`;
+      return `waiting for volume ${what}: ${said}`;
     case 'volume-unreadable':
       return `the record of volume ${what} cannot be read`;
     case 'volumes-apart':
-      return `its volumes are on different cells: ${said}`;
+      return `its volumes are on different hosts: ${said}`;
     case 'volume-in-use':
-      return `the old instance may still write to volume ${what} on cell ${cellId}${said ? `, which ${said}` : ''}`;
+      return `the old instance may still be writing to volume ${what} on host ${cellId}${said ? `, which ${said}` : ''}`;
     case 'new-volume':
       return `${noCell} for the new volume ${what}`;
     case 'host-folders':
       return `${noCell} that allows mounting ${what}`;
     case 'mounts':
-      return `${noCell} with a release that knows mounts`;
+      return `${noCell} with a release that supports mounts`;
   }
 }
 

@@ -20,7 +20,7 @@ export const registryPlaceSchema = z
   .refine((place) => {
     const [host = '', ...path] = place.split('/');
     return registryHostOf(`${host}/a`) === host && path.length <= pathStepsMax && beginsNames(place);
-  }, 'must be the part of an image before a "/", such as docker.io, registry.example.org:5000 or ghcr.io/team');
+  }, 'must be a registry or repository prefix, such as docker.io, registry.example.org:5000 or ghcr.io/team');
 
 /** The places whose login may count for a repository, the longest first. The last one is its registry. */
 export function placesOf(repository: string): string[] {
@@ -65,7 +65,7 @@ export const loginSchema = z.strictObject({
     .string()
     .min(1, 'must not be empty')
     .max(256)
-    .regex(/^[^:\p{Cc}]*$/u, 'must not have a ":" or a control character'),
+    .regex(/^[^:\p{Cc}]*$/u, 'must not contain ":" or control characters'),
   /** Some clouds take a whole key file as the password. */
   password: z.string().min(1, 'must not be empty').max(16_384),
 });

@@ -32,6 +32,6 @@ export const isChosen = (port: number): boolean => port >= chosenPorts.from && p
  */
 export function whyReserved(port: number, hostOnly = false): string | undefined {
   if (isChosen(port) && !hostOnly)
-    return `Skep gives the ports ${chosenPorts.from} to ${chosenPorts.to} to containers by itself`;
-  return ownPorts.has(port) ? 'Skep itself uses it' : undefined;
+    return `Skep reserves ports ${chosenPorts.from} to ${chosenPorts.to} for containers`;
+  return ownPorts.has(port) ? 'it is reserved for Skep' : undefined;
 }

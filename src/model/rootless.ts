@@ -21,14 +21,14 @@ export const requiredTagsOf = (cell: {
   cell.rootless === undefined ? cell.requiredTags : cell.requiredTags.filter((tag) => tag !== rootlessTag);
 
 const needs = {
-  lrp: { what: 'LRPs', without: 'run it as a task' },
-  memory: { what: 'memory limits', without: 'give it -m 0' },
-  cpu: { what: 'CPU limits', without: 'leave out --cpus and --cpu-weight' },
-  pids: { what: 'process limits', without: 'give it --pids 0' },
-  volumes: { what: 'volumes', without: 'mount a directory of the host in place of the volume' },
-  network: { what: 'service addresses and network rules', without: 'run it outside an application' },
-  owners: { what: 'owners of secrets and files', without: 'leave out uid and gid' },
-  privileged: { what: 'privileged containers', without: 'leave out --privileged' },
+  lrp: { what: 'services', without: 'run it as a task' },
+  memory: { what: 'memory limits', without: 'use -m 0' },
+  cpu: { what: 'CPU limits', without: 'remove --cpus and --cpu-weight' },
+  pids: { what: 'process limits', without: 'use --pids 0' },
+  volumes: { what: 'volumes', without: 'use a bind mount instead of the volume' },
+  network: { what: 'service networking and firewall rules', without: 'run it outside an application' },
+  owners: { what: 'ownership of secrets and files', without: 'remove uid and gid' },
+  privileged: { what: 'privileged containers', without: 'remove --privileged' },
 } as const;
 export type RootNeed = keyof typeof needs;
 
@@ -63,6 +63,6 @@ export const withoutText = (lacked: readonly RootNeed[]): string =>
 
 /** For a table of cells. */
 export function rootlessText({ unlimited }: Rootless): string {
-  const limits = unlimited.length === 0 ? '' : `, no limits of ${unlimited.join(', ')}`;
-  return `not root: only tasks, no volumes or service addresses${limits}`;
+  const limits = unlimited.length === 0 ? '' : `, no ${unlimited.join(', ')} limits`;
+  return `rootless: tasks only, no volumes or service networking${limits}`;
 }

@@ -20,15 +20,15 @@ export function groupsOf(expression: string): number | string {
   const pieces: string[] = text.match(piece) ?? [];
   const rest = text.slice(pieces.join('').length);
   if (rest !== '')
-    return `cannot be read from "${rest.slice(0, 12)}" on. Write characters, [sets], (groups), |, ^, $, and the repeats *, +, ? and {1,3}`;
+    return `has unsupported syntax at "${rest.slice(0, 12)}". Use literal characters, [sets], (groups), |, ^, $, and the quantifiers *, +, ? and {1,3}`;
   try {
     new RegExp(text);
   } catch (error) {
-    return `is no regular expression: ${String(error).split(': ').at(-1)?.toLowerCase()}`;
+    return `is not a valid regular expression: ${String(error).split(': ').at(-1)?.toLowerCase()}`;
   }
   const groups = pieces.filter((one) => one === '(').length;
   return groups > mostGroups
-    ? `has over ${mostGroups} groups. Begin those that the new path does not need with (?:`
+    ? `has more than ${mostGroups} capture groups. Use (?: for groups that the new path does not need`
     : groups;
 }
 
@@ -37,7 +37,7 @@ function withEscape(message: string, text: unknown): string {
   const [sign] = /[^!-~]/u.exec(String(text)) ?? [];
   return sign === undefined || /\p{C}/u.test(sign)
     ? message
-    : `${message}. Write ${sign === ' ' ? 'a space' : sign} as ${encodeURI(sign)}`;
+    : `${message}. Encode ${sign === ' ' ? 'a space' : sign} as ${encodeURI(sign)}`;
 }
 
 export const rewriteSchema = z
@@ -47,7 +47,7 @@ export const rewriteSchema = z
       .string()
       .max(256)
       .regex(/^[!-~]+$/, {
-        error: ({ input }) => withEscape('may only hold printable ASCII without spaces', input),
+        error: ({ input }) => withEscape('may only contain printable ASCII without spaces', input),
       }),
     /** Replaces the first part of the path that matches. `$1` to `$7` stand for the groups. */
     to: z
@@ -56,8 +56,8 @@ export const rewriteSchema = z
       .regex(/^([\w/.~!&'()*+,;=:@-]|%[\dA-Fa-f]{2}|\$[1-9])*$/, {
         error: ({ input }) =>
           String(input).includes('?')
-            ? 'has a ?, but only the path can change. The query stays as it was sent'
-            : withEscape('is not a path such as /new/$1', input),
+            ? 'contains ?, but only the path can be rewritten. The query string is passed on unchanged'
+            : withEscape('must be a path, such as /new/$1', input),
       }),
   })
   .superRefine(({ from, to }, context) => {
@@ -66,6 +66,6 @@ export const rewriteSchema = z
     const groups = groupsOf(from.slice(0, 256));
     if (typeof groups === 'string') return refuse('from', groups);
     const missing = to.match(/\$\d/g)?.find((one) => Number(one[1]) > groups);
-    if (missing !== undefined) refuse('to', `names ${missing}, but the expression has no such group`);
+    if (missing !== undefined) refuse('to', `refers to ${missing}, but the expression has no such group`);
   });
 export type Rewrite = Readonly<z.infer<typeof rewriteSchema>>;

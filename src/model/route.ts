@@ -11,7 +11,7 @@ const port = z.number().int().min(1).max(65_535);
 export const routeHostSchema = z
   .string()
   .max(253)
-  .regex(/^(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/, 'is not a host name such as shop.example.com');
+  .regex(/^(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/, 'must be a hostname, such as shop.example.com');
 
 /** The host of an HTTP route for all names that have no route of their own. It has no certificate. */
 export const anyHost = '*';
@@ -24,7 +24,7 @@ export const routeTargetSchema = z.object({
   weight: z.number().int().min(0).max(256).default(100),
 });
 
-const headerName = z.string().regex(/^[A-Za-z0-9_-]{1,64}$/, 'is not the name of a header');
+const headerName = z.string().regex(/^[A-Za-z0-9_-]{1,64}$/, 'is not a valid header name');
 
 const headersSchema = z
   .array(
@@ -34,7 +34,7 @@ const headersSchema = z
       value: z
         .string()
         .max(4_096)
-        .regex(/^[ -~]*$/, 'may only hold printable ASCII'),
+        .regex(/^[ -~]*$/, 'may only contain printable ASCII'),
     }),
   )
   .max(32);
@@ -49,11 +49,11 @@ export const forwardAuthSchema = z.strictObject({
   path: z
     .string()
     .max(1_024)
-    .regex(/^\/[!"$-~]*$/, 'is not a path such as /api/authz/forward-auth')
+    .regex(/^\/[!"$-~]*$/, 'must be a path, such as /api/authz/forward-auth')
     .default('/'),
   /** The instance gets these headers from the answer of the login service, and never from the client. */
   headers: z
-    .array(headerName.refine((name) => !framing.test(name), 'is a header that a login service cannot set'))
+    .array(headerName.refine((name) => !framing.test(name), 'is a header that forward auth cannot set'))
     .max(32)
     .optional(),
 });
@@ -71,7 +71,7 @@ export const routeShape = {
   path: z
     .string()
     .max(256)
-    .regex(/^((\/[\w.~@+-]+)+(\*|\/?\$)?|\/\$|)$/, 'is not a path such as /api')
+    .regex(/^((\/[\w.~@+-]+)+(\*|\/?\$)?|\/\$|)$/, 'must be a path, such as /api')
     .default(''),
   /** Port of the edge hosts for a TCP route. HTTP routes use 80 and 443. */
   listen: port.optional(),
@@ -86,7 +86,7 @@ export const routeShape = {
       to: z
         .string()
         .max(1_024)
-        .regex(/^https?:\/\/[!-~]+$/, 'is not an address such as https://shop.example.com'),
+        .regex(/^https?:\/\/[!-~]+$/, 'must be a URL, such as https://shop.example.com'),
       keepPath: z.boolean().optional(),
       permanent: z.boolean().optional(),
     })

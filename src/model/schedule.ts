@@ -24,7 +24,7 @@ export const scheduleDefaults = { timeZone: 'UTC', startWithinMs: 60 * minuteMs 
 /** The names of its tasks are longer. */
 export const scheduleNameSchema = guidSchema.max(100, 'must be at most 100 characters');
 
-export const commandSchema = z.array(z.string().max(131_072)).min(1, 'must name a command').max(1_024);
+export const commandSchema = z.array(z.string().max(131_072)).min(1, 'must specify a command').max(1_024);
 
 /** What each run does. */
 const jobSchema = z.discriminatedUnion('kind', [

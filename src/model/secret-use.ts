@@ -48,7 +48,7 @@ export function placeOf(use: KnownUse): string {
 
 /** `version 3 at /run/secrets/db, uid 70`. */
 export function useText(use: KnownUse): string {
-  const which = use.version === undefined ? 'the newest version' : `version ${use.version}`;
+  const which = use.version === undefined ? 'the latest version' : `version ${use.version}`;
   const options = (['uid', 'gid', 'mode', 'signal'] as const).flatMap((option) =>
     use[option] === undefined ? [] : [`${option} ${use[option]}`],
   );

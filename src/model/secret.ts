@@ -13,7 +13,7 @@ export const secretNameSchema = z
   .max(128)
   .regex(
     /^\w[\w.-]*$/,
-    'may only hold letters, digits, ".", "_" and "-", and must not begin with "." or "-"',
+    'may only contain letters, digits, ".", "_" and "-", and must not start with "." or "-"',
   );
 
 export const secretVersionSchema = z.number().int().min(1).max(999_999_999);
@@ -61,7 +61,7 @@ const useSchema = z
     ref: z
       .string()
       .max(256)
-      .regex(/^[\w.-]+$/, 'may only hold letters, digits, ".", "_" and "-"')
+      .regex(/^[\w.-]+$/, 'may only contain letters, digits, ".", "_" and "-"')
       .optional(),
     /** `true`: the content is a tar archive with gzip, and the container gets it as a read-only directory. */
     folder: z.boolean().optional(),
@@ -71,17 +71,17 @@ const useSchema = z
   .refine(
     ({ env, path, uid, gid, mode, signal }) => !env || (path ?? uid ?? gid ?? mode ?? signal) === undefined,
     {
-      message: 'an environment variable has no path, uid, gid, mode or signal',
+      message: 'env cannot be combined with path, uid, gid, mode or signal',
     },
   )
   .refine(
     ({ ref, env, path, uid, gid, mode, signal }) =>
       !ref || (env ?? path ?? uid ?? gid ?? mode ?? signal) === undefined,
-    'a reference has no env, path, uid, gid, mode or signal',
+    'ref cannot be combined with env, path, uid, gid, mode or signal',
   )
   .refine(
     ({ folder, ref, env, mode, signal }) => !folder || (ref ?? env ?? mode ?? signal) === undefined,
-    'a directory has no ref, env, mode or signal',
+    'a directory cannot have ref, env, mode or signal',
   );
 export type SecretUse = Readonly<z.infer<typeof useSchema>>;
 

@@ -29,7 +29,7 @@ export const serviceNameSchema = z
   .max(63, 'must be at most 63 characters')
   .regex(
     /^[a-z0-9][a-z0-9_-]*(\.[a-z0-9_-]+)*$/,
-    'may only hold small letters, digits, "_", "-" and dots between them, and must begin with a letter or digit',
+    'may only contain lowercase letters, digits, "_", "-" and separating dots, and must start with a letter or digit',
   );
 
 export const publishedPortSchema = z.strictObject({
@@ -71,7 +71,7 @@ export const egressRuleSchema = z
   })
   .refine(({ protocol, ports }) => ports === undefined || protocol === 'tcp' || protocol === 'udp', {
     path: ['ports'],
-    message: 'only tcp and udp have ports',
+    message: 'ports require tcp or udp',
   });
 export type EgressRule = Readonly<z.infer<typeof egressRuleSchema>>;
 
@@ -115,7 +115,7 @@ export const servicePlaces = 32_768 - firstServicePlace;
 const namedInstancesMax = 1_000;
 
 /** Follows the name of an LRP. */
-export const noAddressLeft = `lacks an address, because services have taken all ${servicePlaces}: remove LRPs that nobody needs`;
+export const noAddressLeft = `has no address, because all ${servicePlaces} service addresses are in use: remove unused services`;
 
 /** The address at a place in the range. */
 export const addressAt = (range: string, place: number): string => ipv4Text(ipv4Range(range).first + place);
@@ -134,7 +134,7 @@ function rangeProblem(text: string): string | undefined {
   if (networkRange(text) === undefined || bits !== '16')
     return 'must have 65,536 addresses, such as 198.19.0.0/16';
   if (!privateRange.test(address))
-    return 'must be private (in 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16) or for tests (in 198.18.0.0/15), because other addresses belong to hosts on the internet';
+    return 'must be a private range (in 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16) or in 198.18.0.0/15, to avoid conflicts with public addresses';
   return address.endsWith('.0.0') ? undefined : `must begin with ${addressAt(text, 0)}`;
 }
 

@@ -23,6 +23,6 @@ export const lrpOfSidecar = (lrp: DesiredLrp, sidecar: Sidecar): DesiredLrp => (
 
 export function startText({ after, waitsFor }: Pick<Sidecar, 'after' | 'waitsFor'>): string {
   if (after === undefined) return 'before the main container';
-  const others = waitsFor === undefined ? '' : `, and after the checks of ${waitsFor.join(', ')}`;
+  const others = waitsFor === undefined ? '' : `, and after the health checks of ${waitsFor.join(', ')} pass`;
   return `when the main container ${after === 'started' ? 'has started' : 'is healthy'}${others}`;
 }

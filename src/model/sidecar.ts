@@ -84,19 +84,19 @@ export type SidecarInput = z.input<typeof sidecarSchema>;
 
 export const sidecarsSchema = z
   .array(sidecarSchema)
-  .max(sidecarsMax, `must name at most ${sidecarsMax} sidecars`)
+  .max(sidecarsMax, `must list at most ${sidecarsMax} sidecars`)
   .superRefine((all, context) => {
     const names = all.map(({ name }) => name);
     const twice = names.find((name, at) => names.indexOf(name) !== at);
     if (twice !== undefined)
-      context.addIssue({ code: 'custom', message: `must name each sidecar once, but has "${twice}" twice` });
+      context.addIssue({ code: 'custom', message: `lists the sidecar "${twice}" twice` });
     for (const [at, { after, waitsFor = [] }] of all.entries()) {
       const wrong = waitsFor.find((name) => after === undefined || !names.slice(0, at).includes(name));
       if (wrong !== undefined)
         context.addIssue({
           code: 'custom',
           path: [at, 'waitsFor'],
-          message: `needs "after", and must name sidecars that are listed earlier, but has "${wrong}"`,
+          message: `requires "after" and may only refer to earlier sidecars, not "${wrong}"`,
         });
     }
   });

@@ -6,7 +6,7 @@ const withoutNul = (max: number) =>
   z
     .string()
     .max(max)
-    .regex(/^[^\0]*$/, 'may not hold NUL');
+    .regex(/^[^\0]*$/, 'must not contain NUL');
 
 const path = withoutNul(1_024).startsWith('/', 'must be an absolute path');
 const user = withoutNul(128).min(1).optional();
@@ -21,11 +21,11 @@ const checksum = z
   .string()
   .regex(
     /^(md5:[\da-f]{32}|sha1:[\da-f]{40}|sha256:[\da-f]{64}|sha512:[\da-f]{128})$/i,
-    'must be md5, sha1, sha256 or sha512 with the whole sum in hexadecimal digits: sha256:SUM in a file, and ,sha256=SUM after --download',
+    'must be a full md5, sha1, sha256 or sha512 checksum in hex: sha256:SUM in a file, or ,sha256=SUM with --download',
   );
 
 const variable = z.strictObject({
-  name: z.string().regex(/^[^=\0\s]+$/, 'may not be blank, or hold "=", spaces or NUL'),
+  name: z.string().regex(/^[^=\0\s]+$/, 'must not be empty or contain "=", spaces or NUL'),
   value: withoutNul(stepLimits.bytes),
 });
 
@@ -54,10 +54,10 @@ const run = z
   })
   .refine((step) => step.path !== undefined || step.args === undefined, {
     path: ['path'],
-    message: 'must name the program that gets args',
+    message: 'is required when args is set',
   });
 
-const notAList = 'must be one step: put a list into {kind: serial, actions: […]}';
+const notAList = 'must be a single step: wrap a list in {kind: serial, actions: […]}';
 const notAStep = 'must be a step, such as {kind: run, path: make}';
 const kinds = 'must be run, download, upload, serial, parallel, codependent, timeout, try or emitProgress';
 
@@ -121,7 +121,7 @@ function excessOf(value: unknown): string | undefined {
   let [level, count] = [[value], 0];
   for (let depth = 1; level.length > 0; depth++) {
     count += level.length;
-    if (count > stepLimits.steps) return `may have at most ${stepLimits.steps} steps: put more into a script`;
+    if (count > stepLimits.steps) return `may have at most ${stepLimits.steps} steps: use a script for more`;
     if (depth > stepLimits.depth) return `may be at most ${stepLimits.depth} steps deep`;
     level = level.flatMap((one) => {
       const { action = [], actions = [] } = Object(one) as Record<string, unknown>;
@@ -141,7 +141,7 @@ function phrase(issue: z.core.$ZodRawIssue): string | undefined {
     return `must ${issue.origin === 'number' ? 'be' : 'have a length of'} ${bound}`;
   }
   if (issue.code !== 'invalid_type') return undefined;
-  return issue.input === undefined ? 'is missing' : `must be of the type ${issue.expected}`;
+  return issue.input === undefined ? 'is missing' : `must be of type ${issue.expected}`;
 }
 
 const checked = z.unknown().transform((value, context): Step => {

@@ -51,15 +51,15 @@ export function afterRound(
   const limitMs = end.kind === 'unsent' ? callbackRules.waitsForCellMs : callbackRules.givesUpMs;
   const next = now - firstCompletedAt < limitMs ? 'again' : 'giveUp';
   if (end.kind !== 'answered') return { next, text: end.reason };
-  const text = `the receiver answered with status ${end.status}`;
+  const text = `the endpoint responded with status ${end.status}`;
   if (isBusyStatus(end.status)) return { next, text };
   if (end.status >= 300 && end.status < 400)
-    return { next: 'giveUp', text: `${text}, and Skep follows no redirect` };
+    return { next: 'giveUp', text: `${text}, and Skep does not follow redirects` };
   return { next: end.status < 300 ? 'delivered' : 'giveUp', text };
 }
 
 /** Undefined unless a round has failed. */
 export function callbackProblem({ callbackError, callbackGaveUpAt }: Calling): string | undefined {
   if (callbackError === undefined) return undefined;
-  return `its callback ${callbackGaveUpAt === undefined ? 'is tried again' : 'was given up'}: ${callbackError}`;
+  return `its callback ${callbackGaveUpAt === undefined ? 'will be retried' : 'failed permanently'}: ${callbackError}`;
 }

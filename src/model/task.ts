@@ -40,7 +40,7 @@ const specShape = {
     .max(8_192)
     .regex(
       /^(https?:\/\/[^\s/]|\$\{[\w.-]+\})\S*$/,
-      'must begin with http:// or https://, or with a reference to a secret, and hold no space',
+      'must begin with http:// or https://, or with a reference to a secret, and contain no spaces',
     )
     .optional(),
   /** Where it may connect to, as in the `service` of an LRP. */
@@ -286,7 +286,7 @@ export function resolveTask(task: Task, now: Millis): TaskMove {
 }
 
 export const instanceGoneReason = ({ inside }: Task): string =>
-  `${inside?.instance} stopped before the command began`;
+  `${inside?.instance} stopped before the command started`;
 
 /** Its instance was gone before its command began, so another task may take its place. */
 export const neverBeganInside = (task: Task): boolean =>

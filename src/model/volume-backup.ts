@@ -21,7 +21,7 @@ export const backupDefaults = {
 const commandSchema = z
   .string()
   .max(4_096)
-  .regex(/^[^\0]*$/, 'must not hold a zero byte');
+  .regex(/^[^\0]*$/, 'must not contain NUL');
 
 export const backupSettingsSchema = z.object({
   /** The repository: a directory, `sftp:USER@HOST:/PATH` or `s3:HOST/BUCKET/PATH`. */
@@ -50,9 +50,7 @@ export const writerSchema = z.object({
 });
 export type Writer = Readonly<z.infer<typeof writerSchema>>;
 
-export const backupIdSchema = z
-  .string()
-  .regex(/^[0-9a-f]{8,64}$/, 'must be the id of a backup, such as 4f2a91c0');
+export const backupIdSchema = z.string().regex(/^[0-9a-f]{8,64}$/, 'must be a backup ID, such as 4f2a91c0');
 
 export const backupSchema = z.object({
   id: backupIdSchema,
@@ -104,7 +102,7 @@ const line = (max: number) =>
     .string()
     .min(1, 'must not be empty')
     .max(max)
-    .regex(/^\P{Cc}*$/u, 'must be one line');
+    .regex(/^\P{Cc}*$/u, 'must be a single line');
 
 /** What opens a repository. The vault keeps it. */
 export const backupKeysSchema = z.strictObject({
@@ -123,7 +121,12 @@ export const backupKeysSchema = z.strictObject({
       /** The public keys of the server, such as `ssh-ed25519 AAAA…`. Any other server is refused. */
       hostKeys: z
         .array(
-          z.string().regex(/^(ssh|ecdsa)-[\w-]{1,40} [\w+/=]{16,4096}$/, 'must be like "ssh-ed25519 AAAA…"'),
+          z
+            .string()
+            .regex(
+              /^(ssh|ecdsa)-[\w-]{1,40} [\w+/=]{16,4096}$/,
+              'must be an SSH public key, such as "ssh-ed25519 AAAA…"',
+            ),
         )
         .min(1)
         .max(8),

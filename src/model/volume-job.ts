@@ -84,7 +84,7 @@ export const jobLabels: Readonly<Record<VolumeJob['kind'], string>> = {
   copy: 'standby copy',
   move: 'move',
   undo: 'rollback',
-  switch: 'switch to other data',
+  switch: 'switch to another copy',
   backup: 'backup',
   restore: 'restore',
   import: 'data import',

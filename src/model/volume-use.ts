@@ -73,7 +73,7 @@ export function mountText(mount: Mount): string {
       : [
           `volume ${mount.volume}${mount.each === true ? ' for each instance' : ''}`,
           mount.subpath !== undefined && `only ${mount.subpath}`,
-          mount.noCopy === true && 'without the files of the image',
+          mount.noCopy === true && 'not populated from the image',
         ];
   return [...words, mount.readOnly === true && 'read-only'].filter(Boolean).join(', ');
 }

@@ -18,7 +18,7 @@ export const volumeNameSchema = z
   .max(255, 'must be at most 255 characters')
   .regex(
     /^[a-zA-Z0-9][a-zA-Z0-9._-]*$/,
-    'may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit',
+    'may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit',
   );
 
 /** Drawn at random. It becomes the name of a directory. */
@@ -28,7 +28,7 @@ const epochSchema = z.number().int().min(1);
 /** A volume that every cell mounts by itself, such as NFS. It has no home, no copies and no backups. */
 export const volumeDriverSchema = z.strictObject({
   /** `local`, or a driver that is installed in the engine. */
-  name: z.string().regex(/^[a-zA-Z0-9][\w.:/-]{0,127}$/, 'is not the name of a volume driver'),
+  name: z.string().regex(/^[a-zA-Z0-9][\w.:/-]{0,127}$/, 'is not a valid volume driver name'),
   /** Options of the driver, such as `type`, `o` and `device`. */
   options: z.record(z.string().min(1).max(128), z.string().max(4_096)).default({}),
 });

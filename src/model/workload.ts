@@ -18,7 +18,7 @@ export const envVarSchema = z.object({
   name: z
     .string()
     .min(1, 'must not be blank')
-    .regex(/^[^=\0\s]+$/, 'may not hold "=", spaces or NUL'),
+    .regex(/^[^=\0\s]+$/, 'must not contain "=", spaces or NUL'),
   /** Its value, at most 131,072 characters. */
   value: z.string().max(131_072),
 });
@@ -44,7 +44,7 @@ export const workloadShape = {
     .string()
     .min(1, 'must not be empty')
     .max(512)
-    .regex(/^[a-zA-Z0-9][a-zA-Z0-9._\-/:@]*$/, 'is not an image reference such as "nginx:1.27"'),
+    .regex(/^[a-zA-Z0-9][a-zA-Z0-9._\-/:@]*$/, 'must be an image reference, such as "nginx:1.27"'),
   /** When a cell asks the registry: if the image is `missing` (also when this is absent), `always` or `never`. */
   pull: pullPolicySchema.optional(),
   /** What runs: `args` replaces the image's command, `dir` its working directory and `user` its user. */

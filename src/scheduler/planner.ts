@@ -61,8 +61,8 @@ export function createPlanner(cellsOf?: CellsOf): WhatIfPlanner {
 }
 
 function busy(): SkepError {
-  const message = 'this server is working on another plan, and it makes one at a time';
+  const message = 'this server is busy computing another plan';
   return new SkepError('Busy', message, {
-    hint: 'try again in 5 s, or ask another server with --server HOST:PORT',
+    hint: 'try again in 5 s, or use another server with --server HOST:PORT',
   });
 }

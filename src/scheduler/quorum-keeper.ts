@@ -181,8 +181,8 @@ class Keeper {
   #begun({ kind, server, reason }: QuorumChange, now: Millis): Put {
     const [type, what] =
       kind === 'add'
-        ? (['server.adding', `becomes a server: ${reason}`] as const)
-        : (['server.removing', `is being removed from the servers: ${reason}`] as const);
+        ? (['server.adding', `is being promoted to a server: ${reason}`] as const)
+        : (['server.removing', `is being removed as a server: ${reason}`] as const);
     this.#options.log.info('quorum.change_begins', { kind, server, reason });
     return this.#line(type, server, what, now);
   }
@@ -276,7 +276,7 @@ class Keeper {
     const { compare, puts, serials } = await certificates.leaving(server, { by, signal: this.#term.signal });
     if (serials.length === 0) return { compare, puts };
     const which = `${serials.length === 1 ? 'certificate' : 'certificates'} ${serials.join(', ')}`;
-    const what = `${which} of ${server}: revoked for use as a server, and etcd refuses it. The host may use it as a cell until it has a new one`;
+    const what = `${which} of ${server}: revoked for server use and rejected by etcd. The host can still use it to run containers until it is reissued`;
     return { compare, puts: [...puts, this.#line('auth.certificate', server, what, now, by)] };
   }
 }
@@ -286,11 +286,11 @@ function told(
   { isDone, outcome }: { readonly isDone: boolean; readonly outcome: string },
 ): [EventType, string, string] {
   if (!isDone) {
-    const what = kind === 'add' ? 'could not become a server' : 'stays a server';
+    const what = kind === 'add' ? 'could not become a server' : 'remains a server';
     return ['server.unchanged', server, `${what}: ${outcome}`];
   }
   return kind === 'add'
-    ? ['server.added', server, `is a server: ${reason}`]
+    ? ['server.added', server, `is now a server: ${reason}`]
     : ['server.removed', server, `is no longer a server: ${reason}`];
 }
 

@@ -122,7 +122,7 @@ export class TermWriter {
     const at = this.#options.clock.now();
     for (const [type, count] of this.#noted) {
       if (count <= ownLinesMax) continue;
-      const message = `${count - ownLinesMax} more of this kind: too many at once to list each one`;
+      const message = `${count - ownLinesMax} similar events omitted`;
       this.#line({ v: 1, type, at, subject: 'brain', message });
     }
     this.#noted.clear();

@@ -224,7 +224,7 @@ export class Term {
       puts: [{ key: rebalanceKey, value: encode('rebalance', value) }],
     }));
     if (committed.length === 0) return;
-    const message = `starts a rebalance by itself: ${wanted.asked} moves`;
+    const message = `started an automatic rebalance: ${wanted.asked} moves`;
     this.#writer.note([event('brain.rebalance', now, 'brain', message)]);
   }
 
@@ -262,7 +262,7 @@ export class Term {
     for (const { type, subject, message } of state.events.values()) {
       if (type === 'record.corrupt') this.#corrupt.set(root + subject, message);
     }
-    const message = `leads the cluster in raft term ${term.raftTerm}`;
+    const message = `became the leader in Raft term ${term.raftTerm}`;
     this.#writer.note([event('brain.elected', clock.now(), serverName, message)]);
     await this.#writer.flush();
   }
@@ -317,7 +317,7 @@ export class Term {
     this.#freshDomains = new Set(state.domains.keys());
     if (this.#knownCells !== undefined) this.#writer.note(cellEvents(this.#knownCells, state, now));
     for (const [key, reason] of state.corrupt) {
-      const message = `cannot be read and is left alone: ${reason}`;
+      const message = `is unreadable and was skipped: ${reason}`;
       if (this.#corrupt.get(key) === message) continue;
       this.#corrupt.set(key, message);
       this.#writer.note([event('record.corrupt', now, key.slice(root.length), message)]);

@@ -64,7 +64,7 @@ export async function inspectBackup(path: string): Promise<BackupFile> {
     const { header, bodyFrom } = headOf(head, path);
     const trailerFrom = size - lastLine(tail, path).length;
     const trailer = trailerOf(lastLine(tail, path).toString('utf8'), path);
-    if (bodyFrom + trailer.bodyBytes + 1 !== trailerFrom) throw damaged(path, 'a part of it is missing');
+    if (bodyFrom + trailer.bodyBytes + 1 !== trailerFrom) throw damaged(path, 'part of it is missing');
     return { path, bytes: size, header, trailer, bodyFrom };
   } finally {
     await file.close();
@@ -80,8 +80,8 @@ async function openBackup(path: string): Promise<Handle> {
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     throw new SkepError(
       missing ? 'ResourceNotFound' : 'InvalidRequest',
-      `${path}: ${missing ? 'there is no such file' : messageOf(error)}`,
-      { field: 'file', hint: "'skep backup ls' shows those that a server keeps", cause: error },
+      `${path}: ${missing ? 'no such file' : messageOf(error)}`,
+      { field: 'file', hint: "list the backups on a server with 'skep backup ls'", cause: error },
     );
   }
 }
@@ -95,12 +95,8 @@ function headOf(head: Buffer, path: string): { header: BackupHeader; bodyFrom: n
   const magic = Buffer.from(backupMagic);
   if (!head.subarray(0, magic.length).equals(magic)) {
     const isOther = head.subarray(0, 12).toString('latin1') === backupMagic.slice(0, 12);
-    const what = isOther
-      ? 'is a backup of a format that this program does not know'
-      : 'is not a backup of Skep';
-    const hint = isOther
-      ? 'use the version of skep that wrote it, or a later one'
-      : 'check the name of the file';
+    const what = isOther ? 'has a backup format that this release does not support' : 'is not a Skep backup';
+    const hint = isOther ? 'use the version of skep that wrote it, or a later one' : 'check the file name';
     throw new SkepError('InvalidRequest', `${path} ${what}`, { field: 'file', hint });
   }
   const end = head.indexOf(10, magic.length);
@@ -112,7 +108,7 @@ function headOf(head: Buffer, path: string): { header: BackupHeader; bodyFrom: n
 /** With its line break. */
 function lastLine(tail: Buffer, path: string): Buffer {
   const from = tail.lastIndexOf(10, tail.length - 2);
-  if (tail.at(-1) !== 10 || from < 0) throw damaged(path, 'its end is missing');
+  if (tail.at(-1) !== 10 || from < 0) throw damaged(path, 'unexpected end of file');
   return tail.subarray(from + 1);
 }
 
@@ -123,7 +119,7 @@ function trailerOf(line: string, path: string): BackupTrailer {
   const failure = backupFailureSchema.safeParse(value);
   throw damaged(
     path,
-    failure.success ? `the server could not finish it: ${failure.data.failed}` : 'its end is missing',
+    failure.success ? `the server could not finish it: ${failure.data.failed}` : 'unexpected end of file',
   );
 }
 
@@ -136,7 +132,7 @@ function json(text: string): unknown {
 }
 
 function damaged(path: string, what: string): SkepError {
-  return new SkepError('InvalidRequest', `${path} is damaged or was cut off: ${what}`, {
+  return new SkepError('InvalidRequest', `${path} is damaged or truncated: ${what}`, {
     field: 'file',
     hint: 'it cannot be restored: use another backup',
   });
@@ -195,7 +191,7 @@ async function headBytes({ path, bodyFrom }: BackupFile): Promise<Buffer> {
 
 function recordOf(line: string, path: string): BackupRecord {
   const record = parseRecordLine(line);
-  if (record === undefined) throw damaged(path, 'one of its lines is not a record');
+  if (record === undefined) throw damaged(path, 'it contains an invalid record');
   return record;
 }
 

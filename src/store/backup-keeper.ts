@@ -135,7 +135,7 @@ export class BackupKeeper implements Backups {
   async save({ signal }: { readonly signal: AbortSignal }): Promise<StoredBackup> {
     if (this.#isSaving) {
       throw new SkepError('Busy', `server ${this.#options.server} is already making a backup`, {
-        hint: "wait some seconds; then 'skep backup ls' shows it",
+        hint: "wait a few seconds, then check 'skep backup ls'",
       });
     }
     this.#isSaving = true;
@@ -182,7 +182,7 @@ export class BackupKeeper implements Backups {
     throw new SkepError(
       'InsufficientResources',
       `only ${mib(bavail * bsize)} MiB are free in ${folder}; a backup needs ${mib(neededBytes)} MiB`,
-      { hint: "free space there; 'skep backup rm' removes older ones" },
+      { hint: "free up space, or remove older backups with 'skep backup rm'" },
     );
   }
 
@@ -205,7 +205,7 @@ export class BackupKeeper implements Backups {
   async remove(name: string): Promise<void> {
     if (!isBackupName(name) || !(await this.#names()).includes(name)) {
       throw new SkepError('ResourceNotFound', `server ${this.#options.server} has no backup ${name}`, {
-        hint: "'skep backup ls' lists its backups; other servers have their own: --server HOST:PORT",
+        hint: "list its backups with 'skep backup ls'. Each server has its own: select one with --server HOST:PORT",
       });
     }
     await rm(join(this.#options.folder, name));
@@ -215,7 +215,7 @@ export class BackupKeeper implements Backups {
     const { server, clock } = this.#options;
     if (this.#streams >= maxStreams) {
       throw new SkepError('Busy', `server ${server} is already sending ${this.#streams} backups`, {
-        hint: 'wait until one has ended, or ask another server: --server HOST:PORT',
+        hint: 'wait for one to finish, or use another server: --server HOST:PORT',
       });
     }
     this.#streams += 1;
@@ -233,7 +233,7 @@ export class BackupKeeper implements Backups {
     const { log, server, clock } = this.#options;
     log.info('backup.saved', { path, bytes, records: trailer.records, revision: header.revision });
     const faults = corrupt.length === 0 ? '' : `; ${corrupt.length} of them cannot be read`;
-    const message = `${trailer.records} records of revision ${header.revision}, ${bytes} bytes, read back${faults}: ${path}`;
+    const message = `saved and verified ${trailer.records} records at revision ${header.revision}, ${bytes} bytes${faults}: ${path}`;
     await this.#note({ v: 1, type: 'backup.saved', at: clock.now(), subject: server, message }, signal);
   }
 
@@ -242,7 +242,7 @@ export class BackupKeeper implements Backups {
     log.warn('backup.failed', { reason: messageOf(error), folder, retryMs });
     if (this.#hasFailed) return;
     this.#hasFailed = true;
-    const message = `no backup in ${folder}: ${messageOf(error)}`.slice(0, 1_000);
+    const message = `backup to ${folder} failed: ${messageOf(error)}`.slice(0, 1_000);
     await this.#note({ v: 1, type: 'backup.failed', at: clock.now(), subject: server, message }, signal);
   }
 

@@ -55,11 +55,10 @@ export class CopyCheck {
 
   /** Why the copy may be old. Has no meaning while it is current. */
   get problem(): string {
-    if (this.#isOtherStore)
-      return 'the store was set back to an older state: restart the agent of this server';
+    if (this.#isOtherStore) return 'etcd was restored to an older state: restart the agent on this server';
     return this.#freshness.isBehind
-      ? 'this server does not have the newest changes yet'
-      : 'the store (etcd) has not answered within the last second';
+      ? 'this server has not received the latest changes yet'
+      : 'etcd has not responded in the last second';
   }
 
   /** Resolves when the copy is current, or when this cannot be shown soon. */
@@ -139,7 +138,7 @@ export class CopyCheck {
   /** @param isStuck the store has a newer revision, but no change arrives */
   async #read(isStuck: boolean): Promise<void> {
     const [oldest] = this.#reads;
-    if (this.#reads.size >= readsMax) oldest?.abort(new Error('a newer read has taken its place'));
+    if (this.#reads.size >= readsMax) oldest?.abort(new Error('superseded by a newer read'));
     const read = new AbortController();
     this.#reads.add(read);
     const begunAtMs = this.#options.clock.monotonic();

@@ -34,7 +34,7 @@ interface Waiter {
 
 /** Why the state may be old although the watch is back. */
 const isReading =
-  'this server is reading the whole state again, because it was cut off for longer than the store keeps its log';
+  'this server is reloading the cluster state, because it was disconnected for longer than etcd keeps its history';
 
 class FollowReplica implements Replica {
   readonly #bbs: Bbs;
@@ -198,6 +198,6 @@ class FollowReplica implements Replica {
     const reason = this.#lostReason || (this.staleReason ?? '');
     const why = reason === '' ? '' : `: ${reason}`;
     const message = `this server's copy of the state ${known} and did not reach revision ${revision} within ${deadlineMs} ms${why}`;
-    return new SkepError('Unavailable', message, { hint: 'try again, or ask another server' });
+    return new SkepError('Unavailable', message, { hint: 'try again, or use another server' });
   }
 }

@@ -123,18 +123,20 @@ async function runTerm(
   const signal = AbortSignal.any([outer, ending.signal]);
   let lost = false;
   const watch = async (watcher: Promise<string | undefined>): Promise<void> => {
-    const reason = await watcher.catch((error: unknown) => `it cannot be watched: ${messageOf(error)}`);
+    const reason = await watcher.catch(
+      (error: unknown) => `cannot monitor the leadership: ${messageOf(error)}`,
+    );
     if (reason === undefined || signal.aborted) return;
     lost = true;
     options.log.warn('election.lost', { reason });
-    ending.abort(new SkepError('Fenced', `this server no longer leads: ${reason}`));
+    ending.abort(new SkepError('Fenced', `this server is no longer the leader: ${reason}`));
   };
   const watchers = [keepLease(claim, options, signal), watchKey(claim, options, signal)];
   if (claim.right.lost) watchers.push(claim.right.lost(signal));
   const watching = Promise.all(watchers.map(watch));
   const term = { fence: claim.fence, signal, raftTerm: claim.right.raftTerm };
   await untilReturned(runLead(lead, term, options), options, signal, outer);
-  ending.abort(new SkepError('Cancelled', 'the term is over'));
+  ending.abort(new SkepError('Cancelled', 'the leadership term has ended'));
   await watching;
   await release(claim.leaseId, options);
   if (outer.aborted) return 'stopped';
@@ -204,11 +206,11 @@ async function keepLease(
   const everyMs = 1_000 * Math.round(leaseMs / 3_000);
   while (await pause(clock, toNextBeat(clock, everyMs), either)) {
     const isSilent = clock.monotonic() - heldAtMs >= leaseMs;
-    if (isSilent && wasSilent) return 'the store has not answered for a whole lease';
+    if (isSilent && wasSilent) return 'etcd did not respond before the lease expired';
     wasSilent = isSilent;
     void ask(clock.monotonic());
   }
-  return signal.aborted ? undefined : 'the lease on its record ran out';
+  return signal.aborted ? undefined : 'its leadership lease expired';
 }
 
 /** Returns when the leader's record has changed. Without an answer from the store it keeps waiting. */
@@ -250,7 +252,7 @@ export function leaderOf(record: StoredRecord | undefined): string | undefined {
   return leader.ok ? leader.value.server : undefined;
 }
 
-const late = (): SkepError => new SkepError('Unavailable', 'the store did not answer in time');
+const late = (): SkepError => new SkepError('Unavailable', 'etcd did not respond in time');
 
 /** Ends the lease, which deletes the record, so that the next leader need not wait. */
 async function release(leaseId: string, { bbs, clock, log }: CandidateOptions): Promise<void> {

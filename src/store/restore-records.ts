@@ -106,7 +106,7 @@ async function commitAll(bbs: Bbs, puts: readonly Put[], signal: AbortSignal): P
     await bbs.commit(mutations, { signal });
   } catch (error) {
     signal.throwIfAborted();
-    throw new SkepError('Unavailable', `the new store refused the records: ${messageOf(error)}`, {
+    throw new SkepError('Unavailable', `etcd rejected the restored records: ${messageOf(error)}`, {
       hint: 'nothing was changed; check the free space and the speed of the disk, then try again',
       cause: error,
     });
@@ -118,5 +118,5 @@ async function proveCount(pages: ReadPages, wanted: number, signal: AbortSignal)
   let found = 0;
   for await (const { records } of pages({ signal })) found += records.length;
   if (found === wanted) return;
-  throw new SkepError('Internal', `the new store has ${found} records instead of ${wanted}`);
+  throw new SkepError('Internal', `the restored etcd has ${found} records instead of ${wanted}`);
 }

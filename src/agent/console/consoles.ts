@@ -74,7 +74,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     const session = id === undefined ? await this.#open(request, signal) : this.#find(id, request);
     const client = new ConsoleClient({ socket, isWatching: watch, by, size });
     if (id !== undefined) {
-      const how = watch ? 'is being watched' : 'was joined again';
+      const how = watch ? 'is being watched' : 'was reattached';
       this.#tell('console.resumed', session.info, `${how} through server ${via}`, by);
     }
     await this.#attach(session, client, id !== undefined);
@@ -119,7 +119,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     if (session !== undefined) return session;
     throw new SkepError('ResourceNotFound', `console ${id} does not exist, or has ended`, {
       field: 'session',
-      hint: 'see the open consoles: skep console ls. To see why one ended: skep events',
+      hint: 'list the open consoles: skep console ls. To see why one ended: skep events',
     });
   }
 
@@ -137,7 +137,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
         return started;
       })
       .finally(() => this.#opening.delete(id));
-    if (signal.aborted) void session.close('its client disconnected before it was open', undefined);
+    if (signal.aborted) void session.close('the client disconnected before it opened', undefined);
     const shell = loginShells[place.isHost ? 1 : 0];
     const what = place.args.length === 0 ? shell : place.args.join(' ').slice(0, 200);
     this.#tell('console.opened', session.info, `opened through server ${via}: ${what}`, by);
@@ -154,7 +154,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     }
     const container = find(instanceGuid);
     if (container?.state === 'running') return containerPlace({ runtime, clock, container, args, user });
-    throw new SkepError('NotRunning', 'its container does not run', {
+    throw new SkepError('NotRunning', 'its container is not running', {
       hint: 'see "skep why" for the reason',
     });
   }
@@ -166,7 +166,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
       const info = session.info;
       this.#sessions.delete(id);
       const status = end.code === undefined ? '' : `, status ${end.code}`;
-      this.#tell('console.closed', info, `${end.reason ?? 'ended by itself'}${status}`, end.by ?? request.by);
+      this.#tell('console.closed', info, `${end.reason ?? 'exited'}${status}`, end.by ?? request.by);
     });
   }
 
@@ -176,13 +176,17 @@ export class Consoles implements StreamService<ConsoleRequest> {
     const oldest = detached
       .sort((a, b) => (a.detachedAt ?? 0) - (b.detachedAt ?? 0))
       .slice(0, oldestNamed)
-      .map(({ session, by }) => `${session} (of ${by})`);
-    throw new SkepError('Busy', `cell ${this.#options.cellId} keeps ${consoleSessionsMax} consoles already`, {
-      hint:
-        oldest.length === 0
-          ? 'all of them are in use. See who uses them: skep console ls'
-          : `close one that nobody uses: skep console close ID. The oldest are ${oldest.join(', ')}`,
-    });
+      .map(({ session, by }) => `${session} (opened by ${by})`);
+    throw new SkepError(
+      'Busy',
+      `host ${this.#options.cellId} has reached the limit of ${consoleSessionsMax} consoles`,
+      {
+        hint:
+          oldest.length === 0
+            ? 'all of them are in use. List them with: skep console ls'
+            : `close an unused one: skep console close ID. The oldest are ${oldest.join(', ')}`,
+      },
+    );
   }
 
   async #attach(session: ConsoleSession, client: ConsoleClient, resumed: boolean): Promise<void> {
@@ -229,7 +233,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
 
   async #endAll(): Promise<void> {
     const { cellId } = this.#options;
-    const reason = `the agent of cell ${cellId} stops, and consoles end with it`;
+    const reason = `the agent on host ${cellId} is shutting down`;
     await Promise.all([...this.#sessions.values()].map((session) => session.close(reason, undefined)));
   }
 }

@@ -64,7 +64,7 @@ export function containerPlace({
       // Only a missing shell is explained here, because there the user can do something.
       if (error.code !== 'NotRunning' || args.length > 0) return error;
       return new SkepError('NotRunning', `the container of ${target} has no shell (bash, ash or sh)`, {
-        hint: `name a program that it has: skep exec ${target} -- COMMAND`,
+        hint: `specify a command that exists in the image: skep exec ${target} -- COMMAND`,
         cause: error,
       });
     },

@@ -140,6 +140,8 @@ export async function whyItEnded({
       await clock.sleep(inspectPollMs, signal);
     }
   } catch (error) {
-    return code === undefined ? `the container engine went away: ${messageOf(error)}` : undefined;
+    return code === undefined
+      ? `lost the connection to the container engine: ${messageOf(error)}`
+      : undefined;
   }
 }

@@ -165,7 +165,7 @@ export class ConsoleSession {
     const { clock } = this.#options;
     this.#detachedAt = clock.now();
     this.#grace = clock.after(consoleGraceMs, () => {
-      void this.close(`nobody came back to it within ${consoleGraceMs / 60_000} minutes`, undefined);
+      void this.close(`no client reattached within ${consoleGraceMs / 60_000} minutes`, undefined);
     });
   }
 
@@ -295,7 +295,7 @@ export class ConsoleSession {
       client.control({
         kind: 'notice',
         code: 'Busy',
-        message: 'this connection is slower than the program: some of its output was skipped',
+        message: 'some output was skipped because the connection is too slow',
       });
       this.#paint(client, 0);
     });
@@ -319,8 +319,8 @@ export class ConsoleSession {
     client.control({
       kind: 'notice',
       code: 'Unauthorized',
-      message: 'this client only watches, so its input is ignored',
-      hint: `to type, join it without --watch: skep console --session ${this.#options.id}`,
+      message: 'this session is read-only, so input is ignored',
+      hint: `to send input, attach without --watch: skep console --session ${this.#options.id}`,
     });
   }
 

@@ -44,8 +44,8 @@ export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void>
   const follows = request.kind === 'copyIn' || request.followLink;
   const { found, stat, isMount } = await find(copy, request.path, follows);
   if (request.kind === 'copyIn' && isMount && found.kind === 'file')
-    throw new SkepError('InvalidRequest', `${found.path} is a mounted file, which a copy cannot replace`, {
-      hint: 'change its source, and run skep up or skep file set',
+    throw new SkepError('InvalidRequest', `${found.path} is a mounted file and cannot be replaced`, {
+      hint: 'edit the source file, then run skep up or skep file set',
     });
   await (request.kind === 'copyIn' ? copyIn(copy, found) : copyOut(copy, request.path, found, stat));
 }
@@ -73,7 +73,7 @@ async function find({ files, signal }: Copy, typed: string, follows: boolean) {
     .filter((one) => isIn(path, one))
     .sort((a, b) => b.length - a.length);
   if (mount !== undefined && unseen.includes(mount)) {
-    const message = `${mount} is in the memory of the container, where the container engine cannot copy files`;
+    const message = `${mount} is an in-memory file system, which the container engine cannot copy to or from`;
     throw new SkepError('InvalidRequest', message, { hint: tmpfsHint });
   }
   const below = tmpfs.filter((one) => isIn(one, path));
@@ -83,7 +83,8 @@ async function find({ files, signal }: Copy, typed: string, follows: boolean) {
 
 async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: PathStat): Promise<void> {
   const { files, socket, signal } = copy;
-  if (before === undefined) throw new SkepError('ResourceNotFound', `the container has no ${found.path}`);
+  if (before === undefined)
+    throw new SkepError('ResourceNotFound', `${found.path} not found in the container`);
   await sendControl(socket, { kind: 'opened', found });
   let after: PathStat | undefined;
   async function* archive(): AsyncGenerator<Uint8Array> {
@@ -97,7 +98,7 @@ async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: Pat
   }
   await sendArchive(copy, archive());
   if (before.kind === 'file' && (after?.size !== before.size || after.modifiedAt !== before.modifiedAt)) {
-    const message = `${found.path} changed while it was copied`;
+    const message = `${found.path} changed while it was being copied`;
     await sendControl(socket, { kind: 'notice', code: copyNotices.changed, message });
   }
 }
@@ -138,17 +139,17 @@ async function* emptyTar(): AsyncGenerator<Uint8Array> {
 function notWritten(error: unknown, directory: string): SkepError {
   const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
   return code === 'ResourceNotFound'
-    ? new SkepError(code, `the container, or its ${directory}, was removed during the copy`, {
+    ? new SkepError(code, `the container or the directory ${directory} was removed during the copy`, {
         hint: 'copy it again',
       })
-    : new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
+    : new SkepError(code, messageOf(error), { hint: `${directory} may contain a partial copy` });
 }
 
 async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
   const { files, socket, signal } = copy;
   const directory = found.kind === 'directory' ? found.path : posix.dirname(found.path);
   if (found.kind === 'missing' && (await files.stat(directory, signal)) === undefined)
-    throw new SkepError('ResourceNotFound', `the container has no directory ${directory}`);
+    throw new SkepError('ResourceNotFound', `directory ${directory} not found in the container`);
   // So nobody sends gigabytes to a place that is read-only.
   await files.write(directory, emptyTar(), signal).catch((error: unknown) => {
     if (!/read-only/i.test(messageOf(error))) throw error;
@@ -160,7 +161,7 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
   const spool = new Spool(copy.spoolDirectory, dataOf(patientIncoming(socket, 'the client')), copy.free);
   try {
     if (!(await spool.filled)) {
-      const message = `the cell has no room for the whole copy in ${copy.spoolDirectory}, so it writes the files as they come`;
+      const message = `not enough space to buffer the copy in ${copy.spoolDirectory} on the host, so files are written as they arrive`;
       await sendControl(socket, { kind: 'notice', code: copyNotices.direct, message });
     }
     // What has come whole is written whole, also when the client leaves now.

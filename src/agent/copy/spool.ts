@@ -57,7 +57,7 @@ export class Spool {
       }
       const chunk = buffer.subarray(0, this.#written - at);
       const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, at);
-      if (bytesRead === 0) throw new Error(`a file in ${this.#directory} has lost its end`);
+      if (bytesRead === 0) throw new Error(`a file in ${this.#directory} was truncated`);
       at += bytesRead;
       yield chunk.subarray(0, bytesRead);
     }

@@ -31,7 +31,7 @@ export interface HostDevices {
 export function usableWith(engineName: string, devices: HostDevices): HostDevices {
   const { found, problems } = devices;
   if (!isPodmanBefore(engineName, 5, 4) || nvidiaIds(found).length === 0) return devices;
-  const problem = `${engineName} cannot give a GPU of NVIDIA to a container; use Podman 5.4 or later, or Docker`;
+  const problem = `${engineName} does not support NVIDIA GPUs; use Podman 5.4 or later, or Docker`;
   return {
     found: found.filter(({ files }) => files.length > 0),
     problems: [...problems, { name: gpu, problem }],

@@ -45,8 +45,8 @@ export function portsInTurn(from: number, count: number, taken: ReadonlySet<numb
 export const noPorts = (count: number): SkepError =>
   new SkepError(
     'InsufficientResources',
-    `no ${count} free ports between ${exposedRange.from} and ${exposedRange.to}`,
+    `cannot find ${count} free ports between ${exposedRange.from} and ${exposedRange.to}`,
     {
-      hint: 'run fewer instances with exposed ports on this cell',
+      hint: 'run fewer instances with exposed ports on this host',
     },
   );

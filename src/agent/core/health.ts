@@ -192,7 +192,7 @@ export function checkStartDeadline(health: Health, now: number): Health {
   const late = health.startDeadlineAt !== undefined && now >= health.startDeadlineAt;
   if (health.phase !== 'starting' || !late) return health;
   const { startTimeoutMs: afterMs } = health;
-  const said = lastOutput(health) ?? 'no check has answered';
+  const said = lastOutput(health) ?? 'no health check has completed';
   const verdict = `Instance never healthy after ${afterMs / 1000}s: ${said}`;
   return failed(health, verdict, { code: 'start-timeout', afterMs, said });
 }

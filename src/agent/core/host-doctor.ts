@@ -83,15 +83,15 @@ function rootlessCheck(rootless: Rootless): Check {
   return check(
     'rootless',
     rootless.unlimited.length === 0 ? 'ok' : 'warn',
-    `the agent is not root, so this cell runs only tasks. It has no ${needsText(lackedBy(rootless))}`,
-    "limits need cgroup v2, and root's setting Delegate=cpu memory pids: systemctl edit user@.service",
+    `the agent is not running as root, so this host only runs tasks. It has no ${needsText(lackedBy(rootless))}`,
+    'resource limits require cgroup v2 and Delegate=cpu memory pids. As root, run: systemctl edit user@.service',
   );
 }
 
 export const volumePrograms = [
   { name: 'rsync', debian: 'rsync', loss: 'volumes cannot be copied, moved or exported' },
-  { name: 'restic', debian: 'restic', loss: 'volumes have no backups' },
-  { name: 'ssh', debian: 'openssh-client', loss: 'backups cannot go to SFTP' },
+  { name: 'restic', debian: 'restic', loss: 'volumes cannot be backed up' },
+  { name: 'ssh', debian: 'openssh-client', loss: 'SFTP backup targets do not work' },
 ] as const;
 
 function programsCheck(names: readonly string[]): Check {
@@ -110,7 +110,7 @@ const busyboxCheck = (path: string | null): Check =>
   check(
     'actions.busybox',
     path === null ? 'warn' : 'ok',
-    path ?? 'there is no static busybox, so this cell runs no set-ups, downloads, uploads or callbacks',
+    path ?? 'no static busybox found, so this host cannot run setup steps, downloads, uploads or callbacks',
     'apt-get install busybox-static',
   );
 
@@ -140,7 +140,7 @@ function engineChecks(engine: Found<EngineFacts>, kernel: HostProbe['kernel']): 
         engine.missing,
         engine.missing.includes('podman.sock')
           ? 'systemctl enable --now podman.socket'
-          : 'systemctl start docker   # none yet? apt-get install docker.io',
+          : 'systemctl start docker   # to install it: apt-get install docker.io',
       ),
     ];
   }
@@ -166,14 +166,14 @@ function engineChecks(engine: Found<EngineFacts>, kernel: HostProbe['kernel']): 
       ? check(
           'engine.cgroups',
           'warn',
-          'version 1: there Podman does not say that a container ran out of memory, but only status 137',
+          'version 1: Podman reports out-of-memory kills only as exit status 137',
           bootWith('systemd.unified_cgroup_hierarchy=1', kernel),
         )
       : check('engine.cgroups', 'ok', `version ${cgroupVersion}`),
   ];
   if (!podman) checks.push(liveRestoreCheck(engine.found));
   if (remappedTo !== undefined) {
-    const value = `root of a container is ${ownerText(remappedTo)} here. Volumes, their backups and their exports have such owners, and fit only hosts with the same ids`;
+    const value = `root in containers is mapped to ${ownerText(remappedTo)}. Volumes, backups and exports keep these IDs, so they only work on hosts with the same mapping`;
     checks.push(check('engine.userns-remap', 'ok', value));
   }
   const limits = warnings.filter((text) => /No (memory|pids|cpu)/i.test(text));
@@ -188,7 +188,7 @@ function engineChecks(engine: Found<EngineFacts>, kernel: HostProbe['kernel']): 
 
 function bootWith(options: string, kernel: HostProbe['kernel']): string {
   const file = 'found' in kernel ? kernel.found.cmdlineFile : undefined;
-  const place = file ? `at the end of the one line in ${file}` : 'GRUB_CMDLINE_LINUX in /etc/default/grub';
+  const place = file ? `append to the line in ${file}` : 'GRUB_CMDLINE_LINUX in /etc/default/grub';
   return `boot with: ${options}   (${place})`;
 }
 
@@ -209,7 +209,7 @@ function diskSpace({ disk, dataDir }: HostProbe): Check {
       : bySize === 'ok' && byShare === 'ok'
         ? 'ok'
         : 'warn';
-    const value = `${freeMb} of ${totalMb} MiB are free on the disk of ${dataDir}`;
+    const value = `${freeMb} of ${totalMb} MiB free in ${dataDir}`;
     return check(
       'disk.space',
       worst,
@@ -225,7 +225,7 @@ function diskLatency({ fsyncMs, dataDir }: HostProbe): Check {
     const sorted = [...times].sort((a, b) => a - b);
     const slowest = sorted.at(-1) ?? 0;
     const middle = sorted[Math.floor(sorted.length / 2)] ?? 0;
-    const value = `${middle.toFixed(1)} ms a write, ${slowest.toFixed(1)} ms the slowest of ${sorted.length}, in ${dataDir}`;
+    const value = `median ${middle.toFixed(1)} ms, maximum ${slowest.toFixed(1)} ms over ${sorted.length} writes in ${dataDir}`;
     const verdict = atMost(middle, { warn: 10, bad: 100 });
     return check(
       'disk.fsync',
@@ -244,7 +244,7 @@ function memoryCheck(memory: HostProbe['memory']): Check {
       'memory',
       verdict,
       value,
-      'skep top   # who uses it; skep host cordon HOST keeps new work away',
+      'skep top   # shows what uses it; skep host cordon HOST stops new placements',
     );
   });
 }
@@ -280,8 +280,8 @@ function kernelChecks(kernel: HostProbe['kernel']): Check[] {
     check(
       'kernel.forwarding',
       forwarding ? 'ok' : 'bad',
-      forwarding ? 'on' : 'off: ports of containers cannot be reached',
-      'sysctl -w net.ipv4.ip_forward=1   # and for ever: echo net.ipv4.ip_forward=1 > /etc/sysctl.d/60-skep.conf',
+      forwarding ? 'on' : 'off: container ports are unreachable',
+      'sysctl -w net.ipv4.ip_forward=1   # to persist it: echo net.ipv4.ip_forward=1 > /etc/sysctl.d/60-skep.conf',
     ),
   ];
 }
@@ -291,7 +291,7 @@ function clockCheck(synchronised: HostProbe['clockSynchronised']): Check {
     check(
       'clock.synchronised',
       is ? 'ok' : 'warn',
-      is ? 'the kernel says that it is synchronised' : 'nothing synchronises this clock',
+      is ? 'synchronised' : 'not synchronised',
       'apt-get install chrony   # or: timedatectl set-ntp true',
     ),
   );
@@ -299,7 +299,7 @@ function clockCheck(synchronised: HostProbe['clockSynchronised']): Check {
 
 function unitCheck(unit: HostProbe['unit']): Check {
   return asked('unit', unit, (state) => {
-    if (state === undefined) return check('unit', 'ok', 'not a unit of systemd here');
+    if (state === undefined) return check('unit', 'ok', 'not managed by systemd');
     const { active, enabled, restarts } = state;
     const value = `${active}, ${enabled}, restarted ${restarts} times by systemd`;
     if (active === 'failed')
@@ -322,13 +322,13 @@ function liveRestoreCheck({ liveRestore, isInSwarm }: EngineFacts): Check {
     return check(
       id,
       liveRestore ? 'bad' : 'ok',
-      `${liveRestore ? 'on' : 'off'}. This host is in a Swarm, and there Docker does not start with live-restore`,
+      `${liveRestore ? 'on' : 'off'}. This host is in a Swarm, which is incompatible with live-restore`,
       'remove "live-restore" from /etc/docker/daemon.json, then: systemctl reload docker',
     );
   return check(
     id,
     liveRestore ? 'ok' : 'warn',
-    liveRestore ? 'on' : 'off: a restart of the engine stops every container of this host',
+    liveRestore ? 'on' : 'off: restarting Docker stops every container on this host',
     'set "live-restore": true in /etc/docker/daemon.json, then: systemctl reload docker',
   );
 }

@@ -98,12 +98,12 @@ function byTimeOfDay(view: ActivityView, aheadMs: number): ActivityView {
 }
 
 function finishingText({ since, requests }: WorkerStep, now: Millis): string {
-  if (requests === undefined) return 'it finishes its open requests, and then gets the stop signal';
+  if (requests === undefined) return 'finishing open requests before the stop signal is sent';
   const { count, waitMs } = requests;
   const what =
     count === undefined ? 'an edge host that may have open requests' : plural(count, 'open request');
   const seconds = Math.max(0, Math.ceil((since + waitMs - now) / 1_000));
-  return `it waits for ${what}, and gets the stop signal in ${seconds} s at the latest`;
+  return `waiting for ${what}; the stop signal will be sent within ${seconds} s`;
 }
 
 function phaseOf(seen: ActivityView, around: ActivitySurroundings, now: Millis): Phase {
@@ -139,10 +139,10 @@ function phaseOf(seen: ActivityView, around: ActivitySurroundings, now: Millis):
 }
 
 function unwantedText(seen: ActivityView): string | undefined {
-  if (seen.ended) return 'its end is recorded';
+  if (seen.ended) return 'its exit has been recorded';
   const unwanted = whyUnwanted(seen);
   if (unwanted !== undefined || seen.assigned !== undefined) return unwanted;
-  return 'no server assigns it to this cell now, and the cell is asking whether to keep it';
+  return 'it is no longer assigned to this host, which is checking whether to keep it';
 }
 
 /** If the container has ended, it only has to be removed. */
@@ -170,7 +170,7 @@ function launching(
       return { phase: 'pulling', ...asked, ...(text === undefined ? {} : { progress: text }) };
     }
     case 'devices':
-      return { phase: 'waiting', since, reason: 'another container still uses the devices that it needs' };
+      return { phase: 'waiting', since, reason: 'another container is still using the devices it needs' };
     case 'mounts':
       return { phase: 'waiting', since, reason };
     case 'queued':
@@ -189,8 +189,7 @@ function waiting(
 ): Phase {
   if (engineAway !== undefined) return { phase: 'waiting' };
   const isLooking = !hasListed || !looked;
-  if (isLooking)
-    return { phase: 'waiting', reason: 'the cell is still listing the containers of its engine' };
+  if (isLooking) return { phase: 'waiting', reason: 'the host is still listing its containers' };
   return hadContainer ? { phase: 'crashed', reason: 'container vanished' } : { phase: 'waiting' };
 }
 

@@ -82,7 +82,7 @@ const none: InstanceStep = { kind: 'none' };
 
 /** @param now by the monotonic clock */
 export function nextInstanceStep(seen: InstanceView, now: number): InstanceStep {
-  if (seen.ended) return cleanUp(seen, 'its end is recorded');
+  if (seen.ended) return cleanUp(seen, 'its exit has been recorded');
   const unwanted = whyUnwanted(seen);
   if (unwanted !== undefined) return cleanUp(seen, unwanted);
   if (seen.assigned === undefined) return nextUnassigned(seen);
@@ -94,7 +94,7 @@ export function nextInstanceStep(seen: InstanceView, now: number): InstanceStep 
 export function whyUnwanted(seen: InstanceView): string | undefined {
   if (seen.refused !== undefined) return seen.refused;
   if (seen.assigned?.actual.retire !== undefined) return seen.assigned.actual.retire.reason;
-  return seen.foreign && seen.assigned === undefined ? 'no longer assigned to this cell' : undefined;
+  return seen.foreign && seen.assigned === undefined ? 'no longer assigned to this host' : undefined;
 }
 
 function cleanUp(seen: InstanceView, because: string): InstanceStep {
@@ -221,7 +221,7 @@ export function dueInstanceReport(
 
 /** The cell hides its own short pauses, so somebody else paused it. The cell leaves it paused. */
 const pausedText =
-  'its container is paused. To continue it, use the command unpause of the container engine on its host';
+  'its container is paused. To resume it, run docker unpause (or podman unpause) on its host';
 
 export type HostAddresses = Pick<NetInfo, 'address' | 'outerAddress'>;
 type Exposed = Readonly<NonNullable<NetInfo['exposed']>>;

@@ -80,7 +80,7 @@ export function refuseRootNeeds(
   if (lacked.length === 0) return;
   throw new SkepError(
     'InvalidRequest',
-    `cell ${cellId} runs without root, so it has no ${needsText(lacked)}`,
+    `host ${cellId} is rootless, so it does not support ${needsText(lacked)}`,
     {
       hint: withoutText(lacked),
     },
@@ -99,7 +99,7 @@ export function refuseRemappedGvisor(
   if (root === undefined || !isGvisor(runtime)) return;
   throw new SkepError(
     'InvalidRequest',
-    `cell ${cellId} has userns-remap, where gVisor cannot open the files that Skep mounts. Choose another cell with --constraint, or another runtime`,
+    `host ${cellId} uses userns-remap, so gVisor cannot open the files that Skep mounts. Choose another host with --constraint, or another runtime`,
   );
 }
 
@@ -118,12 +118,12 @@ const firstSubordinateId = 100_000;
  * @param owner that of its top directory
  */
 export function ownersWarning(owner: Owner, root: Owner | undefined): string | undefined {
-  const belongs = `it belongs to ${ownerText(owner)}`;
+  const belongs = `it is owned by ${ownerText(owner)}`;
   if (root === undefined)
     return owner.uid < firstSubordinateId
       ? undefined
-      : `${belongs}. If it comes from a host with userns-remap, its owners are wrong here: see docs/isolation.md`;
+      : `${belongs}. If it came from a host with userns-remap, its ownership is wrong for this host: see docs/isolation.md`;
   return isRemapped(owner, root)
     ? undefined
-    : `${belongs}, but Docker remaps root to ${ownerText(root)} here. No container gets it until you change its owners: see docs/isolation.md`;
+    : `${belongs}, but Docker remaps root to ${ownerText(root)} on this host. It cannot be mounted until you change its ownership: see docs/isolation.md`;
 }

@@ -20,19 +20,20 @@ export type ProcessLookup = SeenProcess | 'gone' | undefined;
 const doing: Readonly<Record<string, string>> = {
   R: 'computes',
   S: 'waits',
-  D: 'waits for a disk or is frozen',
+  D: 'is blocked on I/O or frozen',
   T: 'is stopped by a signal',
   t: 'is stopped by a debugger',
-  Z: 'has ended and is not reaped',
+  Z: 'is a zombie',
 };
 
 /** The reason with the findings, if there are any. */
 export function withFindings(verdict: string, container: Container, sight: ProcessLookup): string {
   const { pid, ipAddress } = container;
   if (sight === undefined) return verdict;
-  if (sight === 'gone') return `${verdict}; the engine says that it runs, but there is no process ${pid}`;
+  if (sight === 'gone')
+    return `${verdict}; the engine reports it as running, but process ${pid} does not exist`;
   const { name, state, listens } = sight;
-  const where = listens.length === 0 ? 'nothing listens' : `listening at: ${listens.join(', ')}`;
+  const where = listens.length === 0 ? 'not listening on any port' : `listening on ${listens.join(', ')}`;
   return `${verdict}; at ${ipAddress} process ${pid} (${name}) ${doing[state] ?? `is in state ${state}`}, ${where}`;
 }
 

@@ -76,7 +76,7 @@ export type TaskStep =
 const none: TaskStep = { kind: 'none' };
 const unstarted: TaskStep = {
   kind: 'reject',
-  reason: startFailure('create', 'the container engine went away meanwhile'),
+  reason: startFailure('create', 'lost the connection to the container engine'),
 };
 
 export const leftReason = 'its client disconnected';
@@ -97,7 +97,7 @@ export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
     case 'created':
       if (!seen.own) return { kind: 'fail', reason: 'agent restarted before the task started' };
       if (!seen.started) return unstarted;
-      return { kind: 'fail', reason: startFailure('run', seen.startError ?? 'no reason is known') };
+      return { kind: 'fail', reason: startFailure('run', seen.startError ?? 'reason unknown') };
     case 'running':
       if (seen.followed !== undefined && wasRestarted(seen.followed, container))
         return { kind: 'stop', containerId: container.id, graceMs: leftGraceMs, because: restartedText };
@@ -134,7 +134,7 @@ function nextUnassigned(seen: TaskView, now: Millis): TaskStep {
     return leftMs > 0 ? { kind: 'none', waitMs: leftMs } : { kind: 'remove', container };
   }
   if (container.state === 'created') return { kind: 'remove', container };
-  const because = 'the task is no longer assigned to this cell';
+  const because = 'the task is no longer assigned to this host';
   return { kind: 'stop', containerId: container.id, graceMs: defaults.stopGraceMs, because };
 }
 

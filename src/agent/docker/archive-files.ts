@@ -89,7 +89,7 @@ export class ArchiveFiles {
 
   async image(config: Stored | undefined, names: readonly string[]): Promise<SavedImage> {
     if (config === undefined || config.bytes > configMaxBytes)
-      throw new Error('the config of the image is missing or damaged');
+      throw new Error('the image config is missing or damaged');
     const sizeOf = (digest: string) => (this.byDigest.get(digest) ?? this.#known.get(digest))?.bytes;
     return { ...contentOf(await read(config), sizeOf), names };
   }

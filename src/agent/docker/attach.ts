@@ -29,8 +29,8 @@ export async function attachTo(
   if (!state.Running && !beforeStart)
     throw new SkepError('NotRunning', `cannot ${what}: it is ${state.Status}, not running`);
   if (stdin && !config.OpenStdin) {
-    throw new SkepError('InvalidRequest', `cannot ${what} with input: its input is closed`, {
-      hint: 'attach without input, or run a command in it: skep exec. A service of a Compose file takes input with stdin_open: true',
+    throw new SkepError('InvalidRequest', `cannot ${what} with input: its stdin is closed`, {
+      hint: 'attach without input, or use skep exec. To keep stdin open for a Compose service, set stdin_open: true',
     });
   }
   const connection = await engine.call({ what, signal }, (docker, abortSignal) =>
@@ -86,7 +86,7 @@ function connect(docker: Docker, id: string, stdin: boolean, abortSignal: AbortS
 
 /** Undefined when the container still runs, or was removed. */
 async function exitCode(engine: Engine, id: string, signal: AbortSignal): Promise<number | undefined> {
-  const what = `ask how container ${id.slice(0, 12)} ended`;
+  const what = `get the exit status of container ${id.slice(0, 12)}`;
   for (const giveUpAt = engine.clock.monotonic() + settleDeadlineMs; ; ) {
     const state = await engine.call({ what, signal }, async (docker, abortSignal) => {
       try {

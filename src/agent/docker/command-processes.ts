@@ -68,8 +68,8 @@ export class CommandProcesses {
     if (left === undefined) return;
     const why =
       this.#reachable().length > 0
-        ? 'does not react to SIGKILL'
-        : "runs in the background, and the container's own program might take its end for a crash";
+        ? 'does not respond to SIGKILL'
+        : "is running in the background, and killing it could crash the container's main process";
     throw new SkepError('Unavailable', `${traitsOf(left.pid).program} ${why}`);
   }
 

@@ -24,7 +24,7 @@ export function dockerCommands({ dockerHost, clock, log }: DockerRuntimeOptions)
     emptyImage: (signal) =>
       imports.run(async () => {
         if ((await findImage(engine, empty, signal)) === undefined)
-          await engine.call({ what: 'make an empty image', signal }, async (docker, abortSignal) => {
+          await engine.call({ what: 'create an empty image', signal }, async (docker, abortSignal) => {
             // Two blocks of zeros are a tar archive without files.
             const archive = Readable.from([Buffer.alloc(1_024)]);
             // Podman 4 ignores the parameter `tag`, so the tag is part of the name.

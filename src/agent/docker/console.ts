@@ -76,7 +76,7 @@ async function* raw(source: AsyncIterable<Uint8Array>): AsyncGenerator<Frame> {
 }
 
 function write(connection: Duplex, data: Uint8Array, ended: () => boolean): Promise<void> {
-  const gone = (): SkepError => new SkepError('NotRunning', 'the process takes no more input: it has ended');
+  const gone = (): SkepError => new SkepError('NotRunning', 'cannot send input: the process has exited');
   if (ended() || connection.writableEnded || connection.destroyed) return Promise.reject(gone());
   return new Promise((resolve, reject) => {
     connection.write(data, (error) => (error ? reject(gone()) : resolve()));

@@ -29,7 +29,7 @@ const symlinkBit = 2 ** 27;
 export function containerFiles(engine: Engine, id: string, lock: () => () => void): ContainerFiles {
   return {
     stat: (path, signal) =>
-      engine.call({ what: `look at ${path}`, signal }, (docker, inner) => stat(docker, id, path, inner)),
+      engine.call({ what: `stat ${path}`, signal }, (docker, inner) => stat(docker, id, path, inner)),
     async mounts(signal) {
       const call = { what: `inspect container ${id.slice(0, 12)}`, signal };
       const { HostConfig, Mounts } = await engine.getJson<Docker.ContainerInspectInfo>(
@@ -84,8 +84,8 @@ async function stat(docker: Docker, id: string, path: string, abortSignal: Abort
     if (engineStatus(error) === 404) return undefined;
     if (engineStatus(error) === undefined) throw error;
     // The answer to HEAD has no text.
-    throw new SkepError('InvalidRequest', `the container engine cannot find its way to ${path}`, {
-      hint: 'check that each part before the last one is a directory',
+    throw new SkepError('InvalidRequest', `the container engine cannot resolve the path ${path}`, {
+      hint: 'check that every parent in the path is a directory',
       cause: error,
     });
   }

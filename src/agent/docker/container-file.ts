@@ -38,7 +38,10 @@ export async function readContainerFile(
     if (entry.kind === 'file') return entry.content;
     at = posix.resolve(posix.dirname(at), entry.target);
   }
-  throw new SkepError('InvalidRequest', `cannot read ${path}: more than ${maxLinks} symbolic links in a row`);
+  throw new SkepError(
+    'InvalidRequest',
+    `cannot read ${path}: more than ${maxLinks} levels of symbolic links`,
+  );
 }
 
 /** Podman 4 sends an empty archive while it unmounts a container that has just ended. */
@@ -107,9 +110,12 @@ function linkTarget(header: Headers): string | undefined {
 
 function refuse(header: Headers, path: string, maxBytes: number): void {
   if (header.type !== 'file' && header.type !== 'contiguous-file') {
-    throw new SkepError('InvalidRequest', `cannot read ${path}: it is no file but a ${header.type}`);
+    throw new SkepError('InvalidRequest', `cannot read ${path}: it is a ${header.type}, not a regular file`);
   }
   if ((header.size ?? 0) > maxBytes) {
-    throw new SkepError('TooLarge', `cannot read ${path}: it has ${header.size} bytes, over ${maxBytes}`);
+    throw new SkepError(
+      'TooLarge',
+      `cannot read ${path}: it is ${header.size} bytes, and the limit is ${maxBytes}`,
+    );
   }
 }

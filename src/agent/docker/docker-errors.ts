@@ -39,60 +39,59 @@ const rules: readonly Rule[] = [
   {
     connection: /^(?:ENOENT|ECONNREFUSED|ENOTSOCK)$/,
     code: 'Unavailable',
-    say: (_, address) => `no container engine answers at ${address}`,
+    say: (_, address) => `cannot connect to the container engine at ${address}`,
     hint: startEngine,
     podmanHint: startPodman,
   },
   {
     connection: /^(?:EACCES|EPERM)$/,
     code: 'Unavailable',
-    say: (_, address) => `the container engine's socket ${address} may not be opened by this user`,
-    hint: 'run the agent as root, or put its user into the group docker',
+    say: (_, address) => `permission denied while connecting to the container engine at ${address}`,
+    hint: 'run the agent as root, or add its user to the docker group',
     podmanHint: 'run the agent as root',
   },
   {
     connection: /./,
     code: 'Unavailable',
     say: (text, address) => `the connection to the container engine at ${address} failed: ${text}`,
-    hint: 'see what it says: systemctl status docker; journalctl -u docker',
+    hint: 'check its status and logs: systemctl status docker; journalctl -u docker',
   },
   {
     text: /^(failed to set up container networking: )?address already in use$/i,
     code: 'ResourceConflict',
-    say: () => 'another container has taken its address',
-    hint: 'let only Skep put containers on its networks: docker network ls --filter label=skep.application',
+    say: () => 'its IP address is in use by another container',
+    hint: "do not attach other containers to Skep's networks: docker network ls --filter label=skep.application",
   },
   {
     text: /no chain\/target\/match by that name/i,
     code: 'Internal',
-    say: (text) => `somebody has removed the firewall rules of the container engine: ${text}`,
-    hint: 'restart it, so that it writes them again: systemctl restart docker',
+    say: (text) => `the container engine's firewall rules have been removed: ${text}`,
+    hint: 'restart Docker to recreate them: systemctl restart docker',
   },
   {
     text: /port is already allocated|address already in use/i,
     code: 'ResourceConflict',
     crash: 'port-taken',
-    say: (text) => `a host port is taken: ${text}`,
-    hint: 'see who holds it: ss -ltnp; keep other programs out of the range of host ports of this cell',
+    say: (text) => `a host port is already in use: ${text}`,
+    hint: 'find the process with ss -ltnp, and keep other processes out of the port range that Skep uses',
   },
   {
     text: /cannot assign requested address/i,
     code: 'InvalidRequest',
-    say: (text) => `the address that host ports are bound on is not one of this host: ${text}`,
-    hint: "set the cell's address to one that `ip address` shows",
+    say: (text) => `the bind address for host ports is not assigned to this host: ${text}`,
+    hint: "set the host's address to one that `ip address` shows",
   },
   {
     text: /error processing tar file.*unlinkat .*: device or resource busy/i,
     code: 'ResourceConflict',
-    say: (text) =>
-      text.replace(/.*unlinkat (.*): device.*/s, '$1 is a mounted file, which a copy cannot replace'),
+    say: (text) => text.replace(/.*unlinkat (.*): device.*/s, '$1 is a mounted file and cannot be replaced'),
   },
   { text: /name .* is already in use/i, code: 'ResourceExists' },
   {
     text: /no space left on device|disk quota exceeded/i,
     code: 'InsufficientResources',
     crash: 'disk-full',
-    hint: 'make room: docker system df; docker image prune',
+    hint: 'free up space: docker system df; docker image prune',
   },
   {
     text: /no such image|image not known|unable to find image/i,
@@ -116,7 +115,7 @@ const rules: readonly Rule[] = [
     text: /no matching manifest|no match for platform|no image found in (?:manifest list|image index)|cannot be used on this platform/i,
     code: 'ResourceNotFound',
     crash: 'image-platform',
-    hint: 'build the image for this CPU architecture, or choose other cells with --arch',
+    hint: 'build the image for this CPU architecture, or choose other hosts with --arch',
   },
   {
     text: /manifest unknown|manifest .*not found|name unknown|repository .* not found|not found: .*manifest|failed to resolve reference .*: not found$/i,
@@ -128,20 +127,20 @@ const rules: readonly Rule[] = [
     text: /invalid reference format|invalid repository name|invalid tag|repository name must be/i,
     code: 'InvalidRequest',
     crash: 'image-name',
-    hint: 'write an image as in "nginx:1.27" or "registry.example.org/team/app:2"',
+    hint: 'use an image reference such as "nginx:1.27" or "registry.example.org/team/app:2"',
   },
   {
     text: /executable file (?:\S+ )?not found|exec format error|open executable: |is not executable|exec: .*(?:no such file|permission denied|is a directory)/i,
     code: 'InvalidRequest',
     crash: 'command',
     say: (text) => `the command cannot be run in this image: ${text}`,
-    hint: 'check the path and that the file is executable and made for this CPU architecture',
+    hint: 'check the path, and that the file is executable and built for this CPU architecture',
   },
   {
     text: /unable to find (?:user|group)|no matching entries in (?:passwd|group)/i,
     code: 'InvalidRequest',
     crash: 'user',
-    hint: "name a user of the image's /etc/passwd, or a number",
+    hint: "use a numeric UID, or a user from the image's /etc/passwd",
   },
   { text: /not a directory|too many (?:levels of symbolic )?links/i, code: 'InvalidRequest' },
   {
@@ -154,7 +153,7 @@ const rules: readonly Rule[] = [
     text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|with an error page|deadline exceeded|failed to resolve reference|error from registry: |unexpected (?:HTTP )?status|httpReadSeeker|service unavailable/i,
     code: 'Unavailable',
     crash: 'image-unreachable',
-    hint: 'check that this host reaches the registry, or load the image: docker load',
+    hint: 'check that this host can reach the registry, or load the image: docker load',
   },
   { status: 400, code: 'InvalidRequest' },
   { status: 404, code: 'ResourceNotFound' },
@@ -188,11 +187,11 @@ export function engineError(error: unknown, what: string, address: string): Skep
 /** Debian's gVisor takes every network of a recent kernel for that of the host. */
 const withGvisorAdvice = (text: string): string =>
   text.includes('cannot run with network enabled in root network namespace')
-    ? 'this gVisor cannot make a network on this kernel. Give its runtime "runtimeArgs": ["--network=host"] in /etc/docker/daemon.json'
+    ? 'this version of gVisor cannot set up networking on this kernel. Add "runtimeArgs": ["--network=host"] to its runtime in /etc/docker/daemon.json'
     : text;
 
 export const errorPageText = (status: number | string | undefined): string =>
-  `the registry answers with an error page${status === undefined ? '' : ` (HTTP status ${status})`}`;
+  `the registry returned an error page${status === undefined ? '' : ` (HTTP status ${status})`}`;
 
 /** The engine quotes the whole page of a proxy, whose words could match any rule. */
 function withoutPage(text: string): string {
@@ -203,9 +202,9 @@ function withoutPage(text: string): string {
 /** For the failed connections that a setting of the registry can mend. The words are those of Go and of Node. */
 export function connectionAdvice(reason: string): string | undefined {
   if (/unknown authority|self-signed cert|unable to (?:verify the first|get local issuer)/i.test(reason))
-    return 'the certificate of the registry is from an unknown CA; name its CA with skep registry login --ca FILE';
+    return "the registry's certificate is signed by an unknown CA; add the CA with skep registry login --ca FILE";
   if (/HTTP response to HTTPS|wrong version number|packet length too long/i.test(reason))
-    return 'the registry answers without TLS; allow that with skep registry set --plain-http';
+    return 'the registry uses plain HTTP; allow that with skep registry set --plain-http';
   return undefined;
 }
 

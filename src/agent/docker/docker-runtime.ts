@@ -152,7 +152,7 @@ function engineVolumes(engine: Engine, info: () => Promise<EngineInfo>): NonNull
     remove: (name, { signal }) => removeVolume(engine, name, signal),
     async fill(image, mount, { signal }) {
       const { name: engineName } = await info();
-      const call = { what: `fill ${mount.target}`, signal, deadlineMs: createDeadlineMs };
+      const call = { what: `populate ${mount.target}`, signal, deadlineMs: createDeadlineMs };
       await engine.call(call, (docker, within) => {
         const create: CreateHelper = (...helper) => createOf(docker, image, ...helper);
         return prepareMounts(

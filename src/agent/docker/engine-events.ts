@@ -39,7 +39,7 @@ export async function followEvents(
   onEvent: (event: RuntimeEvent) => void,
 ): Promise<void> {
   const { signal } = owner;
-  const what = 'follow the events of the container engine';
+  const what = 'stream events from the container engine';
   const since = (engine.clock.now() / 1_000).toFixed(3);
   const filters = JSON.stringify({
     type: ['container'],
@@ -61,8 +61,8 @@ export async function followEvents(
     stream.destroy();
   }
   if (signal.aborted) return;
-  throw new SkepError('Unavailable', `cannot ${what}: it ended the connection`, {
-    hint: engineHint('see whether it runs: systemctl status docker', addressText(engine.address)),
+  throw new SkepError('Unavailable', `cannot ${what}: it closed the connection`, {
+    hint: engineHint('check that it is running: systemctl status docker', addressText(engine.address)),
   });
 }
 

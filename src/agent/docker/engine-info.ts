@@ -52,7 +52,7 @@ export interface EngineInfo extends RuntimeInfo {
   readonly swarmRole?: 'manager' | 'worker';
 }
 
-const what = 'ask the container engine about itself';
+const what = 'get information from the container engine';
 const managerDeadlineMs = 2_000;
 const lastAnswers = new WeakMap<Engine, InfoAnswer>();
 
@@ -120,9 +120,9 @@ export async function networkObstacle(engine: Engine, signal: AbortSignal): Prom
   if (address.kind === 'tcp' && !isLoopback(address.host) && address.host !== 'localhost')
     return `the container engine is on another host: ${addressText(address)}`;
   const name = engineName(await engine.getJson<VersionAnswer>({ what, signal }, '/version'));
-  if (!name.startsWith('docker')) return `the container engine is ${name}, and this needs Docker`;
+  if (!name.startsWith('docker')) return `the container engine is ${name}, but Docker is required`;
   return isRootless(await askInfo(engine, signal))
-    ? 'Docker runs as an ordinary user, so its containers are not on the networks of this host'
+    ? "Docker is running in rootless mode, so its containers are not on this host's networks"
     : undefined;
 }
 
@@ -167,7 +167,7 @@ const syncDeadlineMs = 30 * 60_000;
 export async function syncImages(engine: Engine, signal: AbortSignal): Promise<void> {
   const info = lastAnswers.get(engine) ?? (await askInfo(engine, signal));
   if (info.DockerRootDir === undefined) return;
-  const call = { what: 'write the image to the disk', signal, deadlineMs: syncDeadlineMs };
+  const call = { what: 'flush the image to disk', signal, deadlineMs: syncDeadlineMs };
   for (const path of new Set([await containersPath(info), info.DockerRootDir]))
     await engine.call(call, (_docker, abortSignal) => syncFileSystem(path, abortSignal));
 }

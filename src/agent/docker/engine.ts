@@ -69,9 +69,9 @@ function parseDockerHost(dockerHost: string): DirectAddress {
   const tcp = /^tcp:\/\/(?:\[([0-9a-fA-F:]+)\]|([^:/[\]]+))(?::(\d{1,5}))?\/?$/.exec(dockerHost);
   const host = tcp?.[1] ?? tcp?.[2];
   if (host) return { kind: 'tcp', host, port: Number(tcp?.[3] ?? 2375) };
-  throw new SkepError('InvalidConfig', `the container engine's address "${dockerHost}" is not understood`, {
+  throw new SkepError('InvalidConfig', `invalid container engine address "${dockerHost}"`, {
     field: 'dockerHost',
-    hint: 'write unix:///var/run/docker.sock or tcp://127.0.0.1:2375, or unset DOCKER_HOST',
+    hint: 'use unix:///var/run/docker.sock or tcp://127.0.0.1:2375, or unset DOCKER_HOST',
   });
 }
 
@@ -131,8 +131,10 @@ export function connectEngine(options: {
     const late = (): Error =>
       new SkepError(
         'Unavailable',
-        `the container engine did not answer within ${deadlineMs / 1_000} s (${what}, at ${where})`,
-        { hint: engineHint('see what it is doing: systemctl status docker; journalctl -u docker', where) },
+        `the container engine did not respond within ${deadlineMs / 1_000} s (${what}, at ${where})`,
+        {
+          hint: engineHint('check its status and logs: systemctl status docker; journalctl -u docker', where),
+        },
       );
     try {
       return await withDeadline(options.clock, deadlineMs, signal, late, (inner) => work(docker, inner));

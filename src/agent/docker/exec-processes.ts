@@ -24,7 +24,7 @@ export async function inspectUntil(
   wanted: (info: Docker.ExecInspectInfo) => boolean,
 ): Promise<Docker.ExecInspectInfo> {
   for (const giveUpAt = engine.clock.monotonic() + settleDeadlineMs; ; ) {
-    const info = await engine.call({ what: 'ask about a command', signal }, (_, abortSignal) =>
+    const info = await engine.call({ what: 'inspect an exec session', signal }, (_, abortSignal) =>
       exec.inspect({ abortSignal }),
     );
     if (wanted(info) || engine.clock.monotonic() >= giveUpAt) return info;
@@ -94,9 +94,9 @@ async function refuseIfRunning(engine: Engine, exec: Docker.Exec, signalName: st
   if (!running) return;
   throw new SkepError(
     'Unavailable',
-    `cannot send ${signalName} to the command: this host cannot see its process, so it continues`,
+    `cannot send ${signalName} to the command: its process is not visible from the host, so it keeps running`,
     {
-      hint: "gVisor hides processes: end it with kill in another skep exec. Otherwise run the agent on the engine's own host, outside of any container",
+      hint: "under gVisor, run kill in another skep exec. Otherwise, run the agent directly on the engine's host, not in a container",
     },
   );
 }
@@ -134,7 +134,7 @@ export async function endLeftExecs(engine: Engine, id: string, options: Options)
 
 /** The numbers of the commands that run. 0: the engine does not know it yet. */
 async function execPids(engine: Engine, id: string, signal: AbortSignal): Promise<number[]> {
-  const call = { what: `look for commands in container ${id.slice(0, 12)}`, signal };
+  const call = { what: `list the exec sessions of container ${id.slice(0, 12)}`, signal };
   const execs = await engine
     .call(call, async (docker, abortSignal) => {
       const info = await docker.getContainer(id).inspect({ abortSignal });

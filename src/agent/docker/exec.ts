@@ -159,7 +159,7 @@ function consoleSize({ size, tty }: ExecOptions): { ConsoleSize?: [number, numbe
 async function setSize(engine: Engine, exec: Docker.Exec, size: TerminalSize): Promise<void> {
   const signal = new AbortController().signal;
   try {
-    await engine.call({ what: 'set the size of a terminal', signal }, (_, abortSignal) =>
+    await engine.call({ what: 'resize the terminal', signal }, (_, abortSignal) =>
       exec.resize({ h: size.rows, w: size.columns, abortSignal }),
     );
   } catch (error) {

@@ -15,7 +15,7 @@ export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions):
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   return {
     async node(signal) {
-      const call = { what: 'ask the engine for its name', signal };
+      const call = { what: "get the engine's name", signal };
       const info = await engine.getJson<{ Name?: string; Swarm?: { NodeID?: string } }>(call, '/info');
       return { hostname: info.Name ?? '', nodeId: info.Swarm?.NodeID || undefined };
     },
@@ -28,7 +28,7 @@ export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions):
       }));
     },
     async users(volume, signal) {
-      const what = `list the containers on volume ${volume}`;
+      const what = `list the containers that use volume ${volume}`;
       const listed = await engine.call({ what, signal }, (docker, abortSignal) =>
         docker.listContainers({ filters: { volume: [volume] }, abortSignal }),
       );
@@ -52,7 +52,7 @@ export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions):
       if (!State.Running || Config.Labels['com.docker.swarm.task.id'] === undefined)
         throw new SkepError(
           'ResourceNotFound',
-          `container ${container.slice(0, 12)} is no running task of Swarm`,
+          `container ${container.slice(0, 12)} is not a running Swarm task`,
         );
       return await readSecret(State.Pid, secret).catch((cause: unknown) => {
         const message = `cannot read the secret from container ${container.slice(0, 12)}: ${messageOf(cause)}`;
@@ -68,7 +68,7 @@ async function readSecret(pid: number, secret: string): Promise<Uint8Array> {
     .split('\n')
     .map((line) => line.split(' '));
   const [, , device, , escaped] = mounts.find(([, , , root]) => root === `/${secret}`) ?? [];
-  if (escaped === undefined) throw new Error('it does not mount it');
+  if (escaped === undefined) throw new Error('the secret is not mounted there');
   const path = escaped.replace(/\\([0-7]{3})/g, (_all, code: string) =>
     String.fromCharCode(Number.parseInt(code, 8)),
   );

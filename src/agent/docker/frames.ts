@@ -29,7 +29,7 @@ export async function* demultiplex(source: AsyncIterable<Uint8Array>): AsyncGene
       if (frame === undefined) break;
       if (header[0] === engineFailure) {
         const reason = frame.toString('utf8', headerBytes).trim();
-        throw new SkepError('Internal', `the container engine could not continue: ${reason}`);
+        throw new SkepError('Internal', `the container engine reported an error: ${reason}`);
       }
       // 0 is typed input that a terminal shows, so it counts as output.
       yield { stream: header[0] === 2 ? 'stderr' : 'stdout', data: frame.subarray(headerBytes) };
@@ -42,7 +42,7 @@ function frameLength(header: Buffer): number {
   if ((header[0] ?? 255) <= engineFailure && length <= maxFrameBytes) return length;
   throw new SkepError(
     'Internal',
-    `the container engine sent a broken stream: header ${header.toString('hex')}`,
+    `the container engine sent a malformed stream: header ${header.toString('hex')}`,
   );
 }
 
@@ -54,7 +54,7 @@ export async function* jsonLines(source: AsyncIterable<Uint8Array>): AsyncGenera
     const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n');
     rest = lines.pop() ?? '';
     if (rest.length > maxJsonBytes)
-      throw new SkepError('Internal', 'the container engine sent an endless line');
+      throw new SkepError('Internal', 'the container engine sent a line that is too long');
     for (const line of lines) if (line.trim() !== '') yield parse(line);
   }
   if (rest.trim() !== '') yield parse(rest);
@@ -64,7 +64,7 @@ function parse(line: string): unknown {
   try {
     return JSON.parse(line) as unknown;
   } catch (error) {
-    throw new SkepError('Internal', `the container engine sent no JSON: ${line.slice(0, 200)}`, {
+    throw new SkepError('Internal', `the container engine sent invalid JSON: ${line.slice(0, 200)}`, {
       cause: error,
     });
   }

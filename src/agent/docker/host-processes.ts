@@ -84,7 +84,7 @@ export function signalPid(pid: number, name: string): void {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
     throw new SkepError('InvalidRequest', `cannot send ${name} to the command: ${messageOf(error)}`, {
-      hint: 'name a signal such as SIGTERM',
+      hint: 'specify a signal such as SIGTERM',
       cause: error,
     });
   }

@@ -34,14 +34,14 @@ export async function readArchive(
   } catch (error) {
     await files.close();
     if (errnoOf(error) === 'ENOSPC' || error instanceof NoFile) {
-      const hint = 'make room there, or name another directory in TMPDIR';
+      const hint = 'free up space, or set TMPDIR to another directory';
       throw new SkepError(
         'InsufficientResources',
         `cannot unpack ${what} in ${folder}: ${messageOf(error)}`,
         { hint },
       );
     }
-    const hint = 'make a new archive: docker save -o FILE IMAGE';
+    const hint = 'create a new archive: docker save -o FILE IMAGE';
     throw new SkepError('InvalidRequest', `cannot read ${what}: ${plainly(messageOf(error))}`, {
       hint,
       cause: error,
@@ -56,9 +56,9 @@ export const lacksParts = (error: unknown): boolean =>
 class NoImage extends Error {}
 
 function plainly(reason: string): string {
-  if (/unexpected end/i.test(reason)) return 'it is cut off, or it is no tar archive';
+  if (/unexpected end/i.test(reason)) return 'it is truncated, or not a tar archive';
   return /invalid tar header/i.test(reason)
-    ? 'it is no tar archive (plain, gzip or zstd), or it is damaged'
+    ? 'it is damaged, or not a tar archive (plain, gzip or zstd)'
     : reason;
 }
 
@@ -109,7 +109,7 @@ async function imagesOf(files: ArchiveFiles): Promise<SavedImage[]> {
     const found = await ociImages(files, digest, names);
     images.push(...found.filter(({ id }) => names.length > 0 || images.every((known) => known.id !== id)));
   }
-  if (images.length === 0) throw new Error('it lists no image');
+  if (images.length === 0) throw new Error('it contains no image');
   return images;
 }
 

@@ -47,7 +47,7 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
       if (found !== undefined) return idOf(found.Id);
       throw new SkepError(
         'Internal',
-        `the container engine took image ${names.copyOf}, but does not have it`,
+        `image ${names.copyOf} is missing from the container engine after loading`,
       );
     },
   };

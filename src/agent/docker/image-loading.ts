@@ -51,7 +51,8 @@ export async function packImage(
 ): Promise<void> {
   const { images } = archive;
   const content = images.find(({ platform }) => platform === `linux/${process.arch}`) ?? images[0];
-  if (content === undefined) throw new SkepError('Internal', 'the container engine has saved no image');
+  if (content === undefined)
+    throw new SkepError('Internal', "the container engine's export contains no image");
   const layers = distinctLayers(content.layers).map((layer) => ({
     ...layer,
     async *read() {
@@ -118,13 +119,16 @@ async function loadOnBlobs(
   };
   const inspect = () =>
     engine.getJson<{ RepoTags?: string[] | null; Manifests?: { Available?: boolean }[] }>(
-      { what: 'look at the loaded image', signal },
+      { what: 'inspect the loaded image', signal },
       `/images/${id}/json?manifests=1&`,
     );
   try {
     await load(engine, layers, files, signal);
     if ((await inspect()).Manifests?.[0]?.Available === true) return id;
-    throw new SkepError('Internal', 'the container engine lacks a layer that was left out');
+    throw new SkepError(
+      'Internal',
+      'a layer that was skipped in the transfer is missing from the container engine',
+    );
   } catch (error) {
     // With a name, it was here before.
     await inspect()

@@ -93,7 +93,7 @@ async function mustReach(engine: Engine, endpoint: LoopbackRegistry, signal: Abo
     // Podman logs in without TLS only under this name.
     return logIn(host).catch(() => logIn(host.replace('127.0.0.1', 'https://localhost')));
   });
-  if (!endpoint.wasReached()) throw new Error('the engine has another loopback');
+  if (!endpoint.wasReached()) throw new Error("the engine cannot reach this machine's loopback interface");
 }
 
 /** The image has a name at the endpoint while `use` runs. */

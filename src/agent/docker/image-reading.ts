@@ -78,8 +78,8 @@ async function tryPush(
 async function mustFind(engine: Engine, { image, signal }: Reading): Promise<ImageAnswer> {
   const found = await findImage(engine, image, signal);
   if (found !== undefined) return found;
-  throw new SkepError('ResourceNotFound', `the container engine of this machine has no image ${image}`, {
-    hint: 'see what it has: docker images',
+  throw new SkepError('ResourceNotFound', `image ${image} not found on this machine`, {
+    hint: 'list the local images: docker images',
   });
 }
 
@@ -105,6 +105,6 @@ async function save(
 function incomplete(image: string): SkepError {
   const message = `Docker cannot save image ${image}: its containerd store did not download the layers that it had unpacked for another image`;
   const hint =
-    'let the cells pull it from its registry, or push it from a machine that has no other image with these layers';
+    'let the hosts pull it from its registry, or push it from a machine where no other image shares these layers';
   return new SkepError('InvalidRequest', message, { hint });
 }

@@ -36,5 +36,5 @@ export async function restoreImage(
     await tagImage(engine, found.Id, tags, signal);
     return await syncImages(engine, signal);
   }
-  throw new SkepError('Internal', `the container engine took image ${names[0]}, but does not have it`);
+  throw new SkepError('Internal', `image ${names[0]} is missing from the container engine after loading`);
 }

@@ -36,7 +36,7 @@ async function inspectImage(
   signal: AbortSignal,
 ): Promise<ImageAnswer | undefined> {
   try {
-    const call = { what: `look for image ${image}`, signal };
+    const call = { what: `inspect image ${image}`, signal };
     return await described(engine, await engine.getJson<ImageAnswer>(call, `/images/${image}/json`));
   } catch (error) {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;

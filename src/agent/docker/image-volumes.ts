@@ -18,7 +18,7 @@ export function imageVolumesOf({ Mounts }: Docker.ContainerInspectInfo): Pick<Co
 }
 
 export function hasVolume(engine: Engine, name: string, signal: AbortSignal): Promise<boolean> {
-  return engine.call({ what: `look for volume ${name}`, signal }, async (docker, abortSignal) => {
+  return engine.call({ what: `inspect volume ${name}`, signal }, async (docker, abortSignal) => {
     try {
       await docker.getVolume(name).inspect({ abortSignal });
       return true;

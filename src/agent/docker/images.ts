@@ -90,14 +90,14 @@ async function rename(engine: Engine, pulledAs: string, image: string, signal: A
   if (mark !== undefined) await tagImage(engine, Id, mark, signal);
   if (digest === undefined) await tagImage(engine, Id, image, signal);
   await engine
-    .call({ what: `remove the name ${pulledAs}`, signal }, (docker, abortSignal) =>
+    .call({ what: `remove the tag ${pulledAs}`, signal }, (docker, abortSignal) =>
       docker.getImage(pulledAs).remove({ noprune: true, abortSignal }),
     )
     .catch((error: unknown) => engine.log.warn('image.not_named', { image, reason: messageOf(error) }));
 }
 
 function notHere(image: string): StartError {
-  const line = 'its cell does not have the image, and its pull policy is "never"';
+  const line = 'the image is not on the host, and the pull policy is "never"';
   return new StartError('ResourceNotFound', `cannot use image ${image}: ${line}`, {
     code: 'image-not-found',
     line,
@@ -132,7 +132,7 @@ async function pull(engine: Engine, image: string, options: PullOptions): Promis
   } catch (error) {
     const { code } = causeOf(error);
     if (unasked === undefined || (code !== 'image-login' && code !== 'image-unreachable')) throw error;
-    const said = `its cell could not get the login and settings of the registry: ${unasked}`;
+    const said = `the host could not fetch the registry's credentials and settings: ${unasked}`;
     throw new StartError('Unavailable', `${messageOf(error)}; ${said}`, { code: 'image-unreachable', said });
   }
   await syncImages(engine, signal);
@@ -202,7 +202,7 @@ async function openPull(
 
 function silent(engine: Engine, what: string, silenceMs: number): SkepError {
   const said = `no progress for ${silenceMs / 1_000} s`;
-  const help = 'check that this host reaches the registry, or load the image: docker load';
+  const help = 'check that this host can reach the registry, or load the image: docker load';
   return new StartError(
     'Unavailable',
     `cannot ${what}: ${said}`,

@@ -40,6 +40,6 @@ export async function refuseMoreLeft(
   if (execs.size < leftMax) return;
   throw new SkepError(
     'ResourceConflict',
-    `${execs.size} earlier runs have timed out and still run, because this host cannot end them. skep restart ends them. Give the command a time limit of its own`,
+    `${execs.size} earlier runs timed out and are still running, because this host cannot kill them. Run skep restart to stop them, and add a timeout to the command itself`,
   );
 }

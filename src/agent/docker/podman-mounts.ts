@@ -74,7 +74,7 @@ export async function createDriverVolume(
   // For a name that exists, Podman keeps the volume that it has.
   const { Driver, Options, Mountpoint } = await docker.getVolume(name).inspect();
   if (Driver === driver && (driver !== 'local' || Options?.['device'] === options['device'])) return;
-  const message = `Podman has volume ${name} as a plain directory of this host, without its driver and options. Copy what you need from ${Mountpoint}, then remove it: podman volume rm ${name}`;
+  const message = `Podman created volume ${name} as a local directory, ignoring its driver and options. Copy what you need from ${Mountpoint}, then remove it: podman volume rm ${name}`;
   throw new SkepError('InvalidRequest', message);
 }
 

@@ -51,7 +51,7 @@ export class RegistryClient {
     const part = (name: string) => new RegExp(`\\b${name}="([^"]*)"`, 'i').exec(challenge)?.[1];
     const url = new URL(part('realm') ?? '', this.#origin);
     if (url.protocol !== 'https:' && this.#origin.startsWith('https:'))
-      throw new Error(`it wants the login without TLS, at ${url.origin}`);
+      throw new Error(`it asks for credentials without TLS, at ${url.origin}`);
     const service = part('service');
     if (service !== undefined) url.searchParams.set('service', service);
     for (const scope of part('scope')?.split(' ') ?? []) url.searchParams.append('scope', scope);
@@ -59,7 +59,9 @@ export class RegistryClient {
     const token = await tokenIn(answer);
     if (answer.statusCode === 401 || answer.statusCode === 403) return undefined;
     if (token) return `Bearer ${token}`;
-    throw new Error(`its login service ${url.origin} gave no token (HTTP status ${answer.statusCode})`);
+    throw new Error(
+      `its authentication server ${url.origin} returned no token (HTTP status ${answer.statusCode})`,
+    );
   }
 
   /** Follows redirects. Only the first host gets `authorization`. `isOwn`: the answer is from that host. */

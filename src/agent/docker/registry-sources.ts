@@ -89,8 +89,9 @@ async function fromSource<T>(
     const cause = { ...crashCause, said: real(crashCause.said) };
     if (!isRefusal(error) || username === undefined)
       throw new StartError(code, real(message), cause, { hint });
-    const whose = source.login === undefined ? 'the docker login of its host' : `the login of ${username}`;
-    const line = `${source.host} refuses ${whose} for this image`;
+    const whose =
+      source.login === undefined ? "the host's docker login credentials" : `the credentials of ${username}`;
+    const line = `${source.host} rejected ${whose} for this image`;
     throw new StartError(code, `cannot ${what}: ${line}: ${cause.said}`, { ...cause, line }, { hint });
   } finally {
     relay?.close();
@@ -116,12 +117,12 @@ function unreachable(what: string, { host }: Source, failure: unknown): StartErr
 /** Goes the same way as a pull. Throws `InvalidRequest` when the registry refuses the login. */
 export async function testSource(engine: Engine, source: Source, signal: AbortSignal): Promise<void> {
   const { host, login } = source;
-  const late = () => new SkepError('Timeout', `${host} did not answer within ${testDeadlineMs / 1_000} s`);
+  const late = () => new SkepError('Timeout', `${host} did not respond within ${testDeadlineMs / 1_000} s`);
   const isIn = await withDeadline(engine.clock, testDeadlineMs, signal, late, (within) =>
     needsRelay(source) ? letsAgentIn(source, within) : letsEngineIn(engine, source, within),
   );
   if (isIn || login === undefined) return;
-  const message = `${host} refuses the login of ${login.username}. The password is wrong or has expired`;
+  const message = `${host} rejected the credentials of ${login.username}. The password is wrong or has expired`;
   throw new SkepError('InvalidRequest', message);
 }
 

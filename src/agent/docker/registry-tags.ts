@@ -44,7 +44,7 @@ export class RegistryTags {
   /** Sends the same login as a pull. */
   async ask(image: string, sources: readonly Source[], signal: AbortSignal): Promise<RegistryImage> {
     const engine = this.#engine;
-    const what = `ask the registry for image ${image}`;
+    const what = `query the registry for image ${image}`;
     const call = { what, signal, deadlineMs: registryDeadlineMs };
     const version = image.slice(splitImage(image).name.length);
     const answer = await fromSources(engine, { ...call, image, sources }, async (way) => {
@@ -76,7 +76,7 @@ export class RegistryTags {
     });
     const { tag = 'latest', digest = tag } = splitImage(image);
     const path = `/v2${repositoryOf(name).replace(/^[^/]+/, '')}/manifests/${digest}`;
-    const late = () => new SkepError('Timeout', `${host} did not answer`);
+    const late = () => new SkepError('Timeout', `${host} did not respond`);
     return await withDeadline(this.#engine.clock, headDeadlineMs, signal, late, async (within) => {
       const asking = { method: 'HEAD', headers: { accept: manifestTypes.join(', ') }, signal: within };
       const { statusCode, headers } = (await client.ask(path, asking)).destroy();
@@ -91,5 +91,5 @@ function imageIn({ Descriptor, Platforms }: DistributionAnswer, what: string): R
   const platforms = named.filter(({ os }) => os !== '' && os !== 'unknown');
   const answer = registryImageSchema.safeParse({ digest: Descriptor?.digest, platforms });
   if (answer.success) return answer.data;
-  throw new SkepError('Unavailable', `cannot ${what}: the engine did not name its digest`);
+  throw new SkepError('Unavailable', `cannot ${what}: the engine returned no digest`);
 }

@@ -60,9 +60,8 @@ class Refusal extends Error {
   readonly retryAfterMs: number | undefined;
 
   constructor(what: string, { statusCode = 0, headers }: IncomingMessage, now: number) {
-    const reason =
-      { 401: ', so it needs a valid login', 429: ', so it wants fewer requests' }[statusCode] ?? '';
-    super(`it answers the request for ${what} with HTTP status ${statusCode}${reason}`);
+    const reason = { 401: ' (valid credentials required)', 429: ' (rate limit exceeded)' }[statusCode] ?? '';
+    super(`the request for ${what} failed with HTTP status ${statusCode}${reason}`);
     this.status = statusCode;
     const ms = retryAfterMs(headers['retry-after'], now);
     const usual = statusCode === 429 ? usualPauseMs : undefined;
@@ -174,7 +173,7 @@ class Repository {
       `the tag ${tag}`,
       async ({ headers }) => {
         const digest = digestSchema.safeParse(headers['docker-content-digest']).data;
-        if (digest === undefined) throw new Error(`it names no digest for the tag ${tag}`);
+        if (digest === undefined) throw new Error(`it returned no digest for the tag ${tag}`);
         if (/index|list/.test(headers['content-type'] ?? '')) this.indexes.add(digest);
         return digest;
       },
@@ -202,7 +201,7 @@ class Repository {
     for (let query: string | undefined = `?n=${pageTags}`, pages = 0; query !== undefined; pages++) {
       if (pages === pagesMax || versions.size > versionTagsMax || clock.monotonic() > end)
         throw new Error(
-          `its list of tags is too long: Skep stopped after ${pages} pages. Watch a tag that moves, such as 17`,
+          `its list of tags is too long: Skep stopped after ${pages} pages. Watch a floating tag instead, such as 17`,
         );
       query = await this.#ask('GET', `/tags/list${query}`, 'its list of tags', async (answer) => {
         const { tags } = await readAs(pageSchema, 'list of tags', answer);
@@ -216,7 +215,7 @@ class Repository {
 
   #ask<T>(method: string, path: string, what: string, read: (answer: IncomingMessage) => Promise<T>) {
     const { clock } = this.#tools;
-    const late = () => new SkepError('Timeout', `it did not answer within ${requestDeadlineMs / 1_000} s`);
+    const late = () => new SkepError('Timeout', `no response within ${requestDeadlineMs / 1_000} s`);
     const headers = {
       accept: path.startsWith('/manifests/') ? manifestTypes.join(', ') : 'application/json',
     };
@@ -238,6 +237,6 @@ async function readAs<T>(schema: z.ZodType<T>, what: string, answer: IncomingMes
   try {
     return schema.parse(JSON.parse(text));
   } catch {
-    throw new Error(`its answer is no ${what}`);
+    throw new Error(`its response is not a valid ${what}`);
   }
 }

@@ -36,9 +36,10 @@ export function besideSwarm(engine: Engine): Required<Pick<Runtime, 'info' | 'sw
 
   /** What was found until a failure counts, and the next look continues from there. */
   async function look(deadlineMs: number, outer: AbortSignal, work: (get: Get) => Promise<void>) {
-    const late = () => new SkepError('Timeout', `Docker did not tell about Swarm within ${deadlineMs} ms`);
+    const late = () =>
+      new SkepError('Timeout', `Docker did not report its Swarm status within ${deadlineMs} ms`);
     await withDeadline(clock, deadlineMs, outer, late, (signal) =>
-      work((path, ms) => engine.getJson({ what: 'ask about Swarm', signal, deadlineMs: ms }, path)),
+      work((path, ms) => engine.getJson({ what: 'get the Swarm status', signal, deadlineMs: ms }, path)),
     ).catch((error: unknown) => {
       outer.throwIfAborted();
       log.warn('engine.swarm_unknown', { reason: messageOf(error) });

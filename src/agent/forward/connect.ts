@@ -33,7 +33,7 @@ export function closedPort(ways: Ways, container: Container, port: number): Skep
   const listeners = listenersOf(ways, container);
   if (listeners === undefined || listeners.some((one) => one.split(':').at(-1) === `${port}`))
     return undefined;
-  return new SkepError('ResourceNotFound', `nothing listens on port ${port}`, {
+  return new SkepError('ResourceNotFound', `nothing is listening on port ${port}`, {
     hint: listeners.length === 0 ? undefined : `it listens on ${someOf(listeners, 10)}`,
   });
 }
@@ -55,7 +55,7 @@ export async function connectTo(
   if (closed !== undefined) throw closed;
   if (ways.relays === undefined) {
     throw new SkepError('InvalidConfig', `the host cannot reach port ${port} from outside the container`, {
-      hint: 'to reach it from inside, the cell needs a static busybox: apt-get install busybox-static',
+      hint: 'connecting from inside the container requires a static busybox on the host: apt-get install busybox-static',
     });
   }
   const listeners = listenersOf(ways, container) ?? [];
@@ -73,7 +73,7 @@ async function connectFromHost(
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: keepAliveMs };
   const socket = connect({ host, port, allowHalfOpen: true, noDelay: true, ...keepAlive });
   const pipe = tcpPipe(socket);
-  const late = () => new SkepError('Timeout', `port ${port} does not answer`);
+  const late = () => new SkepError('Timeout', `port ${port} is not responding`);
   try {
     await withDeadline(clock, connectDeadlineMs, signal, late, () => once(socket, 'connect'));
     return pipe;

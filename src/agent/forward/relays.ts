@@ -115,7 +115,7 @@ function pipeOf(process: ProcessStream, port: number): Pipe {
     }
     if ((await process.exitCode) === 0) return;
     if (!said.includes('connect to')) throw wasReset();
-    throw new SkepError('ResourceNotFound', `nothing accepts connections on port ${port}`);
+    throw new SkepError('ResourceNotFound', `connection refused on port ${port}`);
   }
   return {
     output: output(),

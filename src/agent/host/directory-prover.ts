@@ -44,7 +44,7 @@ export const directoryProver =
         await read(listing, { settledAt, isLive: false }, signal);
         await prepare(listing, signal);
         const proof = digests.prove(listing);
-        if (proof === undefined) throw new SkepError('Internal', `a file of ${path} was not read`);
+        if (proof === undefined) throw new SkepError('Internal', `a file in ${path} was not read`);
         memory = digests.memory(listing, settledAt);
         return proof;
       },
@@ -58,5 +58,5 @@ export const directoryProver =
 const changed = (path: string): SkepError =>
   new SkepError(
     'ResourceConflict',
-    `${Buffer.from(path, 'latin1').toString()} changed during the copy; does a program of the host write to it?`,
+    `${Buffer.from(path, 'latin1').toString()} changed during the copy; check whether a process on the host is writing to it`,
   );

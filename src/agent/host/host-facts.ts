@@ -20,8 +20,8 @@ export function hostFacts({ clock }: { readonly clock: Clock }): Host {
       const late = (): Error =>
         new SkepError(
           'Unavailable',
-          `the size of the memory and of the disk of ${containersPath} could not be read within ${readDeadlineMs / 1_000} s`,
-          { hint: 'see whether this hangs: df' },
+          `could not read the memory size and the disk size of ${containersPath} within ${readDeadlineMs / 1_000} s`,
+          { hint: 'check whether this command hangs: df' },
         );
       return withDeadline(clock, readDeadlineMs, signal, late, () => read(containersPath));
     },
@@ -41,8 +41,8 @@ async function read(containersPath: string): Promise<HostFacts> {
 async function memoryBytes(): Promise<number> {
   const { total } = await mem();
   if (total > 0) return total;
-  throw new SkepError('Unavailable', 'the memory of this host could not be read', {
-    hint: 'see what this says: free -m',
+  throw new SkepError('Unavailable', "cannot read this host's memory size", {
+    hint: 'check the output of: free -m',
   });
 }
 
@@ -58,8 +58,8 @@ async function fileSystemBytes(path: string): Promise<number> {
     const above = dirname(path);
     if ((error as NodeJS.ErrnoException).code === 'ENOENT' && above !== path)
       return await fileSystemBytes(above);
-    throw new SkepError('Unavailable', `the size of the disk cannot be read: ${messageOf(error)}`, {
-      hint: `see what this says: df ${path}`,
+    throw new SkepError('Unavailable', `cannot read the disk size: ${messageOf(error)}`, {
+      hint: `check the output of: df ${path}`,
       cause: error,
     });
   }

@@ -76,7 +76,7 @@ async function makeFolder(path: string, owner?: Owner): Promise<void> {
   await mkdir(path).catch((error: unknown) => {
     if (errnoOf(error) !== 'EROFS') throw error;
     throw new Error(
-      `${path} does not exist on the host. Create it, because its place is read-only. ${readOnlyPlaces}`,
+      `${path} does not exist on the host, and its parent is read-only for the agent. Create it manually. ${readOnlyPlaces}`,
     );
   });
   await chmod(path, 0o755);

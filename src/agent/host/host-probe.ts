@@ -53,7 +53,7 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
     find('the container engine', (signal) => askEngine(options, signal)),
     find('the disk', () => askDisk(dataDir)),
     find('durable writes', () => timeWrites(dataDir)),
-    find('the limit of open files', () => askOpenFiles(agentPid)),
+    find('the open file limit', () => askOpenFiles(agentPid)),
     find('the memory', askMemory),
     find('the kernel', askKernel),
     find('systemd', askUnit),
@@ -66,7 +66,7 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
     lackingPrograms: options.runsContainers ? lackingPrograms() : undefined,
     busybox: options.runsContainers ? (findBusybox() ?? null) : undefined,
     volumeFolder: options.runsContainers
-      ? await find('the directory of the volumes', () => askVolumeFolder(options))
+      ? await find('the volume directory', () => askVolumeFolder(options))
       : undefined,
   };
 }
@@ -93,7 +93,7 @@ async function found<T>(
   what: string,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<Found<T>> {
-  const late = (): Error => new SkepError('Timeout', `no answer within ${deadlineMs / 1_000} s`);
+  const late = (): Error => new SkepError('Timeout', `no response within ${deadlineMs / 1_000} s`);
   try {
     return { found: await withDeadline(clock, deadlineMs, signal, late, work) };
   } catch (error) {
@@ -145,7 +145,7 @@ function getJson(engine: HostProbeOptions['engine'], path: string, signal: Abort
       response.on('error', reject);
       response.on('end', () => {
         if (response.statusCode !== 200)
-          return reject(new Error(`it answered with status ${response.statusCode}`));
+          return reject(new Error(`it responded with status ${response.statusCode}`));
         try {
           resolve(JSON.parse(text));
         } catch (error) {
@@ -191,7 +191,7 @@ async function timeWrites(dataDir: string): Promise<number[]> {
 async function askOpenFiles(pid: number | undefined): Promise<number> {
   const text = await readFile(`/proc/${pid ?? 'self'}/limits`, 'utf8');
   const soft = /^Max open files\s+(\d+|unlimited)/m.exec(text)?.[1];
-  if (soft === undefined) throw new Error('the kernel does not tell');
+  if (soft === undefined) throw new Error('not reported by the kernel');
   return soft === 'unlimited' ? Number.MAX_SAFE_INTEGER : Number(soft);
 }
 
@@ -243,7 +243,7 @@ async function askClock(): Promise<boolean> {
   const told = await output('timedatectl', ['show', '-p', 'NTPSynchronized', '--value']);
   if (told !== undefined) return told.trim() === 'yes';
   const chrony = await output('chronyc', ['tracking']);
-  if (chrony === undefined) throw new Error('neither timedatectl nor chronyc answers');
+  if (chrony === undefined) throw new Error('neither timedatectl nor chronyc responded');
   return !/Not synchronised/.test(chrony);
 }
 

@@ -114,7 +114,7 @@ async function createParent(root: string, below: string): Promise<string> {
     const next = join(parent, part);
     if (!existsSync(next)) await mkdir(next, { mode: 0o755 });
     parent = await realpath(next);
-    if (!isWithin(parent, root)) throw new SkepError('InvalidRequest', `${below} leads out of the volume`);
+    if (!isWithin(parent, root)) throw new SkepError('InvalidRequest', `${below} points outside the volume`);
   }
   return parent;
 }
@@ -134,6 +134,6 @@ async function run([program = '', ...args]: string[], options: Parameters<typeof
   if (status === 0) return;
   throw new SkepError(
     'Unavailable',
-    (stderr.split('\n')[0] || `${program} ended with ${status}`).slice(0, 500),
+    (stderr.split('\n')[0] || `${program} exited with ${status}`).slice(0, 500),
   );
 }

@@ -110,7 +110,7 @@ async function readDisk(
   clock: Clock,
   path: string,
 ): Promise<Pick<HostReading, 'diskBytes' | 'diskUsedBytes'>> {
-  const late = (): Error => new SkepError('Unavailable', `the file system of ${path} does not answer`);
+  const late = (): Error => new SkepError('Unavailable', `the file system of ${path} is not responding`);
   const { signal } = new AbortController();
   const disk = await withDeadline(clock, diskDeadlineMs, signal, late, () =>
     statfs(path).catch(() => statfs('/')),

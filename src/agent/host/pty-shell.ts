@@ -102,10 +102,14 @@ function loadNative(): { native: NativePty; helper: string } {
     const path = existsSync(released) ? released : load.resolve(`@lydell/node-pty-${kind}/pty.node`);
     return { native: load(path) as NativePty, helper: join(dirname(path), 'spawn-helper') };
   } catch (error) {
-    throw new SkepError('Unavailable', `this host has no pseudo-terminals for Skep: ${messageOf(error)}`, {
-      hint: 'install the release for the CPU of this host, or use ssh',
-      cause: error,
-    });
+    throw new SkepError(
+      'Unavailable',
+      `cannot load pseudo-terminal support on this host: ${messageOf(error)}`,
+      {
+        hint: "install the release for this host's CPU architecture, or use ssh",
+        cause: error,
+      },
+    );
   }
 }
 
@@ -179,7 +183,7 @@ async function* outputOf(terminal: ReadStream, isOver: () => boolean): AsyncGene
   } catch (error) {
     // Linux reports EIO when the last process of the terminal has ended.
     if ((error as NodeJS.ErrnoException).code === 'EIO' || isOver()) return;
-    throw new SkepError('Unavailable', `the terminal of the shell broke: ${messageOf(error)}`, {
+    throw new SkepError('Unavailable', `the shell's terminal failed: ${messageOf(error)}`, {
       cause: error,
     });
   }
@@ -199,7 +203,7 @@ async function endWithoutWords(terminal: ReadStream, clock: Clock): Promise<void
 }
 
 async function write(terminal: ReadStream, data: Uint8Array): Promise<void> {
-  if (terminal.destroyed) throw new SkepError('NotRunning', 'the shell takes no more input: it has ended');
+  if (terminal.destroyed) throw new SkepError('NotRunning', 'cannot send input: the shell has exited');
   if (!terminal.write(data)) await Promise.race([once(terminal, 'drain'), once(terminal, 'close')]);
 }
 
@@ -209,7 +213,7 @@ function send(pid: number, signalName: string): void {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
     throw new SkepError('InvalidRequest', `cannot send ${signalName} to the shell: ${messageOf(error)}`, {
-      hint: 'name a signal such as SIGTERM',
+      hint: 'specify a signal such as SIGTERM',
       cause: error,
     });
   }

@@ -69,7 +69,7 @@ export function releaseInstaller(options: ReleaseInstallerOptions): Installer | 
       if (existsSync(join(folder, 'status')) || existsSync(join(folder, 'running'))) {
         return await ended(folder, clock, signal);
       }
-      throw new SkepError('ResourceNotFound', 'nobody has upgraded this host through its agent yet');
+      throw new SkepError('ResourceNotFound', 'this host has not been upgraded through its agent yet');
     },
   };
 }
@@ -110,16 +110,16 @@ async function receive(
     await rm(path, { force: true });
     throw new SkepError(
       'InsufficientResources',
-      `the release cannot be kept in ${folder}: ${messageOf(error)}`,
+      `cannot save the release in ${folder}: ${messageOf(error)}`,
       {
-        hint: `make room there: df -h ${folder}`,
+        hint: `free up space: df -h ${folder}`,
         cause: error,
       },
     );
   }
   if (left === 0 && hash.digest('hex') === sha256) return;
   await rm(path, { force: true });
-  throw new SkepError('InvalidRequest', 'the release file is incomplete or was changed on its way', {
+  throw new SkepError('InvalidRequest', 'the release file is incomplete or was corrupted in transit', {
     hint: 'run the same command again',
   });
 }
@@ -133,7 +133,7 @@ async function refuseSecond(folder: string): Promise<void> {
   );
   if (!isActive) return;
   throw new SkepError('ResourceConflict', 'another upgrade of this host is in progress', {
-    hint: `see how far it is: ${join(folder, 'log')}`,
+    hint: `check its progress in ${join(folder, 'log')}`,
   });
 }
 
@@ -163,8 +163,8 @@ async function launch(folder: string, args: readonly string[]): Promise<void> {
 
 async function ended(folder: string, clock: Clock, signal: AbortSignal): Promise<UpgradeReport> {
   const late = (): SkepError =>
-    new SkepError('Timeout', `install.sh has not ended after ${runDeadlineMs / 60_000} minutes`, {
-      hint: `see what it says: ${join(folder, 'log')}`,
+    new SkepError('Timeout', `install.sh did not finish within ${runDeadlineMs / 60_000} minutes`, {
+      hint: `check its output in ${join(folder, 'log')}`,
     });
   const code = await withDeadline(clock, runDeadlineMs, signal, late, async (inner) => {
     for (;;) {
@@ -173,7 +173,7 @@ async function ended(folder: string, clock: Clock, signal: AbortSignal): Promise
       await clock.sleep(pollMs, inner);
     }
   });
-  const log = await readFile(join(folder, 'log'), 'utf8').catch(() => 'its output is lost');
+  const log = await readFile(join(folder, 'log'), 'utf8').catch(() => 'its output is unavailable');
   const lines = log.split('\n').filter((line) => line.trim() !== '');
   return { code, lines: lines.slice(-reportLines).map((line) => line.slice(0, lineChars)) };
 }

@@ -44,8 +44,7 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
       const key = /"encrypt": *"([^"]{16,})"/.exec(
         await restic.output(['cat', '--no-lock', 'masterkey']),
       )?.[1];
-      if (key === undefined)
-        throw new SkepError('Unavailable', 'restic did not name the key of the repository');
+      if (key === undefined) throw new SkepError('Unavailable', "restic did not report the repository's key");
       return hash('sha256', `skep seed ${key}`);
     },
     addPassword: (password) =>
@@ -87,6 +86,7 @@ async function backUp(
   });
   const flags = ['--json', '--host=skep', '--force', `--tag=${tags.join(',')}`];
   await restic.run(['backup', ...flags, ...args], { ...source, onOutput });
-  if (id === undefined) throw new SkepError('Unavailable', 'restic did not name the snapshot that it wrote');
+  if (id === undefined)
+    throw new SkepError('Unavailable', 'restic did not report the ID of the new snapshot');
   return id.slice(0, 8);
 }

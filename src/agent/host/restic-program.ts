@@ -66,7 +66,8 @@ export async function withRestic<T>(
 ): Promise<T> {
   const { keyDirectory, rng } = options;
   const typed = parseTarget(repository.target);
-  if (typed === undefined) throw new SkepError('InvalidRequest', `${repository.target} is no target`);
+  if (typed === undefined)
+    throw new SkepError('InvalidRequest', `${repository.target} is not a valid backup target`);
   const target = typed.kind === 'folder' ? await allowedFolder(options, typed.path, signal) : typed;
   const owner = randomName(rng);
   try {
@@ -84,7 +85,7 @@ async function ask({ clock }: ResticOptions, [program = '', ...args]: string[], 
   const onOutput = (chunk: Buffer): void => {
     output += chunk.toString();
   };
-  const silence = { ms: 60_000, error: new SkepError('Timeout', 'the disk of the backups does not answer') };
+  const silence = { ms: 60_000, error: new SkepError('Timeout', 'the backup disk is not responding') };
   await runProgram(program, args, { clock, signal, onOutput, silence });
   return output;
 }
@@ -100,10 +101,12 @@ async function allowedFolder(
   if (allowed.some((directory) => path.startsWith(`${directory.replace(/\/$/, '')}/`)))
     return { kind: 'folder', path };
   const where =
-    backupFolders.length === 0 ? 'to no directory' : `only to directories below ${backupFolders.join(', ')}`;
-  throw new SkepError('InvalidRequest', `the cell writes backups ${where}, and not to ${path || typed}`, {
+    backupFolders.length === 0
+      ? 'has no allowed backup directories'
+      : `only allows backups under ${backupFolders.join(', ')}`;
+  throw new SkepError('InvalidRequest', `cannot back up to ${path || typed}: the host ${where}`, {
     field: 'target',
-    hint: 'an admin adds a directory to cell.backupFolders in /etc/skep/agent.yaml, and restarts the agent',
+    hint: 'add the directory to cell.backupFolders in /etc/skep/agent.yaml, and restart the agent',
   });
 }
 
@@ -114,7 +117,7 @@ function sshFlags(
   { ssh }: BackupKeys,
 ): string[] {
   if (ssh === undefined)
-    throw new SkepError('InvalidRequest', 'a target on SFTP needs an SSH key and a host key');
+    throw new SkepError('InvalidRequest', 'an SFTP target requires an SSH key and a host key');
   const write = (name: string, text: string): string => {
     directory.write(owner, name, Buffer.from(text));
     return directory.pathOf(owner, name);
@@ -169,7 +172,7 @@ export class Restic {
       if ((await ask(this.#options, find, this.#signal)) !== '')
         throw new SkepError(
           'InvalidRequest',
-          `${this.#repository.target} holds other files: choose a new directory`,
+          `${this.#repository.target} contains other files: choose a new directory`,
         );
     }
     await this.run(['init']);
@@ -208,7 +211,7 @@ export class Restic {
     const { target, keys } = this.#repository;
     const silent = new SkepError(
       'Timeout',
-      `${target} has taken and sent nothing for ${silenceMs / 1_000} s`,
+      `no data was transferred to or from ${target} for ${silenceMs / 1_000} s`,
     );
     let last = '';
     const onStderr = inLines((line) => {
@@ -229,7 +232,7 @@ export class Restic {
       silence: { ms: silenceMs, error: silent },
     }).catch((error: unknown) => {
       if (error !== silent || last === '') throw error;
-      throw new SkepError('Timeout', `${silent.message}. restic said last: ${last.slice(0, 500)}`);
+      throw new SkepError('Timeout', `${silent.message}. Last output from restic: ${last.slice(0, 500)}`);
     });
     if (status !== 0 && status !== alsoGood) throw resticFailure(target, stderr, this.#sshStderr());
   }

@@ -96,7 +96,7 @@ class VolumeRepository implements OpenRepository {
       ...(of === 'live' && { alsoGood: incomplete }),
     });
     if (pass === undefined)
-      throw new SkepError('Unavailable', 'restic did not name the snapshot that it wrote');
+      throw new SkepError('Unavailable', 'restic did not report the ID of the new snapshot');
     return pass;
   }
 
@@ -142,7 +142,7 @@ class VolumeRepository implements OpenRepository {
     await this.#restic.run(['restore', ...fromTarget, '--verify', ...sparse, `--target=${folder}`, id]);
     const [top] = await readdir(folder, { withFileTypes: true });
     if (top?.isDirectory() !== true)
-      throw new SkepError('ResourceConflict', `restic wrote no directory for backup ${id}`);
+      throw new SkepError('ResourceConflict', `restic did not restore a directory from backup ${id}`);
     await renameDurably(join(folder, top.name), `${folder}.restored`);
     await renameDurably(`${folder}.restored`, folder);
     const onOutput = inLines((entry) => restored.addRestored(entry), '\0');

@@ -39,7 +39,7 @@ function isPrivate(path: string): boolean {
 
 function makeRoot(root: string): void {
   if (!isInMemory(root)) {
-    const message = 'this host has no tmpfs at /run or /dev/shm, and Skep writes no secret to a disk';
+    const message = 'this host has no tmpfs at /run or /dev/shm, and Skep never writes secrets to disk';
     throw new SkepError('InvalidConfig', message);
   }
   // The socket may come there later, and users must reach it.
@@ -55,7 +55,7 @@ function give(path: string, { uid = 0, gid = 0 }: Omit<FileAccess, 'mode'>, root
     lchownSync(path, uid || -1, gid || -1);
   } catch (cause) {
     if (errnoOf(cause) !== 'EPERM') throw cause;
-    const message = `this agent is not root, so it cannot give a secret or a file to ${uid}:${gid}`;
+    const message = `the agent is not running as root, so it cannot set the owner of a secret or file to ${uid}:${gid}`;
     throw new SkepError('InvalidRequest', message, { cause });
   }
 }

@@ -41,7 +41,7 @@ export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>,
     copy.on('error', () => undefined).end();
     await ended;
   }
-  if ((await printer).status !== 0) throw archiveRefusal('tar cannot read it a second time');
+  if ((await printer).status !== 0) throw archiveRefusal('tar could not reread it for verification');
   await forEachFile(sent.entries, async ([name, file]) => {
     const path = pathIn(folder, name);
     const isSame =
@@ -49,9 +49,9 @@ export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>,
         ? (await lstat(path).catch(() => undefined))?.isFile() === false
         : (await fileDigest(path, file, call.signal)) === file.digest;
     if (isSame) return;
-    const message = `${Buffer.from(name, 'latin1').toString()} on the disk of the cell differs from the archive`;
+    const message = `${Buffer.from(name, 'latin1').toString()} on the host's disk differs from the archive`;
     throw new SkepError('ResourceConflict', message, {
-      hint: 'try again, or name another cell with --host HOST',
+      hint: 'try again, or choose another host with --host HOST',
     });
   });
 }
@@ -77,7 +77,8 @@ async function extract(folder: string, chunks: AsyncGenerator<Uint8Array>, call:
     const failure = programFailure('tar', end);
     throw failure.code === 'InsufficientResources' ? failure : archiveRefusal(failure.message);
   }
-  if (!/^block \d+: \*\* Block of NULs \*\*$/.test(last)) throw archiveRefusal('its end is missing', true);
+  if (!/^block \d+: \*\* Block of NULs \*\*$/.test(last))
+    throw archiveRefusal('unexpected end of file', true);
 }
 
 /** Reads what the second tar prints: a line for each entry, and after that of a file its content. */

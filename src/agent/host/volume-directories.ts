@@ -71,7 +71,7 @@ class DiskFolders implements VolumeDirectories {
 
   async read(id: string): Promise<SetLabel | undefined> {
     const label = await this.#label(id);
-    const stat = (path: string) => onDisk(`read set ${id}`, () => orMissing(fs.stat(path)));
+    const stat = (path: string) => onDisk(`read volume copy ${id}`, () => orMissing(fs.stat(path)));
     if (label?.docker && (await stat(adoptedMark(label.docker.path, id))) === undefined) return undefined;
     return (await stat(this.pathOf(id)))?.isDirectory() === true ? label : undefined;
   }
@@ -90,10 +90,10 @@ class DiskFolders implements VolumeDirectories {
   async begin({ id, volumeId, domain, name, epoch }: SetNames): Promise<void> {
     const old = await this.#label(id);
     const path = this.pathOf(id);
-    await onDisk(`make a directory for volume ${name}`, async () => {
+    await onDisk(`create a directory for volume ${name}`, async () => {
       const isForeign = old === undefined ? await orMissing(fs.stat(path)) : old.volumeId !== volumeId;
       if (isForeign || old?.hasCounted === true)
-        throw new SkepError('InvalidStateTransition', `${path} holds data that must not be overwritten`);
+        throw new SkepError('InvalidStateTransition', `${path} contains data that must not be overwritten`);
       await this.#makeRoot();
       // Other users of the host must not reach setuid programs that a container leaves there.
       await fs.mkdir(dirname(path), { recursive: true, mode: 0o700 });
@@ -104,23 +104,23 @@ class DiskFolders implements VolumeDirectories {
 
   async rename(id: string, newId: string): Promise<void> {
     await this.begin(await this.#existing(id));
-    await onDisk(`rename set ${id}`, () => renameDurably(this.#folderOf(id), this.#folderOf(newId)));
+    await onDisk(`rename volume copy ${id}`, () => renameDurably(this.#folderOf(id), this.#folderOf(newId)));
   }
 
   async complete(id: string, { signal }: Call): Promise<void> {
     const label = await this.#existing(id);
     const path = this.pathOf(id);
     // A link would let containers mount whatever it leads to.
-    if (!(await onDisk(`read set ${id}`, () => fs.lstat(path))).isDirectory())
-      throw new SkepError('InvalidStateTransition', `${path} is a link, and no directory`);
+    if (!(await onDisk(`read volume copy ${id}`, () => fs.lstat(path))).isDirectory())
+      throw new SkepError('InvalidStateTransition', `${path} is a symlink, not a directory`);
     await this.#run('sync', ['--file-system', path], signal);
-    await onDisk(`complete set ${id}`, () => this.#write({ ...label, isComplete: true }));
+    await onDisk(`mark volume copy ${id} as complete`, () => this.#write({ ...label, isComplete: true }));
   }
 
   async stamp(id: string, change: Parameters<VolumeDirectories['stamp']>[1]): Promise<void> {
     const label = await this.#existing(id);
     const at = keepsAge(change) ? label.at : undefined;
-    await onDisk(`write the label of set ${id}`, () => this.#write({ ...label, ...change }, at));
+    await onDisk(`write the metadata of volume copy ${id}`, () => this.#write({ ...label, ...change }, at));
   }
 
   async copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void> {
@@ -135,7 +135,7 @@ class DiskFolders implements VolumeDirectories {
   }
 
   moveAside(id: string, below: string, { signal }: Call): Promise<string> {
-    return onDisk(`empty a directory of set ${id}`, async () => {
+    return onDisk(`empty a directory in volume copy ${id}`, async () => {
       const path = join(await fs.realpath(this.pathOf(id)), below);
       const aside = join(this.#folderOf(id), 'unfinished-fill');
       await this.#run('rm', ['-rf', '--one-file-system', '--', aside], signal);
@@ -174,7 +174,7 @@ class DiskFolders implements VolumeDirectories {
   }
 
   disk(): Promise<VolumeDisk> {
-    return onDisk('measure the disk of the volumes', async () => {
+    return onDisk('measure the volume disk', async () => {
       await this.#requireMounted();
       let path = this.root;
       while ((await orMissing(fs.stat(path))) === undefined) path = dirname(path);
@@ -191,7 +191,9 @@ class DiskFolders implements VolumeDirectories {
   /** An empty file needs no block, so this works on a full disk too. */
   notePause(containerId: string, isPaused: boolean): Promise<void> {
     const path = join(this.root, `${pausePrefix}${containerId}`);
-    return onDisk('note a pause', () => (isPaused ? fs.writeFile(path, '') : fs.rm(path, { force: true })));
+    return onDisk('record the pause state', () =>
+      isPaused ? fs.writeFile(path, '') : fs.rm(path, { force: true }),
+    );
   }
 
   async notedPauses(): Promise<string[]> {
@@ -210,7 +212,7 @@ class DiskFolders implements VolumeDirectories {
     const late = new AbortController();
     const timer = clock.after(treeDeadlineMs, () =>
       late.abort(
-        new SkepError('Unavailable', `${program} has not ended after ${treeDeadlineMs / 3_600_000} hours`),
+        new SkepError('Unavailable', `${program} did not finish within ${treeDeadlineMs / 3_600_000} hours`),
       ),
     );
     let output = '';
@@ -227,7 +229,7 @@ class DiskFolders implements VolumeDirectories {
 
   #folderOf(id: string): string {
     if (drawnIdSchema.safeParse(id).success) return join(this.root, id);
-    throw new SkepError('InvalidRequest', `${JSON.stringify(id)} is not the id of a set`);
+    throw new SkepError('InvalidRequest', `${JSON.stringify(id)} is not a valid volume copy ID`);
   }
 
   async #names(): Promise<string[]> {
@@ -236,7 +238,7 @@ class DiskFolders implements VolumeDirectories {
 
   async #label(id: string): Promise<SetLabel | undefined> {
     const path = join(this.#folderOf(id), labelName);
-    const text = await onDisk(`read set ${id}`, () => orMissing(fs.readFile(path, 'utf8')));
+    const text = await onDisk(`read volume copy ${id}`, () => orMissing(fs.readFile(path, 'utf8')));
     try {
       const label = setLabelSchema.parse({ ...(JSON.parse(text ?? '') as object), id });
       if (label.docker !== undefined) this.#adoptedPaths.set(id, label.docker.path);
@@ -255,7 +257,10 @@ class DiskFolders implements VolumeDirectories {
   async #requireCopyable(from: string, to: string): Promise<void> {
     await this.#existing(from);
     if ((await this.#existing(to)).isComplete)
-      throw new SkepError('InvalidStateTransition', `set ${to} is complete, so nothing is copied into it`);
+      throw new SkepError(
+        'InvalidStateTransition',
+        `volume copy ${to} is already complete and cannot be overwritten`,
+      );
   }
 
   async #write({ id, ...label }: Omit<SetLabel, 'at'>, at = this.#options.clock.now()): Promise<void> {

@@ -74,7 +74,7 @@ export function openConnection(options: ConnectionOptions): Connection {
     try {
       for await (const data of socket.messages) receive(data);
       const end = await socket.closed;
-      return end.reason === '' ? `the connection ended (${end.code})` : end.reason;
+      return end.reason === '' ? `the connection was closed (${end.code})` : end.reason;
     } catch (error) {
       socket.close(1002, 'protocol error');
       return messageOf(error);
@@ -102,7 +102,10 @@ export function openConnection(options: ConnectionOptions): Connection {
   ): Promise<CellRequestResult<N>> {
     if (ended !== undefined) throw lost(address, ended);
     if (waiters.size >= maxOutstanding) {
-      throw new SkepError('Busy', `server ${address} has ${maxOutstanding} requests of this cell unanswered`);
+      throw new SkepError(
+        'Busy',
+        `server ${address} already has ${maxOutstanding} pending requests from this host`,
+      );
     }
     const id = ++lastId;
     const answer = Promise.withResolvers<unknown>();
@@ -116,7 +119,7 @@ export function openConnection(options: ConnectionOptions): Connection {
   return {
     request(method, params, { deadlineMs, signal }) {
       const late = (): SkepError =>
-        new SkepError('Timeout', `server ${address} did not answer "${method}" within ${deadlineMs} ms`);
+        new SkepError('Timeout', `server ${address} did not respond to "${method}" within ${deadlineMs} ms`);
       return withDeadline(clock, deadlineMs, signal, late, () => ask(method, params));
     },
     tell: (text) => socket.send(text),
@@ -143,7 +146,7 @@ function pinger(socket: Socket, onHeard: () => void): () => void {
 }
 
 function lost(address: string, reason: string): SkepError {
-  return new SkepError('Unavailable', `the link with server ${address} ended: ${reason}`);
+  return new SkepError('Unavailable', `the connection to server ${address} was closed: ${reason}`);
 }
 
 /**
@@ -156,7 +159,7 @@ function parseMessage(data: string | Uint8Array, address: string): ServerMessage
   const issue = parsed.error.issues[0];
   throw new SkepError(
     'Internal',
-    `server ${address} sent a message this cell cannot read: ${issue?.path.join('.')}: ${issue?.message}`,
+    `server ${address} sent a message that this host cannot parse: ${issue?.path.join('.')}: ${issue?.message}`,
     { hint: 'install the same version of Skep on both' },
   );
 }

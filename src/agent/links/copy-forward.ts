@@ -29,7 +29,10 @@ export function copyForwardStreams(
 
   async function serve(socket: Socket, request: CopyForwardRequest, signal: AbortSignal): Promise<void> {
     if (count > streamsMax)
-      throw new SkepError('Busy', `cell ${config.cellId} has ${streamsMax} copies and forwarded connections`);
+      throw new SkepError(
+        'Busy',
+        `host ${config.cellId} has reached the limit of ${streamsMax} file copies and forwarded connections`,
+      );
     const container = target({ find }, request);
     if (request.kind === 'forward') {
       const isRootless = cell.engine.status.isRootless === true;
@@ -38,7 +41,7 @@ export function copyForwardStreams(
     }
     const files = await runtime.files?.(container.id);
     if (files === undefined || spoolDirectory === undefined)
-      throw new SkepError('InvalidConfig', `cell ${config.cellId} cannot copy files`);
+      throw new SkepError('InvalidConfig', `host ${config.cellId} cannot copy files`);
     const { remappedTo } = cell.engine.status;
     const copy = { files, socket, clock, spoolDirectory, remappedTo, signal, agentSignal: cell.signal };
     const volumeIds = (container.identity.volumes ?? []).map(({ volumeId }) => volumeId);
@@ -55,7 +58,7 @@ export function copyForwardStreams(
         await untilAborted(signal).catch(() => undefined);
       } catch (error) {
         throw cell.signal.aborted
-          ? new SkepError('Unavailable', `the agent on ${config.cellId} stops`)
+          ? new SkepError('Unavailable', `the agent on ${config.cellId} is shutting down`)
           : error;
       } finally {
         count -= 1;

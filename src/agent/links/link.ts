@@ -37,7 +37,7 @@ export function newLink(address: string): Link {
     connection: undefined,
     server: undefined,
     live: false,
-    reason: 'not dialled yet',
+    reason: 'not connected yet',
     penalty: 0,
     pingedAt: 0,
     takesFigures: false,
@@ -66,7 +66,7 @@ export function failed(link: Link, error: unknown, now: number): void {
   if (connection.heardAt >= link.pingedAt) {
     link.pingedAt = now;
     connection.ping();
-  } else if (now - link.pingedAt >= pingDeadlineMs) connection.close('it does not answer');
+  } else if (now - link.pingedAt >= pingDeadlineMs) connection.close('it is not responding');
 }
 
 export function noServer(links: readonly Link[]): SkepError {
@@ -75,5 +75,5 @@ export function noServer(links: readonly Link[]): SkepError {
 }
 
 export function dialTooLate(address: string): SkepError {
-  return new SkepError('Unavailable', `server ${address} does not answer within ${dialDeadlineMs / 1000}s`);
+  return new SkepError('Unavailable', `server ${address} did not respond within ${dialDeadlineMs / 1000}s`);
 }

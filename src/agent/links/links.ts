@@ -277,7 +277,7 @@ export class Links {
         onMessage: (message) => this.#receive(link, message),
       });
       link.connection = connection;
-      const stop = (): void => connection.close('the agent stops', linkCodes.goingAway);
+      const stop = (): void => connection.close('the agent is shutting down', linkCodes.goingAway);
       signal.addEventListener('abort', stop, { once: true });
       const reason = await connection.done;
       signal.removeEventListener('abort', stop);
@@ -321,8 +321,9 @@ export class Links {
   #welcome(link: Link, welcome: Extract<UnaskedMessage, { type: 'welcome' }>): void {
     const { clusterId, server, servers, trust, figures: takesFigures = false } = welcome;
     if (this.#clusterId !== undefined && this.#clusterId !== clusterId) {
-      const message = `server ${link.address} belongs to cluster ${clusterId}, and this cell to cluster ${this.#clusterId}`;
-      const hint = 'give this cell the addresses of its own cluster, or purge its data to move it';
+      const message = `server ${link.address} belongs to cluster ${clusterId}, but this host belongs to cluster ${this.#clusterId}`;
+      const hint =
+        "configure the addresses of this host's own cluster, or purge its data to join another one";
       throw new SkepError('InvalidConfig', message, { hint });
     }
     this.#clusterId = clusterId;
@@ -363,7 +364,7 @@ export class Links {
       if (other === link || !other.live || other.server !== link.server) continue;
       const alias = servers.includes(link.address) ? other : link;
       this.#aliases.add(alias.address);
-      this.#drop(alias, 'another address of the same server');
+      this.#drop(alias, 'duplicate connection to the same server');
     }
   }
 }

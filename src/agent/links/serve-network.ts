@@ -30,7 +30,7 @@ export async function answerAboutNetwork(
 ): Promise<unknown> {
   const needed = <Part>(part: Part | undefined): Part => {
     if (part !== undefined) return part;
-    throw new SkepError('Unavailable', `cell ${parts.cellId} does not look at the ports of its host`);
+    throw new SkepError('Unavailable', `host ${parts.cellId} cannot check its ports`);
   };
   switch (request.kind) {
     case 'listeners': {

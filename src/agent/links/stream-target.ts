@@ -27,16 +27,16 @@ export function target(
   );
   if (container === undefined) {
     const what = previous
-      ? 'no earlier container of this instance is kept here'
+      ? 'no previous container of this instance is available on this host'
       : 'its container does not exist';
     throw new SkepError(previous ? 'ResourceNotFound' : 'NotRunning', what, {
       hint: previous
-        ? 'a cell keeps only the newest crashed container of each index, and fewer when its disk is full'
+        ? 'hosts keep only the last crashed container of each instance, and fewer when the disk is full'
         : 'see "skep why"',
     });
   }
   if (request.kind !== 'logs' && container.state !== 'running') {
-    throw new SkepError('NotRunning', 'its container does not run', {
+    throw new SkepError('NotRunning', 'its container is not running', {
       hint: 'see "skep why" for the reason',
     });
   }

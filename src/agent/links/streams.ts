@@ -96,7 +96,7 @@ export function serveStreams(options: StreamsOptions): Streams {
   async function serve(address: string, streamId: string, request: StreamRequest): Promise<void> {
     const url = `ws://${address}${cellStreamPath}${encodeURIComponent(streamId)}`;
     const late = (): SkepError =>
-      new SkepError('Unavailable', `server ${address} did not answer the stream's dial`);
+      new SkepError('Unavailable', `timed out opening a stream to server ${address}`);
     const socket = await withDeadline(clock, dialDeadlineMs, signal, late, (inner) =>
       options.dial(url, { signal: inner }),
     );
@@ -104,7 +104,8 @@ export function serveStreams(options: StreamsOptions): Streams {
     const ended = AbortSignal.any([signal, ending.signal]);
     void socket.closed.then(() => ending.abort());
     try {
-      if (count > maxStreams) throw new SkepError('Busy', `this cell serves ${maxStreams} streams already`);
+      if (count > maxStreams)
+        throw new SkepError('Busy', `this host has reached the limit of ${maxStreams} streams`);
       await serveKind(options, socket, request, ended);
     } catch (error) {
       // To read a log, the engine may start the log driver again.
@@ -195,8 +196,8 @@ async function serveKind(
     case 'sinkTest':
       return await serveSinkTest(options, socket, request, signal);
     case 'unknown':
-      throw new SkepError('InvalidRequest', `cell ${options.cellId} does not know this request`, {
-        hint: 'the cell has an older release than the server: skep upgrade',
+      throw new SkepError('InvalidRequest', `host ${options.cellId} does not support this request`, {
+        hint: 'the host is running an older release than the server: skep upgrade',
       });
   }
 }
@@ -208,7 +209,7 @@ async function serveListening(options: StreamsOptions, socket: Socket, of: Strea
 }
 
 async function serveDoctor({ doctor, cellId }: StreamsOptions, socket: Socket): Promise<void> {
-  if (doctor === undefined) throw new SkepError('Unavailable', `cell ${cellId} has no doctor`);
+  if (doctor === undefined) throw new SkepError('Unavailable', `host ${cellId} does not support diagnostics`);
   await sendData(socket, { cellId, checks: [...(await doctor())] } satisfies CellDoctor);
 }
 
@@ -219,7 +220,7 @@ async function serveDoing(
 ): Promise<void> {
   const doing = tell(instanceGuid, instance);
   if (doing === undefined) {
-    throw new SkepError('ResourceNotFound', `cell ${cellId} has not heard of this instance`);
+    throw new SkepError('ResourceNotFound', `host ${cellId} has no record of this instance`);
   }
   await sendData(socket, doing);
 }
@@ -250,7 +251,10 @@ async function serveLogs(
   const ended = follow && !signal.aborted ? await untilEnded(options, container, signal) : container;
   // After an error a client that follows opens the log again.
   if (signal.aborted || (follow && ended.state === 'running'))
-    throw new SkepError('Unavailable', `the agent or the container engine on ${options.cellId} restarts`);
+    throw new SkepError(
+      'Unavailable',
+      `the agent or the container engine on ${options.cellId} is restarting`,
+    );
   const end = ended.state === 'exited' ? endOf(options, ended) : undefined;
   // Older clients know only the status, and only of a log that was followed.
   const code = follow ? end?.code : undefined;

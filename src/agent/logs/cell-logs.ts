@@ -143,7 +143,7 @@ export class CellLogs implements LogStore {
     await within(
       this.#options.clock,
       6 * waitMs,
-      () => new Error('the cell has not read its logs yet'),
+      () => new Error('the host has not loaded its logs yet'),
       this.#loaded,
     );
     const all = [...this.#archives.all.values()].map(({ summary }) => summary);
@@ -174,13 +174,13 @@ export class CellLogs implements LogStore {
     const late = new Map<LogArchive, string>();
     const archives = keys.flatMap((key) => this.#archives.all.get(key) ?? []);
     const one = async (archive: LogArchive): Promise<void> => {
-      late.set(archive, 'the cell is still reading them');
+      late.set(archive, 'the host is still reading them');
       const collector = this.#collectors.get(archive.key);
       if (collector?.hasNews === true) await collector.catchUp();
       if (archive.isUnsaved) await this.#archives.flush(archive).catch(() => undefined);
       const { failure, isEnded, containerId } = archive;
       if (failure !== undefined)
-        late.set(archive, `the cell cannot write to its disk: ${messageOf(failure)}`);
+        late.set(archive, `the host cannot write to its disk: ${messageOf(failure)}`);
       else if (collector?.obstacle) late.set(archive, collector.obstacle.reason);
       else if (this.#hasListed || isEnded || containerId === undefined) late.delete(archive);
     };
@@ -327,7 +327,7 @@ export class CellLogs implements LogStore {
 
   async #briefly(work: Promise<unknown>): Promise<void> {
     const { clock, log } = this.#options;
-    await within(clock, waitMs, () => new Error('it takes long'), work).catch((error: unknown) =>
+    await within(clock, waitMs, () => new Error('timed out'), work).catch((error: unknown) =>
       log.debug('logs.not_awaited', { reason: messageOf(error) }),
     );
   }

@@ -190,7 +190,7 @@ export class Collector {
 
   #failed(gap: GapReason, error: unknown): void {
     const isOfDisk = error === this.archive.failure;
-    const what = isOfDisk ? 'the cell cannot write to its disk' : 'the cell cannot read the log now';
+    const what = isOfDisk ? 'the host cannot write to its disk' : 'the host cannot read the log right now';
     this.obstacle = { gap: isOfDisk ? 'disk' : gap, reason: `${what}: ${messageOf(error)}` };
   }
 

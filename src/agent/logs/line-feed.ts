@@ -155,7 +155,7 @@ export class LineFeed {
   }
 
   #hidden(text: string): string {
-    if (this.hide === undefined) throw new Error('the secrets of this log are not known');
+    if (this.hide === undefined) throw new Error('the secrets to mask in this log are unknown');
     return this.hide(text);
   }
 

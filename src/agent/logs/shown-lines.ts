@@ -48,7 +48,7 @@ async function* storedLines(
     }
     if (obstacle !== undefined)
       throw new SkepError('Unavailable', `newer lines are missing, because ${obstacle}`, {
-        hint: `root reads the log on ${identity.cellId}: docker logs ${id.slice(0, 12)}`,
+        hint: `to read the log, run as root on ${identity.cellId}: docker logs ${id.slice(0, 12)}`,
       });
     if (isEnded) return;
   } while (follow && (await pause(clock, pollMs, signal)));

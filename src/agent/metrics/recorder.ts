@@ -71,7 +71,7 @@ export class MetricRecorder {
 
   /** Writes the minute that has not ended. */
   async close(): Promise<void> {
-    const late = (): Error => new SkepError('Timeout', 'the disk does not answer');
+    const late = (): Error => new SkepError('Timeout', 'the disk is not responding');
     await within(this.#options.clock, lastWriteMs, late, this.#write()).catch(() => undefined);
   }
 

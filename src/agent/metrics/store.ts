@@ -128,7 +128,9 @@ export class MetricStore {
     const gaps: string[] = [];
     if (all[0] !== undefined && startOf(all[0]) >= until) gaps.push(`its metrics begin on ${all[0]}`);
     if (trimmed.length > 0)
-      gaps.push(`it has deleted short-lived tasks and instances up to ${trimmed.at(-1)}, to save space`);
+      gaps.push(
+        `it deleted the metrics of short-lived tasks and instances up to ${trimmed.at(-1)} to save space`,
+      );
     return { daysOf, gaps };
   }
 
@@ -138,11 +140,9 @@ export class MetricStore {
     return [
       ...(this.#failure === undefined
         ? []
-        : [`it cannot write metrics (${this.#failure}), and keeps the newest in memory`]),
+        : [`it cannot write metrics (${this.#failure}), and is keeping the latest in memory`]),
       ...(isHit
-        ? [
-            `it could not write some metrics: the first ${atText(dropped.from)}, the last ${atText(dropped.to)}`,
-          ]
+        ? [`it could not write some metrics between ${atText(dropped.from)} and ${atText(dropped.to)}`]
         : []),
     ];
   }

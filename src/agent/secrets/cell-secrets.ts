@@ -111,25 +111,30 @@ export class CellSecrets {
     const refusal = (why: string): SkepError =>
       new SkepError(
         'InvalidStateTransition',
-        `its host restarted and forgot the secrets that this log must hide, and ${why}`,
-        { hint: `root reads the log with its secrets on ${identity.cellId}: docker logs ${id.slice(0, 12)}` },
+        `cannot mask the secrets in this log, because its host has restarted and ${why}`,
+        {
+          hint: `to read the unmasked log, run as root on ${identity.cellId}: docker logs ${id.slice(0, 12)}`,
+        },
       );
     if (this.#held.get(owner)?.knows(hides) !== true) {
-      if (work === undefined) throw refusal('nothing runs there with the same definition now');
+      if (work === undefined) throw refusal('no longer runs the same definition');
       await this.ensure(owner, work, signal).catch((error: unknown) => {
         throw refusal(messageOf(error));
       });
     }
     const [atStart, known] = [identity.secretsStamp, this.#held.get(owner)?.firstStamp];
     if (atStart !== undefined && known !== undefined && atStart !== known)
-      throw refusal('a signal has replaced one of them since the container started');
+      throw refusal('one of the secrets has changed since the container started');
     return this.hider(owner);
   }
 
   /** What is stored stays. So without a label this waits for the assignments, which say whether there are secrets. */
   async storedLogHider(container: Pick<Container, 'id' | 'identity'>, signal: AbortSignal): Promise<Hide> {
     if (container.identity.hides === undefined && this.#options.assigned().revision < 0)
-      throw new SkepError('Unavailable', 'no server has said yet which secrets this log must hide');
+      throw new SkepError(
+        'Unavailable',
+        'still waiting for a server to send the secrets to mask in this log',
+      );
     return await this.logHider(container, signal);
   }
 
@@ -197,7 +202,7 @@ export class CellSecrets {
   #heldBy(owner: string): HeldSecrets {
     const { secretsDirectory } = this.#options;
     if (secretsDirectory === undefined)
-      throw new SkepError('InvalidConfig', 'this cell has no place for secrets');
+      throw new SkepError('InvalidConfig', 'this host has no directory for secrets');
     const held = this.#held.get(owner) ?? new HeldSecrets(secretsDirectory, owner);
     this.#held.set(owner, held);
     return held;
@@ -217,7 +222,7 @@ export class CellSecrets {
       } catch (cause) {
         if (isDefinite(cause)) throw cause;
         const hint = cause instanceof SkepError && cause.hint !== undefined ? ` (${cause.hint})` : '';
-        const message = `the cell cannot get ${secretText(use)}: ${messageOf(cause)}${hint}`;
+        const message = `the host cannot fetch ${secretText(use)}: ${messageOf(cause)}${hint}`;
         throw new SecretAway('Unavailable', message, { cause });
       }
     }
@@ -270,7 +275,7 @@ async function entriesOf({ use, value }: Fetched): Promise<DirectoryEntry[] | un
   try {
     return use.folder ? await unpackDirectory(value) : undefined;
   } catch (cause) {
-    const message = `${secretText(use)} is no directory packed with tar and gzip: ${messageOf(cause)}`;
+    const message = `${secretText(use)} is not a gzipped tar archive of a directory: ${messageOf(cause)}`;
     throw new SkepError('InvalidRequest', message, { cause });
   }
 }

@@ -241,6 +241,6 @@ function variableOf(use: KnownUse, value: Buffer): string {
   const why = isText ? 'is larger than 128 KiB' : 'is not text';
   throw new SkepError(
     'InvalidRequest',
-    `${secretText(use)} ${why}, so it cannot be the environment variable ${use.env ?? use.ref}: use a file`,
+    `${secretText(use)} ${why}, so it cannot be used as the environment variable ${use.env ?? use.ref}: mount it as a file`,
   );
 }

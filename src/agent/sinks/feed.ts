@@ -82,7 +82,7 @@ export class Feed {
       isLasting: clock.monotonic() - this.#failure.beganAt >= lastingMs,
     };
     const isDamaged = clock.monotonic() - this.#damagedAt < damageShownMs;
-    const damage = isDamaged ? 'the saved position was damaged, so the lines are sent again' : undefined;
+    const damage = isDamaged ? 'the saved position was damaged, so the logs are being resent' : undefined;
     const note = this.#readNote ?? this.#saveNote ?? damage;
     return { behindMs: behindMs < behindMinMs ? 0 : behindMs, failure, refused, deleted, note };
   }
@@ -129,7 +129,7 @@ export class Feed {
     const sender = this.#sender ?? (await open(signal));
     this.#sender = sender;
     const unsaid = this.#positions.takeUnsaid();
-    const text = `lines are missing: the cell deleted the logs of ${plural(unsaid, 'container')} before they were sent`;
+    const text = `lines are missing: the host deleted the logs of ${plural(unsaid, 'container')} before they were sent`;
     if (unsaid > 0) this.#batch.lines.push(ownLine(clock.now(), text));
     let hasMore = false;
     let readNote: string | undefined;
@@ -245,7 +245,7 @@ export class Feed {
     } catch (error) {
       if (signal.aborted) return;
       if (this.#saveNote === undefined) log.warn('sink.position_unsaved', { reason: messageOf(error) });
-      this.#saveNote = `the position cannot be saved (${reasonOf(error)}), so lines come twice after a restart`;
+      this.#saveNote = `cannot save the position (${reasonOf(error)}), so some lines will be sent twice after a restart`;
     }
   }
 }

@@ -124,7 +124,7 @@ export class LokiSender implements Sender {
   /** Throws when a harmless line is rejected too. Then a setting is wrong, and the lines must wait. */
   async #probe({ status }: Rejection, signal: AbortSignal): Promise<void> {
     const { clock, secrets } = this.#options;
-    const text = `a request got the status ${status}, so Skep sends its lines in smaller parts`;
+    const text = `a request failed with status ${status}, so Skep is sending smaller batches`;
     const rejection = await this.#push([ownLine(clock.now(), text)], signal);
     if (rejection !== undefined)
       throw new SinkError(statusText(rejection.status, withoutLabels(rejection.text), secrets));
@@ -132,13 +132,13 @@ export class LokiSender implements Sender {
 
   #push(lines: readonly SinkLine[], outer: AbortSignal): Promise<Rejection | undefined> {
     const { clock, secrets, cellId } = this.#options;
-    const late = () => new SinkError(`no answer within ${requestDeadlineMs / 1_000} s`);
+    const late = () => new SinkError(`no response within ${requestDeadlineMs / 1_000} s`);
     return withDeadline(clock, requestDeadlineMs, outer, late, async (signal) => {
       const response = await this.#post(bodyOf(lines, cellId), signal);
       const { statusCode: status = 0, headers } = response;
       const { text } = await readBody(response, answerMaxBytes);
       if (status === 200 && headers['content-type']?.startsWith('text/html')) {
-        throw new SinkError('the receiver answers with a web page, so it is not the push API of Loki');
+        throw new SinkError("the URL returned a web page, so it is not Loki's push API");
       }
       // With 260 Loki says that it has thrown the lines away.
       if (status >= 200 && status <= 204) return undefined;

@@ -48,7 +48,7 @@ export async function testTarget(
 ): Promise<{ readonly tookMs: number; readonly failure?: string | undefined }> {
   const began = clock.monotonic();
   const sender = openSender(target, cellId, clock);
-  const late = () => new SinkError(`no answer within ${testDeadlineMs / 1_000} s`);
+  const late = () => new SinkError(`no response within ${testDeadlineMs / 1_000} s`);
   const failure = await withDeadline(clock, testDeadlineMs, outer, late, async (signal) => {
     const refusal = await sender.send([ownLine(clock.now(), text)], signal);
     await sender.confirm(signal);

@@ -108,7 +108,7 @@ export class SyslogSender implements Sender {
 
   async #untilRead(outcome: Promise<Error | undefined>, signal: AbortSignal): Promise<void> {
     const late = () =>
-      new SinkError(`the receiver has not read the lines within ${readDeadlineMs / 1_000} s`);
+      new SinkError(`the receiver did not read the lines within ${readDeadlineMs / 1_000} s`);
     const error = await withDeadline(this.#options.clock, readDeadlineMs, signal, late, () => outcome);
     if (error !== undefined) throw error;
   }
@@ -119,7 +119,7 @@ export class SyslogSender implements Sender {
     const socket = isTls ? connectTls({ ...tlsOptionsFor(host, trust), port }) : connect({ host, port });
     const connection = { socket, openedAt: clock.monotonic(), ended: endOf(socket), bytes: 0, sentAt: 0 };
     this.#connection = connection;
-    const late = () => new SinkError(`no answer within ${connectDeadlineMs / 1_000} s`);
+    const late = () => new SinkError(`no response within ${connectDeadlineMs / 1_000} s`);
     await withDeadline(clock, connectDeadlineMs, signal, late, (inner) =>
       once(socket, isTls ? 'secureConnect' : 'connect', { signal: inner }),
     );
@@ -128,8 +128,10 @@ export class SyslogSender implements Sender {
 }
 
 function endOf(socket: Socket): Promise<Error | undefined> {
-  const closed = new SinkError('the receiver closed the connection before it had confirmed the lines');
-  const answers = new SinkError('the receiver answers, which syslog does not: check the scheme and the port');
+  const closed = new SinkError('the receiver closed the connection before acknowledging the lines');
+  const answers = new SinkError(
+    'the receiver sent a response, so it is not a syslog server: check the scheme and the port',
+  );
   return new Promise<Error | undefined>((resolve) => {
     socket.on('data', () => resolve(answers));
     socket.on('error', ({ code, message }: NodeJS.ErrnoException) => {

@@ -33,7 +33,7 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
   async function* bounded(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of source) {
       read += chunk.length;
-      if (read > allowed) throw new Error('it has too much between its files');
+      if (read > allowed) throw new Error('it has too much data between entries');
       yield chunk;
     }
   }
@@ -52,14 +52,14 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
       const kind = isSparse ? 'sparse' : type === 'contiguous-file' ? 'file' : `${type}`;
       // tar-stream would wait for ever for the end of such an entry.
       if (type === 'directory' ? size !== 0 : !Number.isSafeInteger(size) || size < 0)
-        throw new Error('an entry has an impossible size');
+        throw new Error('an entry has an invalid size');
       yield { name, type: kind, size, mode, target: linkname ?? undefined, mtime, content: entry };
     }
   } catch (error) {
     // Only the errors of gzip have a code.
     if (!isCompressed || hasEntry || (error as NodeJS.ErrnoException).code !== undefined || read > allowed)
       throw error;
-    throw new StepError('it is compressed with gzip, but holds no tar');
+    throw new StepError('it is a gzip file, but does not contain a tar archive');
   } finally {
     for (const stream of [checked, source, plain]) stream.destroy();
   }
@@ -96,12 +96,12 @@ async function* zipEntries(file: string): AsyncGenerator<Found> {
       // Programs on Unix write UTF-8 without saying so.
       const flags = entry.generalPurposeBitFlag | (isUnix ? 0x800 : 0);
       const name = yauzl.getFileNameLowLevel(flags, entry.fileNameRaw, entry.extraFields, isUnix);
-      if (entry.isEncrypted()) throw wrong(name, 'has a password, which Skep cannot use');
+      if (entry.isEncrypted()) throw wrong(name, 'is password-protected, which is not supported');
       if (![0, 8].includes(entry.compressionMethod))
-        throw wrong(name, 'is compressed with another method than deflate');
+        throw wrong(name, 'uses a compression method other than deflate');
       const type = name.endsWith('/') ? 'directory' : (unixTypes[mode >> 12] ?? 'other');
       const size = entry.uncompressedSize;
-      if (type !== 'file' && size > linkMaxBytes) throw new Error('a link or a directory in it is too long');
+      if (type !== 'file' && size > linkMaxBytes) throw new Error('a link or directory entry is too large');
       const target = type === 'symlink' ? await text(zipContent(zip, entry)) : undefined;
       const rights = mode & 0o777 || (type === 'file' ? 0o644 : 0o755);
       yield {
@@ -133,7 +133,7 @@ async function entriesOf(file: string): Promise<AsyncGenerator<Found>> {
       throw new StepError(
         `it is compressed with ${name}, which Skep cannot unpack. Pack it with gzip: tar -czf`,
       );
-  throw new StepError('it is no tar, tgz or zip archive');
+  throw new StepError('it is not a tar, tgz or zip archive');
 }
 
 async function eachEntry(

@@ -33,7 +33,7 @@ export async function sendRound(
   const { tries, tryMs, pauseMs } = callbackRules;
   const body = Buffer.from(text);
   const headers = { 'content-type': 'application/json', 'content-length': `${body.length}` };
-  const late = () => new HttpError('silent', `the receiver did not answer within ${tryMs / 1_000} s`);
+  const late = () => new HttpError('silent', `the endpoint did not respond within ${tryMs / 1_000} s`);
   for (let left = tries - 1; ; left--) {
     try {
       // The body of the answer is never read, so it may be endless.

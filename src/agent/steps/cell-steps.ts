@@ -134,7 +134,7 @@ export class CellSteps {
   }
 
   async #tools(): Promise<StepTools> {
-    if (this.#host === undefined) throw new SkepError('InvalidConfig', 'this cell cannot run steps');
+    if (this.#host === undefined) throw new SkepError('InvalidConfig', 'this host cannot run steps');
     return await this.#host.tools();
   }
 

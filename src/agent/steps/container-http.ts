@@ -20,7 +20,7 @@ function parsed(text: string): URL {
   const url = URL.parse(text);
   // nc would take a leading dash for an option.
   if (url !== null && /^https?:$/.test(url.protocol) && !url.hostname.startsWith('-')) return url;
-  throw new StepError('its URL is no valid URL for HTTP or HTTPS');
+  throw new StepError('its URL is not a valid HTTP or HTTPS URL');
 }
 
 /** The message of a library might quote the request, so only its code is used. */
@@ -37,7 +37,7 @@ async function connected(frames: Frames, { host }: URL): Promise<Uint8Array> {
     said = (said + Buffer.from(data).toString()).slice(0, 200);
   }
   const why = /bad address/.test(said) ? 'no such host' : said.split(': ').at(-1)?.trim().toLowerCase();
-  throw new ConnectError(host, why || 'no reason is known');
+  throw new ConnectError(host, why || 'reason unknown');
 }
 
 function socketOf(process: ProcessStream, frames: Frames, onBytes: () => void): Duplex {
@@ -68,9 +68,9 @@ function secured(plain: Duplex, url: URL): Promise<Duplex> {
   return new Promise((resolve, reject) => {
     const socket = connect({ socket: plain, ...tlsOptionsFor(bareHost(url)) }, () => resolve(socket));
     socket.on('error', (error: Error) => {
-      const why = codeOf(error) ?? 'no reason is known';
+      const why = codeOf(error) ?? 'reason unknown';
       const text = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(why)
-        ? `${url.host} answers without TLS. Check the port, or use http://`
+        ? `${url.host} responded without TLS. Check the port, or use http://`
         : `TLS with ${url.host} failed: ${why}`;
       reject(new HttpError('unsent', text));
     });
@@ -109,7 +109,7 @@ const broken = (error: unknown, { host }: URL): Error =>
     ? error
     : new HttpError(
         'broken',
-        `the connection to ${host} ended early${codeOf(error) ? ` (${codeOf(error)})` : ''}`,
+        `the connection to ${host} closed unexpectedly${codeOf(error) ? ` (${codeOf(error)})` : ''}`,
       );
 
 async function* bodyOf(answer: IncomingMessage, url: URL): AsyncGenerator<Uint8Array> {

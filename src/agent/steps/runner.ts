@@ -59,7 +59,7 @@ export class Runner {
     // Docker prints it as output when it does not find the user.
     const reason = (said || (status === 126 ? printed : '')).trim().replace(/\s+/g, ' ');
     if (reason !== '') throw new StepError(reason);
-    throw new SkepError('Unavailable', `Skep's own process in the container exited with status ${status}`);
+    throw new SkepError('Unavailable', `Skep's helper process in the container exited with status ${status}`);
   }
 
   /** The same for a verb that prints one short line at most. */

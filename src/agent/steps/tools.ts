@@ -26,7 +26,7 @@ export interface ToolsOptions {
 }
 
 const orderDeadlineMs = 120_000;
-const unanswered = () => new SkepError('Timeout', "Skep's own process in the container does not answer");
+const unanswered = () => new SkepError('Timeout', "Skep's helper process in the container is not responding");
 
 export async function setUpStepTools(options: ToolsOptions): Promise<StepTools> {
   const { directory, commands, clock } = options;
@@ -89,7 +89,7 @@ export async function setUpStepTools(options: ToolsOptions): Promise<StepTools> 
         ...words,
       );
       if (/^\d{1,3}$/.test(status)) return Number(status);
-      throw new StepError('something killed the process that waited for it, so its exit status is lost');
+      throw new StepError('its exit status is unknown, because the process monitoring it was killed');
     },
     signal: (place, name) => order(place, 'signal', `${place.number}`, name),
     download: (place, step) => transfers.download(place, step),

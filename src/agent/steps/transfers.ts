@@ -50,7 +50,7 @@ interface Transfer extends StepPlace {
 class BusyError extends StepError {}
 
 const refusal = (url: string, status: number): StepError =>
-  new (status >= 500 ? BusyError : StepError)(`${new URL(url).host} answered with status ${status}`);
+  new (status >= 500 ? BusyError : StepError)(`${new URL(url).host} responded with status ${status}`);
 
 function validatorsOf({ headers: { etag, 'last-modified': modified } }: HttpAnswer): Validators {
   if (typeof etag === 'string') return { 'if-none-match': etag };
@@ -60,7 +60,7 @@ function validatorsOf({ headers: { etag, 'last-modified': modified } }: HttpAnsw
 /** Without a sum, only TLS says that the archive is the right one. */
 function redirected(url: string, location: string, { checksum }: DownloadStep): string {
   const next = URL.parse(location, url);
-  if (next === null) throw new StepError(`${new URL(url).host} redirects to no valid URL`);
+  if (next === null) throw new StepError(`${new URL(url).host} redirects to an invalid URL`);
   if (checksum === undefined && new URL(url).protocol === 'https:' && next.protocol !== 'https:')
     throw new StepError(`${new URL(url).host} redirects from HTTPS to HTTP, which needs a checksum`);
   return next.href;
@@ -120,7 +120,7 @@ export class Transfers {
         await this.#save(transfer, runner.output({ ...transfer, user: step.user }, 'read', step.from), sum);
         if ((await runner.call(transfer, 'claim', `${place.number}`)) !== 'first')
           throw new StepError(
-            'the agent or the engine restarted meanwhile, so nobody knows whether the file arrived',
+            'the agent or the engine restarted during the transfer, so the file may not have arrived',
           );
         const md5 = sum.digest('base64');
         await this.#tries(transfer, () => this.#send(transfer, step, md5), false);
@@ -198,7 +198,8 @@ export class Transfers {
       if (known !== undefined && (status === 304 || (status === 200 && step.checksum !== undefined)))
         return undefined;
       if (status !== 200) throw refusal(url, status);
-      if (Number(headers['content-length']) > transfer.maxBytes) throw tooLarge('it has', transfer.maxBytes);
+      if (Number(headers['content-length']) > transfer.maxBytes)
+        throw tooLarge('its size is', transfer.maxBytes);
       await this.#receive(transfer, answer, step.checksum?.toLowerCase());
       return validatorsOf(answer);
     };
@@ -239,10 +240,10 @@ export class Transfers {
       let bytes = 0;
       for await (const data of source) {
         bytes += data.length;
-        if (bytes > maxBytes) throw tooLarge('it has', maxBytes);
+        if (bytes > maxBytes) throw tooLarge('its size is', maxBytes);
         if (bytes > roomBytes) {
           await cache.trim(0);
-          throw new StepError("the disk of the cell's data directory has too little room for it");
+          throw new StepError("not enough free space in the host's data directory");
         }
         sum.update(data);
         yield data;

@@ -122,7 +122,7 @@ export class CellDevices {
   #lacks(wanted: DeviceCounts, reasons: readonly string[]): SkepError {
     const { cellId } = this.#owner();
     const what = [...wanted].map(deviceText).join(' and ');
-    const message = `cell ${cellId} cannot give it ${what}: ${reasons.join('; ') || 'it has too few'}`;
+    const message = `host ${cellId} cannot provide ${what}: ${reasons.join('; ') || 'not enough available'}`;
     return new SkepError('InsufficientResources', message, { hint: `skep host show ${cellId}` });
   }
 }

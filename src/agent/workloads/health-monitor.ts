@@ -155,14 +155,14 @@ async function outcomeOf(
   if (watched.container.ipAddress !== asked) return { kind: 'inconclusive' };
   const { name, isRootless } = checks.engine.status;
   if (isRootless !== true || watched.container.network === 'host') return outcome;
-  const why = `${name} runs without root, so its host cannot reach the ports of a container. Check with a command instead, or run the engine as root`;
+  const why = `${name} is rootless, so the host cannot reach container ports. Use a command as the health check, or run the engine as root`;
   return { kind: 'failed', output: `${why} (${outcome.output})` };
 }
 
 /** Reads the container again. If it cannot be read or does not run, the old data stay. */
 async function lookAgain(checks: HealthChecks, watched: Watched, signal: AbortSignal): Promise<void> {
   const { clock, runtime } = checks;
-  const late = (): SkepError => new SkepError('Timeout', 'the engine did not show the container in time');
+  const late = (): SkepError => new SkepError('Timeout', 'timed out inspecting the container');
   try {
     const now = await withDeadline(clock, lookDeadlineMs, signal, late, (inner) =>
       runtime.inspect(watched.container.id, { signal: inner }),

@@ -50,8 +50,8 @@ export function hostPorts(range: PortRange, rng: Rng): HostPorts {
       if (ports === undefined) {
         throw new SkepError(
           'InsufficientResources',
-          `no ${count} free host ports between ${range.from} and ${range.to}`,
-          { hint: 'widen the port range of this cell, or run fewer instances with ports on it' },
+          `cannot find ${count} free host ports between ${range.from} and ${range.to}`,
+          { hint: "widen this host's port range, or run fewer instances with ports on it" },
         );
       }
       if (count + fixed.length > 0) held.set(holder, [...ports, ...fixed]);
@@ -69,7 +69,11 @@ export function hostPorts(range: PortRange, rng: Rng): HostPorts {
  * others.
  */
 function heldAlready(port: number, { from, to }: PortRange): SkepError {
-  return new SkepError('InsufficientResources', `host port ${port} is held by another instance here`, {
-    hint: `choose host ports outside of ${from} to ${to}, from which this cell picks for others`,
-  });
+  return new SkepError(
+    'InsufficientResources',
+    `host port ${port} is in use by another instance on this host`,
+    {
+      hint: `choose a host port outside ${from} to ${to}, the range that Skep assigns automatically`,
+    },
+  );
 }

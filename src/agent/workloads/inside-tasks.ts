@@ -43,7 +43,7 @@ interface Attempt {
 /** The host cannot signal a process in gVisor, and spares one whose end might harm the service. */
 const leftText = (error: unknown): string =>
   error instanceof SkepError && error.code === 'Unavailable'
-    ? `, but Skep could not end the command, so it may still run: ${error.message}`
+    ? `, but Skep could not stop the command, so it may still be running: ${error.message}`
     : '';
 
 const keyOf = ({ guid, createdAt }: Task): string => `${guid} ${createdAt}`;
@@ -174,7 +174,7 @@ export class InsideTasks {
     } while (await pause(clock, retry.firstMs, AbortSignal.any([stop, options.signal])));
     throw new SkepError(
       'Timeout',
-      'its instance was paused for a copy of a volume, so the command did not begin',
+      'the command did not start, because its instance was paused for a volume copy',
     );
   }
 
@@ -204,7 +204,7 @@ export class InsideTasks {
       return {
         failed: true,
         exitCode,
-        failureReason: `${inside?.instance} ended before the command: ${why}`,
+        failureReason: `${inside?.instance} stopped before the command finished: ${why}`,
       };
     const end = { exitCode, oomKilled: false };
     return {
@@ -227,7 +227,7 @@ export class InsideTasks {
         if ((await runtime.endExecs(container.id, left)).unknown === 0) break;
       }
     } finally {
-      const failureReason = 'the agent restarted meanwhile, so nobody knows how far the command got';
+      const failureReason = 'the agent restarted while the command was running, so its result is unknown';
       if (isOpenTask(task))
         await this.#report(attempt, 'completeTask', { guid: task.guid, failed: true, failureReason });
     }

@@ -57,8 +57,8 @@ export const allowedOn = ({ config, network }: Pick<CellContext, 'config' | 'net
 export function requireRights(cell: Pick<CellContext, 'config' | 'network'>, work: AsksRights): void {
   const denied = rightsOf(work).filter((right) => !isAllowed(right, allowedOn(cell)));
   if (denied.length === 0) return;
-  const message = `cell ${cell.config.cellId} does not allow ${denied.map(rightText).join(', ')}`;
-  throw new SkepError('InvalidRequest', message, { hint: `${howToAllow(denied)} there` });
+  const message = `host ${cell.config.cellId} does not allow ${denied.map(rightText).join(', ')}`;
+  throw new SkepError('InvalidRequest', message, { hint: `${howToAllow(denied)} on that host` });
 }
 
 const maxPortTries = 8;

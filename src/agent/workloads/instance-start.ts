@@ -42,7 +42,8 @@ export function startingOf(
 }
 
 export function definitionFor({ desired, guid }: Instance): DesiredLrp {
-  if (desired === undefined) throw new SkepError('Internal', `no definition of ${guid} to launch from`);
+  if (desired === undefined)
+    throw new SkepError('Internal', `cannot start ${guid}: its definition is missing`);
   return desired;
 }
 

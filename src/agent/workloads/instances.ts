@@ -225,7 +225,7 @@ export class Instances {
     }
     const instance = this.#units.get(instanceGuid);
     if (instance === undefined) return undefined;
-    const { ok, reason = 'no reason is known' } = engine.status;
+    const { ok, reason = 'reason unknown' } = engine.status;
     const sidecar = instance.deed === undefined ? awaitedSidecar(instance) : instance.deed.sidecar;
     const view = viewOfPart(instance, sidecar);
     const image = view.desired && imageToRun(view.desired);
@@ -367,7 +367,7 @@ const refusals = {
 
 function refused(instance: Instance, due: InstanceReport, error: SkepError): boolean {
   if (error.code !== 'ResourceNotFound' && error.code !== refusals[due.method]) return false;
-  if (due.method === 'started') instance.refused = `the servers refused it: ${error.message}`;
+  if (due.method === 'started') instance.refused = `the servers rejected it: ${error.message}`;
   else instance.ended = true;
   return true;
 }

@@ -23,7 +23,7 @@ export async function readLastLines(
 ): Promise<LogLine[]> {
   const { id: containerId, identity } = container;
   const lines: LogLine[] = [];
-  const late = (): SkepError => new SkepError('Timeout', 'the log could not be read in time');
+  const late = (): SkepError => new SkepError('Timeout', 'timed out reading the log');
   try {
     await withDeadline(cell.clock, deadlineMs, cell.signal, late, async (signal) => {
       // After a restart of the host the values are gone, but the log is not.
@@ -53,6 +53,6 @@ export async function endCause(
   if (image === undefined || !lines.some(({ text }) => isFormatError(text))) return cause;
   const held = await runtime.heldImage(image, { signal }).catch(() => undefined);
   if (held === undefined || held.platform.arch === process.arch) return cause;
-  const line = `its image is made for ${held.platform.arch}, but its cell has ${process.arch}`;
+  const line = `its image is built for ${held.platform.arch}, but the host is ${process.arch}`;
   return { ...cause, code: 'image-platform', line };
 }

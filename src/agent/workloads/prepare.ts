@@ -38,7 +38,7 @@ async function requirePaths(paths: HostPaths, { hostPaths, grants }: PrepareRequ
     const allowed = await paths.allowed();
     const refusal = hostMountRefusal({ source: path, readOnly }, allowed);
     if (refusal !== undefined)
-      throw new SkepError('InvalidRequest', `the cell ${refusal.text}; ${refusal.hint}`);
+      throw new SkepError('InvalidRequest', `the host ${refusal.text}; ${refusal.hint}`);
     const willBeMade = isMade && hostMountRefusal({ source: path, readOnly: false }, allowed) === undefined;
     if (inode === undefined && !willBeMade)
       throw new SkepError(

@@ -57,11 +57,11 @@ export class RunNotes {
     const endedAt = own?.at ?? run?.completedAt;
     if (endedAt !== undefined)
       return {
-        reason: 'It has completed earlier',
+        reason: 'It has already completed',
         cause: { code: 'exited', status: 0, endedAt, isEarlier: true },
       };
     if (run?.isHeld !== true) return undefined;
-    return { reason: 'It may have run before the store was restored', cause: { code: 'vanished' } };
+    return { reason: 'It may have run before the cluster state was restored', cause: { code: 'vanished' } };
   }
 
   /** Call it before the first container of an instance starts. */

@@ -25,7 +25,7 @@ export class TaskClient {
 
   /** Resolves when the process has started. Throws why it did not. @param signal aborts when the client disconnects */
   join(signal: AbortSignal): Promise<ProcessStream> {
-    if (this.#isTaken) throw new SkepError('ResourceConflict', 'this task has its client already');
+    if (this.#isTaken) throw new SkepError('ResourceConflict', 'a client is already attached to this task');
     this.#isTaken = true;
     const leave = (): void => {
       if (!this.#hasExited) this.#onLeft();

@@ -11,23 +11,23 @@ export function userText({ isSchedule, guid, state, versions, why }: SecretUserV
     case 'current':
       return guid;
     case 'signal':
-      return why === undefined ? guid : `${guid} (got no signal)`;
+      return why === undefined ? guid : `${guid} (not signalled)`;
     case 'task':
       return `${isSchedule ? 'schedule' : 'task'} ${guid}`;
     case 'due':
     case 'queued':
-      return `${guid} (waits for its update)`;
+      return `${guid} (update pending)`;
     case 'updating':
       return `${guid} (updating)`;
     case 'behind':
-      return `${guid} (keeps version ${versions[0]})`;
+      return `${guid} (still on version ${versions[0]})`;
   }
 }
 
 /** Why an LRP is behind, and what helps. */
 export const behindLines = ({ kind, name }: SecretId, { guid, versions, why }: SecretUserView): string[] => [
-  `${guid} keeps version ${versions[0]}, because ${why}`,
-  `To give it the newest: skep update ${guid} --${kind} ${name}`,
+  `${guid} is still on version ${versions[0]}, because ${why}`,
+  `To use the latest version: skep update ${guid} --${kind} ${name}`,
 ];
 
 export function usersOfVersion({ users, versions: [newest] }: SecretView, number: number): string[] {
@@ -38,7 +38,7 @@ export function usersOfVersion({ users, versions: [newest] }: SecretView, number
 
 /** `3 (as 1)`: version 3 has the value of version 1. */
 export const versionText = ({ number, from }: SecretView['versions'][0]): string =>
-  from === undefined ? `${number}` : `${number} (as ${from})`;
+  from === undefined ? `${number}` : `${number} (same as ${from})`;
 
 const namedMax = 5;
 
@@ -51,7 +51,7 @@ export function inUse({ kind, name, users }: SecretView): SkepError | undefined 
     hint: first.isSchedule
       ? `change the schedule, or remove it: skep schedule rm ${first.guid}`
       : first.state === 'task'
-        ? `wait until the task has ended: skep task wait ${first.guid}`
-        : `take it away, and wait until that update has ended: skep update ${first.guid} --${kind}-rm ${name}`,
+        ? `wait for the task to finish: skep task wait ${first.guid}`
+        : `remove it from the service and wait for the update to finish: skep update ${first.guid} --${kind}-rm ${name}`,
   });
 }

@@ -16,10 +16,10 @@ export function serviceDifferences(
 function factsOf(service: ServiceSettings = {}): Readonly<Record<string, string>> {
   const { name, aliases = [], nameInstances, publish = [], mayReach = [], egress } = service;
   return {
-    'service name': name ?? "the LRP's own",
+    'service name': name ?? 'default',
     aliases: listText(aliases),
     'names of instances': nameInstances === true ? 'yes' : 'no',
-    'address of the name': service.dnsrr === true ? 'one for each ready instance' : 'one for all',
+    'address of the name': service.dnsrr === true ? 'one per ready instance' : 'one virtual IP',
     'published ports': listText(publish.map(publishedText)),
     'may reach': listText(mayReach),
     egress: egress === undefined ? 'everywhere' : listText(egress.map(egressText)),

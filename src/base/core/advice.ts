@@ -36,5 +36,5 @@ export const justRun = (text: string, ...command: string[]): Advice => ({
 /** The same for a command that only shows more. */
 export const lookAt = (...command: string[]): Advice => ({
   hint: commandText(command),
-  ways: [{ text: command[0] === 'why' ? 'see why' : 'see more', command, onlyReads: true }],
+  ways: [{ text: command[0] === 'why' ? 'see why' : 'show details', command, onlyReads: true }],
 });

@@ -109,7 +109,7 @@ export function errorFromBody(body: unknown): SkepError {
     (body as { error?: Partial<ErrorBody> } | undefined)?.error ?? (body as Partial<ErrorBody> | undefined);
   const code = isErrorCode(error?.code) ? error.code : 'Internal';
   const message =
-    typeof error?.message === 'string' ? error.message : `unexpected answer: ${JSON.stringify(body)}`;
+    typeof error?.message === 'string' ? error.message : `unexpected response: ${JSON.stringify(body)}`;
   const violations = Array.isArray(error?.violations) ? error.violations : undefined;
   return new SkepError(code, message, { field: error?.field, hint: error?.hint, violations });
 }

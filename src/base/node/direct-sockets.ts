@@ -72,14 +72,14 @@ export const directSockets = (usualPort = copyPort): DirectSockets => ({
         ...tls,
         pskCallback: () => ({ psk: Buffer.from(key, 'hex'), identity: 'copy' }),
         // Node asks this only about a peer that shows a certificate in place of the key.
-        checkServerIdentity: () => new Error('it does not know the key'),
+        checkServerIdentity: () => new Error('the peer does not have the shared key'),
       },
     );
     const close = (): void => socket.close();
     signal.addEventListener('abort', close);
     try {
       await socket.send(new Uint8Array(trialBytes));
-      if ((await firstMessage(socket)).done === true) throw new Error('it did not answer');
+      if ((await firstMessage(socket)).done === true) throw new Error('no response');
       return socket;
     } finally {
       signal.removeEventListener('abort', close);

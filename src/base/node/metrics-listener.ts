@@ -29,7 +29,7 @@ export async function listenMetrics(options: MetricsListenerOptions): Promise<Me
   const server = createServer({ requestTimeout: requestDeadlineMs }, (request, response) => {
     request.resume();
     if (request.method !== 'GET' || request.url?.split('?')[0] !== '/metrics') {
-      response.writeHead(404, { 'content-type': 'text/plain' }).end('only GET /metrics is here\n');
+      response.writeHead(404, { 'content-type': 'text/plain' }).end('only GET /metrics is supported\n');
       return;
     }
     const told = (name: string, error: unknown): void =>
@@ -53,9 +53,9 @@ function listening(server: Server, host: string, port: number): Promise<void> {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const isTaken = error.code === 'EADDRINUSE';
       const message = isTaken
-        ? `another program already uses port ${port} on ${host}`
+        ? `port ${port} on ${host} is already in use`
         : `cannot listen on ${withPort(host, port)}: ${error.message}`;
-      const hint = `\`ss -ltnp 'sport = :${port}'\` shows which program; or set another port in metricsListen`;
+      const hint = `find the process with \`ss -ltnp 'sport = :${port}'\`, or set a different port in metricsListen`;
       reject(
         new SkepError(isTaken ? 'ResourceConflict' : 'InvalidConfig', message, {
           field: 'metricsListen',

@@ -64,9 +64,9 @@ function pinned(leaf: DetailedPeerCertificate, pin: Uint8Array): string | undefi
 function notPinned(address: string): SkepError {
   return new SkepError(
     'Unauthenticated',
-    `the server at ${address} does not belong to the cluster of this token`,
+    `the server at ${address} does not belong to the cluster that issued this token`,
     {
-      hint: 'compare the address with that of the server which made the token; a token from before the CAs were changed (`skep cert rotate-ca`) is of no use any more: make a new one; if neither is so, somebody sits in between: the token was not sent',
+      hint: "check the server's address. If the CAs were rotated (`skep cert rotate-ca`) after the token was issued, create a new token. Otherwise, someone may be intercepting the connection. The token was not sent",
     },
   );
 }

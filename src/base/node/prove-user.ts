@@ -15,8 +15,8 @@ export function proveUser(file: string, text: string): void {
       closeSync(descriptor);
     }
   } catch (error) {
-    throw new SkepError('Unauthenticated', `cannot prove who you are: ${messageOf(error)}`, {
-      hint: 'run the command as root (sudo), or join the group skep and log in again',
+    throw new SkepError('Unauthenticated', `cannot authenticate the local user: ${messageOf(error)}`, {
+      hint: 'run the command with sudo, or join the skep group and log in again',
       cause: error,
     });
   }

@@ -15,9 +15,11 @@ export function tcpProblem(address: string, deadlineMs = 2_000): Promise<string>
       resolve(problem);
     };
     socket.once('connect', () => end(''));
-    socket.once('timeout', () => end(`no answer within ${deadlineMs / 1_000} s: maybe a firewall blocks it`));
+    socket.once('timeout', () =>
+      end(`no response within ${deadlineMs / 1_000} s; a firewall may be blocking it`),
+    );
     socket.once('error', (error: NodeJS.ErrnoException) =>
-      end(error.code === 'ECONNREFUSED' ? 'nothing listens there' : messageOf(error)),
+      end(error.code === 'ECONNREFUSED' ? 'connection refused' : messageOf(error)),
     );
   });
 }

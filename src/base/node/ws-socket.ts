@@ -58,7 +58,7 @@ export function wrapWebSocket(
         watch.sent();
         ws.send(data, { binary: typeof data !== 'string' }, (error) => {
           if (!error) return resolve();
-          reject(new SkepError('Unavailable', 'the connection has ended', { cause: error }));
+          reject(new SkepError('Unavailable', 'the connection is closed', { cause: error }));
         });
       });
     },
@@ -256,7 +256,7 @@ function parseTarget(url: string): Target {
   if (unix) return { url: `ws://localhost${unix[2]}`, address: unix[1] ?? '', socketPath: unix[1] };
   if (!/^wss?:\/\//.test(url) || !URL.canParse(url)) {
     throw new SkepError('InvalidRequest', `"${url}" is not a WebSocket address`, {
-      hint: 'write ws://host:port/path or ws+unix:///path/to.sock:/path',
+      hint: 'use ws://host:port/path or ws+unix:///path/to.sock:/path',
     });
   }
   return { url, address: new URL(url).host, socketPath: undefined };
@@ -370,7 +370,8 @@ export function wsAccept(
   maxMessageBytes: number = maxPayloadBytes,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const lost = (): void => reject(new SkepError('Unavailable', 'the client went away during the upgrade'));
+    const lost = (): void =>
+      reject(new SkepError('Unavailable', 'the client disconnected during the WebSocket handshake'));
     socket.once('close', lost);
     const acceptor = acceptorFor(Math.min(maxMessageBytes, maxPayloadBytes));
     acceptor.handleUpgrade(request, socket, head, (ws) => {

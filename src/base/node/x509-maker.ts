@@ -143,7 +143,7 @@ async function requestedKey(request: string): Promise<InstanceType<X509['PublicK
     if (!(await parsed.verify())) throw new Error('it is not signed by its own key');
     return parsed.publicKey;
   } catch (error) {
-    throw new SkepError('InvalidRequest', `the certificate request is unusable: ${messageOf(error)}`, {
+    throw new SkepError('InvalidRequest', `invalid certificate request: ${messageOf(error)}`, {
       field: 'request',
       cause: error,
     });

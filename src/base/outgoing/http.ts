@@ -117,9 +117,11 @@ const isFromTunnel = (error: NodeJS.ErrnoException): boolean => error.code === '
 function proxyError({ host }: URL, failure: object): ProxyError {
   const { statusCode, code } = failure as { readonly statusCode?: number; readonly code?: string };
   if (statusCode === 407)
-    return new ProxyError(`the proxy ${host} wants a valid login. Write it into the proxy's URL`);
-  const what = statusCode ? `refuses the connection with status ${statusCode}` : `does not answer (${code})`;
-  return new ProxyError(`the proxy ${host} ${what}. To connect without it, add the host to NO_PROXY`);
+    return new ProxyError(`the proxy ${host} requires valid credentials. Add them to the proxy URL`);
+  const what = statusCode
+    ? `refused the connection with status ${statusCode}`
+    : `is not responding (${code})`;
+  return new ProxyError(`the proxy ${host} ${what}. To bypass it, add the host to NO_PROXY`);
 }
 
 /** Reads at most `maxBytes` of an answer. `isCut`: it had more, and its connection is closed. */

@@ -29,7 +29,7 @@ export function chooseProxy(url: URL, environment: Environment): URL | undefined
   if (proxy !== null && isUsable(proxy)) return proxy;
   // The value may hold a password.
   throw new ProxyError(
-    `${name} of the agent is not valid: write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT`,
+    `${name} in the agent's environment is not valid: use http://HOST:PORT or http://USER:PASSWORD@HOST:PORT`,
   );
 }
 

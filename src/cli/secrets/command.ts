@@ -105,7 +105,7 @@ function setCommand(host: Host, kind: SecretKind): Command {
 function refuseWords(kind: SecretKind, [name = '', ...more]: readonly string[]): void {
   const hint = howToSet({ kind, name: 'NAME' });
   if (more.length > 0 || name.includes('=')) {
-    throw new SkepError('InvalidRequest', 'the value comes from standard input, and is no argument', {
+    throw new SkepError('InvalidRequest', 'pass the value on standard input, not as an argument', {
       hint,
     });
   }
@@ -123,9 +123,7 @@ async function set(cli: Cli, id: SecretId, flags: SetFlags): Promise<number> {
     });
   }
   if (id.kind === 'secret' && /^[^\n]*\n$/.test(value.toString())) {
-    cli.note(
-      'The value ends with a newline, and Skep keeps it. To send none, use printf %s instead of echo.',
-    );
+    cli.note('The value was stored with a trailing newline. To avoid that, use printf %s instead of echo.');
   }
   return await store(cli, id, { base64: value.toString('base64') }, flags);
 }
@@ -145,7 +143,7 @@ function rollbackCommand(host: Host, kind: SecretKind): Command {
         const from = version ?? versions[1]?.number;
         if (from === undefined)
           throw new SkepError('ResourceNotFound', `${secretText(id)} has no earlier version`);
-        await confirm(cli, `Return ${secretText(id)} to the value of version ${from}?`);
+        await confirm(cli, `Roll back ${secretText(id)} to version ${from}?`);
         return await store(cli, id, { from }, flags);
       }),
     );
@@ -233,7 +231,7 @@ function removeCommand(host: Host, kind: SecretKind): Command {
         const versions = plural(secret.versions.length, 'version');
         await confirm(
           cli,
-          `Remove ${secretText(secret)} with ${versions}? No rollback can use it afterwards.`,
+          `Remove ${secretText(secret)} with ${versions}? Rollbacks that need it will fail.`,
         );
         await cli.client.call('removeSecret', requestFor(secret), { signal: cli.signal });
         cli.note(`Removed ${secretText(secret)}.`);

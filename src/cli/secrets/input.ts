@@ -12,14 +12,14 @@ export async function readValue(cli: Cli, id: SecretId, path: string | undefined
   if (path !== undefined) return withinLimit(id, await readPath(cli, path));
   if (cli.io.stdin.isTTY !== true) return await readUntil(cli, id, () => false);
   if (id.kind === 'file' || !mayAsk(cli)) {
-    const message = `the value of ${secretText(id)} comes from standard input, but that is a terminal`;
+    const message = `expected the value of ${secretText(id)} on standard input, but it is a terminal`;
     throw new SkepError('InvalidRequest', message, { hint: howToSet(id) });
   }
   cli.io.stdin.setRawMode?.(true);
   try {
     const value = await askHidden(cli, id, `Value of ${secretText(id)} (not shown): `);
-    if (value === '' || value === (await askHidden(cli, id, 'Once more: '))) return Buffer.from(value);
-    throw new SkepError('InvalidRequest', 'the two values differ: nothing was changed');
+    if (value === '' || value === (await askHidden(cli, id, 'Confirm value: '))) return Buffer.from(value);
+    throw new SkepError('InvalidRequest', 'the values do not match: nothing was changed');
   } finally {
     cli.io.stdin.setRawMode?.(false);
   }
@@ -52,9 +52,13 @@ async function askHidden(cli: Cli, id: SecretId, question: string): Promise<stri
     else chars.push(char);
   }
   if (chars.every((char) => char >= ' ')) return chars.join('');
-  throw new SkepError('InvalidRequest', 'the value has several lines or a special key: nothing was changed', {
-    hint: `take it from a file: ${howToSet(id)}`,
-  });
+  throw new SkepError(
+    'InvalidRequest',
+    'the value contains a line break or control character: nothing was changed',
+    {
+      hint: `read it from a file instead: ${howToSet(id)}`,
+    },
+  );
 }
 
 async function readUntil(
@@ -91,8 +95,8 @@ function withinLimit(id: SecretId, value: Buffer): Buffer {
     {
       hint:
         id.kind === 'file'
-          ? 'put large files into the image'
-          : 'put it into the image encrypted, and make its key the secret',
+          ? 'add large files to the image'
+          : 'add an encrypted copy to the image, and store its key as the secret',
     },
   );
 }

@@ -33,8 +33,8 @@ export async function store(
   const { version, isNew } = await cli.client.call('setSecret', request, { signal: cli.signal });
   if (isData(cli)) await printData(cli, { ...id, version, isNew });
   else if (cli.format === 'name') cli.print(id.name);
-  else if (isNew) cli.print(`${secretText(id)}: version ${version} is stored`);
-  else cli.print(`${secretText(id)}: version ${version} has this value already, so nothing was changed`);
+  else if (isNew) cli.print(`${secretText(id)}: stored version ${version}`);
+  else cli.print(`${secretText(id)}: version ${version} already has this value, so nothing was changed`);
   const { users } = await findSecret(cli, id);
   for (const { warning } of isNew ? users : []) if (warning) cli.warn(`Warning: ${warning}`);
   if (!isNew || !update) {
@@ -48,7 +48,7 @@ export async function store(
   }
   if (code !== exitCodes.done) {
     cli.warn(
-      `New LRPs and tasks get version ${version}. If it is wrong: skep ${id.kind} rollback ${id.name}`,
+      `New services and tasks will use version ${version}. To undo this: skep ${id.kind} rollback ${id.name}`,
     );
   }
   return code;
@@ -68,9 +68,7 @@ async function reach(cli: Cli, id: SecretId, guid: string): Promise<number> {
   if (user.state === 'updating')
     return await watchUpdate(watching, guid as ProcessGuid, { id: user.update ?? '' });
   if (user.state !== 'due') return tell(cli, id, user);
-  cli.warn(
-    `The update of ${guid} has not begun; the cluster keeps trying. To see what is broken: skep status`,
-  );
+  cli.warn(`The update of ${guid} has not started yet. Skep will keep retrying. For details: skep status`);
   return exitCodes.failed;
 }
 
@@ -80,17 +78,17 @@ function tell(cli: Cli, id: SecretId, user: SecretUserView): number {
     for (const line of behindLines(id, user)) cli.warn(line);
     return exitCodes.failed;
   }
-  const watch = `To watch it: skep update --watch ${guid}`;
+  const watch = `To follow it: skep update --watch ${guid}`;
   const lines = {
-    current: `${guid} has the new version.`,
-    signal: `${guid}: its cells rewrite the file and send the signal.`,
-    due: `${guid} gets an update. ${watch}`,
-    updating: `${guid} gets an update. ${watch}`,
+    current: `${guid} is using the new version.`,
+    signal: `${guid}: rewriting the file and sending the signal.`,
+    due: `${guid} will be updated. ${watch}`,
+    updating: `${guid} is being updated. ${watch}`,
     queued:
       user.why !== undefined
-        ? `${guid} gets it for its next run, because ${user.why}.`
-        : `${guid} gets it after the update or restart in progress. ${watch}`,
-    task: `Task ${guid} keeps the version that it began with.`,
+        ? `${guid} will use it on its next run, because ${user.why}.`
+        : `${guid} will be updated after its current update or restart. ${watch}`,
+    task: `Task ${guid} keeps the version it started with.`,
   };
   cli.note(lines[state]);
   return exitCodes.done;

@@ -27,8 +27,7 @@ const fields = Object.keys(editedSchema.shape) as (keyof typeof editedSchema.sha
 /** Fields that change without replacing an instance. */
 const lightFields: ReadonlySet<string> = new Set(Object.keys(desiredLrpUpdateSchema.shape));
 
-const whatNext =
-  '# Save and leave the editor to see the differences and the plan. To change nothing, leave without saving.';
+const whatNext = '# Save and exit to review the changes and the plan. Exit without saving to cancel.';
 
 export function editedText(desired: DesiredLrp, yaml: Yaml): string {
   // With an instance on every cell, Skep counts them.
@@ -65,28 +64,28 @@ export function readEdited(text: string, desired: DesiredLrp, yaml: Yaml): Edite
     return notYaml(error);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    return { problem: 'this is not a list of fields such as "instances: 3"', line: 0 };
+    return { problem: 'expected a YAML mapping, such as "instances: 3"', line: 0 };
   const read = editedSchema.safeParse(value, { error: phrase });
   if (read.success) {
     const edited = changesOf(desired, read.data);
     if (edited.light.instances === undefined || !(edited.everyCell ?? desired.everyCell)) return edited;
     const problem =
-      'instances: with everyCell, Skep counts them. Remove this line, or set everyCell to false';
+      'instances: cannot be set together with everyCell. Remove this line, or set everyCell to false';
     return { problem, line: lineOf(text, ['instances']) };
   }
   const [issue] = read.error.issues;
   const path = issue?.path ?? [];
   if (issue?.code === 'unrecognized_keys') {
     const [key = ''] = issue.keys;
-    return { problem: `there is no field "${key}"`, line: lineOf(text, [...path, key]) };
+    return { problem: `unknown field "${key}"`, line: lineOf(text, [...path, key]) };
   }
-  return { problem: `${path.join('.')}: ${issue?.message ?? 'makes no sense'}`, line: lineOf(text, path) };
+  return { problem: `${path.join('.')}: ${issue?.message ?? 'invalid value'}`, line: lineOf(text, path) };
 }
 
 function notYaml(error: unknown): EditProblem {
   const [said = ''] = (error instanceof Error ? error.message : String(error)).split('\n');
   const { line = 1 } = error as { readonly line?: number };
-  return { problem: `this is not YAML: ${said}`, line: line - 1 };
+  return { problem: `invalid YAML: ${said}`, line: line - 1 };
 }
 
 type Read = ReturnType<typeof editedSchema.parse>;

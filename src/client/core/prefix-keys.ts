@@ -16,7 +16,7 @@ export type PrefixPiece =
  * @param name the name of the prefix
  */
 export const prefixHelp = (name = 'Ctrl-]'): string =>
-  `${name} then: d detach (the console continues), x close, ${name} send ${name}`;
+  `${name} then: d detach (keeps running), x close, ${name} send ${name}`;
 
 /** Remembers a prefix until the second key comes. */
 export class PrefixKeys {

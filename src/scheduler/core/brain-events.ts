@@ -41,8 +41,8 @@ function decisionLine(decision: Decision): Line[] {
 const renewals: ReadonlySet<string> = new Set(['restarted', 'updated', 'returned']);
 const whatFollows = ({ because: { volume } }: Decision): string =>
   volume === undefined
-    ? 'a replacement will start on another cell'
-    : `its replacement waits for volume ${volume}`;
+    ? 'a replacement will start on another host'
+    : `its replacement is waiting for volume ${volume}`;
 
 function linesOf(decision: Decision): Line[] {
   const { kind } = decision;
@@ -55,7 +55,7 @@ function linesOf(decision: Decision): Line[] {
         actualLine(
           'instance.suspect',
           decision.record,
-          `${because}; ${isBound(decision.record.value) ? 'it waits for this cell' : decision.record.value.presence === 'EVACUATING' ? 'it stays until its replacement is ready' : 'nothing replaces it yet, because the cell may come back'}`,
+          `${because}; ${isBound(decision.record.value) ? 'waiting for the host to come back' : decision.record.value.presence === 'EVACUATING' ? 'it stays until its replacement is ready' : 'not replaced yet, because the host may come back'}`,
         ),
       ];
     case 'evacuate': {
@@ -71,7 +71,7 @@ function linesOf(decision: Decision): Line[] {
       return [drainLine(decision, because)];
     case 'progressRebalance': {
       if (decision.moves.length > 0) return [];
-      const text = `the rebalance that ${decision.rebalance.value.by} asked for has ended`;
+      const text = `the rebalance requested by ${decision.rebalance.value.by} has finished`;
       return [{ type: 'brain.rebalance', guid: 'brain', index: undefined, text, cellId: undefined }];
     }
     case 'stepRollout':
@@ -79,13 +79,13 @@ function linesOf(decision: Decision): Line[] {
     case 'assignCells':
       return [cellsLine(decision)];
     case 'retire':
-      return [actualLine('instance.retired', decision.record, `is told to stop: ${because}`)];
+      return [actualLine('instance.retired', decision.record, `stopping: ${because}`)];
     case 'delete':
       return [
         actualLine(
           'instance.retired',
           decision.record,
-          `${['RUNNING', 'CLAIMED'].includes(decision.record.value.state) ? 'is given up' : 'is removed'}: ${because}`,
+          `${['RUNNING', 'CLAIMED'].includes(decision.record.value.state) ? 'abandoned' : 'removed'}: ${because}`,
         ),
       ];
     case 'recover':
@@ -93,11 +93,11 @@ function linesOf(decision: Decision): Line[] {
     case 'exchange':
       return [actualLine('instance.recovered', decision.old, because)];
     case 'unclaim':
-      return [actualLine('instance.unplaced', decision.record, `needs another place: ${because}`)];
+      return [actualLine('instance.unplaced', decision.record, `rescheduling: ${because}`)];
     case 'failTask':
       return [taskLine('task.completed', decision, `failed: ${because}`)];
     case 'unassignTask':
-      return [taskLine('task.rejected', decision, `needs another place: ${because}`)];
+      return [taskLine('task.rejected', decision, `rescheduling: ${because}`)];
     // The event log already has the line that explains these: a new LRP, a crash, a removal or a completion.
     case 'create':
     case 'prepare':
@@ -128,29 +128,29 @@ function rolloutNews(before: Rollout, next: Rollout | undefined): string | undef
   const { kind, by, change } = before;
   if (next === undefined || next.ended !== undefined) return rolloutEnd(before, next);
   if (change === undefined || next.change === undefined) return undefined;
-  const what = `the ${kind} to definition ${change.to} that ${by} asked for`;
+  const what = `the ${kind} to definition ${change.to} requested by ${by}`;
   const { pause, back } = next.change;
   if (pause?.problem !== undefined && change.pause === undefined) {
     return pause.problem.code === 'canary'
-      ? `${what} waits for an operator: ${pause.problem.text}`
+      ? `${what} is waiting for approval: ${pause.problem.text}`
       : `${what} is paused: ${pause.problem.text}`;
   }
   if (back === undefined || change.back !== undefined) return undefined;
-  return `${what} has failed: ${back.problem.text}; the LRP returns to definition ${change.from}`;
+  return `${what} failed: ${back.problem.text}; rolling back to definition ${change.from}`;
 }
 
 function rolloutEnd({ kind, by, change }: Rollout, next: Rollout | undefined): string {
   const target = change === undefined ? '' : ` to definition ${change.to}`;
-  const what = `the ${kind}${target} that ${by} asked for`;
-  if (next?.ended === undefined) return `${what} has ended, because the LRP was removed`;
+  const what = `the ${kind}${target} requested by ${by}`;
+  if (next?.ended === undefined) return `${what} was cancelled because the service was removed`;
   const { done, of, problem } = next.ended;
-  const count = `${done} of ${of} instances are new`;
+  const count = `${done} of ${of} instances replaced`;
   if (next.change?.back !== undefined) {
-    return `the LRP has returned to definition ${next.change.from}: ${done} of ${of} instances run it`;
+    return `rolled back to definition ${next.change.from}: ${done} of ${of} instances are running it`;
   }
   return problem === undefined
-    ? `${what} has ended: ${count}`
-    : `${what} has stopped: ${problem.text}; ${count}, and the others stay as they are`;
+    ? `${what} finished: ${count}`
+    : `${what} stopped: ${problem.text}; ${count}, the rest are unchanged`;
 }
 
 /** Which cells came and went for an LRP with one instance on every cell. */
@@ -162,8 +162,8 @@ function cellsLine({ desired, cells, because }: DecisionOf<'assignCells'>): Line
   };
   const [come, gone] = [beyond(cells, before), beyond(before, cells)];
   const news = [
-    ...(come.length === 0 ? [] : [`gets an instance on ${clipped(come)}`]),
-    ...(gone.length === 0 ? [] : [`leaves ${clipped(gone)}`]),
+    ...(come.length === 0 ? [] : [`adding an instance on ${clipped(come)}`]),
+    ...(gone.length === 0 ? [] : [`removing its instance from ${clipped(gone)}`]),
   ];
   const text = [moveText(because), ...news].join('; ');
   return { type: 'lrp.changed', guid, index: undefined, text, cellId: undefined };
@@ -240,8 +240,8 @@ function unheardText(cells: ReadonlyMap<string, number>, unheard: ReadonlySet<Ce
   if (unheard.size === 0) return '';
   const all = [...unheard].sort();
   const taken = all.filter((cellId) => cells.has(cellId));
-  if (taken.length === 0) return `; not on ${clipped(all)}, which the leader does not hear`;
-  return `; the leader does not hear ${clipped(taken)}, but no other cell could take it`;
+  if (taken.length === 0) return `; skipped ${clipped(all)} (not responding to the leader)`;
+  return `; the leader gets no response from ${clipped(taken)}, but no other host was available`;
 }
 
 /** Lines for new refusals, one for each LRP and message. */
@@ -251,10 +251,10 @@ export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): Clus
     const nearest =
       refusal.nearest === undefined
         ? ''
-        : `; nearest is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
+        : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
     // Only an operator can end the wait for a home, so the line says how.
     const ways = refusal.cause?.code === 'volume-home' && nearest === '' ? `; ${refusal.change}` : '';
-    const text = `cannot be placed: ${refusal.message}${nearest}${ways}`;
+    const text = `cannot be scheduled: ${refusal.message}${nearest}${ways}`;
     const { guid, index } = work;
     return [{ type: 'instance.unplaced', guid, index, text, cellId: undefined, cause: refusal.cause }];
   });
@@ -265,7 +265,7 @@ export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): Clus
 export function rejectedEvents(unplaced: readonly Unplaced[], now: Millis): ClusterEvent[] {
   const lines = unplaced.flatMap(({ work, refusal }): Line[] => {
     if (work.kind !== 'task') return [];
-    const text = `cannot be placed: ${refusal.message}`;
+    const text = `cannot be scheduled: ${refusal.message}`;
     const { guid } = work;
     return [{ type: 'task.rejected', guid, index: undefined, text, cellId: undefined, cause: refusal.cause }];
   });

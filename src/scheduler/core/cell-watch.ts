@@ -51,11 +51,11 @@ export function cellEvents(known: KnownCells, state: ClusterState, now: Millis):
     const isUnheard = state.roster?.value.cells[cellId]?.awaitedSince !== undefined;
     const isDrained = state.cellSpecs.get(cellId)?.value.drain !== undefined && instances + tasks === 0;
     const what = isDrained
-      ? 'it was drained and is off'
+      ? 'it went offline after being drained'
       : isUnheard
         ? 'it has not connected since the restore or recovery'
-        : 'it stopped answering';
-    const message = `${what}; it held ${plural(instances, 'instance')} and ${plural(tasks, 'task')}`;
+        : 'it stopped responding';
+    const message = `${what}; it was running ${plural(instances, 'instance')} and ${plural(tasks, 'task')}`;
     events.push(event('cell.lost', now, cellId, message, cellId));
   }
   for (const [cellId, { value }] of state.cells) {
@@ -78,8 +78,8 @@ function changeText(before: CellPresence | undefined, after: CellPresence): stri
   const changes: string[] = [];
   if (before.bootId !== after.bootId) changes.push('its agent restarted');
   if (before.engine.ok && !after.engine.ok) {
-    changes.push(`${after.engine.name} does not answer: ${after.engine.reason ?? 'no reason is known'}`);
+    changes.push(`${after.engine.name} is not responding: ${after.engine.reason ?? 'reason unknown'}`);
   }
-  if (!before.engine.ok && after.engine.ok) changes.push(`${after.engine.name} answers again`);
+  if (!before.engine.ok && after.engine.ok) changes.push(`${after.engine.name} is responding again`);
   return changes.length === 0 ? undefined : changes.join('; ');
 }

@@ -139,7 +139,7 @@ const handlers: Handlers = {
   }),
   finishDrain({ spec }, { now }) {
     const { drain } = spec.value;
-    if (drain === undefined) throw new SkepError('Internal', `cell ${spec.value.cellId} is not drained`);
+    if (drain === undefined) throw new SkepError('Internal', `host ${spec.value.cellId} is not drained`);
     const value = encode('cellSpec', { ...spec.value, drain: { ...drain, doneAt: now } });
     return { compare: [asRead(spec)], puts: [{ key: spec.key, value }] };
   },
@@ -259,6 +259,7 @@ function remove(record: Versioned<unknown>): Mutation {
 function next(move: ActualMove): ActualLrp;
 function next(move: TaskMove): Task;
 function next(move: ActualMove | TaskMove): ActualLrp | Task {
-  if (!move.ok) throw new SkepError('Internal', `the brain decided an illegal move: ${move.refusal}`);
+  if (!move.ok)
+    throw new SkepError('Internal', `the scheduler attempted an invalid state transition: ${move.refusal}`);
   return move.next;
 }

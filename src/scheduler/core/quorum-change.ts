@@ -41,17 +41,17 @@ const done = (outcome: string): ChangeMove => ({ do: 'end', isDone: true, outcom
 function addMove({ change, members, hosts, now }: ChangeInput): ChangeMove {
   const { server } = change;
   const member = members.find((one) => one.server === server);
-  if (member !== undefined && !member.isLearner && member.isReachable) return done('it votes');
+  if (member !== undefined && !member.isLearner && member.isReachable) return done('it is a voting member');
   const host = hosts.find(({ name }) => name === server);
   if (now - change.at >= defaults.serverChangeDeadlineMs) {
     if (member?.isLearner === true) return { do: 'remove' };
-    if (member !== undefined) return done('it votes, but does not answer');
-    return failed(host === undefined ? 'the host is not there' : 'the host did not join in time');
+    if (member !== undefined) return done('it is a voting member, but is not responding');
+    return failed(host === undefined ? 'the host is offline' : 'the host did not join in time');
   }
-  if (member?.isLearner === true) return { do: 'wait', why: 'it catches up' };
-  if (host === undefined) return { do: 'wait', why: 'the host is not there' };
+  if (member?.isLearner === true) return { do: 'wait', why: 'it is catching up' };
+  if (host === undefined) return { do: 'wait', why: 'the host is offline' };
   if (!host.canServe) return failed('the host can no longer be a server');
-  return host.serves ? { do: 'wait', why: 'it starts' } : { do: 'order' };
+  return host.serves ? { do: 'wait', why: 'it is starting' } : { do: 'order' };
 }
 
 function removeMove({ change, members, now }: ChangeInput): ChangeMove {
@@ -62,7 +62,7 @@ function removeMove({ change, members, now }: ChangeInput): ChangeMove {
   if (member.isLearner) return { do: 'remove' };
   const voters = members.filter(({ isLearner }) => !isLearner);
   const { isSafe, left, reachable, needed } = withoutVoter(voters, server);
-  const why = `${reachable} of the ${left} other servers answer, but ${needed} must`;
+  const why = `${reachable} of the ${left} other servers are responding, but ${needed} are required`;
   if (!isSafe && now - change.at >= defaults.serverChangeDeadlineMs) return failed(why);
   if (member.leads)
     return handOverMove(
@@ -84,7 +84,7 @@ function handOverMove(others: readonly MemberView[], now: Millis): ChangeMove {
   const seen = others.find(({ isReachable }) => isReachable);
   const heir = seen ?? others[Math.floor(now / heirTurnMs) % others.length];
   return heir === undefined
-    ? { do: 'wait', why: 'nobody else can lead' }
+    ? { do: 'wait', why: 'no other server can become the leader' }
     : { do: 'handOver', to: heir.server };
 }
 

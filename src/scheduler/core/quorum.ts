@@ -127,8 +127,8 @@ function aboutLearner(
     return { text: `${server} is joining` };
   return {
     at: since + serverReplaceAfterMs,
-    text: `${server} stopped answering while it joined, and will be removed`,
-    change: { kind: 'remove', server, reason: 'it stopped answering while it joined' },
+    text: `${server} stopped responding while joining, and will be removed`,
+    change: { kind: 'remove', server, reason: 'it stopped responding while joining' },
   };
 }
 
@@ -155,16 +155,16 @@ function aboutLost(
   const at = since + serverReplaceAfterMs;
   const minutes = formatMinutes(serverReplaceAfterMs);
   if (voters.length > wantedServers) {
-    const reason = `silent for ${minutes}, and ${wantedServers} servers are enough`;
+    const reason = `unresponsive for ${minutes}, and ${wantedServers} servers are enough`;
     return {
       at,
-      text: `${server} is silent and will be removed`,
+      text: `${server} is unresponsive and will be removed`,
       change: { kind: 'remove', server, reason },
     };
   }
   const [heir] = candidates(input);
-  if (heir === undefined) return { text: `${server} is silent, and no other host can become a server` };
-  const reason = `silent for ${minutes}; ${heir.name} replaces it`;
+  if (heir === undefined) return { text: `${server} is unresponsive, and no other host can become a server` };
+  const reason = `unresponsive for ${minutes}; ${heir.name} replaces it`;
   return { at, text: `${heir.name} replaces ${server}`, change: { kind: 'remove', server, reason } };
 }
 
@@ -176,7 +176,7 @@ function aboutGrowth(voters: readonly MemberView[], input: QuorumInput): Step | 
   const [first, second] = found;
   if (awaited !== undefined && found.length < missing) {
     return {
-      text: `${voters.length} of ${wantedServers} servers: waiting for ${awaited.servers.join(' and ')} to join again`,
+      text: `${voters.length} of ${wantedServers} servers: waiting for ${awaited.servers.join(' and ')} to rejoin`,
     };
   }
   if (first === undefined || found.length < missing) {
@@ -192,7 +192,7 @@ function aboutGrowth(voters: readonly MemberView[], input: QuorumInput): Step | 
     text:
       awaited === undefined
         ? becomes
-        : `waiting for ${awaited.servers.join(' and ')} to join again; otherwise ${becomes}`,
+        : `waiting for ${awaited.servers.join(' and ')} to rejoin; otherwise ${becomes}`,
     change: {
       kind: 'add',
       server: first.name,

@@ -10,12 +10,12 @@ export function recoveryWait(state: ClusterState, instance: ActualLrp | undefine
   if (awaitsHosts(state))
     return {
       cause: { code: 'recovery' },
-      change: 'wait. If skep host add --restore has ended, type it again',
+      change: 'wait for the restore. If skep host add --restore has exited, run it again',
     };
   const service = instance && awaitedService(state, instance);
   if (instance === undefined || service === undefined) return undefined;
   return {
     cause: { code: 'recovery', wanted: [service] },
-    change: `see why it does not run: skep why ${service}. To start without it: skep stop ${instanceName(instance.guid, instance.index)}`,
+    change: `see why it is not running: skep why ${service}. To start without it: skep stop ${instanceName(instance.guid, instance.index)}`,
   };
 }

@@ -133,7 +133,7 @@ export function stormEvents(before: Roster | undefined, after: Roster, now: Mill
     known.delete(storm.zone);
   }
   for (const { zone } of known.values()) {
-    const text = `the storm in zone ${zone} is over: Skep replaces what is still lost`;
+    const text = `the mass host failure in zone ${zone} is over: replacing the instances that are still lost`;
     events.push(event('brain.storm', now, zone, text));
   }
   return events;
@@ -141,7 +141,7 @@ export function stormEvents(before: Roster | undefined, after: Roster, now: Mill
 
 function stormText({ zone, lost, ofCells }: Storm): string {
   return (
-    `${lost.length} of ${ofCells} cells of zone ${zone} were lost at once. Skep waits for them and replaces ` +
-    'their instances only when an operator confirms the loss (skep brain confirm-loss)'
+    `${lost.length} of ${ofCells} hosts in zone ${zone} were lost at once. Skep is waiting for them, and will replace ` +
+    'their instances only after you confirm the loss (skep brain confirm-loss)'
   );
 }

@@ -136,9 +136,9 @@ export async function storeSecret(
 const setMeanwhile = (id: SecretId): SkepError =>
   new SkepError(
     'ResourceConflict',
-    `somebody else has just changed ${secretText(id)}: your value was not stored`,
+    `${secretText(id)} was just changed by someone else, so your value was not saved`,
     {
-      hint: `to see who: skep ${id.kind} history ${id.name}`,
+      hint: `see who changed it: skep ${id.kind} history ${id.name}`,
     },
   );
 
@@ -154,7 +154,7 @@ async function givenValue(
   }
   const value = Buffer.from(base64, 'base64');
   if (value.length <= secretMaxBytes) return value;
-  const message = `${secretText(id)} has ${value.length} bytes, and the limit is ${secretMaxBytes}`;
+  const message = `${secretText(id)} is ${value.length} bytes, which exceeds the limit of ${secretMaxBytes}`;
   throw new SkepError('TooLarge', message, { field: 'base64' });
 }
 

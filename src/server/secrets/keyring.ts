@@ -21,7 +21,7 @@ export async function refuseLastHolder(
     hasNewestKey(ring, value.recipient),
   );
   if (holders.length !== 1 || holders[0]?.value.server !== server) return;
-  throw new SkepError('InsufficientResources', `only ${server} has the key of the secrets`, {
-    hint: '`skep doctor` says why the others lack it. With --anyway the secrets are lost',
+  throw new SkepError('InsufficientResources', `only ${server} has the encryption key for secrets`, {
+    hint: 'run `skep doctor` to see why the other servers do not have it. With --anyway, the secrets are lost',
   });
 }

@@ -53,7 +53,7 @@ export async function redefineEnded(
       const desired = livingLrp(state, guid, record);
       const instances = others.flatMap((one) => decodeRecord('actual', one) ?? []);
       if (openRollout(decodeRecord('rollout', rollout)) !== undefined || !instances.every(hasEnded))
-        throw new SkepError('ResourceConflict', `${guid} has just begun to run again`);
+        throw new SkepError('ResourceConflict', `${guid} has just started another run`);
       const at = context.clock.now();
       const { next } = requestedUpdate(state, desired, undefined, request, at);
       const made = newDefinition(
@@ -62,7 +62,7 @@ export async function redefineEnded(
         { at, by: call.actor, message: request.message },
         desired.generation,
       );
-      const message = `definition ${next.generation} counts from its next run on (${request.message})`;
+      const message = `definition ${next.generation} applies from the next run (${request.message})`;
       const puts = [
         ...firstDefinition(state, desired),
         made.put,

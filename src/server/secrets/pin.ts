@@ -19,14 +19,14 @@ import type { ClusterState } from '../../store/core/state.ts';
 
 export function noSuchSecret(state: ClusterState, { kind, name }: SecretId): SkepError {
   const names = [...state.secrets.values()].flatMap(({ value }) => (value.kind === kind ? [value.name] : []));
-  return new SkepError('ResourceNotFound', `there is no ${kind} "${name}"`, {
+  return new SkepError('ResourceNotFound', `${kind} "${name}" not found`, {
     hint: didYouMean(name, names) ?? `to create it: skep ${kind} set ${name} < FILE`,
   });
 }
 
 export const noSuchVersion = (id: SecretId, version: number): SkepError =>
   new SkepError('ResourceNotFound', `${secretText(id)} has no version ${version}`, {
-    hint: `to see which versions are kept: skep ${id.kind} history ${id.name}`,
+    hint: `list the available versions: skep ${id.kind} history ${id.name}`,
   });
 
 interface Work extends SecretUser {
@@ -63,9 +63,9 @@ function refuseClash(work: Work): void {
     const place = placeOf(use);
     const other = taken.get(place);
     if (other !== undefined) {
-      throw new SkepError('InvalidRequest', `${other} and ${secretText(use)} would both be ${place}`, {
+      throw new SkepError('InvalidRequest', `${other} and ${secretText(use)} both target ${place}`, {
         field: `${use.kind}s`,
-        hint: 'keep only one of them there. `skep update` removes one with --env-rm, --secret-rm or --file-rm',
+        hint: 'remove one of them with `skep update` and --env-rm, --secret-rm or --file-rm',
       });
     }
     taken.set(place, secretText(use));
@@ -75,6 +75,6 @@ function refuseClash(work: Work): void {
 export function refuseSignals(task: SecretUser): void {
   const use = usesOf(task).find(({ signal }) => signal !== undefined);
   if (use === undefined) return;
-  const message = `a task keeps the version that it began with, so ${secretText(use)} can have no signal`;
-  throw new SkepError('InvalidRequest', message, { field: `${use.kind}s`, hint: 'leave the signal out' });
+  const message = `cannot set a signal for ${secretText(use)}: a task keeps the version it started with`;
+  throw new SkepError('InvalidRequest', message, { field: `${use.kind}s`, hint: 'remove the signal' });
 }

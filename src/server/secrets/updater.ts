@@ -45,7 +45,7 @@ export async function beginDueUpdates(context: ApiContext, call: Call): Promise<
     try {
       await begin(context, lrp, due, { ...call, actor: due[0].versions[0].by });
     } catch (cause) {
-      failure = new SkepError('Unavailable', `the update of ${guid} has not begun: ${messageOf(cause)}`, {
+      failure = new SkepError('Unavailable', `could not start the update of ${guid}: ${messageOf(cause)}`, {
         cause,
       });
     }
@@ -64,7 +64,7 @@ async function begin(
   const way = wayToNewVersion(context.replica.state, lrp);
   if (way === 'later') return;
   if (way === 'skip')
-    return await skip(context, lrp, due, 'an update repeats its instances that have ended', call);
+    return await skip(context, lrp, due, 'an update would rerun its completed instances', call);
   // All become the newest, because a certificate works only together with its key.
   const { secrets = [], files = [], sidecars } = withoutVersions(lrp);
   const body = rolloutRoutes.startUpdate.body.parse({
@@ -84,7 +84,7 @@ async function skip(
   call: Call,
 ): Promise<void> {
   const why = clipReason(reason);
-  const message = `does not get the new version of ${due.map(secretText).join(', ')}: ${why}`;
+  const message = `not updated to the new version of ${due.map(secretText).join(', ')}: ${why}`;
   await write(context, call, due.map(secretKey), (records) => {
     const secrets = records.flatMap((record) => decodeRecord('secret', record) ?? []);
     for (const version of secrets.flatMap(({ versions }) => versions)) {

@@ -17,7 +17,8 @@ import { noSuchSecret, noSuchVersion } from './pin.ts';
 type Store = Pick<ApiContext, 'bbs' | 'vault'>;
 
 function vaultOf({ vault }: Store): Vault {
-  if (vault === undefined) throw new SkepError('Unavailable', 'this server has no key for secrets');
+  if (vault === undefined)
+    throw new SkepError('Unavailable', 'this server does not have the encryption key for secrets');
   return vault;
 }
 
@@ -80,7 +81,7 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
     // No final refusal: the cell may have its assignment from a server whose copy is newer.
     throw new SkepError(
       'Unavailable',
-      `no instance or task of cell ${cellId} names this version of ${secretText(asked)}`,
+      `no instance or task on host ${cellId} uses this version of ${secretText(asked)}`,
     );
   }
   const version = asked.version ?? (await readSecret(context, asked, signal))?.versions[0].number;

@@ -42,7 +42,7 @@ function progressOf(
   if (dueSecrets(state, lrp).includes(secret)) {
     if (rollout !== undefined) return { state: 'queued' };
     const isLater = wayToNewVersion(state, lrp) === 'later';
-    return isLater ? { state: 'queued', why: 'a new version does not repeat it' } : { state: 'due' };
+    return isLater ? { state: 'queued', why: 'a new version does not trigger a rerun' } : { state: 'due' };
   }
   if (rollout !== undefined && versions.includes(newest.number))
     return { state: 'updating', update: rollout.id };
@@ -52,7 +52,7 @@ function progressOf(
   if (tried?.failed !== undefined) return { state: 'behind', why: `its update failed: ${tried.failed.text}` };
   if (tried === undefined && awaitsApply(state, secret, lrp)) return { state: 'queued' };
   const skipped = tried === undefined ? whySkipped(newest, lrp.guid) : undefined;
-  return { state: 'behind', why: skipped ?? 'it runs an earlier definition' };
+  return { state: 'behind', why: skipped ?? 'it is running an earlier definition' };
 }
 
 /** A `skep up` in progress has brought the secret, and has yet to update this LRP. */

@@ -11,7 +11,7 @@ import { refuseListeners } from './listeners.ts';
 import { type Reached, refuseReached } from './service-refusals.ts';
 
 export const noAddresses =
-  'no host has service addresses, so names, exposed ports and published ports do not answer. A host needs Docker and an IPv4 address other than 127.0.0.1. To see what it lacks, run there: skep doctor';
+  'service networking is not available on any host, so service names, exposed ports and published ports do not work. It requires Docker and an IPv4 address other than 127.0.0.1. For details, run on a host: skep doctor';
 
 /**
  * Throws what speaks against them. Hosts are asked about new ports only.
@@ -25,7 +25,7 @@ export async function admitService(
 ): Promise<{ notes?: string[] }> {
   // Diego's clients have long names, and reach such an LRP at the ports of its hosts.
   const isNameless = hasPorts(lrp) && !serviceNames(lrp).some((name) => isInDns(name, lrp));
-  const ofName = isNameless ? [`${lrp.guid} has no name that others can look up: ${dnsLimits}`] : [];
+  const ofName = isNameless ? [`${lrp.guid} has no DNS name: ${dnsLimits}`] : [];
   if ((lrp.service ?? lrp.expose ?? lrp.networks) === undefined && lrp.fixedPorts.length === 0)
     return isNameless ? { notes: ofName } : {};
   const state = await currentState(context, signal);
@@ -70,7 +70,7 @@ export function refuseSwarmPorts(
   return refuseListeners(context, inSwarm, fresh, signal, {
     onlySwarm: true,
     refusal: (port, who) =>
-      new SkepError('ResourceExists', `host port ${port} is taken: ${who} has it`, {
+      new SkepError('ResourceExists', `host port ${port} is already in use by ${who}`, {
         field: 'fixedPorts',
         hint: 'stop that service, or choose another port',
       }),

@@ -46,9 +46,9 @@ const listServices: Handler<'listServices'> = async (context, { query }, call) =
 const traceConnection: Handler<'traceConnection'> = async (context, { query }, call) => {
   const dialled = parseDialled(query.to);
   if (dialled === undefined) {
-    throw new SkepError('InvalidRequest', `"${query.to}" is no name with a port`, {
+    throw new SkepError('InvalidRequest', `invalid address "${query.to}"`, {
       field: 'to',
-      hint: 'write it as a program dials it: db:5432',
+      hint: 'use NAME:PORT, such as db:5432',
     });
   }
   const state = await currentState(context, call.signal);

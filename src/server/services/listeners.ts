@@ -66,7 +66,7 @@ export async function refuseListeners(
   const notes = isIpv4Only ? ipv6Notes(ports, [...withIpv6]) : [];
   if (silent.length === 0) return notes;
   const which = ports.map(({ port }) => port).join(', ');
-  return [...notes, `${namesText(silent)} did not say whether a program there has port ${which}`];
+  return [...notes, `could not check whether port ${which} is in use on ${namesText(silent)}`];
 }
 
 function ipv6Notes(ports: readonly WantedPort[], hosts: readonly CellId[]): string[] {
@@ -87,9 +87,9 @@ function takenError(taken: readonly Listener[], refusal: typeof notPublished): S
 }
 
 function notPublished(port: number, who: string): SkepError {
-  return new SkepError('ResourceExists', `port ${port} cannot be published: ${who} has it`, {
+  return new SkepError('ResourceExists', `cannot publish port ${port}: already in use by ${who}`, {
     field: 'service.publish',
-    hint: 'stop that program, or publish another port',
+    hint: 'stop that process, or publish a different port',
   });
 }
 

@@ -39,7 +39,7 @@ export function serviceLacks(
     0,
   );
   const behind = (dispatcher.cellsBehind?.(revision) ?? []).map((cellId) => ({
-    text: `${cellId}: the rules of its kernel are not up to date. To see why, run there: skep doctor`,
+    text: `${cellId}: firewall rules are out of date. For details, run on that host: skep doctor`,
     isUnderWay: true,
   }));
   return [...outside, ...taken, ...behind];
@@ -55,6 +55,6 @@ export function loopbackProblems({ cells, desired, edge }: ClusterState): FoundP
   const isNeeded =
     edge.routes.size > 0 || [...desired.values()].some(({ value }) => value.service?.publish?.length);
   const { what, remedy } = loopbackText(first.cellId, first.address);
-  const short = 'routes and ports do not answer';
+  const short = 'routes and ports are unreachable';
   return isNeeded ? [problem('network.loopback', { short, text: what, hint: remedy })] : [];
 }

@@ -25,7 +25,7 @@ export type Reached = Pick<
 /** Throws when something speaks against the names or ports of an LRP. */
 export function refuseReached(state: ClusterState, lrp: Reached): void {
   if ((lrp.service ?? lrp.expose) !== undefined)
-    refuseOlderHosts(state, capabilities.definitions, 'names and ports of services');
+    refuseOlderHosts(state, capabilities.definitions, 'service names and ports');
   refuseTwice(lrp);
   refuseContradiction(lrp);
   refuseRoutedPorts(state, lrp);
@@ -87,9 +87,9 @@ const chosenNames = ({ name, aliases = [] }: ServiceSettings = {}): string[] =>
 
 function refuseTwice(lrp: Reached): void {
   const host = repeated(portsOf(lrp).map(({ name }) => name));
-  if (host !== undefined) throw twice(`port ${host} of the hosts`, 'service.publish');
+  if (host !== undefined) throw twice(`host port ${host}`, 'service.publish');
   const exposed = repeated((lrp.expose ?? []).map(({ port, protocol }) => `${port}/${protocol}`));
-  if (exposed !== undefined) throw twice(`the exposed port ${exposed}`, 'expose');
+  if (exposed !== undefined) throw twice(`exposed port ${exposed}`, 'expose');
 }
 
 function refuseContradiction(lrp: Reached): void {
@@ -98,26 +98,26 @@ function refuseContradiction(lrp: Reached): void {
     throw new SkepError('InvalidRequest', message, { field, hint });
   };
   if (service?.dnsrr === true && service.nameInstances !== true)
-    refuse('service.dnsrr', 'dnsrr needs an address for each instance', 'set service.nameInstances, too');
+    refuse('service.dnsrr', 'dnsrr requires an address for each instance', 'also set service.nameInstances');
   if (networkMode === 'none' && (hasPorts(lrp) || lrp.networks !== undefined))
     refuse(
       'networkMode',
-      'a container without a network has no ports and no shared networks',
-      'leave them out',
+      'a container without networking cannot have ports or shared networks',
+      'remove them',
     );
   if (networkMode !== 'host') return;
   if (service?.egress !== undefined)
     refuse(
       'service.egress',
-      'Skep cannot limit where a container on the network of its host connects to',
-      'leave out egress or networkMode',
+      'cannot restrict outbound traffic for a container that uses host networking',
+      'remove either egress or networkMode',
     );
   const moved = fixedPorts.find(({ containerPort, hostPort }) => containerPort !== hostPort);
   if (moved !== undefined)
     refuse(
       'fixedPorts',
-      `on the network of the host, port ${moved.containerPort} cannot become port ${moved.hostPort}`,
-      'let the program listen there',
+      `cannot map port ${moved.containerPort} to ${moved.hostPort} with host networking`,
+      'configure the container to listen on the host port',
     );
 }
 
@@ -125,12 +125,12 @@ const repeated = (names: readonly string[]): string | undefined =>
   names.find((name, place) => names.indexOf(name) !== place);
 
 const twice = (what: string, field: string): SkepError =>
-  new SkepError('InvalidRequest', `${what} is there twice`, { field, hint: 'leave one of them out' });
+  new SkepError('InvalidRequest', `${what} is specified twice`, { field, hint: 'remove the duplicate' });
 
 function refuseReserved(port: number, hostOnly?: boolean): void {
   const why = whyReserved(port, hostOnly);
   if (why === undefined) return;
-  throw new SkepError('InvalidRequest', `port ${port} cannot be published: ${why}`, {
+  throw new SkepError('InvalidRequest', `cannot publish port ${port}: ${why}`, {
     field: 'service.publish',
     hint: `publish a port below ${chosenPorts.from}${isChosen(port) ? '' : ' that is free'}`,
   });
@@ -141,8 +141,8 @@ function refusePorts(lrp: Reached, other: DesiredLrp): void {
   for (const { name, hostPort, isPublished } of portsOf(lrp)) {
     const taken = theirs.find((port) => port.name === name && (port.isPublished || isPublished));
     if (taken === undefined) continue;
-    const how = taken.isPublished ? 'publishes it' : 'has it as a port of its hosts';
-    const message = `port ${hostPort} is taken: ${other.guid} ${how}`;
+    const how = taken.isPublished ? 'publishes it' : 'uses it as a host port';
+    const message = `port ${hostPort} is already in use: ${other.guid} ${how}`;
     const hint = `choose another port, or change ${other.guid} first`;
     throw new SkepError('ResourceExists', message, { field: 'service.publish', hint });
   }
@@ -153,8 +153,8 @@ function refuseNames(lrp: Reached, names: readonly string[], other: DesiredLrp):
   if (applicationZone(lrp.domain) !== applicationZone(other.domain)) return;
   const name = serviceNames(other).find((one) => names.includes(one));
   if (name === undefined) return;
-  const message = `"${name}" is taken: ${other.guid} has this name in the application ${other.domain}`;
-  const hint = 'choose another name, or put the LRP into another application';
+  const message = `the name "${name}" is already in use by ${other.guid} in application ${other.domain}`;
+  const hint = 'choose a different name, or move the service to another application';
   throw new SkepError('ResourceExists', message, { field: 'service.name', hint });
 }
 
@@ -163,7 +163,7 @@ function refuseOutsideDns(lrp: Reached, names: readonly string[]): void {
   if (name === undefined) return;
   throw new SkepError(
     'InvalidRequest',
-    `nobody could look up "${name}" in the application ${lrp.domain}: ${dnsLimits}`,
+    `"${name}" in application ${lrp.domain} is not a valid DNS name: ${dnsLimits}`,
     {
       field: 'service.name',
       hint: 'choose a shorter name for the application or the service',
@@ -177,10 +177,10 @@ function refuseSharedName(lrp: Reached, before: DesiredLrp | undefined, other: D
   if (name === undefined || (before && needsAddress(before) && sharedName(before, other) === name)) return;
   throw new SkepError(
     'ResourceExists',
-    `${name} is taken: ${other.guid} of the application ${other.domain} has it`,
+    `${name} is already in use by ${other.guid} in application ${other.domain}`,
     {
       field: 'service.name',
-      hint: 'choose another name, or put the LRP into another application',
+      hint: 'choose a different name, or move the service to another application',
     },
   );
 }

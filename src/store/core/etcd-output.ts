@@ -34,20 +34,20 @@ interface Known {
 }
 
 const joinAgain =
-  'stop this agent, remove the member with its server name from the cluster, empty the data directory except for volumes/, and join again';
+  'stop this agent, remove this server from the cluster, empty the data directory except for volumes/, and rejoin';
 
 const known: readonly Known[] = [
   {
     pattern: /address already in use/,
     code: 'Unavailable',
-    says: 'a port of etcd is in use',
-    hint: 'stop the process that listens there, or give this agent other etcd ports',
+    says: 'an etcd port is already in use',
+    hint: 'stop the process that is using it, or configure different etcd ports',
   },
   {
     pattern: /cannot assign requested address/,
     code: 'InvalidConfig',
-    says: 'an address that etcd should listen on is not an address of this host',
-    hint: 'correct the addresses in the configuration; `ip address` shows what this host has',
+    says: "etcd's listen address is not assigned to this host",
+    hint: "fix the addresses in the configuration; list this host's addresses with `ip address`",
   },
   {
     pattern: /permission denied/i,
@@ -58,27 +58,27 @@ const known: readonly Known[] = [
   {
     pattern: /read-only file system|input\/output error/i,
     code: 'Unavailable',
-    says: 'the disk of the data directory cannot be written',
-    hint: 'look for disk errors in the kernel log (dmesg | tail); etcd starts again by itself',
+    says: 'the disk of the data directory is not writable',
+    hint: 'check the kernel log for disk errors (dmesg | tail); etcd restarts automatically',
   },
   {
     pattern: /no space left on device|disk quota exceeded/i,
     code: 'Unavailable',
     says: 'the disk of the data directory is full',
-    hint: 'free some space; etcd starts again by itself',
+    hint: 'free up some space; etcd restarts automatically',
   },
   {
     pattern: /permanently removed from the cluster/,
     code: 'InvalidConfig',
     says: 'this server was removed from the cluster',
-    hint: 'to bring it back, empty the data directory and join again; or run it as a cell only (--server=false)',
+    hint: 'to bring it back, empty the data directory and rejoin; or run it without the server role (--server=false)',
     isRemoved: true,
   },
   {
     pattern: /could not retrieve cluster information|cannot fetch cluster info/,
     code: 'Unavailable',
-    says: 'no other server of the cluster answers, and a new member needs one to join',
-    hint: 'check that the other servers run and that no firewall blocks the etcd peer port between them and this host, 7402 unless set otherwise',
+    says: 'cannot join the cluster, because no other server is responding',
+    hint: 'check that the other servers are running, and that no firewall blocks the etcd peer port (7402 by default)',
   },
   {
     pattern:
@@ -91,8 +91,8 @@ const known: readonly Known[] = [
     pattern:
       /crc mismatch|wal: |snap: |freepages|invalid database|page \d+|failed to (?:open|read|recover).*(?:wal|db|snapshot|database)|unexpected fault|segmentation|SIGSEGV|SIGBUS|file not found.*wal|slice bounds out of range/i,
     code: 'Unavailable',
-    says: "etcd's data on this server are damaged",
-    hint: `if other servers run: ${joinAgain}. A single server needs its backup`,
+    says: "etcd's data on this server is corrupt",
+    hint: `if other servers are running, ${joinAgain}. If this is the only server, restore its backup`,
   },
 ];
 
@@ -104,9 +104,9 @@ export function explainExit(logTail: string, exit: EtcdExit): ExitReason {
     : exit.code === undefined
       ? ''
       : `exit ${exit.code}`;
-  const ended = how === '' ? 'etcd ended' : `etcd ended (${how})`;
+  const ended = how === '' ? 'etcd exited' : `etcd exited (${how})`;
   if (complaint === undefined) {
-    return { code: 'Unavailable', message: ended, hint: 'etcd.log in the data directory has the details' };
+    return { code: 'Unavailable', message: ended, hint: 'see etcd.log in the data directory for details' };
   }
   const match = known.find(({ pattern }) => pattern.test(complaint));
   if (match) {
@@ -121,7 +121,7 @@ export function explainExit(logTail: string, exit: EtcdExit): ExitReason {
   return {
     code: 'Unavailable',
     message: `${ended}: ${complaint}`,
-    hint: 'etcd.log in the data directory has the details',
+    hint: 'see etcd.log in the data directory for details',
   };
 }
 

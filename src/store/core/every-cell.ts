@@ -17,9 +17,9 @@ export function movableWork(state: ClusterState, cellId: CellId): number {
 /** Throws `InvalidRequest` when the cells decide how many instances the LRP has. */
 export function refuseScaling({ guid, everyCell }: Pick<DesiredLrp, 'guid' | 'everyCell'>): void {
   if (everyCell !== true) return;
-  const message = `${guid} runs one instance on every cell that fits, so nobody can choose their number`;
+  const message = `${guid} runs one instance on every eligible host, so it cannot be scaled`;
   throw new SkepError('InvalidRequest', message, {
     field: 'instances',
-    hint: `to choose the cells, use placement tags. To choose the number: skep update ${guid} --no-every-cell -n N`,
+    hint: `use placement tags to select the hosts. To set a fixed number: skep update ${guid} --no-every-cell -n N`,
   });
 }

@@ -42,5 +42,5 @@ const presenceOfSlot = { ordinary: 'ORDINARY', suspect: 'SUSPECT', evacuating: '
 
 function differs(field: string, said: Said, wanted: unknown): string | undefined {
   if (said[field] === wanted) return undefined;
-  return `${field}: is ${JSON.stringify(said[field])} under the key of ${JSON.stringify(wanted)}`;
+  return `${field}: is ${JSON.stringify(said[field])}, but the record's key says ${JSON.stringify(wanted)}`;
 }

@@ -33,7 +33,7 @@ export function takenNames({ desired }: Pick<ClusterState, 'desired'>, lrp: Memb
       const other = name !== own && older.find((one) => namesOn(one, networkZone(network)).includes(name));
       return other
         ? [
-            `on the network ${network}, "${name}" points to ${other.guid}, which is older. Other applications reach ${lrp.guid} as ${own}`,
+            `on network ${network}, "${name}" already resolves to ${other.guid}. Other applications can reach ${lrp.guid} as ${own}`,
           ]
         : [];
     }),

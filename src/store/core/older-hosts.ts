@@ -18,7 +18,7 @@ export function olderHost(state: ClusterState, capability: Capability): string |
   const server = olderServer(state, capability);
   if (server !== undefined) return `server ${server}`;
   for (const { value } of state.cells.values()) {
-    if (!cellKnows(value, capability)) return `cell ${value.cellId}`;
+    if (!cellKnows(value, capability)) return `host ${value.cellId}`;
   }
   return undefined;
 }
@@ -33,7 +33,7 @@ export function refuseOlderHosts(state: ClusterState, capability: Capability, wh
   if (older === undefined) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `${older} runs an older release, which does not know ${what}`,
+    `${older} is running an older release that does not support ${what}`,
     {
       hint: 'upgrade it first: `skep upgrade`',
     },

@@ -15,12 +15,12 @@ import { parseKey } from './keys.ts';
 import type { Kind, RecordOf } from './kinds.ts';
 import { pauseUpdate } from './updates.ts';
 
-const reason = 'the state of the cluster was restored';
+const reason = 'the cluster state was restored';
 
 /** Fails a pending task, because it may have run since the backup. */
 function failUnbegunTask(task: Task, now: Millis): Task {
   if (task.state !== 'PENDING') return task;
-  const failed = failTask(task, `${reason}: it may have run since`, now);
+  const failed = failTask(task, `${reason}: the task may already have run`, now);
   return failed.ok ? failed.next : task;
 }
 
@@ -29,7 +29,7 @@ function endApply(application: Application, now: Millis): Application {
   const { apply, history } = application;
   if (apply.endedAt !== undefined) return application;
 
-  const text = `${reason} before this had ended. Repeat the command if you still want it`;
+  const text = `${reason} before this finished. Run the command again if you still need it`;
   const steps = apply.steps.map(
     (step): Step =>
       step.state === 'waiting' || step.state === 'going' ? { ...step, state: 'failed', text } : step,
@@ -65,7 +65,7 @@ function cancelJob(volume: Volume, now: Millis): Volume {
 
   // A cancellation would let a new volume start empty, so it is held until a person chooses.
   const name = volumeText(volume);
-  const text = `${reason} while it got its data. Choose that data: skep volume use ${name}. Or let it begin empty: skep volume cancel ${name}`;
+  const text = `${reason} while the volume was being populated. Select its data: skep volume use ${name}. Or start empty: skep volume cancel ${name}`;
   return { ...idle, hold: { text, since: now } };
 }
 

@@ -17,17 +17,17 @@ export function waysWithoutHome(
   whenText: (at: number) => string,
 ): Way[] {
   const name = volumeText(volume);
-  const ways: Way[] = [{ text: `bring cell ${volume.home} back` }];
+  const ways: Way[] = [{ text: `bring host ${volume.home} back` }];
   const copy = volume.sets.findLast(({ kind }) => kind === 'standby');
   const holder = copy && state.cells.get(copy.cellId)?.value;
   if (copy && holder && !holder.volumeDisk?.missing?.includes(copy.id))
     ways.push({
-      text: `take over the copy on ${copy.cellId} from ${whenText(copy.at)}`,
+      text: `fail over to the copy on ${copy.cellId} from ${whenText(copy.at)}`,
       command: ['volume', 'takeover', name],
       loses: `the writes since ${whenText(copy.at)}`,
     });
   else if (copy && !holder && copy.cellId !== volume.home)
-    ways.push({ text: `bring cell ${copy.cellId} back, which has a copy from ${whenText(copy.at)}` });
+    ways.push({ text: `bring back host ${copy.cellId}, which has a copy from ${whenText(copy.at)}` });
   const cell = restoringCell(state, volume);
   const last = volume.backup?.last;
   if (cell !== undefined)
@@ -37,7 +37,7 @@ export function waysWithoutHome(
       loses: `the writes since the backup${last === undefined ? '' : ` from ${whenText(last.at)}`}`,
     });
   const command = ['volume', 'rm', '--lost', name];
-  return [...ways, { text: 'give up its data and begin empty', command, loses: 'all its data' }];
+  return [...ways, { text: 'discard its data and start empty', command, loses: 'all its data' }];
 }
 
 /** Undefined: it has no backups, or no cell reaches them. */

@@ -104,9 +104,9 @@ export async function probeDiskWrite(dataDir: string): Promise<SkepError | undef
     if (!isShortage(error)) return undefined;
     return new SkepError(
       'Unavailable',
-      `the disk of etcd's data, ${dataDir}, cannot be written: ${messageOf(error)}`,
+      `cannot write to etcd's data directory ${dataDir}: ${messageOf(error)}`,
       {
-        hint: `free space there or make it writable (df -h ${dataDir}): etcd starts again by itself`,
+        hint: `free up space or make it writable (df -h ${dataDir}); etcd restarts automatically`,
         cause: error,
       },
     );
@@ -128,7 +128,7 @@ export async function prepareDirectory(dataDir: string): Promise<void> {
       `etcd's data directory ${dataDir} cannot be written: ${messageOf(cause)}`,
       {
         field: 'dataDir',
-        hint: 'make it a directory that the user of the agent may write, on a file system that is not read-only',
+        hint: "make sure that it is a directory, writable by the agent's user, on a writable file system",
         cause,
       },
     );

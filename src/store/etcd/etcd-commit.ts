@@ -128,11 +128,14 @@ function outcomeOf(mutation: Mutation, { succeeded, found }: TxnAnswer, revision
 function incomplete({ inner }: TxnAnswer, count: number): SkepError {
   return new SkepError(
     'Internal',
-    `etcd answered ${inner.length} of the ${count} mutations of a transaction`,
+    `etcd returned results for ${inner.length} of the ${count} operations in a transaction`,
   );
 }
 
 function fenced(fence: Fence | undefined): SkepError {
   const { key, revision } = fence ?? { key: '(none)', revision: 0 };
-  return new SkepError('Fenced', `${key} is no longer at revision ${revision}: another server leads now`);
+  return new SkepError(
+    'Fenced',
+    `${key} is no longer at revision ${revision}: another server is now the leader`,
+  );
 }

@@ -144,7 +144,7 @@ export class EtcdConnections {
 
   /** @param endpoints `host:port` of each member, the preferred one first */
   constructor(endpoints: readonly string[], clock: Clock, rng: Rng, access: Access = {}) {
-    if (endpoints.length === 0) throw new SkepError('InvalidConfig', 'no etcd endpoint is given');
+    if (endpoints.length === 0) throw new SkepError('InvalidConfig', 'no etcd endpoint is configured');
     this.#clock = clock;
     this.#rng = rng;
     this.#endpoints = endpoints.map((address) => new Endpoint(address, clock, access));

@@ -10,8 +10,8 @@ interface Row {
   readonly hint?: string;
 }
 
-const noQuorum = 'wait until most servers are back; `skep status` shows which are missing';
-const tooBig = 'make the record smaller: routes, annotation, environment and task results count';
+const noQuorum = 'wait for quorum to be restored; `skep status` shows which servers are down';
+const tooBig = 'reduce the size of its routes, annotation, environment or task result';
 
 /** The first match counts. Sources: etcd's api/v3rpc/rpctypes/error.go, grpc-js. */
 const byText: readonly Row[] = [
@@ -21,7 +21,7 @@ const byText: readonly Row[] = [
     says: /too many requests/,
     kind: 'refused',
     code: 'Unavailable',
-    hint: 'etcd is overloaded: look at its disk',
+    hint: 'etcd is overloaded: check its disk',
   },
   {
     says: /No connection established|name resolution failed/i,
@@ -44,7 +44,7 @@ const byText: readonly Row[] = [
     says: /database space exceeded/,
     kind: 'final',
     code: 'Unavailable',
-    hint: 'the store has used up its quota and refuses changes: remove what is not needed, wait five minutes, then `skep server defrag`',
+    hint: 'etcd has exceeded its storage quota and is rejecting writes: remove what you no longer need, wait five minutes, then run `skep server defrag`',
   },
   { says: /requested lease not found/, kind: 'final', code: 'ResourceNotFound', hint: 'register again' },
 ];
@@ -53,9 +53,9 @@ const byText: readonly Row[] = [
 const byStatus: ReadonlyMap<number, Omit<Row, 'says'>> = new Map([
   [1, { kind: 'lost', code: 'Unavailable', hint: noQuorum }],
   [4, { kind: 'lost', code: 'Unavailable', hint: noQuorum }],
-  [7, { kind: 'final', code: 'Unauthorized', hint: 'this etcd refuses these credentials' }],
+  [7, { kind: 'final', code: 'Unauthorized', hint: 'etcd rejected the credentials' }],
   [14, { kind: 'lost', code: 'Unavailable', hint: noQuorum }],
-  [16, { kind: 'final', code: 'Unauthorized', hint: 'this etcd needs credentials' }],
+  [16, { kind: 'final', code: 'Unauthorized', hint: 'etcd requires credentials' }],
 ]);
 
 /** grpc-js wraps the cause of a failed connection in words about its own state. */
@@ -83,5 +83,5 @@ export function toFailure(error: unknown, what: string): StoreFailure {
 export function lateFailure(what: string, ms: number, kind: 'refused' | 'lost'): StoreFailure {
   // Earlier tries may have used all the time.
   const when = ms > 0 ? `within ${ms} ms` : 'in time';
-  return new StoreFailure(kind, 'Unavailable', `etcd: ${what}: no answer ${when}`, { hint: noQuorum });
+  return new StoreFailure(kind, 'Unavailable', `etcd: ${what}: no response ${when}`, { hint: noQuorum });
 }

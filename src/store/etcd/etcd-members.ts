@@ -122,7 +122,7 @@ class EtcdMembers implements OwnMembers {
   /** Only the leading member can give the leadership away, so that member is asked directly. */
   async handOver(from: string, to: string, { signal }: { readonly signal: AbortSignal }): Promise<void> {
     const [giver, taker] = [await this.#find(from, signal), await this.#find(to, signal)];
-    const what = `cannot hand over the leadership from ${from} to ${to}`;
+    const what = `cannot transfer leadership from ${from} to ${to}`;
     const call = { clock: this.#clock, signal, deadlineMs: defaults.etcdCallMs, what };
     await this.#with(giver, (client) => client.call(maintenance.moveLeader, { id: taker.id }, call));
   }
@@ -130,7 +130,7 @@ class EtcdMembers implements OwnMembers {
   async defragment(server: string, { signal }: { readonly signal: AbortSignal }): Promise<Defragmented> {
     const member = await this.#find(server, signal);
     const others = (await this.list({ signal })).filter(({ id }) => id !== member.id).map(({ id }) => id);
-    const what = `cannot defragment the store of ${server}`;
+    const what = `cannot defragment etcd on ${server}`;
     const call = { clock: this.#clock, signal, deadlineMs: defaults.etcdCallMs, what };
     return await this.#with(member, async (client) => {
       const before = await client.call(maintenance.status, {}, call);
@@ -161,7 +161,9 @@ class EtcdMembers implements OwnMembers {
     const found = members.find((member) => member.server === server || member.peerUrls.includes(server));
     if (found) return found;
     const names = members.map((member) => member.server || 'a learner that has not started').join(', ');
-    throw new SkepError('ResourceNotFound', `there is no server ${server}`, { hint: `there are: ${names}` });
+    throw new SkepError('ResourceNotFound', `server ${server} not found`, {
+      hint: `available servers: ${names}`,
+    });
   }
 
   /** Changes the members. Answers from before the change are no longer used. */
@@ -200,7 +202,7 @@ function refuseAdd(members: readonly Member[], server: string, peerUrl: string):
   if (members.some((member) => member.server === server)) {
     throw new SkepError(
       'ResourceExists',
-      `the cluster already has a server ${server} at another address than ${peerUrl}`,
+      `the cluster already has a server named ${server}, at an address other than ${peerUrl}`,
       {
         hint: 'give the new server another name, or remove the old one first',
       },
@@ -219,9 +221,9 @@ function refuseAdd(members: readonly Member[], server: string, peerUrl: string):
   if (members.length >= defaults.serversMax) {
     throw new SkepError(
       'InvalidRequest',
-      `the cluster has ${members.length} servers, and more are not possible`,
+      `the cluster already has the maximum of ${members.length} servers`,
       {
-        hint: 'join as a cell (--server=false), or remove a server first',
+        hint: 'join without the server role (--server=false), or remove a server first',
       },
     );
   }
@@ -259,7 +261,7 @@ const refusals: readonly Refusal[] = [
     pattern: /can only promote a learner member which is in sync/,
     code: 'Unavailable',
     says: 'it has not caught up with the leader yet',
-    hint: 'try again in a moment; if this persists, look at etcd.log of that server',
+    hint: 'try again in a moment; if this persists, check etcd.log on that server',
   },
   {
     pattern: /unhealthy cluster/,
@@ -270,7 +272,7 @@ const refusals: readonly Refusal[] = [
   {
     pattern: /not enough started members/,
     code: 'ResourceConflict',
-    says: 'it would leave the cluster without a majority of running servers',
+    says: 'the cluster would lose quorum',
     hint: 'start the servers that are down first',
   },
   {

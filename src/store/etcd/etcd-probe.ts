@@ -37,7 +37,7 @@ export async function probeEtcd(options: EtcdProbeOptions): Promise<EtcdMetrics>
       return seconds === undefined ? undefined : seconds * 1_000;
     };
     return {
-      unhealthy: unhealthy || (told === undefined ? 'it gets no answer from a majority of the servers' : ''),
+      unhealthy: unhealthy || (told === undefined ? 'it cannot reach a quorum of servers' : ''),
       version: metricLabel(text, 'etcd_server_version', 'server_version') ?? 'unknown',
       hasLeader: metricValue(text, 'etcd_server_has_leader') === 1,
       dbBytes: metricValue(text, 'etcd_mvcc_db_total_size_in_bytes') ?? 0,

@@ -134,7 +134,7 @@ function pidOf(child: ChildProcess, binary: string): Promise<number> {
           `cannot run etcd (${binary}): ${explainSpawn(cause)}`,
           {
             field: 'etcdBinary',
-            hint: 'install it: apt-get install etcd-server; or name another binary in the configuration',
+            hint: 'install it with apt-get install etcd-server, or configure a different binary',
             cause,
           },
         ),
@@ -144,7 +144,7 @@ function pidOf(child: ChildProcess, binary: string): Promise<number> {
 }
 
 function explainSpawn(error: NodeJS.ErrnoException): string {
-  if (error.code === 'ENOENT') return 'there is no such file';
+  if (error.code === 'ENOENT') return 'no such file';
   if (error.code === 'EACCES') return 'it is not executable';
   return messageOf(error);
 }
@@ -194,8 +194,8 @@ export async function endEtcd(target: EtcdProcess, clock: Clock): Promise<void> 
   if (await endsWithin(target, defaults.etcdStopMs, clock)) return;
   signalEtcd(target, 'SIGKILL');
   if (await endsWithin(target, defaults.etcdStopMs, clock)) return;
-  throw new SkepError('Unavailable', `etcd (pid ${target.pid}) does not end, not even after SIGKILL`, {
-    hint: 'the usual cause is a disk that does not answer: look for disk errors with dmesg',
+  throw new SkepError('Unavailable', `etcd (pid ${target.pid}) did not exit, even after SIGKILL`, {
+    hint: 'this usually means a hung disk: check dmesg for disk errors',
   });
 }
 

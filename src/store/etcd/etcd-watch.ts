@@ -57,7 +57,7 @@ export async function watch(request: WatchRequest): Promise<void> {
       const { heard } = liveness;
       const take = collector(request);
       stream.on('error', (error) => reject(toFailure(error, `watch on ${endpoint.address}`)));
-      stream.on('end', () => reject(broken(endpoint, 'the member ended it')));
+      stream.on('end', () => reject(broken(endpoint, 'closed by the etcd member')));
       stream.on('data', (response) => {
         heard(response.created);
         try {
@@ -99,7 +99,7 @@ function collector(request: WatchRequest): (answer: WatchAnswer) => void {
 }
 
 function cancelled(endpoint: Endpoint, { compactRevision, cancelReason }: WatchAnswer): StoreFailure {
-  if (compactRevision === 0) return broken(endpoint, cancelReason || 'the member cancelled it');
+  if (compactRevision === 0) return broken(endpoint, cancelReason || 'cancelled by the etcd member');
   return new StoreFailure('compacted', 'Unavailable', `etcd: the log was compacted up to ${compactRevision}`);
 }
 

@@ -26,7 +26,7 @@ export async function handOver(options: {
     clock: options.clock,
     signal: new AbortController().signal,
     deadlineMs,
-    what: `handing over Raft's leadership at ${options.clientUrl}`,
+    what: `transferring Raft leadership at ${options.clientUrl}`,
   };
   try {
     const { header, leaderId } = await client.call(maintenance.status, {}, call);

@@ -66,7 +66,7 @@ export class KeepAlives {
       const { questions, lane } = extension;
       if (!questions.delete(question)) return;
       if (lane === undefined && questions.size === 0) this.#queue.delete(leaseId);
-      if (lane !== undefined && suspect) this.#lose(lane, this.#broken('no answer'));
+      if (lane !== undefined && suspect) this.#lose(lane, this.#broken('no response'));
     };
     return { connection, takeBack };
   }
@@ -103,7 +103,7 @@ export class KeepAlives {
     const connection = this.#connect();
     const lane: Lane = { connection, stream: openStream(connection, lease.keepAlive), extension: undefined };
     lane.stream.on('error', (error) => this.#lose(lane, toFailure(error, this.#what())));
-    lane.stream.on('end', () => this.#lose(lane, this.#broken('the member ended it')));
+    lane.stream.on('end', () => this.#lose(lane, this.#broken('closed by the etcd member')));
     lane.stream.on('data', ({ ttlSeconds }) => this.#answer(lane, ttlSeconds > 0));
     this.#lanes.add(lane);
     this.#unproven.add(lane);

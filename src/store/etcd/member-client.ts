@@ -52,7 +52,7 @@ export async function callMember<T>(
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const late = (): SkepError =>
-    new SkepError('Unavailable', `${what}: no answer within ${deadlineMs} ms`, { hint: hints.late });
+    new SkepError('Unavailable', `${what}: no response within ${deadlineMs} ms`, { hint: hints.late });
   try {
     return await withDeadline(clock, deadlineMs, signal, late, run);
   } catch (error) {
@@ -83,8 +83,8 @@ function once<Request, Response>(
 }
 
 const hints = {
-  late: 'etcd answers when a majority of the servers runs: look at `skep status` and etcd.log',
-  failed: 'check that etcd runs there; if not, etcd.log in its data directory says why',
+  late: 'etcd needs a quorum to respond: check `skep status` and etcd.log',
+  failed: 'check that etcd is running there, and see etcd.log in its data directory',
 };
 
 // The status of one member. A call costs a millisecond of CPU time, so a caller may accept an older answer.

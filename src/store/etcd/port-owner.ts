@@ -37,7 +37,7 @@ async function explain(
       `port ${port} on ${address} is in use${owner ? ` by ${owner}` : ''}`,
       {
         field,
-        hint: 'stop that process, or give this agent other etcd ports',
+        hint: 'stop that process, or configure different etcd ports',
         cause,
       },
     );
@@ -45,7 +45,7 @@ async function explain(
   if (cause.code === 'EADDRNOTAVAIL') {
     return new SkepError('Unavailable', `${address} is not an address of this host`, {
       field,
-      hint: '`ip address` shows what this host has',
+      hint: "list this host's addresses with `ip address`",
       cause,
     });
   }

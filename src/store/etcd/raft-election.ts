@@ -141,7 +141,8 @@ async function raftLost(
     try {
       const status = await options.status(signal);
       heard(status);
-      if (!leads(status)) return `the etcd member of this server no longer leads Raft (${whoLeads(status)})`;
+      if (!leads(status))
+        return `this server's etcd member is no longer the Raft leader (${whoLeads(status)})`;
       seenAtMs = clock.monotonic();
     } catch (error) {
       if (signal.aborted) return undefined;
@@ -154,7 +155,7 @@ async function raftLost(
 }
 
 const whoLeads = (status: MemberStatus): string =>
-  status.leaderId === '0' ? 'no member does' : `member ${status.leaderId} does`;
+  status.leaderId === '0' ? 'there is no leader' : `the leader is member ${status.leaderId}`;
 
 const blind = (clock: Clock, seenAtMs: number, error: unknown): string =>
-  `its etcd member has not answered for ${clock.monotonic() - seenAtMs} ms (${messageOf(error)})`;
+  `its etcd member has not responded for ${clock.monotonic() - seenAtMs} ms (${messageOf(error)})`;

@@ -144,7 +144,7 @@ class Supervision implements EtcdSupervisor {
       if (clock.monotonic() >= until) {
         const reason = this.#health.reason;
         throw new SkepError('Unavailable', `etcd is not ready after ${deadlineMs} ms: ${reason}`, {
-          hint: failure?.hint ?? 'start the other servers: etcd serves once a majority of them is up',
+          hint: failure?.hint ?? 'start the other servers: etcd needs a quorum',
           cause: failure,
         });
       }
@@ -157,13 +157,13 @@ class Supervision implements EtcdSupervisor {
     const living = this.#process;
     if (living !== undefined && isAlive(living)) {
       this.#isRestarting = true;
-      this.#health = { state: 'starting', reason: 'etcd is restarting with other CAs' };
+      this.#health = { state: 'starting', reason: 'etcd is restarting with new CAs' };
       await handOver(this.#options);
       await endEtcd(living, this.#options.clock);
       // The last health of the old process must not count for the new one.
       if (this.#process === living) {
         this.#process = undefined;
-        this.#health = { state: 'starting', reason: 'etcd is restarting with other CAs' };
+        this.#health = { state: 'starting', reason: 'etcd is restarting with new CAs' };
       }
     }
     await this.ready(deadlineMs, signal);
@@ -203,7 +203,7 @@ class Supervision implements EtcdSupervisor {
     const wanted = etcdArgs(this.#options);
     const living = await findEtcd(binary, dataDir);
     if (living && this.#options.replacesRunning === true) {
-      log.info('etcd.restarts', { reason: 'the release has another version of it' });
+      log.info('etcd.restarts', { reason: 'this release includes a different etcd version' });
       await handOver(this.#options);
       await endEtcd(living, clock);
     } else if (living) {
@@ -244,13 +244,13 @@ class Supervision implements EtcdSupervisor {
     this.#mustBeginAnew = false;
     log.warn('etcd.begun_anew', {
       movedTo,
-      reason: 'it was killed at its very first start and could never serve; nothing had been acknowledged',
+      reason: 'it was killed during its first start, before it acknowledged any writes',
     });
   }
 
   #took(process: EtcdProcess): EtcdProcess {
     this.#process = process;
-    this.#health = { state: 'starting', reason: 'etcd was started and does not answer yet' };
+    this.#health = { state: 'starting', reason: 'etcd has started but is not responding yet' };
     return process;
   }
 
@@ -264,7 +264,7 @@ class Supervision implements EtcdSupervisor {
       if (this.#signal.aborted || failure === undefined) return;
       if (this.#isRestarting) {
         this.#isRestarting = false;
-        log.info('etcd.restarts', { reason: 'it was asked to' });
+        log.info('etcd.restarts', { reason: 'a restart was requested' });
         process = await this.#tryObtain();
         continue;
       }
@@ -319,7 +319,7 @@ class Supervision implements EtcdSupervisor {
       return (await probeDiskWrite(this.#options.dataDir)) ?? new SkepError(code, message, { hint });
     } catch (error) {
       if (this.#signal.aborted) return undefined;
-      return new SkepError('Internal', `etcd cannot be watched: ${messageOf(error)}`, { cause: error });
+      return new SkepError('Internal', `cannot monitor etcd: ${messageOf(error)}`, { cause: error });
     } finally {
       ended.abort();
       await watching;
@@ -373,10 +373,10 @@ class Supervision implements EtcdSupervisor {
       }
       next =
         leaderId === '0'
-          ? { state: 'starting', reason: 'no leader: fewer than half of the servers can be reached' }
+          ? { state: 'starting', reason: 'no leader: cannot reach a quorum of servers' }
           : { state: 'running', reason: '' };
     } catch (error) {
-      next = { state: 'starting', reason: `etcd runs but does not serve yet: ${messageOf(error)}` };
+      next = { state: 'starting', reason: `etcd is running but not ready yet: ${messageOf(error)}` };
     }
     if (signal.aborted) return;
     if (next.state === 'running') this.#failure = undefined;
@@ -402,5 +402,5 @@ class Supervision implements EtcdSupervisor {
 
 function failureOf(error: unknown): SkepError {
   if (error instanceof SkepError) return error;
-  return new SkepError('Internal', `etcd was not started: ${messageOf(error)}`, { cause: error });
+  return new SkepError('Internal', `failed to start etcd: ${messageOf(error)}`, { cause: error });
 }

@@ -14,12 +14,12 @@ export interface StoredLine {
 const gapTexts = {
   rotated: 'the container engine deleted them before Skep had read them',
   removed: 'the container was removed before Skep had read them',
-  secrets: 'the cell could not get the secrets that it must hide in them',
-  disk: 'the cell could not write them to its disk',
+  secrets: 'the host could not fetch the secrets needed to mask them',
+  disk: 'the host could not write them to disk',
   restart: 'the agent stopped before it had stored them',
-  engine: 'the container engine restarted, and may have lost lines that it had not written yet',
+  engine: 'the container engine restarted and may have lost buffered lines',
   damaged: 'a log file is damaged',
-  deleted: 'the cell deleted them, because they were too old or its logs took too much disk space',
+  deleted: 'the host deleted them to stay within its log retention limits',
 } as const;
 
 export type GapReason = keyof typeof gapTexts;

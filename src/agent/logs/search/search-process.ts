@@ -28,5 +28,5 @@ export const searchInProcess: RunSearch = async (job, options) => {
   });
   if (status === 0) return;
   const why = status < 0 ? 'it was killed, or ran out of memory' : /^\w*Error\b.*/m.exec(stderr)?.[0];
-  throw new SkepError('Internal', `the search on the cell failed: ${why ?? `status ${status}`}`);
+  throw new SkepError('Internal', `the search failed on the host: ${why ?? `status ${status}`}`);
 };

@@ -24,7 +24,7 @@ export const searchLimits = {
   /** A pager that somebody left open must not keep its place. */
   stalledMs: 300_000,
 };
-const unsavedText = 'the cell could not write them to its disk, and then its agent stopped';
+const unsavedText = 'the host could not write them to disk before its agent stopped';
 const beatMs = 2_000;
 /** A line from further in the future shows that the clock was set back. */
 const clockSlackMs = 60_000;
@@ -83,16 +83,16 @@ async function watch(clock: Clock, run: Run, socket: Socket, signal: AbortSignal
   while (await pause(clock, beatMs, signal)) {
     run.ms[run.phase] += beatMs;
     if (run.ms.waiting >= waitMs)
-      throw new SkepError('Busy', `the cell runs ${atOnce} searches already: try again later`);
+      throw new SkepError('Busy', `the host is already running ${atOnce} searches: try again later`);
     if (run.ms.working >= workMs)
       throw new SkepError(
         'Timeout',
-        `the search took over ${workMs / 1_000} s: ask for a shorter period, or a simpler expression`,
+        `the search took over ${workMs / 1_000} s: use a shorter time range or a simpler expression`,
       );
     if (run.ms.stalled >= stalledMs) {
       // Only that ends a send that waits.
-      socket.close(1000, 'nobody reads');
-      throw new SkepError('Timeout', 'nobody reads the answer');
+      socket.close(1000, 'the client stopped reading');
+      throw new SkepError('Timeout', 'the client stopped reading the results');
     }
     if (run.phase !== 'stalled') sendControl(socket, { kind: 'opened' }).catch(() => undefined);
   }
@@ -121,13 +121,13 @@ function isAsked(query: LogSearch, log: StoredLog): boolean {
 /** Logs that were too old have left no trace. */
 function expiredOf({ since, until }: LogSearch, cellId: string, keptMs: number, now: number): MissingLogs[] {
   if ((since ?? until ?? now) >= now - keptMs) return [];
-  const text = `the cell keeps lines for ${plural(Math.round(keptMs / 86_400_000), 'day')}`;
+  const text = `the host keeps logs for ${plural(Math.round(keptMs / 86_400_000), 'day')}`;
   return [{ reason: 'limit', cellId, to: now - keptMs, text }];
 }
 
 function ownerlessOf(query: LogSearch, cellId: string, logs: readonly StoredLog[]): MissingLogs[] {
   const { since = -Infinity, until = Infinity } = query;
-  const text = `a damaged log does not say whose lines it has: skep logs --host ${cellId}`;
+  const text = `cannot tell which container a damaged log belongs to: skep logs --host ${cellId}`;
   return logs
     .filter((log) => !hasOwner(log) && !isAsked(query, log) && log.firstAt <= until && log.lastAt >= since)
     .map(({ firstAt: from, lastAt: to }) => ({ reason: 'damaged', cellId, from, to, text }));
@@ -167,7 +167,7 @@ async function jobOf(
     if (deletedBefore !== undefined) deleted.push({ ...log, lastAt: deletedBefore });
     if (!isPresent && (lastAt < since || firstAt > until)) continue;
     if (lastAt > clock.now() + clockSlackMs && !missing.some(({ reason }) => reason === 'clock'))
-      missing.push({ reason: 'clock', cellId, to: lastAt, text: 'the clock of the host was set back' });
+      missing.push({ reason: 'clock', cellId, to: lastAt, text: "the host's clock was set back" });
     const found = { id: logs.length, kind, guid, index, instanceGuid, cellId, sidecar };
     logs.push({
       key,

@@ -45,16 +45,17 @@ export class ArchiveCheck {
     this.#count(type === 'file' ? size : 0);
     if (type === 'sparse') throw wrong(name, 'is a sparse file: pack it without --sparse');
     if (!['file', 'directory', 'symlink', 'link'].includes(type))
-      throw wrong(name, 'is no file, directory or link');
+      throw wrong(name, 'is not a file, directory or link');
     if (path === '' && type === 'directory') return undefined;
-    if (path === '') throw wrong(name, 'leads outside the directory');
+    if (path === '') throw wrong(name, 'points outside the directory');
     const linked = type === 'link' ? this.#pathOf(target, name) : target;
     // GNU tar stores a file or a link that is named twice as a hard link to itself.
     if (type === 'link' && linked === path && this.#types.has(path)) return undefined;
     if (type === 'link' && this.#types.get(linked) !== 'file')
-      throw wrong(name, 'is a hard link to no file of the archive');
+      throw wrong(name, 'is a hard link to a file that is not in the archive');
     // A symbolic link may lead anywhere, as those of a Python venv do, because nothing is written through it.
-    if (type === 'symlink' && (target === '' || !isUsable(target))) throw wrong(name, 'has no usable target');
+    if (type === 'symlink' && (target === '' || !isUsable(target)))
+      throw wrong(name, 'has an invalid target');
     this.#note(name, path, type === 'link' ? 'file' : type);
     // The user must be able to fill a directory, and no file gets the setuid bit.
     const rights = (mode & 0o777) | (type === 'directory' ? 0o700 : 0);
@@ -62,9 +63,9 @@ export class ArchiveCheck {
   }
 
   #pathOf(text: string, name = text): string {
-    if (!isUsable(text)) throw wrong(name, 'has no usable name');
+    if (!isUsable(text)) throw wrong(name, 'has an invalid name');
     const parts = text.split('/').filter((part) => part !== '' && part !== '.');
-    if (text.startsWith('/') || parts.includes('..')) throw wrong(name, 'leads outside the directory');
+    if (text.startsWith('/') || parts.includes('..')) throw wrong(name, 'points outside the directory');
     return parts.join('/');
   }
 
@@ -81,11 +82,11 @@ export class ArchiveCheck {
     for (const [one, wanted] of [...above, [path, type] as const]) {
       const known = this.#types.get(one);
       if (known !== undefined && (known !== wanted || known === 'symlink'))
-        throw wrong(name, one === path ? 'is there twice' : 'lies below a link or a file');
+        throw wrong(name, one === path ? 'appears twice' : 'is nested under a symlink or a file');
       if (known === undefined) this.#chars += one.length;
       this.#types.set(one, wanted);
     }
     if (this.#types.size > entriesMax || this.#chars > namesMaxChars)
-      throw new StepError('the archive has too many files, or too long names');
+      throw new StepError('the archive has too many files, or their names are too long');
   }
 }

@@ -31,5 +31,5 @@ export class ConnectError extends HttpError {
 /** To a container, an address that its egress rules forbid looks like a server that is down. */
 export const requestFailure = (error: unknown, { egress }: { readonly egress?: unknown }): string =>
   error instanceof ConnectError && egress !== undefined
-    ? `${error.message} (its egress rules may forbid that)`
+    ? `${error.message} (its egress rules may be blocking the connection)`
     : messageOf(error);

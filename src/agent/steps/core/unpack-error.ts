@@ -8,7 +8,7 @@ export function withRemedy(error: unknown, to: string, stranger: string | undefi
     return new StepError(`${to} is read-only: mount a tmpfs or a volume there, such as --tmpfs ${to}:exec`);
   if (stranger !== undefined && error.message.includes('Permission denied'))
     return new StepError(
-      `user ${stranger} may not write to ${to}: unpack into a new directory outside of mounts, or give the step another user`,
+      `user ${stranger} cannot write to ${to}: unpack into a new directory outside any mount, or run the step as another user`,
     );
   return error;
 }

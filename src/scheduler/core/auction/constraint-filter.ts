@@ -10,7 +10,7 @@ const textOf = ({ attribute, isEqual, value }: Constraint): string =>
   `${attribute} ${isEqual ? '==' : '!='} ${value}`;
 
 function factOf(cell: AuctionCell, { attribute }: Constraint): string {
-  if (attribute === 'node.role') return cell.isServer === true ? 'it is a server' : 'it is no server';
+  if (attribute === 'node.role') return cell.isServer === true ? 'it is a server' : 'it is not a server';
   const value = valueOn(cell, attribute);
   return value === undefined ? 'it has no such label' : `it has ${value}`;
 }
@@ -19,12 +19,12 @@ function changeOf({ cellId }: AuctionCell, one: Constraint, { rules }: Work): st
   // Nobody can add a second cell of that name.
   if (one.isEqual && ['node.id', 'node.hostname'].includes(one.attribute)) {
     const copy = rules.sticky ? `stop it, copy its data from ${one.value} to ${cellId}, and ` : '';
-    return `${copy}name ${cellId} in the constraint ${textOf(one)}`;
+    return `${copy}use ${cellId} in the constraint ${textOf(one)}`;
   }
   const label = labelOf(one.attribute);
-  if (label === undefined) return `add a cell with ${textOf(one)}`;
+  if (label === undefined) return `add a host with ${textOf(one)}`;
   const how = one.isEqual ? `${label}=${one.value}` : `--rm ${label}`;
-  return `change the labels of a cell, such as: skep host label ${cellId} ${how}`;
+  return `change a host's labels, for example: skep host label ${cellId} ${how}`;
 }
 
 export const constraints: Filter = {

@@ -186,7 +186,7 @@ export function refusedFor(
 
 function lacksText({ seat, obstacles }: Near, work: Work): string {
   const lacks = obstacles.failed.map((filter) => filter.lack(seat, work).lacks);
-  const starts = obstacles.startsTooMany ? ['a free start: it starts as many containers as it may'] : [];
+  const starts = obstacles.startsTooMany ? ['a free start slot (too many containers are starting)'] : [];
   return [...lacks, ...obstacles.shortage.map(amountText), ...starts].join(', ');
 }
 
@@ -204,21 +204,21 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
   if (beyond.length > 0) {
     // The work is larger than the whole cell, so freeing room there cannot help.
     const all = beyond.map(([name]) => amountText([name, seat.cell.capacity[name]])).join(', ');
-    const change = `ask for less (${seat.cell.cellId} has ${all} in all), or add a larger cell`;
+    const change = `request less (${seat.cell.cellId} has ${all} in total), or add a larger host`;
     return [...parts, change].join('; and ') + swarmText(seat.cell, shortage);
   }
   const amounts = shortage.map(amountText).join(', ');
   const canAskLess = shortage.length > 0 && shortage.every(([name]) => name !== 'containers');
   if (amounts !== '') {
-    parts.push(`free ${amounts} on ${seat.cell.cellId}${canAskLess ? ', or ask for that much less' : ''}`);
+    parts.push(`free ${amounts} on ${seat.cell.cellId}${canAskLess ? ', or request that much less' : ''}`);
   }
-  if (parts.length === 0 && startsTooMany) parts.push('wait until others have started');
+  if (parts.length === 0 && startsTooMany) parts.push('wait for other containers to finish starting');
   return parts.join('; and ') + swarmText(seat.cell, shortage);
 }
 
 function swarmText({ cellId, swarmMb }: AuctionCell, shortage: Shortage): string {
   if (!swarmMb || !shortage.some(([name]) => name === 'memoryMb')) return '';
-  return `. Swarm's containers take ${amountText(['memoryMb', swarmMb])} on ${cellId}`;
+  return `. Swarm's containers use ${amountText(['memoryMb', swarmMb])} on ${cellId}`;
 }
 
 /** A cell that could take the work if an operator undid a cordon or a drain. */
@@ -235,7 +235,7 @@ function undoable(cells: readonly AuctionCell[], work: Work): AuctionCell | unde
 
 /** To undo a cordon or a drain is the smallest change. Otherwise it is what the nearest cell needs. */
 function changeOf(near: { readonly text: string } | undefined, cell: AuctionCell | undefined): string {
-  if (cell !== undefined) return `${cell.cellId} has room for it but is ${cell.unusable}: ${cell.undo}`;
+  if (cell !== undefined) return `${cell.cellId} has enough capacity but is ${cell.unusable}: ${cell.undo}`;
   return near?.text ?? '';
 }
 
@@ -245,11 +245,11 @@ const withChange = (refusal: Refusal, change: string): Refusal =>
 /** Why the home of a sticky instance cannot take it. */
 function homeState(cells: readonly AuctionCell[], work: Work, filters: readonly Filter[]): string {
   const cell = cells.find(({ cellId }) => cellId === homeOf(work));
-  if (cell === undefined) return 'is not present';
-  if (cell.unusable !== undefined) return `takes nothing now: ${cell.unusable}`;
+  if (cell === undefined) return 'is down';
+  if (cell.unusable !== undefined) return `is unschedulable: ${cell.unusable}`;
   const seat = seatOfCell(cell);
   const lacks = filters.filter((f) => !f.passes(seat, work)).map((filter) => filter.lack(seat, work).lacks);
-  return lacks.length === 0 ? 'has no place for it' : `lacks ${lacks.join(', ')}`;
+  return lacks.length === 0 ? 'cannot run it' : `lacks ${lacks.join(', ')}`;
 }
 
 function amountText([name, amount]: readonly [ResourceName, number]): string {
@@ -269,7 +269,7 @@ function explainOwnCell(cells: readonly AuctionCell[], work: Work, cellId: CellI
   const isAway = mine.length === 0;
   return withChange(
     refusal,
-    changeOf(isAway ? { text: `bring cell ${cellId} back` } : undefined, undoable(mine, work)),
+    changeOf(isAway ? { text: `bring host ${cellId} back` } : undefined, undoable(mine, work)),
   );
 }
 
@@ -286,6 +286,6 @@ function explainNoCell(cells: readonly AuctionCell[]): Refusal {
 export function explainStartLimit(cells: readonly AuctionCell[], starting: number): Refusal {
   return {
     ...refusedFor({ code: 'start-limit' }, cells.length, { [startingName]: starting }),
-    change: 'wait until others have started, or raise the limit (maxStarting)',
+    change: 'wait for other containers to finish starting, or raise the limit (maxStarting)',
   };
 }

@@ -24,8 +24,8 @@ const platform: Filter = {
     (rules.arch === undefined || rules.arch === cell.arch),
   cause: ({ rules }) => ({ code: 'platform', wanted: platformOf(rules) }),
   lack: ({ cell }, { rules }) => ({
-    lacks: `${platformOf(rules).join(', ')} (it is os ${cell.os}, arch ${cell.arch})`,
-    change: `add a cell with ${platformOf(rules).join(', ')}`,
+    lacks: `${platformOf(rules).join(', ')} (it has os ${cell.os}, arch ${cell.arch})`,
+    change: `add a host with ${platformOf(rules).join(', ')}`,
   }),
 };
 
@@ -62,11 +62,14 @@ const placementTags: Filter = {
     const name = cell.cellId;
     if (missing.length === 0) {
       const words = listed(unasked);
-      return { lacks: `work without tag ${words}, which it requires`, change: `ask for tag ${words} too` };
+      return {
+        lacks: `support for workloads without tag ${words}`,
+        change: `add tag ${words} to the workload`,
+      };
     }
     return {
       lacks: `tag ${listed(missing)}`,
-      change: `add tag ${listed(missing)} to a cell, such as ${name}`,
+      change: `add tag ${listed(missing)} to a host, such as ${name}`,
     };
   },
 };
@@ -95,8 +98,8 @@ const root: Omit<Filter, 'applies'> = {
   passes: (seat, work) => seat.cell.rootless === undefined || needingRoot(seat, work).length === 0,
   cause: () => ({ code: 'rootless' }),
   lack: (seat, work) => ({
-    lacks: `root, for ${needsText(needingRoot(seat, work))}`,
-    change: `add a cell whose agent is root, or ${withoutText(needingRoot(seat, work))}`,
+    lacks: `root privileges, required for ${needsText(needingRoot(seat, work))}`,
+    change: `add a host whose agent runs as root, or ${withoutText(needingRoot(seat, work))}`,
   }),
 };
 
@@ -129,11 +132,11 @@ const home: Filter = {
   cause: (work, said) => ({ code: homeCode(work), cellId: homeOf(work), said }),
   lack: (_seat, work) => ({
     lacks: {
-      'own-cell': `the place that it belongs to, ${homeOf(work)}`,
+      'own-cell': `the instance's assignment, which is to ${homeOf(work)}`,
       home: `its data, which is on ${homeOf(work)}`,
-      target: `the place that it is being moved to, ${homeOf(work)}`,
+      target: `the reservation for its move, which is on ${homeOf(work)}`,
     }[homeCode(work)],
-    change: `bring cell ${homeOf(work)} back`,
+    change: `bring host ${homeOf(work)} back`,
   }),
 };
 
@@ -147,7 +150,7 @@ const sameCellAs: Filter = {
   }),
   lack: ({ cell }, { rules }) => ({
     lacks: `an instance of "${rules.sameCellAs}"`,
-    change: `run "${rules.sameCellAs}" on a cell such as ${cell.cellId}`,
+    change: `run "${rules.sameCellAs}" on a host such as ${cell.cellId}`,
   }),
 };
 
@@ -160,8 +163,8 @@ const notWith: Filter = {
   passes: (seat, { rules }) => rules.notWith.every((guid) => seat.instancesOf(guid) === 0),
   cause: ({ rules }) => ({ code: 'not-with', wanted: rules.notWith }),
   lack: (seat, work) => ({
-    lacks: `a place without ${listed(neighboursOf(seat, work))}`,
-    change: `add a cell, or move ${listed(neighboursOf(seat, work))} off ${seat.cell.cellId}`,
+    lacks: `the required separation from ${listed(neighboursOf(seat, work))}`,
+    change: `add a host, or move ${listed(neighboursOf(seat, work))} off ${seat.cell.cellId}`,
   }),
 };
 
@@ -172,8 +175,8 @@ export const repelled: Filter = {
   passes: (seat, work) => work.kind === 'task' || !seat.repels(work.guid),
   cause: () => ({ code: 'repelled' }),
   lack: (seat, { guid }) => ({
-    lacks: `a place without those that must not run with "${guid}"`,
-    change: `add a cell, or move what must not run with "${guid}" off ${seat.cell.cellId}`,
+    lacks: `separation from services that must not run with "${guid}"`,
+    change: `add a host, or move the services that must not run with "${guid}" off ${seat.cell.cellId}`,
   }),
 };
 
@@ -184,8 +187,8 @@ const maxPerCell: Filter = {
     seat.instancesOf(guid as ProcessGuid) < (rules.maxPerCell ?? Number.POSITIVE_INFINITY),
   cause: ({ guid, rules }) => ({ code: 'max-per-cell', wanted: [guid], count: rules.maxPerCell }),
   lack: (_seat, { guid, rules }) => ({
-    lacks: `a place with fewer than ${rules.maxPerCell} of "${guid}"`,
-    change: `add a cell, or allow more than ${rules.maxPerCell} per cell`,
+    lacks: `a free slot for "${guid}" (limit: ${rules.maxPerCell} per host)`,
+    change: `add a host, or allow more than ${rules.maxPerCell} per host`,
   }),
 };
 
@@ -199,7 +202,7 @@ const hostPorts: Filter = {
   cause: (work) => ({ code: 'host-ports', wanted: work.kind === 'lrp' ? work.fixedPorts.map(String) : [] }),
   lack: (seat, work) => ({
     lacks: `free host port ${takenPorts(seat, work).join(', ')}`,
-    change: `add a cell, or free host port ${takenPorts(seat, work).join(', ')} on ${seat.cell.cellId}`,
+    change: `add a host, or free host port ${takenPorts(seat, work).join(', ')} on ${seat.cell.cellId}`,
   }),
 };
 

@@ -27,8 +27,8 @@ const serviceAddresses: Filter = {
   passes: ({ cell }) => cell.hasServiceAddresses === true,
   cause: () => ({ code: 'service-addresses' }),
   lack: ({ cell }) => ({
-    lacks: 'service addresses, which egress rules need',
-    change: `give ${cell.cellId} service addresses (skep doctor there says how)`,
+    lacks: 'service networking, which egress rules require',
+    change: `enable service networking on ${cell.cellId} (run skep doctor there for instructions)`,
   }),
 };
 
@@ -39,7 +39,7 @@ const sidecars: Filter = {
   passes: ({ cell }) => cell.runsSidecars === true,
   cause: () => ({ code: 'sidecars' }),
   lack: ({ cell }) => ({
-    lacks: 'a release that knows sidecars',
+    lacks: 'a release that supports sidecars',
     change: `upgrade ${cell.cellId}: skep upgrade`,
   }),
 };
@@ -50,7 +50,7 @@ const steps: Filter = {
   passes: ({ cell }) => cell.runsSteps === true,
   cause: () => ({ code: 'steps' }),
   lack: ({ cell }) => ({
-    lacks: 'a static busybox, or a release that runs steps',
+    lacks: 'a static busybox, or a release that supports steps',
     change: `apt-get install busybox-static on ${cell.cellId}, or upgrade it`,
   }),
 };
@@ -76,7 +76,7 @@ const wantedBy = ({ needs }: Work): string[] => [...(needs?.devices ?? [])].map(
 
 function howToAdd({ cellId, devices }: AuctionCell, [name, count]: readonly [string, number]): string {
   const problem = devices?.find((one) => one.name === name)?.problem;
-  if (problem !== undefined) return `bring the device back on ${cellId}, where ${problem}`;
+  if (problem !== undefined) return `reconnect the device on ${cellId}, where ${problem}`;
   const what = deviceText([name, count]);
   return name === gpu
     ? `install ${what} in ${cellId}`

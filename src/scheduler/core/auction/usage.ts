@@ -151,6 +151,6 @@ function whyUnusable({ engine, troubles }: CellPresence, spec: CellSpec | undefi
     reason === '' ? `by ${by}` : `by ${by}: ${reason}`;
   if (spec?.drain !== undefined) return `drained ${because(spec.drain)}`;
   if (spec?.cordon !== undefined) return `cordoned ${because(spec.cordon)}`;
-  if (!engine.ok) return engine.reason ?? `${engine.name} does not answer`;
+  if (!engine.ok) return engine.reason ?? `${engine.name} is not responding`;
   return noNewContainers(troubles);
 }

@@ -34,13 +34,13 @@ function rulesText(work: LrpWork): string[] {
     ...one('runtime', rules.runtime),
     ...(rules.constraints ?? []),
     ...rules.volumeDrivers.map((driver) => `volume driver ${driver}`),
-    ...(isOnEveryCell === true ? ['one instance on every cell'] : one('sticky, at home on', home)),
-    ...one(`volume ${storage?.home?.volume}, at home on`, storage?.home?.cellId),
+    ...(isOnEveryCell === true ? ['one instance on every host'] : one('sticky, pinned to', home)),
+    ...one(`volume ${storage?.home?.volume}, stored on`, storage?.home?.cellId),
     ...(storage?.drivers ?? []).map((driver) => `volume driver ${driver}`),
     ...one('spread by', rules.spreadBy),
-    ...one('same cell as', rules.sameCellAs),
+    ...one('same host as', rules.sameCellAs),
     ...rules.notWith.map((guid) => `not with ${guid}`),
-    ...one('max per cell', rules.maxPerCell),
+    ...one('max per host', rules.maxPerCell),
     ...fixedPorts.map((port) => `host port ${port}`),
     ...(needs === undefined ? [] : [needs.text]),
     ...(priority === 0 ? [] : [`priority ${priority}`]),
@@ -147,13 +147,13 @@ function lastResortsLast(ranked: readonly RankedCell[], faulty: ReadonlyMap<Cell
 function summarise(hereId: CellId, here: RankedCell | undefined, ranked: readonly RankedCell[]): string {
   const [best, second] = ranked;
   if (here === undefined || best === undefined) {
-    return `cell ${hereId} could not take it again: its rules or the room there have changed since`;
+    return `it could not be scheduled on host ${hereId} again: its constraints or the host's capacity have changed`;
   }
   if (best !== here) {
-    return `cell ${best.cellId} would be better now: ${advantage(best, here)}. Skep leaves it on ${hereId} until something moves it`;
+    return `host ${best.cellId} would be a better choice now: ${advantage(best, here)}. It stays on ${hereId} until it is rescheduled`;
   }
-  if (second === undefined) return `no other cell could take it`;
-  return `${hereId} is still the best place. Compared with ${second.cellId}: ${advantage(here, second)}`;
+  if (second === undefined) return 'no other host can run it';
+  return `${hereId} is still the best host. Compared with ${second.cellId}: ${advantage(here, second)}`;
 }
 
 /** Why the auction prefers one cell to another: the first difference, in the order in which it compares. */
@@ -163,17 +163,17 @@ function advantage(winner: RankedCell, loser: RankedCell): string {
   }
   if (loser.label === '' && winner.label !== '') return 'it has the label that instances are spread by';
   if ((winner.inLabel ?? 0) !== (loser.inLabel ?? 0)) {
-    return `"${winner.label}" has fewer of its instances (${winner.inLabel} against ${loser.inLabel})`;
+    return `"${winner.label}" has fewer instances of the service (${winner.inLabel} vs. ${loser.inLabel})`;
   }
   if (winner.inZone !== loser.inZone) {
-    return `zone ${winner.zone} has fewer of its instances (${winner.inZone} against ${loser.inZone})`;
+    return `zone ${winner.zone} has fewer instances of the service (${winner.inZone} vs. ${loser.inZone})`;
   }
   const [a, b] = [winner.terms, loser.terms];
-  if (a.locality !== b.locality) return 'it runs fewer of its instances';
+  if (a.locality !== b.locality) return 'it runs fewer instances of the service';
   const names = {
-    starting: 'fewer containers start there',
-    fill: 'it is emptier',
-    binPack: 'it comes earlier',
+    starting: 'fewer containers are starting there',
+    fill: 'it has more free capacity',
+    binPack: 'it comes first in bin-packing order',
   };
   const byGain = (['starting', 'fill', 'binPack'] as const).toSorted((x, y) => a[x] - b[x] - (a[y] - b[y]));
   const [most] = byGain;

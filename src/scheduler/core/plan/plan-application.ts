@@ -79,13 +79,13 @@ export function* planApplication(
     stopFirst.push(...played.stopFirst);
     if (played.needsStopFirst)
       warnings.push(
-        `no cell takes the one instance of ${question.next.guid} and its replacement at the same time. With "order: stop-first" in its update_config, the old one makes room`,
+        `no host can run the only instance of ${question.next.guid} alongside its replacement. Set "order: stop-first" in its update_config to stop the old one first`,
       );
     // An update that finds no place returns, and leaves the cells as they were.
     if (played.unplaced.length === 0) for (const [cellId, cell] of played.cells) cells.set(cellId, cell);
   }
   moves.sort((a, b) => a.index - b.index);
-  const summary = `${moves.length} instances would start, and ${unplaced.length} would find no place`;
+  const summary = `${moves.length} instances would start, and ${unplaced.length} could not be scheduled`;
   return { summary, moves, stops, unplaced, stopFirst, warnings, tasks: 0 };
 }
 

@@ -77,7 +77,7 @@ export function scaleSummary(
   const [from, to] = [before === undefined ? 0 : wantedInstances(before), wantedInstances(next)];
   const head =
     next.everyCell === true
-      ? `${next.guid} would have one instance on each of ${plural(to, 'cell')}`
+      ? `${next.guid} would have one instance on each of ${plural(to, 'host')}`
       : `${next.guid} would go from ${from} to ${plural(to, 'instance')}`;
   return [
     head,
@@ -90,7 +90,7 @@ export function scaleSummary(
 }
 
 export function drainSummary(cells: readonly CellId[], played: Played, tasks: number): string {
-  const waits = tasks === 0 ? '' : `; ${plural(tasks, 'task')} would be waited for`;
+  const waits = tasks === 0 ? '' : `; it would wait for ${plural(tasks, 'task')}`;
   return `draining ${cellsText(cells)} ${moveText(played)}${waits}`;
 }
 
@@ -104,17 +104,17 @@ export function loseSummary(loss: {
   readonly isHeld: boolean;
 }): string {
   const { cells, zone, played, tasks, isHeld } = loss;
-  const what = zone === '' ? cellsText(cells) : `zone ${zone} (${plural(cells.length, 'cell')})`;
+  const what = zone === '' ? cellsText(cells) : `zone ${zone} (${plural(cells.length, 'host')})`;
   const fails = tasks === 0 ? '' : `; ${plural(tasks, 'running task')} would fail`;
   const held = isHeld
-    ? '; the storm guard would replace nothing until you confirm the loss (skep brain confirm-loss)'
+    ? '; this counts as a mass host failure, so nothing would be replaced until you confirm the loss (skep brain confirm-loss)'
     : '';
   return `losing ${what} ${moveText(played)}${fails}${held}`;
 }
 
 export function rebalanceSummary(moves: number, before: number, after: number): string {
-  if (moves === 0) return `no move would make the cells more even (unevenness ${before.toFixed(3)})`;
-  return `${plural(moves, 'move')} would lower the unevenness from ${before.toFixed(3)} to ${after.toFixed(3)}`;
+  if (moves === 0) return `no move would improve the balance (imbalance ${before.toFixed(3)})`;
+  return `${plural(moves, 'move')} would reduce the imbalance from ${before.toFixed(3)} to ${after.toFixed(3)}`;
 }
 
 interface PlayedUpdate extends Omit<Played, 'displaced'> {
@@ -135,13 +135,13 @@ export function updateSummary(
   const added = moves.length - outdated;
   if (refused !== undefined) {
     const name = instanceName(refused.guid, refused.index);
-    return `${next.guid} would return to its old definition, because ${name} would find no place (${refused.refusal.message})`;
+    return `${next.guid} would roll back, because ${name} could not be scheduled (${refused.refusal.message})`;
   }
   const more = added > 0 ? `; ${added} more would start` : '';
   if (outdated === 0) return `no instance of ${next.guid} would be replaced${more}`;
   const turns = outdated === 1 ? '' : `, ${Math.min(atOnce, outdated)} at a time`;
   const stops = stopFirst.length === 0 ? '' : `; ${stopFirst.length} would stop before the new one starts`;
-  const waits = canary === undefined ? '' : `; after ${canary} the update would wait for you`;
+  const waits = canary === undefined ? '' : `; after ${canary} the update would wait for your approval`;
   return `${plural(outdated, 'instance')} of ${next.guid} would be replaced${turns}${stops}${more}${waits}`;
 }
 
@@ -150,23 +150,23 @@ function moveText(played: Played): string {
   if (moves.length === 0 && unplaced.length === 0) return 'would move nothing';
   const lost = unplacedText(played);
   if (moves.length === 0) return `would move nothing; ${lost}`;
-  const text = `would move ${plural(moves.length, 'instance')} to ${plural(targets(moves), 'other cell')}`;
+  const text = `would move ${plural(moves.length, 'instance')} to ${plural(targets(moves), 'other host')}`;
   return lost === '' ? `${text}: everything fits` : `${text}; ${lost}`;
 }
 
 function startText(moves: readonly PlannedMove[]): string {
-  return `${moves.length} would start on ${plural(targets(moves), 'cell')}`;
+  return `${moves.length} would start on ${plural(targets(moves), 'host')}`;
 }
 
 const targets = (moves: readonly PlannedMove[]): number => new Set(moves.map(({ to }) => to)).size;
 
 /** What would find no place or would have to stop. Empty: nothing. */
 function unplacedText({ unplaced, displaced }: Played): string {
-  const stops = displaced.length === 0 ? '' : `${displaced.length} of lower priority would stop for them`;
+  const stops = displaced.length === 0 ? '' : `${displaced.length} with lower priority would be preempted`;
   if (unplaced.length === 0) return stops;
   const reasons = [...new Set(unplaced.map(({ refusal }) => refusal.message))].sort();
   const more = reasons.length > 2 ? `; and ${reasons.length - 2} more reasons` : '';
-  const refused = `${unplaced.length} would find no place (${reasons.slice(0, 2).join('; ')}${more})`;
+  const refused = `${unplaced.length} could not be scheduled (${reasons.slice(0, 2).join('; ')}${more})`;
   return stops === '' ? refused : `${refused}; ${stops}`;
 }
 

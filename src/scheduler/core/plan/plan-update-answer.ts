@@ -48,7 +48,7 @@ function laterWarnings(state: ClusterState, next: DesiredLrp): string[] {
   const later = [...wantedIndexes(next)].filter((index) => !takesPart(state, next, index));
   return later.slice(0, namedMax).map((index) => {
     const cellId = cellOfIndex(next, index);
-    return `${cellId} takes nothing new now: its instance gets the new definition when it does again`;
+    return `${cellId} is unschedulable: its instance will be updated when the host is available again`;
   });
 }
 
@@ -56,18 +56,18 @@ function roomWarnings({ next }: UpdateQuestion, played: PlayedUpdate): string[] 
   const { needsStopFirst, beforeRefusal, stopFirst, homeless } = played;
   const warnings = homeless.slice(0, namedMax).map(({ guid, index, refusal }) => {
     const name = instanceName(guid, index);
-    return `${name} has no place now, and would have none afterwards: ${refusal.message}`;
+    return `${name} cannot be scheduled, before or after the update: ${refusal.message}`;
   });
   if (needsStopFirst) {
     warnings.push(
-      `${next.guid} has one instance, and no cell takes it and its replacement at the same time. With --stop-first the old one stops first, and nothing serves until the new one is ready`,
+      `no host can run the only instance of ${next.guid} alongside its replacement. Use --stop-first to stop the old one first, which causes downtime until the new one is ready`,
     );
   }
   if (stopFirst.length > 0 && next.instances === 1) {
-    warnings.push(`nothing of ${next.guid} serves between the stop of its one instance and the new start`);
+    warnings.push(`${next.guid} has only one instance, so it will be down until the new one starts`);
   }
   if (beforeRefusal !== undefined) {
-    warnings.push(`the command before the update finds no place: ${beforeRefusal.message}`);
+    warnings.push(`the pre-update command cannot be scheduled: ${beforeRefusal.message}`);
   }
   return warnings;
 }
@@ -84,12 +84,13 @@ function* limitWarnings(state: ClusterState, { next }: UpdateQuestion): Generato
   if (auction(cells, work, options).placements.length > 0) return [];
   const cell = cells.find(({ cellId }) => cellId === able.placements[0]?.cellId);
   const undo = cell?.undo === undefined ? '' : `: ${cell.undo}`;
-  return [`${cell?.cellId} could run it, but takes nothing new now (${cell?.unusable})${undo}`];
+  return [`${cell?.cellId} could run it, but is unschedulable (${cell?.unusable})${undo}`];
 }
 
 const neverText = ({ message, nearest }: Refusal): string => {
-  const lacks = nearest === undefined ? '' : `; nearest is ${nearest.cellId}, which lacks ${nearest.lacks}`;
-  return `no cell could run it, even without its other work: ${message}${lacks}`;
+  const lacks =
+    nearest === undefined ? '' : `; the closest match is ${nearest.cellId}, which lacks ${nearest.lacks}`;
+  return `no host could run it, even when empty: ${message}${lacks}`;
 };
 
 /** Its neighbours stay known, because rules may name them. */

@@ -23,11 +23,13 @@ export function* survivalOf(
   const before = servingPlaces(state, question);
   if (before.size === 0) return undefined;
   const hasHome = lrpToPlace(state, question.next, 0).storage?.volumes[0] !== undefined;
-  const until = hasHome ? 'until the cell is back, or a copy takes over' : 'until it runs elsewhere';
+  const until = hasHome
+    ? 'until the host is back or you fail over to a standby copy'
+    : 'until it restarts elsewhere';
   if (before.size === 1) {
     return {
       cell: false,
-      text: `one instance of ${guid} serves: if its cell is lost meanwhile, nothing does ${until}`,
+      text: `${guid} has one running instance: if its host fails during the update, it will be down ${until}`,
     };
   }
   const after = new Map([...before, ...played.moves.map(({ index, to }) => [index, to] as const)]);
@@ -35,17 +37,17 @@ export function* survivalOf(
   const { cellId, others } = worst as Fullest;
   const left = others - Math.min(question.atOnce, played.stopFirst.length);
   if (left < 1) {
-    const text = `if ${cellId} is lost meanwhile, nothing of ${guid} may serve ${until}`;
+    const text = `if ${cellId} fails during the update, ${guid} may be down ${until}`;
     return { cell: false, text };
   }
   const unplaced = yield* unplacedWithout(state, question, { lost: fullestOf(after).cellId, after, played });
   if (unplaced > 0) {
-    const text = `if ${fullestOf(after).cellId} is lost meanwhile, ${guid} keeps running, but ${unplaced} of its instances find no other place`;
+    const text = `if ${fullestOf(after).cellId} fails during the update, ${guid} keeps running, but ${unplaced} of its instances cannot be rescheduled`;
     return { cell: false, text };
   }
   return {
     cell: true,
-    text: `any one cell may be lost meanwhile: at least ${left} of ${before.size} instances of ${guid} keep running`,
+    text: `if any one host fails during the update, at least ${left} of ${before.size} instances of ${guid} keep running`,
   };
 }
 

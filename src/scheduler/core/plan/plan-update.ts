@@ -182,10 +182,10 @@ function whyFirst({ state, question: { next } }: Play, old: ActualLrp) {
   if (writesData(next) || writesData(lrpOf(state, old))) return writes;
   return isSticky(state, next, old) ? sticky : ordered;
 }
-const ordered = { code: 'order', reason: 'the update policy says stop-first' };
+const ordered = { code: 'order', reason: 'the update order is stop-first' };
 const writes = { code: 'mounts', reason: 'two instances must not write to the same data' };
-const sticky = { code: 'sticky', reason: 'its data is on this cell' };
-const isBound = { code: 'every-cell', reason: 'each cell has one instance' };
+const sticky = { code: 'sticky', reason: 'its data is on this host' };
+const isBound = { code: 'every-cell', reason: 'it runs one instance per host' };
 
 /**
  * The old instances leave before their replacements have a place.
@@ -210,10 +210,10 @@ function* placeInstead(play: Play, waiting: readonly Waiting[], isStuck: boolean
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  'no-room': 'no cell has room for both',
-  'host-ports': 'no other cell has its host port free',
-  'devices-in-use': 'no cell has devices for both',
-  'max-per-cell': 'every other cell runs as many instances as one cell may',
+  'no-room': 'no host has capacity for both',
+  'host-ports': 'its host port is not free on any other host',
+  'devices-in-use': 'no host has enough devices for both',
+  'max-per-cell': 'every other host is at the per-host instance limit',
 };
 
 function reasonOf({ message, cause }: Refusal): Pick<StopFirst, 'code' | 'reason'> {

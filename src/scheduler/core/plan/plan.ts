@@ -104,8 +104,12 @@ function* planScale(world: World, guid: ProcessGuid, instances: number): Generat
   const { state } = world;
   const desired = state.desired.get(guid)?.value;
   if (desired === undefined || desired.removedAt !== undefined) {
-    const message = desired === undefined ? `there is no LRP "${guid}"` : `LRP "${guid}" is being removed`;
-    throw new SkepError('ResourceNotFound', message, { field: 'guid', hint: '`skep ps` lists the LRPs' });
+    const message =
+      desired === undefined ? `service "${guid}" not found` : `service "${guid}" is being removed`;
+    throw new SkepError('ResourceNotFound', message, {
+      field: 'guid',
+      hint: 'list the services with `skep ps`',
+    });
   }
   refuseScaling(desired);
   refuseAutoscale({ ...desired, instances });
@@ -236,9 +240,9 @@ function drainableCells(state: ClusterState, cellIds: readonly CellId[]): Set<Ce
 function presentCells(state: ClusterState, cellIds: readonly CellId[]): Set<CellId> {
   for (const cellId of cellIds) {
     if (state.cells.has(cellId)) continue;
-    throw new SkepError('ResourceNotFound', `there is no cell "${cellId}"`, {
+    throw new SkepError('ResourceNotFound', `host "${cellId}" not found`, {
       field: 'cells',
-      hint: '`skep hosts` lists the cells that are present',
+      hint: 'list the hosts with `skep hosts`',
     });
   }
   return new Set(cellIds);
@@ -249,8 +253,8 @@ function cellsOfZone(state: ClusterState, zone: string): Set<CellId> {
   const inZone = present.filter((cell) => cell.zone === zone);
   if (inZone.length > 0) return new Set(inZone.map(({ cellId }) => cellId));
   const zones = [...new Set(present.map((cell) => cell.zone))].sort();
-  throw new SkepError('ResourceNotFound', `there is no cell in zone "${zone}"`, {
+  throw new SkepError('ResourceNotFound', `no hosts found in zone "${zone}"`, {
     field: 'zone',
-    hint: zones.length === 0 ? 'no cell is present' : `the zones with cells are: ${zones.join(', ')}`,
+    hint: zones.length === 0 ? 'no hosts are online' : `available zones: ${zones.join(', ')}`,
   });
 }

@@ -173,7 +173,7 @@ const isInstance = (work: Work): work is LrpWork => work.kind === 'lrp';
 function shortText({ message, cause }: Refusal): string {
   const { code, lacking = [], wanted = [], cellId, said } = cause ?? {};
   // The loss is only played, so the cell is not away.
-  if (code === 'volume-home' && said === 'is away') return `volume ${wanted.join(', ')} is on cell ${cellId}`;
+  if (code === 'volume-home' && said === 'is away') return `volume ${wanted.join(', ')} is on host ${cellId}`;
   return code === 'no-room' && lacking.length > 0 ? lacking.join(', ') : message;
 }
 

@@ -58,12 +58,10 @@ export function commandOf(state: ClusterState, { change }: Rollout): Prepared | 
   const failed = (text: string): Prepared => ({ kind: 'failed', problem: problemOf('before', text) });
   const task = state.tasks.get(before.task)?.value;
   if (task === undefined) {
-    return failed(`task ${before.task}, which runs before the update, was deleted before it ended`);
+    return failed(`the pre-update task ${before.task} was deleted before it finished`);
   }
   if (task.state !== 'COMPLETED' && task.state !== 'RESOLVING') return { kind: 'waits' };
   if (!task.failed) return { kind: 'done', change: { ...change, before: { ...before, isDone: true } } };
-  const why = task.failureReason ?? 'no reason is known';
-  return failed(
-    `the command before the update failed: ${why}. To see its output: skep task logs ${before.task}`,
-  );
+  const why = task.failureReason ?? 'reason unknown';
+  return failed(`the pre-update command failed: ${why}. To see its output: skep task logs ${before.task}`);
 }

@@ -107,7 +107,7 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
   if (before !== undefined && before.id === after?.id) {
     if (before.ended === undefined) return { turns: [], isWaiting: true };
     if (before.ended.problem !== undefined) {
-      return problemOf('earlier', `the ${before.kind} of ${before.guid} before it stopped`);
+      return problemOf('earlier', `the preceding ${before.kind} of ${before.guid} stopped`);
     }
   }
   return brokenOf(work) ?? preparing(work);
@@ -129,10 +129,10 @@ function brokenOf({ state, rollout }: Work): RolloutProblem | undefined {
 }
 
 function howBroken({ crashReason, crashCause }: ActualLrp): string {
-  const why = crashReason ?? 'no reason is known';
+  const why = crashReason ?? 'reason unknown';
   // A name in capital letters stays.
   const inside = /^[A-Z][a-z]/.test(why) ? why.charAt(0).toLowerCase() + why.slice(1) : why;
-  return `${hasStarted(crashCause?.code) ? 'crashed' : 'does not start'}: ${inside}`;
+  return `${hasStarted(crashCause?.code) ? 'crashed' : 'failed to start'}: ${inside}`;
 }
 
 /** While the command before an update runs, nothing is replaced. */
@@ -212,7 +212,7 @@ function settled(work: Work, change: RolloutChange): Next {
   if (change.pause !== undefined) return waits;
   if (wantedInstances(desired) === 0) return { turns: [] };
   if (isUnfinished(work)) {
-    const text = `${change.canary === 1 ? '1 instance is' : `${change.canary} instances are`} new. Look, then continue or roll back`;
+    const text = `${change.canary === 1 ? '1 instance is' : `${change.canary} instances are`} updated. Check the result, then continue or roll back`;
     return { ...waits, change: { ...change, pause: { at: now, problem: problemOf('canary', text) } } };
   }
   const watchMs = change.back === undefined ? change.watchMs : change.backPace?.watchMs;

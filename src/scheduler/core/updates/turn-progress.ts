@@ -149,15 +149,15 @@ function crowdedBy(
 }
 
 function whyKept({ state, rollout, desired }: Work, old: ActualLrp): string {
-  const cell = `cell ${old.cellId}`;
+  const cell = `host ${old.cellId}`;
   if (lacksImage(rollout, old))
     return `${cell} does not have image ${containersOf<{ image: string }>(desired)
       .map(({ image }) => image)
-      .join(' or ')}, and no registry gave it`;
+      .join(' or ')} and could not pull it`;
   const work = lrpToPlace(state, desired, old.index, old.home);
   const refusal = work.storage && refusalInsteadOf(state, old, work);
   if (refusal !== undefined) return refusal.message;
-  if (!isOpen(state, old.cellId)) return `${cell} takes no new instances`;
+  if (!isOpen(state, old.cellId)) return `${cell} is not accepting new instances`;
   return `${cell} lacks ${lackInPlaceOf(state, old, work) ?? 'room'}`;
 }
 
@@ -170,7 +170,7 @@ export const problemOf = (code: RolloutProblemCode, text: string, index?: number
 export function noPlace(work: Work, index: number, why: string): RolloutProblem {
   const { rollout, desired } = work;
   const isAlone = rollout.change?.stopFirst === false && wantedInstances(desired) === 1;
-  const hint = isAlone ? '. With --stop-first its old instance makes room first' : '';
+  const hint = isAlone ? '. Use --stop-first to stop the old instance first' : '';
   return problemOf(
     'no-place',
     `${instanceName(rollout.guid, index)} cannot be replaced: ${why}${hint}`,

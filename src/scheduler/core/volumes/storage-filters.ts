@@ -15,7 +15,7 @@ const knowsMounts: Filter = {
   passes: ({ cell }) => cell.storage !== undefined,
   cause: () => ({ code: 'mounts' }),
   lack: ({ cell }) => ({
-    lacks: 'a release that knows mounts',
+    lacks: 'a release that supports mounts',
     change: `upgrade ${cell.cellId}: skep upgrade`,
   }),
 };
@@ -88,7 +88,7 @@ const diskForVolumes: Filter = {
   cause: (work) => ({ code: 'new-volume', wanted: freshOf(work) }),
   lack: ({ cell }) => ({
     lacks: `a disk for a new volume (${cell.storage?.noNewVolume})`,
-    change: `free or repair the disk for volumes on ${cell.cellId}`,
+    change: `free up space on the volume disk of ${cell.cellId}, or repair it`,
   }),
 };
 
@@ -120,9 +120,9 @@ export function storageRefusal(cells: readonly AuctionCell[], { storage }: Work)
     return { message: refusalText(cause), cause, cells: cells.length, counts: {}, change };
   }
   if (home === undefined || !isClosed) return undefined;
-  const said = cell === undefined ? 'is away' : `takes nothing now: ${cell.unusable}`;
+  const said = cell === undefined ? 'is away' : `is unschedulable: ${cell.unusable}`;
   const cause = { code: 'volume-home', wanted: [home.volume], cellId: home.cellId, said } as const;
-  const move = `move the volume: skep volume move ${home.volume} CELL`;
+  const move = `move the volume: skep volume move ${home.volume} HOST`;
   const change = cell === undefined ? home.remedy : `${cell.undo ?? `repair ${cell.cellId}`}; or ${move}`;
   // `count` tells a row that it may offer a takeover.
   const kept = {

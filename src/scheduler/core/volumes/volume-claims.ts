@@ -44,7 +44,7 @@ export function homeEvents(placements: readonly Placement[], now: Millis): Clust
   return placements.flatMap(({ work, cellId }) => {
     if (work.storage === undefined) return [];
     const user = work.kind === 'lrp' ? instanceName(work.guid, work.index) : `task ${work.guid}`;
-    const message = `is new and empty. Its home is ${cellId}, where ${user} starts`;
+    const message = `created empty on ${cellId} for ${user}`;
     return work.storage.fresh.map((id) => ({
       ...event('volume.created', now, volumeText(id), message),
       cellId,

@@ -18,11 +18,11 @@ export function obstacleOn(
   cellId: CellId,
 ): string | undefined {
   const presence = state.cells.get(cellId)?.value;
-  if (presence === undefined) return `cell ${cellId} is away`;
+  if (presence === undefined) return `host ${cellId} is down`;
   const tally = new Tally();
   claimsOn(state, cellId, (_key, claim) => tally.add(claim));
   const cell = withoutPreemption(auctionCell(state, presence, tally));
-  if (cell.unusable !== undefined) return `cell ${cellId} takes nothing now: ${cell.unusable}`;
+  if (cell.unusable !== undefined) return `host ${cellId} is unschedulable: ${cell.unusable}`;
   const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
   const work = [...new Set(users.map(({ guid }) => guid as ProcessGuid))].flatMap((guid) =>
     workOf(state, guid, volumes, cellId),
@@ -31,7 +31,7 @@ export function obstacleOn(
   if (refused === undefined) return undefined;
   const { work: one, refusal } = refused;
   const why = refusal.nearest === undefined ? refusal.message : `it lacks ${refusal.nearest.lacks}`;
-  return `cell ${cellId} cannot run ${one.kind === 'lrp' ? instanceName(one.guid, one.index) : one.guid}: ${why}`;
+  return `host ${cellId} cannot run ${one.kind === 'lrp' ? instanceName(one.guid, one.index) : one.guid}: ${why}`;
 }
 
 function workOf(

@@ -58,7 +58,7 @@ export function traceService(dialled: Dialled, facts: TraceFacts): ServiceTrace 
 }
 
 const titleOf = ({ guid, application }: ServiceView): string =>
-  `the service ${guid} of application ${application}`;
+  `service ${guid} in application ${application}`;
 
 const addressOf = ({ instances }: ServiceView, index: number): string | undefined =>
   instances.find((one) => one.index === index)?.address;
@@ -131,40 +131,40 @@ function meaningsOf(name: string): Meaning[] {
 
 function unknownName(name: string, { services, portless, from }: TraceFacts): TraceStep {
   const [first = ''] = name.split('.');
-  const text = `no service is called ${name} in application ${from}`;
+  const text = `service ${name} not found in application ${from}`;
   if (portless.has(first)) {
-    return { ok: false, text, hint: `LRP ${first} has no ports: skep update ${first} --expose PORT` };
+    return { ok: false, text, hint: `service ${first} has no ports: skep update ${first} --expose PORT` };
   }
   const elsewhere = services.find((one) => one.names.includes(first));
   if (elsewhere !== undefined) {
     const full = `${first}.${applicationZone(elsewhere.application)}.${serviceZone}`;
-    return { ok: false, text, hint: `there is one in another application: ${full}` };
+    return { ok: false, text, hint: `another application has a service with that name: ${full}` };
   }
-  return { ok: false, text, hint: 'see all names: skep services' };
+  return { ok: false, text, hint: 'list all service names: skep services' };
 }
 
 function reachStep(service: ServiceView, { services, from, mayReach }: TraceFacts): TraceStep {
   const { application, publish = [] } = service;
   if (application === from && service.innerNetworks !== undefined) {
     const names = [...service.innerNetworks, ...(service.networks ?? []).map(({ name }) => name)];
-    const text = `the services of ${from} are kept apart: only those that share a network with it may reach it (${names.join(', ') || 'it has none'})`;
+    const text = `${from} uses separate networks, so only services that share a network with this one can reach it (${names.join(', ') || 'it has none'})`;
     return { ok: true, text };
   }
   if (application === from || mayReach.has(application)) {
-    return { ok: true, text: `containers of application ${from} may reach it` };
+    return { ok: true, text: `containers in application ${from} are allowed to connect` };
   }
   const ours = networksOf(services, from);
   const shared = service.networks?.find(({ name }) => ours.includes(networkZone(name)));
   if (shared !== undefined)
     return {
       ok: true,
-      text: `containers of application ${from} may reach it if they are on the network ${shared.name}`,
+      text: `containers in application ${from} are allowed to connect if they are on network ${shared.name}`,
     };
-  const text = `containers of application ${from} may not reach services of ${application}`;
+  const text = `containers in application ${from} are not allowed to connect to services in ${application}`;
   const hint =
     publish.length === 0
-      ? `start the one that connects with --may-reach ${application}`
-      : `start the one that connects with --may-reach ${application}, or use the published port ${publish[0]?.hostPort} of any host`;
+      ? `start the client with --may-reach ${application}`
+      : `start the client with --may-reach ${application}, or use published port ${publish[0]?.hostPort} on any host`;
   return { ok: false, text, hint };
 }
 
@@ -185,12 +185,12 @@ export function instanceSteps(
   const serving = asked.filter(serves);
   const why = `see why: skep why ${index === undefined ? guid : instanceName(guid, index)}`;
   if (asked.length === 0) {
-    return [{ ok: false, text: `none of its ${wanted} instances runs`, hint: why }];
+    return [{ ok: false, text: `none of its ${wanted} instances is running`, hint: why }];
   }
   const [first] = asked;
   if (first !== undefined && asked.every((one) => withoutAddresses.has(one.cell))) {
-    const text = `nothing routes to ${instanceName(guid, first.index)}: its host ${first.cell} has no service addresses`;
-    return [{ ok: false, text, hint: 'see what the host lacks, and run there: skep doctor' }];
+    const text = `${instanceName(guid, first.index)} is unreachable: service networking is not available on its host, ${first.cell}`;
+    return [{ ok: false, text, hint: 'for details, run on that host: skep doctor' }];
   }
   if (serving.length === 0) {
     // Such an instance lacks the ports of its image, and `hostSteps` says why.
@@ -204,7 +204,7 @@ export function instanceSteps(
     const hint = guid.startsWith(`${application}_`)
       ? `add it to the Compose file: expose: [${missing}]`
       : `skep update ${guid} --expose ${missing}`;
-    const text = `no instance has port ${port}/${protocol}; the ports are ${[...ports].join(', ') || 'none'}`;
+    const text = `no instance exposes port ${port}/${protocol}; available ports: ${[...ports].join(', ') || 'none'}`;
     return [{ ok: false, text, hint }];
   }
   const ready = serving.filter((one) => one.ready);
@@ -215,7 +215,7 @@ export function instanceSteps(
       : listenStep(guid, one, port, listening.get(one.instanceGuid)),
   );
   for (const one of waiting) {
-    const text = `${instanceName(guid, one.index)} on ${one.cell} runs, but is not ready`;
+    const text = `${instanceName(guid, one.index)} on ${one.cell} is running but not ready`;
     steps.push({ ok: ready.length > 0, text, hint: `see why: skep why ${instanceName(guid, one.index)}` });
   }
   return steps;
@@ -229,8 +229,8 @@ function silentStep(
   const from = askers?.join(', ') ?? 'other hosts';
   return {
     ok: false,
-    text: `${instanceName(guid, index)} gets no new connections from ${from}: its host ${cell} does not answer them`,
-    hint: `see whether ${cell} has power, and whether its line and firewalls let TCP port 7454 through`,
+    text: `${instanceName(guid, index)} receives no new connections from ${from}: its host, ${cell}, is not responding`,
+    hint: `check that ${cell} is powered on and reachable on TCP port 7454`,
   };
 }
 
@@ -242,18 +242,18 @@ function listenStep(
 ): TraceStep {
   const who = `${instanceName(guid, index)} on ${cell}`;
   if (listens === undefined || listens.includes(String(port)))
-    return { ok: true, text: `${who} takes new connections` };
+    return { ok: true, text: `${who} is accepting connections` };
   const inside = listens.find((where) => where.endsWith(`:${port}`));
   if (inside !== undefined) {
-    const text = `${who} listens only at ${inside}, which nobody outside its container reaches`;
-    return { ok: false, text, hint: `let the program listen at 0.0.0.0:${port}` };
+    const text = `${who} only listens on ${inside}, which is unreachable from outside the container`;
+    return { ok: false, text, hint: `configure it to listen on 0.0.0.0:${port}` };
   }
   const others = listens.filter((where) => !where.includes(':')).slice(0, 8);
   const hint =
     others.length === 0
-      ? `see what it says: skep logs ${instanceName(guid, index)}`
-      : `dial a port on which it listens: ${others.join(', ')}`;
-  return { ok: false, text: `${who} does not listen on port ${port}`, hint };
+      ? `check its logs: skep logs ${instanceName(guid, index)}`
+      : `connect to a port that it listens on: ${others.join(', ')}`;
+  return { ok: false, text: `${who} is not listening on port ${port}`, hint };
 }
 
 const needsRestart = ({ code, reason }: HostProblem, guid: string): boolean =>
@@ -264,7 +264,7 @@ function hostSteps(service: ServiceView, { lateCells, troubles, services, from }
   const ends = [service, ...services.filter(({ application }) => application === from)];
   const steps: TraceStep[] = [];
   if (lateCells.length > 0) {
-    const text = `connections from ${lateCells.join(', ')} may go to old instances: the rules there are not up to date`;
+    const text = `connections from ${lateCells.join(', ')} may go to old instances, because the firewall rules there are out of date`;
     steps.push({ ok: false, text, hint: 'run on that host: skep doctor' });
   }
   for (const [cell, list] of troubles) {
