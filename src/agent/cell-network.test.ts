@@ -275,7 +275,7 @@ test('while the router is off, containers go where the engine puts them, unless 
   servers.claim('safe');
   await until(() => servers.actual('safe').crashCount === 1);
   expect(servers.actual('safe').crashReason).toContain(
-    'cell cell-a cannot limit where containers connect to, because it has no service addresses',
+    'host cell-a cannot restrict outbound traffic, because it has no service addresses',
   );
   await stopAgent();
 });
@@ -310,7 +310,7 @@ test('a cell without service addresses starts no container that must be kept apa
   servers.desire({ guid: 'web', image: 'app', innerNetworks: [] });
   servers.claim('web');
   await until(() => servers.actual('web').crashCount === 1);
-  expect(servers.actual('web').crashReason).toContain('cannot limit where containers connect to');
+  expect(servers.actual('web').crashReason).toContain('cannot restrict outbound traffic');
   expect(runtime.containers.size).toBe(0);
   await stopAgent();
 });

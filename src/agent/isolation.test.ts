@@ -79,7 +79,7 @@ test('with userns-remap a cell refuses gVisor, and says why', async () => {
   servers.claim('web');
   await until(() => servers.actual('web').crashCount > 0 && servers.taskOf('job').rejectionCount > 0);
   for (const reason of [servers.actual('web').crashReason, servers.taskOf('job').rejectionReason])
-    expect(reason).toContain('has userns-remap, where gVisor cannot');
+    expect(reason).toContain('uses userns-remap, so gVisor cannot');
   expect(runtime.containers.size).toBe(0);
   await stopAgent();
 });
@@ -87,6 +87,6 @@ test('with userns-remap a cell refuses gVisor, and says why', async () => {
 test('restored data gets a warning when its owners do not fit the host', () => {
   const plain = { uid: 999, gid: 999 };
   expect([ownersWarning(plain, undefined), ownersWarning(root, root)]).toEqual([undefined, undefined]);
-  expect(ownersWarning(root, undefined)).toContain('If it comes from a host with userns-remap');
+  expect(ownersWarning(root, undefined)).toContain('If it came from a host with userns-remap');
   expect(ownersWarning(plain, root)).toContain('Docker remaps root to 300000:400000');
 });

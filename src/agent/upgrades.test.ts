@@ -111,5 +111,5 @@ it('refuses what is no order, and a host where nothing was installed', async () 
     await expect(ask(upgrades, 'install', text)).rejects.toBeInstanceOf(SkepError);
   }
   const nowhere = new Upgrades({ installer: undefined, log: silentLog, presence });
-  await expect(ask(nowhere, 'install', order)).rejects.toThrow('was not set up by install.sh');
+  await expect(ask(nowhere, 'install', order)).rejects.toThrow('was not installed by install.sh');
 });

@@ -59,7 +59,7 @@ test.each<[Role, readonly Right[]]>([
 test('a refusal says who one is, what one has and what is needed', () => {
   expect(refusal(caller('viewer'), 'change')).toMatchObject({
     code: 'Unauthorized',
-    message: 'alice (viewer) may not change workloads, cells or settings',
+    message: 'alice (viewer) may not change workloads, hosts or settings',
     hint: expect.stringContaining('needed: operator or admin'),
   });
   const nobody: Caller = { ...caller(), how: 'nothing', refusal: 'the certificate expired at noon' };

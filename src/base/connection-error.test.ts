@@ -4,5 +4,5 @@ import { connectionError } from './connection-error.ts';
 test('only a machine without a context is told how to make a cluster', () => {
   const refused = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
   expect(connectionError(refused, '127.0.0.1:7400').hint).toMatch(/skep host add.*systemctl start skep/);
-  expect(connectionError(refused, '10.0.0.1:7400').hint).toMatch(/^start the agent there/);
+  expect(connectionError(refused, '10.0.0.1:7400').hint).toMatch(/^start the agent/);
 });

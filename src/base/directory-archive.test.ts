@@ -45,7 +45,7 @@ test.each([
 
 test.each<[string, Headers[]]>([
   ['is outside', [{ name: 'a/../../b' }]],
-  ['lies below a link', [{ name: 'a/b' }, { name: 'a', type: 'symlink', linkname: '..' }]],
+  ['nested under a symlink', [{ name: 'a/b' }, { name: 'a', type: 'symlink', linkname: '..' }]],
   ['is there twice', [{ name: 'a', type: 'symlink', linkname: '../b' }, { name: './a' }]],
   ['is no file', [{ name: 'a', type: 'fifo' }]],
 ])('an archive is refused when an entry %s', async (why, headers) => {

@@ -45,7 +45,7 @@ test('it outlasts a server that is away, also at the first look, and says so onc
   const end = s.start();
   await s.clock.advance(5_000);
   expect(await end).toBe('done');
-  expect(s.err.text).toBe('-- h1 is away; trying again --\n-- connected again --\ncopies\ndone\n');
+  expect(s.err.text).toBe('-- h1 is away; retrying --\n-- reconnected --\ncopies\ndone\n');
   expect(s.clock.pendingTimers).toBe(0);
 });
 
@@ -72,7 +72,7 @@ test('a terminal gets a picture, which never covers a note and is gone at the en
   await s.clock.advance(5_000);
   await end;
   expect(s.err.text).toBe(
-    `copies\n${erase}-- h1 is away; trying again --\n-- connected again --\ncompares\n${erase}`,
+    `copies\n${erase}-- h1 is away; retrying --\n-- reconnected --\ncompares\n${erase}`,
   );
 });
 

@@ -93,7 +93,9 @@ test.each([
   'run api api:1 -d -p 80 --route new.test',
 ])('%s fails with the cause while a proxy does not work', async (line) => {
   report = () => ({ ...well, gaps: [{ reason: 'HAProxy 2.4.22 is too old' }] });
-  expect(await skep(line)).toMatch(/^9: .*not taken effect:\n {2}edge host c-2: HAProxy 2.4.22 is too old\n/s);
+  expect(await skep(line)).toMatch(
+    /^9: .*not taken effect:\n {2}edge host c-2: HAProxy 2.4.22 is too old\n/s,
+  );
 });
 
 test('a closed route fails its own command, and no other', async () => {
@@ -196,7 +198,7 @@ test('a published port and its guard must be in force on every host', async () =
   expect(await skep('update web -p 8080:80 -y')).toMatch(/^0: /);
   behind = [second];
   expect(await skep('update web -p 8080:80 --allow-from 10.0.0.0/8 -y')).toMatch(
-    /^6: .*c-2: the rules of its kernel/s,
+    /^6: .*c-2: firewall rules are out of date/s,
   );
   behind = [];
   await seed({
@@ -214,10 +216,10 @@ test('the headers of one route cannot swell the buffers of all', async () => {
 test('why names a host that does not answer', async () => {
   unreached.set(first, [second]);
   expect(await skep('why web:80')).toMatch(
-    /^1: .*web\/0 gets no new connections from c-2: its host c-1 does not/s,
+    /^1: .*web\/0 receives no new connections from c-2: its host, c-1, is not/s,
   );
   unreached.set(first, undefined);
-  expect(await skep('why http://ok.test')).toContain('web/0 gets no new connections from other hosts');
+  expect(await skep('why http://ok.test')).toContain('web/0 receives no new connections from other hosts');
 });
 
 test('why names the other version of HTTP when requests fail', async () => {
@@ -245,7 +247,7 @@ test('status says that routes do not answer on 127.0.0.1, and names the cure', a
   const knows = wordsOf('cells').filter((word) => word !== 'services');
   await seed({ cells: [first, second].map((id) => buildCell(id, { knows })) });
   expect(await skep('status')).toMatch(
-    /✗ routes and ports do not answer.*PROBLEM .*c-1 has the address 127.0.0.1.*install.sh --advertise-addr/s,
+    /✗ routes and ports are unreachable.*PROBLEM .*c-1 has the address 127.0.0.1.*install.sh --advertise-addr/s,
   );
   for (const name of ['ok.test', 'other.test']) await skep(`route rm ${name} -y`);
   expect(await skep('status')).not.toContain('do not answer');

@@ -305,7 +305,7 @@ test('exec takes -u, -e and -w; the audit gets no value, and an older cell refus
   expect([events.includes('asked to run'), events.includes('s3cret')]).toEqual([true, false]);
   expect((await skep('exec -w srv db ls')).err).toContain('begins with /');
   await fixture.seed({ cells: [buildCell('c-1')] });
-  expect((await skep('exec -w /srv db ls')).err).toContain('does not know -e and -w');
+  expect((await skep('exec -w /srv db ls')).err).toContain('does not support -e and -w');
   expect(fixture.api.opened).toEqual([]);
 });
 

@@ -65,9 +65,7 @@ describe('streams', () => {
     const [cell] = await opened(1);
     cell!.close(1011, '');
     expect(await run.code).not.toBe(0);
-    expect(run.err.text).toMatch(
-      /was lost: the server or the cell ended it without a reason.*\n.*skep status/,
-    );
+    expect(run.err.text).toMatch(/lost the log stream.*closed unexpectedly.*\n.*skep status/);
   });
 
   test.each([

@@ -40,7 +40,7 @@ test('what it saved comes back, and no file stays', async () => {
 
 test('text that is not in UTF-8 is refused, and its file kept', async () => {
   const error = await refusal(editText(editor(`printf 'a: caf\\351' > "$file"`), '', '.yaml'));
-  const [, path = ''] = /^(.*):1: this line is not in UTF-8$/.exec(error.message) ?? [];
+  const [, path = ''] = /^(.*):1: invalid UTF-8$/.exec(error.message) ?? [];
   expect(readFileSync(path, 'latin1')).toBe('a: café');
   rmSync(dirname(path), { recursive: true });
 });

@@ -81,7 +81,7 @@ test('when none answers every reason is told', async () => {
   const answer = client.call('version', {}, { signal });
   const told = expect(answer).rejects.toMatchObject({
     code: 'Unavailable',
-    message: expect.stringMatching(/nobody answers at 127.0.0.1:1: .*; .* gives no answer within 2 s/),
+    message: expect.stringMatching(/cannot connect to 127.0.0.1:1: .*; .* did not respond within 2 s/),
   });
   await connections(1);
   await clock.advance(2_000);

@@ -141,14 +141,14 @@ test('a new connection waits for another server, and for the next instance', asy
   second.refusals.push(new SkepError('NotRunning', 'db/0 does not run now'));
   second.index = 1;
   expect(await text(open().end())).toBe('here');
-  expect(states).toEqual(['host-a is away; new connections wait', 'db/1']);
+  expect(states).toEqual(['host-a is away; holding new connections', 'db/1']);
 });
 
 test('a local port that is taken is refused, with another one to type', async () => {
   const local = await listening(() => undefined);
   await expect(forwarded(5_432, [server()], { local })).rejects.toMatchObject({
     code: 'ResourceExists',
-    message: `port ${local} of this machine is taken`,
+    message: `local port ${local} is already in use`,
     hint: expect.stringContaining('any free one with :5432'),
   });
 });
@@ -165,7 +165,7 @@ test('the end of a forward frees its port and resets its connections', async () 
 test('a port on which nothing listens is named at the start, with the ports that there are', async () => {
   const witness = { see: () => ({ name: 'postgres', state: 'S', listens: ['5432'] }) };
   const { open, states } = await forwarded(5_433, [server({ witness, isRootless: true })]);
-  expect(states).toEqual(['nothing listens on port 5433 (it listens on 5432)']);
+  expect(states).toEqual(['nothing is listening on port 5433 (it listens on 5432)']);
   await expect(all(open())).rejects.toMatchObject({ code: 'ECONNRESET' });
 });
 
@@ -181,5 +181,5 @@ test('a cell without root never takes the address of a container for one of its 
 test('an older server is named as such', async () => {
   const old = server();
   old.refusals.push(new SkepError('InvalidRequest', 'kind: must be one of logs, exec', { field: 'kind' }));
-  await expect(forwarded(80, [old])).rejects.toThrow('the server runs an older release');
+  await expect(forwarded(80, [old])).rejects.toThrow('the server is running an older release');
 });

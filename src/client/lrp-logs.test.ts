@@ -113,7 +113,7 @@ test('an instance on a lost host has not ended, and its lines are named as missi
   await show(rows.slice(0, 1).map(({ key, row }) => ({ key, row: { ...row, presence: 'SUSPECT' } })));
   await show([]);
   expect(seen.notes).toEqual([
-    'lines of web/2 on c-1 are missing: the host is away',
+    'logs of web/2 on c-1 are unavailable: the host is down',
     expect.stringContaining('skep logs web/2 --history'),
   ]);
 });

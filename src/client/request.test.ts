@@ -33,8 +33,8 @@ test.each([
   ['', 'the connection to the socket failed'],
   ['HTTP/1.1 200 OK\r\ncontent-le', 'the connection to the socket failed'],
   ['HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\n12', 'the connection to the socket failed'],
-  ['HTTP/1.1 200 OK\r\n\r\n<html>', 'not as a Skep agent does'],
-  ['SSH-2.0\r\n\r\n{}', 'not as a Skep agent does'],
+  ['HTTP/1.1 200 OK\r\n\r\n<html>', 'does not appear to be a Skep agent'],
+  ['SSH-2.0\r\n\r\n{}', 'does not appear to be a Skep agent'],
   ['HTTP/1.1 404 Not Found\r\n\r\n{"error":{"code":"ResourceNotFound","message":"no web"}}', 'no web'],
 ])('%j is an error', async (answer, message) => {
   await expect(ask(answer)).rejects.toThrow(message);

@@ -21,6 +21,6 @@ test('a server that does not know the other way is named as the reason, with two
   const opening = openWithArguments({ kind: 'exec', arg: long }, () => Promise.reject(refusal));
   await expect(opening).rejects.toMatchObject({
     code: 'TooLarge',
-    hint: expect.stringMatching(/upgrade it, or .*exec -i/),
+    hint: expect.stringMatching(/Upgrade it, or .*exec -i/),
   });
 });

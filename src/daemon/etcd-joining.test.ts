@@ -15,7 +15,8 @@ test('a member that answers late is asked again, and the agent goes on', async (
   let asked = 0;
   const status = async () => {
     asked += 1;
-    if (asked < 4) throw new SkepError('Unavailable', 'status of the etcd member: no answer within 1000 ms');
+    if (asked < 4)
+      throw new SkepError('Unavailable', 'status of the etcd member: no response within 1000 ms');
     return { learner: false };
   };
   const done = promoteToVoter(context, status, new AbortController().signal);

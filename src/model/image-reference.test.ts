@@ -25,21 +25,21 @@ test.each([
 });
 
 test.each([
-  ['http://localhost:5000/x:1', 'must not have the scheme "http://": write "localhost:5000/x:1"'],
+  ['http://localhost:5000/x:1', 'must not include the scheme "http://": write "localhost:5000/x:1"'],
   [
     'https://hub.example.org//Team/App/',
-    'must not have the scheme "https://": write "hub.example.org/team/app"',
+    'must not include the scheme "https://": write "hub.example.org/team/app"',
   ],
-  ['bug-box:1/', 'has a "/" too many: write "bug-box:1"'],
-  ['a//b', 'has a "/" too many: write "a/b"'],
-  ['Nginx:1.27', 'has capital letters in "Nginx": write "nginx:1.27"'],
-  ['x/./y', 'has a part "." that no image can have: write it as in "nginx:1.27"'],
-  ['x/../../info', 'has a part ".." that no image can have: write it as in "nginx:1.27"'],
-  ['my_host:5000/x', 'names a registry "my_host:5000" that is no host name'],
-  ['nginx:', 'has a tag "" that no image can have'],
-  ['nginx@sha256:12', 'has a digest that is not "sha256:" and 64 digits'],
-  ['two words', 'has a part "two words" that no image can have'],
-  ['a'.repeat(256), 'has a name of more than 255 characters'],
+  ['bug-box:1/', 'has an extra "/": write "bug-box:1"'],
+  ['a//b', 'has an extra "/": write "a/b"'],
+  ['Nginx:1.27', 'has uppercase letters in "Nginx": write "nginx:1.27"'],
+  ['x/./y', 'has an invalid path component ".": use a reference such as "nginx:1.27"'],
+  ['x/../../info', 'has an invalid path component "..": use a reference such as "nginx:1.27"'],
+  ['my_host:5000/x', 'has an invalid registry "my_host:5000"'],
+  ['nginx:', 'has an invalid tag ""'],
+  ['nginx@sha256:12', 'has an invalid digest (expected "sha256:" and 64 hex digits)'],
+  ['two words', 'has an invalid path component "two words"'],
+  ['a'.repeat(256), 'has a name longer than 255 characters'],
 ])('%s names none, and what was meant is said', (image, problem) => {
   expect(imageProblem(image)).toContain(problem);
   expect(desiredLrpSpecSchema.safeParse({ guid: 'web', image }).success).toBe(false);

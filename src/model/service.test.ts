@@ -10,8 +10,8 @@ test.each([
   ['10.66.0.0', 'must have 65,536 addresses'],
   ['fd00::/16', 'must have 65,536 addresses'],
   ['10.66.7.0/16', 'must begin with 10.66.0.0'],
-  ['172.32.0.0/16', 'must be private'],
-  ['8.8.0.0/16', 'must be private'],
+  ['172.32.0.0/16', 'must be a private range'],
+  ['8.8.0.0/16', 'must be a private range'],
 ])('the range %s: %s', (range, problem) => {
   const { success, error } = serviceRangeSchema.safeParse(range);
   expect([success, error?.issues[0]?.message]).toEqual([
@@ -30,7 +30,7 @@ test('addresses have places in their range', () => {
 });
 
 test.each([
-  [{ protocol: 'icmp', ports: [{ from: 1, to: 2 }] }, 'only tcp and udp have ports'],
+  [{ protocol: 'icmp', ports: [{ from: 1, to: 2 }] }, 'ports require tcp or udp'],
   [{ protocol: 'tcp', ports: [{ from: 9, to: 2 }] }, 'must begin with the lower port'],
 ])('the rule %j: %s', (rule, problem) => {
   const egress = [{ destinations: ['10.0.0.0/8'], ...rule }];

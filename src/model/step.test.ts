@@ -25,21 +25,21 @@ test('a tree that is too deep, too wide or too large is refused', () => {
 test.each([
   [
     serial(sh('true'), download('https://a/b', { checksum: 'crc32:0a0b0c0d' })),
-    'actions.1.checksum: must be md5, sha1',
+    'actions.1.checksum: must be a full md5, sha1',
   ],
   [
     download('https://a/b', { checksum: 'sha256:0a' }),
-    'checksum: must be md5, sha1, sha256 or sha512 with the whole sum',
+    'checksum: must be a full md5, sha1, sha256 or sha512 checksum',
   ],
   [download('file:///etc/shadow'), 'from: must begin with http'],
   [download('https://a/b', { to: 'app' }), 'to: must be an absolute path'],
   [download('https://a/b', { sum: '1' }), 'sum'],
   [serial(), 'actions: must have at least one step'],
   [{ kind: 'timeout', timeoutMs: 0, action: sh('true') }, 'timeoutMs'],
-  [{ kind: 'run', args: ['ls'] }, 'path: must name the program'],
+  [{ kind: 'run', args: ['ls'] }, 'path: is required'],
   [{ kind: 'try' }, 'action'],
   [{ kind: 'timeout', timeout: '5m', action: sh('true') }, 'timeoutMs: is missing,: has no field "timeout"'],
-  [[sh('true')], 'must be one step: put a list into'],
+  [[sh('true')], 'must be a single step'],
   [serial({ kind: 'exec' } as never), 'actions.0.kind: must be run, download'],
 ])('[diego 34, 79] a wrong step is refused with its place: %#', (tree, words) => {
   expect(issuesOf(tree)?.join()).toMatch(words);

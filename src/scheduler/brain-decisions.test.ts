@@ -45,7 +45,7 @@ describe('placement', () => {
       cells: 1,
       counts: { memory: 1 },
       nearest: { cellId: 'a', lacks: '500 MiB memory', missing: { memoryMb: 500 } },
-      change: 'ask for less (a has 1000 MiB memory in all), or add a larger cell',
+      change: 'request less (a has 1000 MiB memory in total), or add a larger host',
     });
     await b.clock.advance(3 * defaults.convergeSweepMs);
     expect(events(b.state, 'instance.unplaced')).toEqual([
@@ -77,7 +77,7 @@ describe('placement', () => {
     await b.lead();
     await b.clock.advance(soonMs);
     expect(ordinary(b.state)?.placementError?.message).toBe(
-      'found no compatible cell: all cells are away, or none has joined',
+      'found no compatible cell: all hosts are down, or none has joined',
     );
     await b.put({ cells: ['a'] });
     await b.clock.advance(soonMs);
@@ -113,9 +113,7 @@ describe('scaling and removal', () => {
       'scaled to 1',
       'scaled to 1',
     ]);
-    expect(events(b.state, 'instance.retired')).toEqual([
-      'web: 2 instances (1-2): is told to stop: scaled to 1',
-    ]);
+    expect(events(b.state, 'instance.retired')).toEqual(['web: 2 instances (1-2): stopping: scaled to 1']);
   });
 
   test('a removed LRP is forgotten once its last record is gone', async () => {
@@ -162,7 +160,9 @@ describe('a lost cell', () => {
     const b = await withLoss();
     expect(suspect(b.state)).toMatchObject({ state: 'RUNNING', cellId: 'a' });
     expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
-    expect(events(b.state, 'cell.lost')).toEqual(['a: it stopped answering; it held 1 instance and 0 tasks']);
+    expect(events(b.state, 'cell.lost')).toEqual([
+      'a: it stopped responding; it was running 1 instance and 0 tasks',
+    ]);
     expect(events(b.state, 'instance.suspect')).toHaveLength(1);
   });
   test('[diego 260] the suspect goes when the replacement runs', async () => {

@@ -65,18 +65,18 @@ describe('a drain', () => {
     expect(evacuating(b)).toMatchObject({ state: 'RUNNING', cellId: 'a', presence: 'EVACUATING' });
     expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
     expect(events(b.state, 'instance.evacuating')).toEqual([
-      'web/0: cell a is being drained; a replacement will start on another cell',
+      'web/0: cell a is being drained; a replacement will start on another host',
     ]);
     expect(events(b.state, 'cell.drained')).toEqual([]);
     await playCells(b);
     await b.clock.advance(soonMs);
     expect(evacuating(b)).toMatchObject({ routable: false, turnedAwayAt: expect.any(Number) });
     await b.clock.advance(defaults.turnAwayMs);
-    expect(evacuating(b)?.retire?.reason).toBe('its replacement runs on b');
+    expect(evacuating(b)?.retire?.reason).toBe('its replacement is running on b');
     await playCells(b);
     await b.clock.advance(soonMs);
     expect(claims(b.state)).toEqual({ b: 1 });
-    expect(events(b.state, 'cell.drained')).toEqual(['a: is drained: no instance and no task is left on it']);
+    expect(events(b.state, 'cell.drained')).toEqual(['a: is drained: no instances or tasks are left on it']);
     expect(b.state.cellSpecs.get('a' as CellId)?.value.drain?.doneAt).toBe(b.clock.now() - soonMs);
   });
 

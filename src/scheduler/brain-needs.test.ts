@@ -199,5 +199,5 @@ test('an instance that belongs to its cell blames only that cell', () => {
   const own = buildCell('a');
   const web = buildDesired({ everyCell: true, cells: [own.cellId], gpus: 1 });
   const { unplaced } = held({ cells: [own, buildCell('b', gpus(1))] }, web);
-  expect(unplaced[0]?.refusal.message).toBe('it runs only on cell a, which lacks 1 GPU');
+  expect(unplaced[0]?.refusal.message).toBe('it can only run on host a, which lacks 1 GPU');
 });

@@ -32,15 +32,15 @@ describe('preemption', () => {
     await b.lead();
     await b.clock.advance(soonMs);
     const retired = b.state.actual.get(low)?.get(0)?.ordinary?.value.retire;
-    expect(retired?.reason).toBe('makes room for web/0, which has priority 5');
+    expect(retired?.reason).toBe('preempted by web/0, which has priority 5');
     expect(ordinary(b.state)?.placementError?.message).toBe(
-      'waiting for instances of lower priority to stop on cell a',
+      'waiting for lower-priority instances to stop on host a',
     );
     await b.change(actualKey(low, 0), undefined);
     await b.clock.advance(soonMs);
     expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'a' });
     expect(b.state.actual.get(low)?.get(0)?.ordinary?.value.state).toBe('UNCLAIMED');
-    expect(events(b.state, 'instance.retired').join()).toMatch('makes room for web/0');
+    expect(events(b.state, 'instance.retired').join()).toMatch('preempted by web/0');
   });
   test('is off by default, and takes effect as soon as it is switched on', async () => {
     const b = await brainBench(onTestFinished, records);
@@ -68,7 +68,7 @@ describe('a sticky index', () => {
     await b.put({ actual: [{ ...rest, state: 'UNCLAIMED' }], domains: [] });
     await b.clock.advance(soonMs);
     expect(ordinary(b.state)?.placementError?.message).toBe(
-      'found no compatible cell: it stays with its data on cell a, which is not present',
+      'found no compatible cell: it is pinned to its data on host a, which is not present',
     );
     await b.put({ cells: ['a'], domains: [] });
     await b.clock.advance(soonMs);
@@ -95,7 +95,7 @@ describe('company', () => {
     await b.clock.advance(soonMs);
     expect(ordinary(b.state)?.placementError).toMatchObject({
       message: 'found no compatible cell with placement tag "gpu"',
-      change: 'add tag "gpu" to a cell, such as a',
+      change: 'add tag "gpu" to a host, such as a',
     });
     await b.put({ cells: [buildCell('a', { optionalTags: ['gpu'] })], domains: [] });
     await b.clock.advance(soonMs);
@@ -118,7 +118,7 @@ describe('caps on starting containers', () => {
       expect(states().filter((state) => state === 'CLAIMED')).toHaveLength(each);
       expect(ordinary(b.state, 4)?.placementError).toMatchObject({
         message: expect.stringContaining('reached in-flight start limit') as string,
-        change: expect.stringContaining('wait until others have started') as string,
+        change: expect.stringContaining('wait for other containers to finish starting') as string,
       });
       await runAll(b);
       await b.clock.advance(soonMs);
@@ -181,7 +181,7 @@ describe('a cell that the leader does not hear', () => {
     await b.clock.advance(soonMs);
     expect(claims(b.state)).toEqual({ b: 1 });
     expect(events(b.state, 'instance.placed')).toEqual([
-      'web/0: placed on b; not on a, which the leader does not hear',
+      'web/0: placed on b; skipped a (not responding to the leader)',
     ]);
   });
   test('loses nothing that it has, and takes what no other cell does', async () => {
@@ -196,7 +196,7 @@ describe('a cell that the leader does not hear', () => {
     expect(ordinary(b.state)).toMatchObject({ state: 'RUNNING', cellId: 'a' });
     expect(ordinary(b.state, 1)).toMatchObject({ state: 'CLAIMED', cellId: 'a' });
     expect(events(b.state, 'instance.placed')).toEqual([
-      'web/1: placed on a; the leader does not hear a, but no other cell could take it',
+      'web/1: placed on a; the leader gets no response from a, but no other host was available',
     ]);
   });
 });

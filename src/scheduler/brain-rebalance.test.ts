@@ -68,7 +68,7 @@ const runningOf = ({ state }: BrainBench): Set<string> =>
 
 test('switched on: until they are even, and nothing is ever down', async () => {
   const bench = await lump({ ...defaultBrainSettings, autoRebalance: true });
-  expect(events(bench.state, 'brain.rebalance')).toEqual(['brain: starts a rebalance by itself: 4 moves']);
+  expect(events(bench.state, 'brain.rebalance')).toEqual(['brain: started an automatic rebalance: 4 moves']);
   for (let round = 0; round < 10 && bench.state.rebalance !== undefined; round++) {
     expect(runningOf(bench).size).toBe(count);
     await playCells(bench);
@@ -77,7 +77,7 @@ test('switched on: until they are even, and nothing is ever down', async () => {
   expect(bench.state.rebalance).toBeUndefined();
   expect(claims(bench.state)).toEqual({ a: count / 2, b: count / 2 });
   expect(events(bench.state, 'brain.rebalance')).toContain(
-    'brain: the rebalance that the brain asked for has ended',
+    'brain: the rebalance requested by the brain has finished',
   );
 });
 

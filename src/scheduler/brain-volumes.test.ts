@@ -34,9 +34,7 @@ describe('a new volume', () => {
     expect(state.volumes.all.get(volumeKey(volume('data')))?.revision).toBe(
       state.actual.get(web)?.get(0)?.ordinary?.revision,
     );
-    expect(events(state, 'volume.created')).toEqual([
-      'data: is new and empty. Its home is a, where web/0 starts',
-    ]);
+    expect(events(state, 'volume.created')).toEqual(['data: created empty on a for web/0']);
   });
 
   test('brings all its users to one cell, also those that a third one ties together', async () => {
@@ -78,7 +76,7 @@ describe('a new volume', () => {
 });
 
 test.each([
-  ['an older cell', mountOf('new'), { knows: [] }, {}, 'with a release that knows mounts'],
+  ['an older cell', mountOf('new'), { knows: [] }, {}, 'with a release that supports mounts'],
   ['a driver', mountOf('ceph'), {}, { volumeDrivers: ['rbd'] }, 'with required volume drivers'],
   [
     'a host directory',
@@ -111,8 +109,8 @@ test('volumes with different homes are a refusal until one has moved', async () 
     buildVolume('y', 'b'),
   );
   expect(play.refusal()).toMatchObject({
-    message: 'its volumes are on different cells: x is on a, and y is on b',
-    change: 'bring them together: skep volume move y a',
+    message: 'its volumes are on different hosts: x is on a, and y is on b',
+    change: 'move them to the same host: skep volume move y a',
   });
   await play.setVolume(switchData(play.volume('y'), { id: 'moved', cellId: a }, builtAt));
   expect(play.places()).toEqual(['0 CLAIMED a']);
@@ -121,7 +119,7 @@ test('volumes with different homes are a refusal until one has moved', async () 
 test('a home without room is named, although other cells have room', async () => {
   const cells = [volumeCell('a', { capacity: { memoryMb: 100 } }), volumeCell('b')];
   const play = await volumePlay({ desired: [db], cells }, buildVolume('data', 'a'));
-  expect(play.refusal()?.message).toBe('volume data is on cell a, which lacks 28 MiB memory');
+  expect(play.refusal()?.message).toBe('volume data is on host a, which lacks 28 MiB memory');
 });
 
 test('a record that cannot be read stops nothing, and is not replaced by an empty volume', async () => {
@@ -141,7 +139,7 @@ describe('a home that is away', () => {
     expect(play.places()).toEqual(['0 SUSPECT a', '0 UNCLAIMED']);
     expect(events(play.state, 'instance.unplaced')).toEqual([
       expect.stringMatching(
-        /volume data is on cell a, which is away; bring cell a back; or take over the copy on b from 2023-11-14 22:13 UTC: skep volume takeover data; or give up/,
+        /volume data is on host a, which is away; bring host a back; or fail over to the copy on b from 2023-11-14 22:13 UTC: skep volume takeover data; or give up/,
       ),
     ]);
     const [slots] = play.state.actual.values();
@@ -182,7 +180,7 @@ describe('a hold', () => {
     await play.put({ tasks: [buildTask({ mounts: [mountOf('data')] })] });
     await play.work();
     await play.clock.advance(10 * defaults.convergeSweepMs);
-    expect(play.refusal()?.message).toBe('it waits for volume data: it moves to b');
+    expect(play.refusal()?.message).toBe('waiting for volume data: it moves to b');
     expect(taskOf(play.state)).toMatchObject({ state: 'PENDING', rejectionCount: 0 });
     await play.setVolume({
       ...switchData(play.volume('data'), { id: 'moved', cellId: b }, builtAt),
@@ -264,7 +262,7 @@ describe('a drain', () => {
     await play.clock.advance(defaults.convergeSweepMs);
     expect(play.places()).toEqual(['0 EVACUATING a', '0 UNCLAIMED']);
     expect(play.refusal()).toMatchObject({
-      message: 'volume data is on cell a, which takes nothing now: drained by uid 0: disk swap',
+      message: 'volume data is on host a, which is unschedulable: drained by uid 0: disk swap',
       change: 'skep host undrain a; or move the volume: skep volume move data CELL',
     });
     await play.set(cellSpecKey(a), undefined);
@@ -289,7 +287,7 @@ describe('a lost cell with a shared volume', () => {
     const play = await running(shared);
     await play.lose('a');
     expect(play.places()).toEqual(['0 SUSPECT a', '0 UNCLAIMED']);
-    expect(play.refusal()?.change).toContain('make sure that the host is off, then: skep host forget a');
+    expect(play.refusal()?.change).toContain('powered off, then run: skep host forget a');
     const { [a]: _forgotten, ...cells } = play.state.roster?.value.cells ?? {};
     await play.set(rosterKey, { v: 1, cells });
     expect(play.places()).toEqual(['0 CLAIMED b']);
@@ -317,7 +315,7 @@ test('plans and why know the home', async () => {
   );
   expect(scorePlacement(state, web, 0, builtAt)?.summary).toBe('it runs on a, because volume data is there');
   expect(plan(state, { kind: 'loseCells', cells: [a] }, builtAt).summary).toContain(
-    '(volume data is on cell a, which is away)',
+    '(volume data is on host a, which is away)',
   );
   expect(plan(state, { kind: 'scale', guid: web, instances: 3 }, builtAt).moves.map(({ to }) => to)).toEqual([
     'a',

@@ -173,6 +173,6 @@ describe('the journal', () => {
     await b.lead();
     await b.clock.advance(soonMs);
     expect(events(b.state, 'record.corrupt')).toHaveLength(1);
-    expect(events(b.state, 'record.corrupt')[0]).toContain('desired/bad: cannot be read and is left alone');
+    expect(events(b.state, 'record.corrupt')[0]).toContain('desired/bad: is unreadable');
   });
 });

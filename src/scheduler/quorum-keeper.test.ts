@@ -102,9 +102,9 @@ test('makes two hosts servers, one after the other, and says so in the journal',
   await clock.advance(5_000);
   expect(told()).toEqual([
     'server.adding h2: becomes a server: server 2 of 3',
-    'server.added h2: is a server: server 2 of 3',
+    'server.added h2: is now a server: server 2 of 3',
     'server.adding h3: becomes a server: server 3 of 3',
-    'server.added h3: is a server: server 3 of 3',
+    'server.added h3: is now a server: server 3 of 3',
   ]);
 });
 

@@ -138,7 +138,7 @@ test('only one is made at a time, and only what is ours is listed or removed', a
   writeFileSync(join(folder, 'backups/2026-01-01T000000Z-r1.skep-backup'), 'no backup');
   const listed = await kept.list();
   expect(listed.map((backup) => backup.name)).toEqual([name, '2026-01-01T000000Z-r1.skep-backup']);
-  expect(listed[1]?.problem).toContain('is not a backup of Skep');
+  expect(listed[1]?.problem).toContain('is not a Skep backup');
   for (const foreign of ['notes.txt', '../x', '2026-01-01T000000Z-r9.skep-backup']) {
     await expect(kept.remove(foreign)).rejects.toMatchObject({ code: 'ResourceNotFound' });
   }

@@ -71,7 +71,7 @@ test('a server that nobody reads from asks nobody, and the first who reads waits
   const first = replica.untilCurrent();
   await time.advance(1_500);
   await first;
-  expect(replica.staleReason).toContain('does not have the newest changes yet');
+  expect(replica.staleReason).toContain('has not received the latest changes yet');
   faults.watch = false;
   await time.advance(60_000);
   write(store, '/skep/v1/domain/b');
@@ -85,7 +85,7 @@ test('no quorum answers, though the watch lives: said after a second, taken back
   await time.advance(1_000);
   expect(replica.staleReason).toBe('');
   await time.advance(1);
-  expect(replica.staleReason).toContain('the store (etcd) has not answered');
+  expect(replica.staleReason).toContain('etcd has not responded');
   faults.reads = false;
   await time.advance(500);
   expect(replica.staleReason).toBe('');
@@ -99,7 +99,7 @@ test('the quorum answers, but its changes do not arrive: said after a second', a
   expect(replica.staleReason).toBe('');
   write(store, '/skep/v1/domain/a');
   await time.advance(1_001);
-  expect(replica.staleReason).toContain('does not have the newest changes yet');
+  expect(replica.staleReason).toContain('has not received the latest changes yet');
   faults.watch = false;
   write(store, '/skep/v1/domain/b');
   await time.advance(500);

@@ -139,7 +139,7 @@ test('a large snapshot after compaction is read in steps: the old state is serve
   const last = await write('/skep/v1/domain/late', domainText('late'));
   await clock.settle();
   expect([...state.domains.keys()]).toEqual(['old']);
-  expect(replica.staleReason).toContain('is reading the whole state again');
+  expect(replica.staleReason).toContain('is reloading the cluster state');
   expect(touches).toHaveLength(2);
   // Each step ends with a timer, so that the server comes to its other work.
   expect(clock.pendingTimers).toBe(before + 1);

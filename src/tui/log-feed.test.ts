@@ -8,7 +8,7 @@ describe('all instances of an LRP', () => {
     await world.instances(instance(0));
     world.stale('no quorum');
     await world.clock.advance(200);
-    expect(world.texts()).toEqual(['-- this may be old: no quorum --']);
+    expect(world.texts()).toEqual(['-- output may be stale: no quorum --']);
     await world.end();
   });
 
@@ -98,7 +98,7 @@ describe('all instances of an LRP', () => {
       'web/0: c',
     ]);
     expect(world.texts()).toContain('-- the server has gone; trying again --');
-    expect(world.texts()).toContain('-- connected again --');
+    expect(world.texts()).toContain('-- reconnected --');
     await world.end();
   });
 

@@ -88,7 +88,7 @@ test('when the registry refuses the login of the cluster, that of the host is tr
     writeFileSync(join(files, 'config.json'), JSON.stringify({ auths: { [host]: { auth: btoa(login) } } }));
     return runtime.ensureImage(image, { signal, sources });
   };
-  await expect(pullWith('bob:wrong')).rejects.toThrow('refuses the login of ann');
+  await expect(pullWith('bob:wrong')).rejects.toThrow('rejected the credentials of ann');
   expect(await pullWith('ann:new')).toMatch(/^sha256:/);
 });
 

@@ -133,7 +133,7 @@ test('finds what there is, names what is missing with its remedy, and leaks noth
   expect(broken.get('this host: engine')?.verdict).not.toBe('bad');
   expect(broken.get('this host: etcd')?.verdict).toBe('ok');
   const text = await doctor(first);
-  expect(text.stdout).toMatch(/bad +agent .*nobody answers at/);
+  expect(text.stdout).toMatch(/bad +agent .*cannot connect to/);
   expect(text.stdout).toContain('→ systemctl start skep');
 });
 

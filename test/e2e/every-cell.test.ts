@@ -63,7 +63,7 @@ test('nobody can scale it', async () => {
   const scaled = await cluster.skep(['scale', 'shipper', '2']);
   expect(scaled).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('shipper runs one instance on every cell that fits'),
+    stderr: expect.stringContaining('shipper runs one instance on every eligible host'),
   });
 });
 

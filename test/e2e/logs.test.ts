@@ -155,7 +155,7 @@ longTest(
     );
     disk.free();
     await shows('logs web --since 1h --grep round', 'round 2');
-    await shows('logs web --since 1h --grep round', 'the cell could not write them');
+    await shows('logs web --since 1h --grep round', 'the host could not write them');
     await eventually('it is over', async () => expect(await said('status')).not.toContain('cannot store'));
   },
 );
@@ -219,7 +219,7 @@ describe('logs -f', () => {
     await cluster.kill(server, 'SIGKILL');
     await child.until(/^-- .*trying again --$/m);
     cluster.start(server);
-    await child.until(/^-- connected again --$/m);
+    await child.until(/^-- reconnected --$/m);
     const numbers = (index: number) =>
       [...child.stdout().matchAll(new RegExp(`^steady/${index} .* line (\\d+)$`, 'gm'))].map((match) =>
         Number(match[1]),

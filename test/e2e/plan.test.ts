@@ -51,7 +51,7 @@ it('a drain lands where the plan said, and a rebalance evens the cells again', a
   await cluster.client().call('undrainCell', { params: { id: drained } }, call());
   const rebalance = await cluster.skep(['rebalance']);
   expect(rebalance).toMatchObject({ code: 0 });
-  expect(rebalance.stdout).toMatch(/^2 moves would lower the unevenness/);
+  expect(rebalance.stdout).toMatch(/^2 moves would reduce the imbalance/);
   await eventually('the rebalance is over', async () => {
     const status = await cluster.client().call('status', {}, call());
     if (status.rebalance !== undefined) throw new Error(JSON.stringify(status.rebalance));

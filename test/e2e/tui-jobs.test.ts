@@ -205,8 +205,8 @@ test('take over a volume', async () => {
   await skep('volume standby shop/data --cell cell-1 --pause-limit 1m --now');
   await cluster.kill(cluster.agentNamed('cell-2'), 'SIGKILL');
   await terminal.untilScreen(/✗ +volume data/);
-  await press('!', /cell-2.* lost[^]*take over the copy/);
-  await select(/take over the copy/);
+  await press('!', /cell-2.* lost[^]*fail over to the copy/);
+  await select(/fail over to the copy/);
   await press('\r', /Take over the copy of shop\/data[^]*will be missing/);
   await press('\t\r', /cell-1 is now the home/);
   expect((await volume()).home).toBe('cell-1');

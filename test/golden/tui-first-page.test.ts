@@ -77,9 +77,9 @@ describe('the tree', () => {
 
 test.each([
   ['why shop', 'worker: exit 1'],
-  ['why host-e', 'take over the copy'],
-  ['describe host-e', 'take over the copy'],
-  ['cell host-e', 'take over the copy'],
+  ['why host-e', 'fail over to the copy'],
+  ['describe host-e', 'fail over to the copy'],
+  ['cell host-e', 'fail over to the copy'],
   ['why shop.example.com', 'route shop.example.com'],
   ['why shop/db', 'Mounted by'],
   ['why report', 'rake report'],

@@ -100,7 +100,7 @@ test('a whole definition, and the built-in editor', async () => {
   const edit = open((pages) => pages.list({ kind: 'lrps' }));
   edit.press('e');
   const page = edit.model.dialogs.at(-1)?.key ?? '';
-  const error = { code: 'InvalidConfig', message: 'the editor "vi": it cannot be started' } as const;
+  const error = { code: 'InvalidConfig', message: 'the editor "vi": failed to start' } as const;
   edit.send({ kind: 'failed', page, id: 'edit', error });
   await golden(edit, 'edit-built-in');
 });

@@ -91,7 +91,7 @@ test.each([0, 30_000])(
     await scene.advance(ms);
     host.startAgent();
     await scene.advance(10_000);
-    expect(run()?.reason).toContain(ms === 0 ? 'the agent restarted meanwhile' : 'cell disappeared');
+    expect(run()?.reason).toContain(ms === 0 ? 'the agent restarted while' : 'cell disappeared');
     // One call looks for consoles that were left.
     expect([execs(), ends()]).toEqual([1, 2]);
   },
@@ -102,7 +102,7 @@ test('a command whose instance ends says so', async () => {
   host.engine.exit(host.engine.running()[0]?.id ?? '', 1);
   await process?.kill('SIGKILL');
   await scene.until(() => run()?.state === 'failed', 10_000);
-  expect(run()?.reason).toContain('lrp1/0 ended before the command');
+  expect(run()?.reason).toContain('lrp1/0 stopped before the command');
 });
 
 test('the time limit stops the container of a job', async () => {

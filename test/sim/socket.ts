@@ -52,7 +52,7 @@ export class SimSocket implements Socket {
   }
 
   async send(data: string | Uint8Array): Promise<void> {
-    if (this.#isClosing || this.#isEnded) throw new SkepError('Unavailable', 'the connection has ended');
+    if (this.#isClosing || this.#isEnded) throw new SkepError('Unavailable', 'the connection is closed');
     this.out.send({ kind: 'message', data: typeof data === 'string' ? data : new Uint8Array(data) });
     if (typeof data === 'string') this.#options.onSend?.(data);
   }

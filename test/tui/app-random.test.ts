@@ -283,7 +283,8 @@ class World {
 function wrong(frame: Frame, { columns, rows }: { columns: number; rows: number }): string {
   if (frame.columns !== columns || frame.rows !== rows) return `it is ${frame.columns} by ${frame.rows}`;
   const { characters, attrs, cursor } = frame;
-  if (characters.length !== columns * rows || attrs.length !== columns * rows) return 'it has too few cells';
+  if (characters.length !== columns * rows || attrs.length !== columns * rows)
+    return 'not enough available cells';
   if (/\p{Cc}|\p{Bidi_Control}|[\u2028\u2029]/u.test(characters.join('')))
     return 'it has a control character';
   for (let at = 0; at < characters.length; at += 1) {

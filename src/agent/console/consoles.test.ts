@@ -113,7 +113,7 @@ test('a console opens with its name, says who began it, and ends with the progra
     }),
     expect.objectContaining({
       type: 'console.closed',
-      message: expect.stringContaining('ended by itself, status 0'),
+      message: expect.stringContaining('exited, status 0'),
     }),
   ]);
 });
@@ -140,7 +140,7 @@ test('a client that goes leaves it running; who comes sees its screen, and more'
   expect(await all.list()).toEqual([]);
   expect(all.events().at(-1)).toMatchObject({
     type: 'console.closed',
-    message: expect.stringContaining('nobody came back to it within 10 minutes'),
+    message: expect.stringContaining('no client reattached within 10 minutes'),
   });
 });
 

@@ -133,7 +133,7 @@ test.each([
 test.each(['/run/a', '/var/run', '/var/run/a', '/var/cache/a', '/dev/shm/a'])(
   'a copy to %s is refused, because nobody in the container would see it',
   async (path) => {
-    await expect(copy({ path }).served).rejects.toThrow('is in the memory of the container');
+    await expect(copy({ path }).served).rejects.toThrow('is an in-memory file system');
   },
 );
 
@@ -143,7 +143,7 @@ test('a volume inside a tmpfs is no tmpfs', async () => {
 
 test('when the root is in memory, only volumes can be copied', async () => {
   const out = (path: string) => copy({ kind: 'copyOut', path }, { inMemory: '/' });
-  await expect(out('/var/log').served).rejects.toThrow('/ is in the memory of the container');
+  await expect(out('/var/log').served).rejects.toThrow('/ is an in-memory file system');
   expect(await out('/run/data').received()).toMatchObject({ isWhole: true });
 });
 
@@ -153,13 +153,13 @@ test('a mounted file can be read, and not replaced', async () => {
 });
 
 test('a missing path is named', async () => {
-  await expect(copy({ kind: 'copyOut', path: '/a' }).served).rejects.toThrow('the container has no /a');
-  await expect(copy({ path: '/a/b' }).served).rejects.toThrow('the container has no directory /a');
+  await expect(copy({ kind: 'copyOut', path: '/a' }).served).rejects.toThrow('/a not found in the container');
+  await expect(copy({ path: '/a/b' }).served).rejects.toThrow('directory /a not found in the container');
 });
 
 test.each([
-  ['ResourceNotFound', 'the container, or its /var, was removed during the copy', 'copy it again'],
-  ['InsufficientResources', 'refused', '/var may hold a part of the copy'],
+  ['ResourceNotFound', 'the container or the directory /var was removed during the copy', 'copy it again'],
+  ['InsufficientResources', 'refused', '/var may contain a partial copy'],
 ] as const)('the engine refuses the files with %s', async (code, message, hint) => {
   const { pair, served } = copy({}, { refusal: new SkepError(code, 'refused') });
   await sendInput(pair.left, Buffer.alloc(1_024));

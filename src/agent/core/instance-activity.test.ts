@@ -65,7 +65,7 @@ test.each<Row>([
     'its cell does not know its containers yet',
     { looked: false },
     {},
-    'the cell has not begun yet: the cell is still listing the containers of its engine',
+    'the cell has not begun yet: the host is still listing its containers',
   ],
   [
     'the engine is away',
@@ -149,7 +149,7 @@ test.each<Row>([
     'it finishes its requests first',
     { ...at('finishing', 4), container: container('running'), assigned: retired },
     {},
-    'the cell has been stopping its container: it finishes its open requests, and then gets the stop signal',
+    'the cell has been stopping its container: finishing open requests before the stop signal is sent',
   ],
   ...[[3, '3 open requests'] as const, [undefined, 'an edge host that may have open requests'] as const].map(
     ([count, what]): Row => [
@@ -160,7 +160,7 @@ test.each<Row>([
         assigned: retired,
       },
       {},
-      `the cell has been stopping its container: it waits for ${what}, and gets the stop signal in 56 s at the latest`,
+      `the cell has been stopping its container: waiting for ${what}; the stop signal will be sent within 56 s`,
     ],
   ),
   [
@@ -173,7 +173,7 @@ test.each<Row>([
     'nobody claims it',
     { assigned: undefined, container: container('running') },
     {},
-    'the cell has been stopping its container: no server assigns it to this cell now, and the cell is asking whether to keep it',
+    'the cell has been stopping its container: it is no longer assigned to this host, which is checking whether to keep it',
   ],
   [
     'it crashed, and no server has heard it',

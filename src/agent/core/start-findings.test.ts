@@ -21,14 +21,14 @@ test('says what the process does and where it listens', () => {
   const told = (state: string, listens: string[]): string =>
     withFindings('never', container, { name: 'httpd', state, listens });
   expect(told('S', ['127.0.0.1:3000', '8080'])).toBe(
-    'never; at 172.17.0.5 process 17 (httpd) waits, listening at: 127.0.0.1:3000, 8080',
+    'never; at 172.17.0.5 process 17 (httpd) waits, listening on 127.0.0.1:3000, 8080',
   );
   expect(told('T', [])).toBe(
     'never; at 172.17.0.5 process 17 (httpd) is stopped by a signal, nothing listens',
   );
   expect(told('X', [])).toContain('(httpd) is in state X, nothing listens');
   expect(withFindings('never', container, 'gone')).toBe(
-    'never; the engine says that it runs, but there is no process 17',
+    'never; the engine reports it as running, but process 17 does not exist',
   );
   expect(withFindings('never', container, undefined)).toBe('never');
 });

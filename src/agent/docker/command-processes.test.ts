@@ -90,7 +90,7 @@ for (const shell of ['dash', 'bash', 'busybox sh']) {
 
     test('what process 1 has adopted already is spared', async () => {
       const { processes, names } = await start(shell, '(% &); %');
-      await expect(processes.kill()).rejects.toThrow('sleep runs in the background');
+      await expect(processes.kill()).rejects.toThrow('sleep is running in the background');
       expect(names()).toEqual(['sleep']);
     });
   });

@@ -11,11 +11,11 @@ test.each([
   [
     answer(500, 'Error processing tar file(exit status 1): unlinkat /etc/hosts: device or resource busy'),
     'ResourceConflict',
-    ': /etc/hosts is a mounted file, which a copy cannot replace',
+    ': /etc/hosts is a mounted file and cannot be replaced',
   ],
-  [broken('ENOENT'), 'Unavailable', 'no container engine answers at /x.sock'],
-  [broken('ECONNREFUSED'), 'Unavailable', 'no container engine answers at /x.sock'],
-  [broken('EACCES'), 'Unavailable', 'socket /x.sock may not be opened by this user'],
+  [broken('ENOENT'), 'Unavailable', 'cannot connect to the container engine at /x.sock'],
+  [broken('ECONNREFUSED'), 'Unavailable', 'cannot connect to the container engine at /x.sock'],
+  [broken('EACCES'), 'Unavailable', 'permission denied while connecting to the container engine at /x.sock'],
   [broken('ECONNRESET'), 'Unavailable', 'connection to the container engine at /x.sock failed'],
   [broken('ERR_STREAM_PREMATURE_CLOSE'), 'Unavailable', 'failed: connect ERR_STREAM_PREMATURE_CLOSE'],
   [
@@ -48,18 +48,22 @@ test.each([
       'driver failed programming external connectivity on endpoint skep-a-0-x (a0b1c2): Bind for 127.0.0.1:8080 failed: port is already allocated',
     ),
     'ResourceConflict',
-    'cannot x: a host port is taken: Bind for 127.0.0.1:8080 failed: port is already allocated',
+    'cannot x: a host port is already in use: Bind for 127.0.0.1:8080 failed: port is already allocated',
   ],
-  [answer(403, 'Address already in use'), 'ResourceConflict', 'another container has taken its address'],
+  [
+    answer(403, 'Address already in use'),
+    'ResourceConflict',
+    'its IP address is in use by another container',
+  ],
   [
     answer(500, '(iptables failed: iptables: No chain/target/match by that name. (exit status 1))'),
     'Internal',
-    'somebody has removed the firewall rules of the container engine: (iptables failed',
+    "the container engine's firewall rules have been removed: (iptables failed",
   ],
   [
     answer(500, 'Error starting userland proxy: listen tcp4 127.0.0.1:80: bind: address already in use'),
     'ResourceConflict',
-    'a host port is taken: Error starting userland proxy',
+    'a host port is already in use: Error starting userland proxy',
   ],
   [
     answer(

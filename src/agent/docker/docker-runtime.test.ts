@@ -63,7 +63,7 @@ describe('an engine that does not answer', () => {
     const asked = runtime.inspect('abc', { signal });
     const failure = expect(asked).rejects.toMatchObject({
       code: 'Unavailable',
-      message: `the container engine did not answer within 30 s (inspect container abc, at ${folder}/engine.sock)`,
+      message: `the container engine did not respond within 30 s (inspect container abc, at ${folder}/engine.sock)`,
     });
     await arrived();
     await clock.advance(29_999);
@@ -101,7 +101,7 @@ test('an engine that is not there is named, with what to do', async () => {
   const absent = dockerRuntime({ dockerHost: `unix://${folder}/none.sock`, clock, log: silentLog });
   await expect(absent.info({ signal })).rejects.toMatchObject({
     code: 'Unavailable',
-    message: expect.stringContaining(`no container engine answers at ${folder}/none.sock`),
+    message: expect.stringContaining(`cannot connect to the container engine at ${folder}/none.sock`),
     hint: expect.stringContaining('systemctl start docker'),
   });
 });

@@ -61,7 +61,7 @@ test('only Docker as root on this host has containers that the rules of this hos
   expect(await ask(tcp('127.0.0.1'))).toBeUndefined();
   expect(await ask(tcp('docker.example.org'))).toContain('on another host: tcp://docker.example.org:2375');
   expect(await ask({ version: { Version: '5.4.2', Components: [{ Name: 'Podman Engine' }] } })).toBe(
-    'the container engine is podman 5.4.2, and this needs Docker',
+    'the container engine is podman 5.4.2, but Docker is required',
   );
-  expect(await ask({ info: { SecurityOptions: ['name=rootless'] } })).toContain('as an ordinary user');
+  expect(await ask({ info: { SecurityOptions: ['name=rootless'] } })).toContain('in rootless mode');
 });

@@ -39,7 +39,7 @@ test('a check that hangs leaves three processes at most, and runs again when the
     await expect.poll(() => warn.mock.calls.length).toBe(warnings + 1);
   };
   for (let run = 0; run < 3; run++) await timeOut(true);
-  await expect(timeOut(true)).rejects.toThrow('3 earlier runs have timed out and still run');
+  await expect(timeOut(true)).rejects.toThrow('3 earlier runs timed out and are still running');
   expect(started).toBe(3);
   await timeOut(false);
   isRunning = false;

@@ -76,10 +76,10 @@ test('the test of a login says what is wrong', async () => {
   const { source } = await registry();
   await tested(source);
   await expect(tested({ ...source, login: { ...login, password: 'old' } })).rejects.toThrow(
-    'refuses the login of ann',
+    'rejected the credentials of ann',
   );
-  await expect(tested({ ...source, ca: certificates().ca })).rejects.toThrow('from an unknown CA');
-  await expect(tested((await registry('http')).source)).rejects.toThrow('wants the login without TLS');
+  await expect(tested({ ...source, ca: certificates().ca })).rejects.toThrow('by an unknown CA');
+  await expect(tested((await registry('http')).source)).rejects.toThrow('asks for credentials without TLS');
   const host = await serve((_, response) => response.setHeader('content-type', 'text/html').end('<html>'));
   await expect(tested({ ...source, host })).rejects.toThrow('an error page (HTTP status 200)');
 });
@@ -87,7 +87,7 @@ test('the test of a login says what is wrong', async () => {
 test('the test of a login gives up on a silent registry', async () => {
   const [clock, asked] = [virtualClock(), vi.fn<RequestListener>()];
   const failed = expect(tested({ host: await serve(asked), ca }, clock)).rejects.toThrow(
-    'did not answer within 10 s',
+    'did not respond within 10 s',
   );
   await eventually(() => expect(asked).toHaveBeenCalled());
   await clock.advance(10_000);

@@ -112,7 +112,7 @@ test('a piece that is larger than its slot ends the transfer', async () => {
   const { engine, begin, fileOf } = cell();
   const { send, end } = begin();
   await send([Buffer.alloc(2 * pieceBytes)]);
-  expect(await end).toContain('arrived damaged');
+  expect(await end).toContain('was corrupted in transit');
   expect([statSync(fileOf(low)).size, engine.held.size]).toEqual([0, 0]);
 });
 
@@ -123,7 +123,7 @@ test('a disk that fills while the engine waits for the next layer is named, and 
   await send(pieces.slice(0, 2));
   await untilTaken(2);
   await send(pieces.slice(2, 3));
-  expect([await end, engine.held.size]).toEqual([`the disk of ${folder} is full; make room there`, 0]);
+  expect([await end, engine.held.size]).toEqual([`the disk of ${folder} is full; free up some space`, 0]);
 });
 
 test('an engine that fails before the last piece gets the image again, and no piece is sent twice', async () => {

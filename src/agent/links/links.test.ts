@@ -108,7 +108,7 @@ test('a cell ends a link that answers nothing, before its lease ends', async () 
   await world.until(() => world.servers.count('heartbeat') > before);
   world.servers.mode('silent');
   await world.clock.advance(5_700);
-  expect(world.servers.ends).toMatchObject([{ reason: 'it does not answer' }]);
+  expect(world.servers.ends).toMatchObject([{ reason: 'it is not responding' }]);
   await world.stopAgent();
 });
 
@@ -154,7 +154,7 @@ test('a message that cannot be read ends the link, and a new one starts from a f
   await world.clock.advance(5_000);
   world.servers.say({ type: 'nonsense' } as never);
   await world.clock.advance(0);
-  expect(world.cell.status().links[0]?.reason).toContain('sent a message this cell cannot read');
+  expect(world.cell.status().links[0]?.reason).toContain('sent a message that this host cannot parse');
   await world.clock.advance(5_000);
   expect(world.cell.status().links[0]?.live).toBe(true);
   await world.stopAgent();

@@ -149,7 +149,7 @@ test('thousands of tasks stay within the room, and push out only older tasks', a
   expect((await read(store, { ...all, name: 'task-19-7' })).series).toHaveLength(1);
   expect(await read(store, { ...all, name: 'task-16-7' })).toMatchObject({
     series: [],
-    gaps: [expect.stringContaining('deleted short-lived tasks and instances up to 2026-11-1')],
+    gaps: [expect.stringContaining('deleted the metrics of short-lived tasks and instances up to 2026-11-1')],
   });
 });
 

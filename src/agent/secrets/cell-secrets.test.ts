@@ -91,7 +91,7 @@ test('an instance waits for a value that no server can give now, and says so', a
   const stream = await world.servers.open({ kind: 'consoles', doing: true, instanceGuid });
   const told: string[] = [];
   for await (const data of stream.messages) told.push(Buffer.from(data).toString());
-  expect(told.join()).toContain('the cell cannot get secret db: the key is missing');
+  expect(told.join()).toContain('the host cannot fetch secret db: the key is missing');
   world.servers.secret = () => 'at last';
   await world.until(() => world.servers.actual('web').state === 'RUNNING');
   expect(world.servers.actual('web').crashCount).toBe(0);
@@ -99,7 +99,7 @@ test('an instance waits for a value that no server can give now, and says so', a
 
 test.each([
   [failing('ResourceNotFound', 'secret db has no version 1'), 'secret db has no version 1'],
-  [() => 'a\0b', 'secret db is not text, so it cannot be the environment variable DB'],
+  [() => 'a\0b', 'secret db is not text, so it cannot be used as the environment variable DB'],
   [() => 'x'.repeat(131_072), 'secret db is larger than 128 KiB'],
 ])('a value that will never work is a crash with its reason: %#', async (secret, reason) => {
   const world = await fixture({ secrets: [{ ...db, env: 'DB' }] });

@@ -12,7 +12,7 @@ import { sourceOf } from '../logs/cell-logs.ts';
 
 const withSecret = { secrets: [{ name: 'db', version: 1 }] };
 const withPassword = { env: [{ name: 'PASSWORD', value: 'value of db' }] };
-const refusal = /forgot the secrets.*docker logs c1/;
+const refusal = /cannot mask the secrets.*docker logs c1/;
 
 async function fixture() {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
@@ -90,7 +90,9 @@ test('the log of a task that has ended is refused until a server gives its secre
   servers.secret = () => {
     throw new SkepError('Unavailable', 'the key is missing');
   };
-  expect(await world.log(servers.taskOf('job').attempt)).toMatch(/forgot the secrets.*the key is missing/);
+  expect(await world.log(servers.taskOf('job').attempt)).toMatch(
+    /cannot mask the secrets.*the key is missing/,
+  );
   servers.secret = () => 'value of db';
   expect(await world.log(servers.taskOf('job').attempt)).toContain('got [secret db]');
 });
@@ -109,7 +111,7 @@ test.each([
 
 test.each([
   ['1', /got \[secret db\]/],
-  ['2', /forgot the secrets.*a signal has replaced/],
+  ['2', /cannot mask the secrets.*has changed since/],
 ])('a host that restarts cannot hide a value that a signal has replaced: stamp %s', async (stamp, answer) => {
   const world = await fixture();
   const { servers } = world;

@@ -161,8 +161,8 @@ test('what the cell has deleted meanwhile is counted once, and the target hears 
   fixture.logs.delete(cut);
   await fixture.seconds(60);
   expect(fixture.kept).toEqual([
-    'lines are missing: the cell deleted the logs of 1 container before they were sent',
-    expect.stringContaining('the cell deleted them'),
+    'lines are missing: the host deleted the logs of 1 container before they were sent',
+    expect.stringContaining('the host deleted them'),
     '3',
   ]);
   expect(fixture.feed.progress?.deleted?.count).toBe(2);

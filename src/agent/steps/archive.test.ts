@@ -60,8 +60,12 @@ describe.each([
   test.each<[string, Entry[], string]>([
     ['a path that climbs', [{ name: 'a/../../x' }], 'leads outside'],
     ['an absolute path', [{ name: '/etc/x' }], 'leads outside'],
-    ['a file below an absolute link', [link('a', '/etc'), { name: 'a/x' }], 'below a link'],
-    ['a link below a link that climbs', [link('a/b', '../..'), link('a/b/c/d', 'x')], 'below a link'],
+    ['a file below an absolute link', [link('a', '/etc'), { name: 'a/x' }], 'nested under a symlink'],
+    [
+      'a link below a link that climbs',
+      [link('a/b', '../..'), link('a/b/c/d', 'x')],
+      'nested under a symlink',
+    ],
     ['a file in the place of a link', [link('a', '/etc/passwd'), { name: './a' }], 'there twice'],
     [
       'a directory in the place of a link',
@@ -69,7 +73,7 @@ describe.each([
       'there twice',
     ],
     ['a link in the place of the directory itself', [link('.', '/etc')], 'leads outside'],
-    ['a file below a link', [link('a', 'b'), { name: 'a/x' }], 'below a link'],
+    ['a file below a link', [link('a', 'b'), { name: 'a/x' }], 'nested under a symlink'],
     ['a link in the place of a directory', [{ name: 'a/x' }, link('a', 'b')], 'there twice'],
     [
       'more than the limit',
@@ -89,12 +93,12 @@ test('a hard link must name a file of the archive, and a device is refused', asy
   expect(await unpacked(tarOf(hard('./a')))).toEqual(['a 644 0', 'b 644 0 a']);
   expect(await unpacked(tarOf([{ name: 'b' }, ...hard('./b')]))).toEqual(['b 644 0', 'a 644 0']);
   await expect(unpacked(tarOf(hard('../a')))).rejects.toThrow('leads outside');
-  await expect(unpacked(tarOf(hard('c')))).rejects.toThrow('hard link to no file');
+  await expect(unpacked(tarOf(hard('c')))).rejects.toThrow('hard link to a file that is not in the archive');
   await expect(unpacked(tarOf([link('c', '/etc/passwd'), ...hard('c')]))).rejects.toThrow(
-    'hard link to no file',
+    'hard link to a file that is not in the archive',
   );
   await expect(unpacked(tarOf([{ name: 'a', type: 'block-device' }]))).rejects.toThrow(
-    'is no file, directory',
+    'is not a file, directory',
   );
 });
 
@@ -102,14 +106,14 @@ test('what hides its size is refused too', async () => {
   const content = Buffer.alloc(5 * 2 ** 20);
   await expect(unpacked(zipOf([{ name: 'a', content, size: 10 }]))).rejects.toThrow('too many bytes');
   await expect(unpacked(gzipSync(Buffer.concat([await tarOf([{ name: 'a' }]), content])))).rejects.toThrow(
-    'between its files',
+    'between entries',
   );
 });
 
 test('a page of HTML and a compressed text are no archives', async () => {
-  await expect(unpacked(Buffer.from('<html>'))).rejects.toThrow('no tar, tgz or zip');
+  await expect(unpacked(Buffer.from('<html>'))).rejects.toThrow('not a tar, tgz or zip');
   for (const times of [1, 200])
-    await expect(unpacked(gzipSync('text'.repeat(times)))).rejects.toThrow('gzip, but holds no tar');
+    await expect(unpacked(gzipSync('text'.repeat(times)))).rejects.toThrow('does not contain a tar');
 });
 
 test.each([
@@ -136,8 +140,8 @@ test.each(['gnu', 'pax'])('a sparse file of a %s tar is named as such', async (f
 });
 
 test.each([
-  [8, 1, 'has a password'],
-  [10, 12, 'compressed with another method than deflate'],
+  [8, 1, 'is password-protected'],
+  [10, 12, 'other than deflate'],
 ])('a sound zip that Skep cannot read is not called damaged: byte %d', async (at, value, words) => {
   const zip = await zipOf([{ name: 'a', content: 'x' }]);
   zip[zip.indexOf('PK\x01\x02') + at] = value;

@@ -128,7 +128,7 @@ test('a hit needs the same permission as a download', async () => {
   await download(url, { checksum });
   await expect(download(url, { checksum, containerId: 'walled' })).rejects.toThrow('cannot connect');
   files.serve('/a', (response) => response.writeHead(403).end());
-  await expect(download(url, { checksum })).rejects.toThrow('answered with status 403');
+  await expect(download(url, { checksum })).rejects.toThrow('responded with status 403');
   expect(unpacked).toHaveLength(1);
   files.serve('/a', (response) => response.writeHead(200).write('the cell does not wait for this'));
   await download(url, { checksum });
@@ -185,10 +185,10 @@ test('[diego 175] a server that misbehaves fails the download, and no error show
   ]).toEqual([
     'it has more than the limit of 1 MiB',
     'it has more than the limit of 1 MiB',
-    expect.stringMatching(/^the connection to HOST ended early/),
+    expect.stringMatching(/^the connection to HOST closed unexpectedly/),
     'it was redirected more than 5 times',
-    'its URL is no valid URL for HTTP or HTTPS',
-    'HOST answered with status 503',
+    'its URL is not a valid HTTP or HTTPS URL',
+    'HOST responded with status 503',
   ]);
   expect([statuses('/busy'), left()]).toEqual([[503, 503, 503], []]);
   expect(files.requestsOf('/busy')[0]?.headers.authorization).toBe(`Basic ${btoa('ann:s3cret')}`);
@@ -251,8 +251,8 @@ test('an upload is repeated after a status of 500, and not when nobody knows whe
   const url = files.serve('/up', (response) =>
     files.requestsOf('/up').length === 1 ? response.writeHead(500).end() : response.destroy(),
   );
-  await expect(upload(url)).rejects.toThrow('ended early');
-  await expect(upload(url)).rejects.toThrow('nobody knows whether the file arrived');
+  await expect(upload(url)).rejects.toThrow('closed unexpectedly');
+  await expect(upload(url)).rejects.toThrow('the file may not have arrived');
   const sent = { method: 'PUT', body: 'report', headers: { 'content-length': '6' } };
   expect(files.requestsOf('/up')).toMatchObject([sent, sent]);
 });
@@ -264,7 +264,7 @@ test('an answer whose lines end without CR counts, as for curl', async () => {
 
 test('HTTPS to a port without TLS says so', async () => {
   const url = files.serve('/a', await archive('one')).replace('http:', 'https:');
-  await expect(cell().download(url)).rejects.toThrow(`${files.host} answers without TLS`);
+  await expect(cell().download(url)).rejects.toThrow(`${files.host} responded without TLS`);
 });
 
 test('only a failed connection of a container with egress rules points at them', async () => {
@@ -274,7 +274,9 @@ test('only a failed connection of a container with egress rules points at them',
     ['walled', 'c'].map((containerId) => download(url, { containerId }).catch((error: unknown) => error)),
   );
   const limited = { egress: [] };
-  expect(requestFailure(blocked, limited)).toMatch('timed out (its egress rules may forbid that)');
+  expect(requestFailure(blocked, limited)).toMatch(
+    'timed out (its egress rules may be blocking the connection)',
+  );
   expect(requestFailure(blocked, {})).toMatch(/timed out$/);
   expect(requestFailure(refused, limited)).toMatch(/status 403$/);
 });

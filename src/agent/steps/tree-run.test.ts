@@ -8,7 +8,7 @@ import { nextSteps, type Progress, stepEnded } from './core/tree.ts';
 import type { StepTools } from './ports.ts';
 import { failureOf } from './tree-run.ts';
 
-const brief = 'a answered with status 404';
+const brief = 'a responded with status 404';
 const failed = `Downloading failed: ${brief}`;
 
 /** All steps that run fail after 5 seconds. */
@@ -30,7 +30,7 @@ test.each<[string, Step, string]>([
   [
     'the reason of a download comes first',
     download,
-    'a answered with status 404; in set-up step (download to /app)',
+    'a responded with status 404; in set-up step (download to /app)',
   ],
   [
     'each of two reasons stays with its step',

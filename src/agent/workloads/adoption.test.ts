@@ -155,7 +155,7 @@ test('a server of another cluster is refused, and says so', async () => {
   await world.clock.advance(10_000);
   expect(world.cell.status().registered).toBe(false);
   expect(world.cell.status().links[0]?.reason).toContain(
-    'belongs to cluster cluster-1, and this cell to cluster cluster-9',
+    'belongs to cluster cluster-1, but this host belongs to cluster cluster-9',
   );
   await world.stopAgent();
 });

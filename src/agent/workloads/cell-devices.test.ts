@@ -90,11 +90,11 @@ test('the wait ends, and names who has the device', async () => {
   const cell = await cellWith(['0']);
   cell.run('a');
   cell.run('b');
-  expect(await cell.crashOf('b')).toContain('cannot give it 1 GPU: in use by a/0');
+  expect(await cell.crashOf('b')).toContain('cannot provide 1 GPU: in use by a/0');
 });
 
 test.each([
-  [{ gpus: 2 }, 'cannot give it 2 GPUs: it has too few'],
+  [{ gpus: 2 }, 'cannot provide 2 GPUs: not enough available'],
   [{ capAdd: ['NET_RAW', 'SYS_ADMIN'] }, 'does not allow capability SYS_ADMIN (cell.allowCapabilities)'],
   [{ sysctls: [{ name: 'net.ipv4.ip_forward', value: '1' }] }, 'cell.allowSysctls'],
   [{ ulimits: [{ name: 'rtprio', soft: 0, hard: 9 }] }, 'cell.allowUlimits'],

@@ -45,9 +45,7 @@ test('a check of a port that fails under an engine without root says why, and wh
   world.servers.desire({ guid: 'web', image: 'app', checks: [http], startTimeoutMs: 3_000 });
   world.servers.claim('web');
   await world.until(() => world.servers.actual('web').crashCount === 1);
-  expect(world.servers.actual('web').crashReason).toMatch(
-    /podman 5.4.2 runs without root.* Check with a command/,
-  );
+  expect(world.servers.actual('web').crashReason).toMatch(/podman 5.4.2 is rootless.* Use a command/);
   await world.stopAgent();
 });
 
@@ -64,7 +62,7 @@ test('a start that takes too long says what runs there instead', async () => {
   world.servers.claim('web');
   await world.until(() => world.servers.actual('web').crashCount === 1);
   expect(world.servers.actual('web').crashReason).toMatch(
-    /^Instance never healthy after 3s: .*connection refused; at 172\.17\.0\.1 process 1001 \(app\) waits, listening at: 3000$/,
+    /^Instance never healthy after 3s: .*connection refused; at 172\.17\.0\.1 process 1001 \(app\) waits, listening on 3000$/,
   );
   expect(seen).toEqual(['c1 1001']);
   await world.stopAgent();

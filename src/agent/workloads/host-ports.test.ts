@@ -16,7 +16,9 @@ test('a fixed port that another holds is refused until it is released; its own h
   const ports = hostPorts(range, seededRng(1));
   ports.reserve('a', 0, [80]);
   expect(ports.reserve('a', 0, [80])).toEqual([]);
-  expect(() => ports.reserve('b', 0, [80])).toThrow('host port 80 is held by another instance here');
+  expect(() => ports.reserve('b', 0, [80])).toThrow(
+    'host port 80 is in use by another instance on this host',
+  );
   ports.release('a');
   expect(ports.reserve('b', 0, [80])).toEqual([]);
 });

@@ -129,6 +129,6 @@ test('a command in a sidecar that outlives its time limit, because it cannot be 
   );
   await expect.poll(() => clock.advance(5_000).then(() => reports)).toHaveLength(2);
   expect(reports[1]).toMatchObject({
-    failureReason: expect.stringMatching(/time limit, but Skep could not end/),
+    failureReason: expect.stringMatching(/time limit, but Skep could not stop/),
   });
 });

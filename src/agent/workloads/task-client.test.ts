@@ -39,7 +39,7 @@ test('it starts for its client, has no second one, and stops when the client dis
   expect(world.runtime.running()).toMatchObject([{ spec: { isInteractive: true } }]);
   await socket.send(packFrame('stdin', new TextEncoder().encode('hello')));
   await world.until(() => seen.includes('hello'));
-  expect((await attach(world)).seen[0]).toMatch(/has its client already/);
+  expect((await attach(world)).seen[0]).toMatch(/already attached/);
   expect(world.runtime.running()).toHaveLength(1);
   socket.close();
   expect(await end(world)).toBe('its client disconnected');

@@ -47,7 +47,7 @@ test('[diego 182] a task’s environment has no ports', async () => {
 test.each([
   ['/out', '/out has more than 51200 bytes'],
   ['/none', '/none does not exist'],
-  ['/tmp', 'cannot read /tmp: it is no file but a directory'],
+  ['/tmp', 'cannot read /tmp: it is a directory, not a regular file'],
 ])('[diego 15] a result that cannot be read fails a task that succeeded: %s', async (resultFile, why) => {
   const world = await cellWorld({ images: { big: { ...job, files: { '/out': 'x'.repeat(51_201) } } } });
   if (resultFile === '/tmp') world.runtime.failNext('readFile', new SkepError('InvalidRequest', why));
@@ -324,7 +324,9 @@ test('an engine that goes away before there is a container: another attempt may 
   expect(world.servers.taskOf('job')).toMatchObject({ state: 'RUNNING', rejectionCount: 0 });
   world.runtime.fault('none');
   await world.until(() => world.servers.taskOf('job').rejectionCount === 1);
-  expect(world.servers.taskOf('job').rejectionReason).toContain('the container engine went away');
+  expect(world.servers.taskOf('job').rejectionReason).toContain(
+    'lost the connection to the container engine',
+  );
   await world.stopAgent();
 });
 

@@ -7,7 +7,7 @@ const tcp = { hostPort: 8080, containerPort: 80, protocol: 'tcp' } as const;
 
 test.each<[ServiceSettings | undefined, ServiceSettings | undefined, string[]]>([
   [undefined, {}, []],
-  [{ name: 'db' }, undefined, ["service name db → the LRP's own"]],
+  [{ name: 'db' }, undefined, ['service name db → default']],
   [{}, { aliases: ['a', 'b'], nameInstances: true }, ['aliases none → a, b', 'names of instances no → yes']],
   [
     { publish: [tcp] },

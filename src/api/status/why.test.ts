@@ -157,7 +157,7 @@ describe('an instance', () => {
       'crashed 3 times, last: exited with status 1; next try in 20 s',
     ],
     [
-      'that crashed and is given up',
+      'that crashed and abandoned',
       buildActual({ state: 'CRASHED', since: ago(10), crashCount: 200, crashReason: 'exited with status 1' }),
       {},
       'crashed 200 times, last: exited with status 1; Skep gave up and does not restart it',

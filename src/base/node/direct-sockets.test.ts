@@ -56,7 +56,7 @@ test('a peer that shows a certificate in place of the key gets no request', asyn
   onTestFinished(() => setDefaultCACertificates(trusted));
   const { port } = server.address() as AddressInfo;
   await expect(sockets.dial({ address, port, key: 'ab'.repeat(32) }, signal)).rejects.toThrow(
-    'does not know the key',
+    'does not have the shared key',
   );
   expect(onRequest).not.toHaveBeenCalled();
 });

@@ -33,7 +33,7 @@ test('a port that is taken is told with what to do', async () => {
   open = await listen();
   await expect(listen(open.port)).rejects.toMatchObject({
     code: 'ResourceConflict',
-    message: expect.stringMatching(/another program already uses port \d+ on 127\.0\.0\.1/),
+    message: expect.stringMatching(/port \d+ on 127\.0\.0\.1 is already in use/),
     field: 'metricsListen',
   });
 });

@@ -68,7 +68,7 @@ describe('skep plan', () => {
 
   test('rebalance: the moves, also by name only', async () => {
     const all = await skep('plan', 'rebalance');
-    expect(all.out).toMatch(/^\d moves? would lower the unevenness from [\d.]+ to [\d.]+\n\nINSTANCE/);
+    expect(all.out).toMatch(/^\d moves? would reduce the imbalance from [\d.]+ to [\d.]+\n\nINSTANCE/);
     const one = await skep('plan', 'rebalance', '--max-moves', '1', '-o', 'name');
     expect(one).toEqual({ code: 0, out: 'web/1\n', err: '' });
   });
@@ -103,7 +103,7 @@ describe('skep rebalance', () => {
     expect(stored()).toBeUndefined();
     const { code, out, err } = await skep('rebalance', '--max-moves', '1');
     expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(/skep status/) });
-    expect(out).toMatch(/^1 move would lower the unevenness/);
+    expect(out).toMatch(/^1 move would reduce the imbalance/);
     expect(stored()).toMatchObject({
       asked: 1,
       by: `uid ${process.getuid?.()} (unix socket)`,

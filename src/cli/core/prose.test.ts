@@ -136,7 +136,7 @@ describe('standing prose', () => {
   const plain = (_colour: string, text: string): string => text;
   const terms = { fill: 0.1, starting: 0.25, locality: 0, binPack: 0 };
   const standing: PlacementScores = {
-    summary: 'no other cell could take it',
+    summary: 'no other host can run it',
     rules: ['tag gpu'],
     cells: 3,
     candidates: 1,
@@ -147,7 +147,7 @@ describe('standing prose', () => {
     const lines = scoreLines(standing, plain);
     expect(lines.slice(1, 5)).toEqual([
       'Placement',
-      '  no other cell could take it',
+      '  no other host can run it',
       '  It asks for: tag gpu',
       '  1 of 3 cells could take it: the lower score wins:',
     ]);

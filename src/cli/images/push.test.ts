@@ -119,7 +119,7 @@ test('a disk that fills during a push is named', async () => {
     symlinkSync('/dev/full', join(a.folder, spooled));
     return undefined;
   });
-  expect((await load(first)).said).toContain(`a failed: the disk of ${a.folder} is full; make room there`);
+  expect((await load(first)).said).toContain(`a failed: the disk of ${a.folder} is full; free up some space`);
 });
 
 test('a push begins again when the server has stopped waiting for a slow engine', async () => {
@@ -148,7 +148,7 @@ test('a damaged beginning from an earlier push is replaced', async () => {
 
 test.each([
   ['does not have the hash', pieceBytes],
-  ['arrived damaged', 100 * pieceBytes],
+  ['was corrupted in transit', 100 * pieceBytes],
 ])('a cell refuses a layer that %s, and the name does not count as pushed', async (reason, bytes) => {
   const { a, load, server } = await imageWorld();
   a.onPiece = (piece) => (piece.length > 100 ? zstdCompressSync(Buffer.alloc(bytes)) : piece);
@@ -159,25 +159,25 @@ test.each([
 
 test.each([
   ['is made for linux/arm64, but cell a has linux/x64', await tarOf(oldLayout(arm, 'web:1')), []],
-  ['it is cut off', first.subarray(0, 100_000), []],
-  ['it is cut off', gzipSync(first).subarray(0, 100_000), []],
-  ['it is cut off', inFrames(first).subarray(0, 100_000), []],
-  ['it is no tar archive', Buffer.from('<html>'.repeat(500)), []],
-  ['it lists no image', Buffer.alloc(0), []],
-  ['it lists no image', await tarOf({ 'bin/sh': 'as from docker export' }), []],
+  ['it is truncated', first.subarray(0, 100_000), []],
+  ['it is truncated', gzipSync(first).subarray(0, 100_000), []],
+  ['it is truncated', inFrames(first).subarray(0, 100_000), []],
+  ['not a tar archive', Buffer.from('<html>'.repeat(500)), []],
+  ['it contains no image', Buffer.alloc(0), []],
+  ['it contains no image', await tarOf({ 'bin/sh': 'as from docker export' }), []],
   [
-    `layer ${digestOf(base).slice(7, 19)} is missing or damaged`,
+    `layer ${digestOf(base).slice(7, 19)} is missing or corrupt`,
     Buffer.from(first).fill(0, 5_000, 5_100),
     [],
   ],
   [
-    'the config of the image is missing or damaged',
+    'the image config is missing or damaged',
     await tarOf(oldLayout({ ...one, config: two.config }, 'web:1')),
     [],
   ],
   ['has no name in the archive', await tarOf(oldLayout(one)), []],
   ['needs a name with a tag', first, ['--as', `web@${one.id}`]],
-  ['has capital letters', first, ['--as', 'Web:1']],
+  ['has uppercase letters', first, ['--as', 'Web:1']],
   ['nobody', first, ['--cell', 'nobody']],
 ])('refused: %s', async (reason, archive, flags) => {
   const { a, load } = await imageWorld();

@@ -41,18 +41,18 @@ test.each([
   ['--cap-add NET_ADMN', '(got "NET_ADMN")'],
   ['--stop-signal 99', 'is not a signal'],
   ['--ulimit nofile', 'NAME=SOFT[:HARD]'],
-  ['--ulimit nofile=-1', 'needs a number'],
-  ['--ulimit nofile=9:1', 'must not be above'],
-  ['--ulimit core=0 --ulimit core=1', 'each limit once'],
-  ['--sysctl vm.max_map_count=1', 'Set it on the host'],
+  ['--ulimit nofile=-1', 'use a number'],
+  ['--ulimit nofile=9:1', 'must not exceed'],
+  ['--ulimit core=0 --ulimit core=1', 'duplicate limits'],
+  ['--sysctl vm.max_map_count=1', 'Set others on the host'],
   ['--shm-size 64', 'with a unit'],
-  ['--hostname a/b', 'not a host name'],
+  ['--hostname a/b', 'must be a host'],
   ['--tmpfs /a/..', 'not a directory'],
   ['--tmpfs /a:bind', 'not a list of options'],
   ['--add-host mail', 'NAME=ADDRESS'],
   ['--add-host mail=there', 'not an IP address'],
   ['--network host', 'networkMode'],
-  ['--network a/b', 'may only hold'],
+  ['--network a/b', 'may only contain'],
   ['--constraint node.role==boss', 'manager or worker'],
   ['--constraint node.labels.disk=ssd', '== or !='],
   ['--gpu all', 'from 1 to 64'],
@@ -75,7 +75,7 @@ test('an operator declares networks', async () => {
 test.each<[Partial<DesiredLrpInput>, string]>([
   [{ networkMode: 'none', ports: [80] }, 'has no ports'],
   [{ networkMode: 'host', service: { egress: [] } }, 'cannot limit'],
-  [{ networkMode: 'host', fixedPorts: [{ containerPort: 80, hostPort: 81 }] }, 'cannot become port 81'],
+  [{ networkMode: 'host', fixedPorts: [{ containerPort: 80, hostPort: 81 }] }, 'cannot map port 80 to 81'],
   [{ service: { dnsrr: true } }, 'an address for each instance'],
 ])('%j contradicts itself', async (fields, said) => {
   const { client, signal } = fixture.api;
@@ -112,5 +112,5 @@ test('rate limits of logs reach the labels of a container, and an older cell is 
   await skep('update web -y -d --no-log-lines');
   expect(limitOf()).toEqual({ bytes: 1_536 });
   await fixture.seed({ cells: [buildCell('old')] });
-  expect((await skep('run new busybox -d --log-lines 5')).err).toContain('does not know rate limits of logs');
+  expect((await skep('run new busybox -d --log-lines 5')).err).toContain('does not know log rate limits');
 });

@@ -54,8 +54,8 @@ test('--app makes the application, and leaves one alone that another system keep
 test.each([
   [['--allow-from', '10.0.0.0/8', '-p', '80'], '--allow-from needs the port that it limits'],
   [['-p', '8080:80', '--allow-from', 'lan'], '--allow-from: must be an IPv4 address or range such as'],
-  [['--service', 'My DB'], '--service: may only hold small letters'],
-  [['--egress', 'icmp:10.0.0.0/8:80'], '--egress: only tcp and udp have ports'],
+  [['--service', 'My DB'], '--service: may only contain lowercase letters'],
+  [['--egress', 'icmp:10.0.0.0/8:80'], '--egress: ports require tcp or udp'],
 ])('refuses %j', async (flags, message) => {
   expect(await run(...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });
@@ -72,7 +72,7 @@ test('an update changes names and published ports, and replaces no instance', as
     actual: [buildActual({ guid: 'db', state: 'RUNNING', cellId: 'c-1', routable: true })],
   });
   const { code, err } = await update('--service', 'pg', '--egress', 'none');
-  expect(err).toContain("service name the LRP's own → pg");
+  expect(err).toContain('service name default → pg');
   expect(err).toContain('no instance would be replaced');
   expect(code).toBe(0);
   expect(desired()).toMatchObject({

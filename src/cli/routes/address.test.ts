@@ -21,10 +21,10 @@ test.each([
   ['10.0.0.11', 'is the address of host c-1'],
   ['198.19.3.4', 'is in the range of services'],
   ['127.0.0.2', 'is a loopback address'],
-  ['2001:db8::1', 'Skep moves only IPv4'],
-  ['10.0.0.99/24', 'is not one IPv4 address'],
-  ['010.0.0.99', 'is not one IPv4 address'],
-  ['10.0.0.99 --interface a"}', 'is not a network interface'],
+  ['2001:db8::1', 'must be IPv4'],
+  ['10.0.0.99/24', 'must be a single IPv4 address'],
+  ['010.0.0.99', 'must be a single IPv4 address'],
+  ['10.0.0.99 --interface a"}', 'must be a network interface'],
 ])('even --force does not add %s', async (words, reason) => {
   await seed('c-1');
   expect(await skep(`address add --force ${words}`)).toMatchObject({

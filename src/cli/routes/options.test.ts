@@ -80,25 +80,25 @@ test('the options reach the edge host, show in the list, and can be taken back',
 
 test.each([
   ['a.test web --rewrite ^/a', 'an expression and the new path'],
-  ['a.test web --rewrite (a~/b', 'is no regular expression: unterminated group'],
-  ['a.test web --rewrite a)|(b~/b', 'is no regular expression'],
-  ['a.test web --rewrite (*LIMIT_MATCH=9)a~/b', 'cannot be read from "(*LIMIT_MATC"'],
-  ['a.test web --rewrite (a)\\1~/b', 'cannot be read from "\\1"'],
+  ['a.test web --rewrite (a~/b', 'is not a valid regular expression: unterminated group'],
+  ['a.test web --rewrite a)|(b~/b', 'is not a valid regular expression'],
+  ['a.test web --rewrite (*LIMIT_MATCH=9)a~/b', 'has unsupported syntax at "(*LIMIT_MATC"'],
+  ['a.test web --rewrite (a)\\1~/b', 'has unsupported syntax at "\\1"'],
   ['a.test web --rewrite (?=a)~/b', 'cannot be read'],
   ['a.test web --rewrite [^](]~/b', 'cannot be read'],
   ['a.test web --rewrite ()()()()()()()()~/b', 'over 7 groups'],
   ['a.test web --rewrite (a)~/$2', 'the new path of --rewrite names $2'],
-  ['a.test web --rewrite a~/%[src]', 'is not a path such as'],
+  ['a.test web --rewrite a~/%[src]', 'must be a path'],
   ['a.test web --trusted-proxy cloudflare', 'an address or range'],
   ['a.test web --forward-auth https://auth.example.com/check', 'an LRP with a path'],
   ['a.test web --forward-auth auth', 'an LRP with a path'],
-  ['a.test web --rewrite a~/b?c', 'has a ?, but only the path can change'],
+  ['a.test web --rewrite a~/b?c', 'only the path can be rewritten'],
   ['a.test web --rewrite ^/café~/b', 'Write é as %C3%A9'],
   ['a.test web --rewrite a~/ü', 'Write ü as %C3%BC'],
   ['a.test web --forward-auth nobody/check', 'there is no LRP "nobody"'],
   ['a.test web --forward-auth two/check', 'as in: --forward-auth two:80'],
   ['a.test web --forward-auth-header Remote-User', 'has no login service'],
-  ['a.test web --forward-auth auth/ --forward-auth-header Content-Length', 'a login service cannot set'],
+  ['a.test web --forward-auth auth/ --forward-auth-header Content-Length', 'forward auth cannot set'],
   [':5432 web --forward-auth auth/', 'a TCP route, which has no login service'],
 ])('route add %s is refused', async (line, reason) => {
   expect(await skep(`route add ${line}`)).toContain(reason);
@@ -115,7 +115,9 @@ test('why names a login service that cannot answer', async () => {
 test('an edge host of an older release serves no route without its login', async () => {
   await skep('route add a.test web --https off --forward-auth auth/check');
   await seed({ cells: [olderCell] });
-  expect(await skep('route add b.test web --forward-auth auth/')).toContain('c-1 runs an older release');
+  expect(await skep('route add b.test web --forward-auth auth/')).toContain(
+    'c-1 is running an older release',
+  );
   const { http2: _a, trustedProxies: _b, rewrite: _c, forwardAuth: _d, ...known } = routeSpecSchema.shape;
   const asItReads = z.array(z.object(known)).parse(edgeListOf(api.replica.state, edge).routes);
   expect(asItReads).toMatchObject([{ host: 'a.test', targets: [{ guid: 'web', weight: 0 }] }]);

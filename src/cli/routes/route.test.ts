@@ -109,7 +109,7 @@ test.each([
   [':80 blue', 'HTTP routes use it'],
   ['* blue --https both', 'no certificate fits all names'],
   ['a.test/a$/b blue', 'no route can have'],
-  [':7400 blue', 'Skep itself uses it'],
+  [':7400 blue', 'it is reserved for Skep'],
   [':5432 blue --htpasswd good', 'has no passwords'],
   ['a.test blue --htpasswd slow', 'too slow'],
   ['a.test blue --htpasswd plain', 'htpasswd -5'],
@@ -267,7 +267,7 @@ test('figures are those of all edge hosts, and latencies count by their requests
 test('skep why finds the route of a URL, and says where a request ends', async () => {
   await skep('route add *.a.test blue --https off');
   await skep('route add *.a.test/api green --https off');
-  expect(await skep('why http://x.a.test/apiary')).toMatch(/^done.*blue\/0 on c-1 takes new connections/s);
+  expect(await skep('why http://x.a.test/apiary')).toMatch(/^done.*blue\/0 on c-1 is accepting connections/s);
   expect(await skep('why x.a.test/api/%20')).toMatch(/^failed.*no {2}green: none of its/s);
   dns = ['10.0.0.1', '10.0.0.9'];
   expect(await skep('why x.a.test')).toMatch(/^failed: no .*10\.0\.0\.9, which Skep does not know/);

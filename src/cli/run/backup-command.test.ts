@@ -37,6 +37,6 @@ test.each([
   await eventually(() => expect(sockets.size).toBeGreaterThan(0));
   await clock.advance(20_000);
   expect(await run.code).toBe(7);
-  expect(run.err.text).toContain(`${server} did not answer within`);
+  expect(run.err.text).toContain(`${server} did not respond within`);
   expect(readdirSync(folder)).toEqual([]);
 });

@@ -26,7 +26,7 @@ test.each(['\uFEFFa = 1\r\nb = 2\r\n', ' no end ', 'a\0b\n\n'])('%j is kept byte
 });
 
 test('the same value makes no version, and a rollback makes one', async () => {
-  expect((await skep('secret set db', ['one\n'])).err).toContain('ends with a newline');
+  expect((await skep('secret set db', ['one\n'])).err).toContain('trailing newline');
   expect((await skep('secret set db', ['one\n'])).out).toContain('nothing was changed');
   await skep('secret set db', ['two']);
   await skep('secret rollback -y db');
@@ -44,19 +44,19 @@ test.each([
   ['secret set db --from-file /dev/zero', 'is larger than 500 KiB', ''],
   ['secret set db --from-file /no/such', 'no such file', ''],
   ['secret set db', 'add --allow-empty', ''],
-  ['secret set db hunter2', 'comes from standard input', ''],
-  ['secret set db=hunter2', 'comes from standard input', ''],
-  ['secret set ../db', 'may only hold', 'hunter2'],
+  ['secret set db hunter2', 'pass the value on standard input', ''],
+  ['secret set db=hunter2', 'pass the value on standard input', ''],
+  ['secret set ../db', 'may only contain', 'hunter2'],
   ['run web app --secret db=hunter2', 'takes the name of a stored secret', ''],
   ['run web app --secret db', 'skep secret set db < FILE', ''],
   ['run web app --secret db,mode=4755', '--secret mode', ''],
   ['run web app --secret db,owner=me', 'there is no option "owner"', ''],
   ['run web app --file db:/a:/b', '--file path', ''],
   ['run web app --file db:/a/../b', '--file path', ''],
-  ['run web app --secret db,env=A,signal=HUP', 'an environment variable has no path', ''],
+  ['run web app --secret db,env=A,signal=HUP', 'env cannot be combined with path', ''],
   ['run web app --secret a:/x --file b:/x', 'secret a and file b would both be /x', ''],
   ['run web app --secret a,env=A -e A=1', 'would both be $A', ''],
-  ['task run job app --secret db,signal=HUP', 'can have no signal', ''],
+  ['task run job app --secret db,signal=HUP', 'cannot set a signal', ''],
 ])('%s is refused: %s', async (words, reason, input) => {
   const { code, err } = await skep(words, [input]);
   expect(code).not.toBe(0);
@@ -78,9 +78,9 @@ test('on a terminal it asks twice and shows nothing', async () => {
 
 test.each([
   ['secret set db', 'abc\x03', 'nothing was changed'],
-  ['secret set db', 'line 1\rline 2\r', 'several lines'],
-  ['secret set db --no-input', '', 'that is a terminal'],
-  ['file set db', '', 'that is a terminal'],
+  ['secret set db', 'line 1\rline 2\r', 'a line break'],
+  ['secret set db --no-input', '', 'it is a terminal'],
+  ['file set db', '', 'it is a terminal'],
 ])('on a terminal, %s with %j stores nothing', async (words, typed, reason) => {
   const { err, rawModes } = await skep(words, [typed], true);
   expect(err).toContain(reason);
@@ -91,9 +91,9 @@ test.each([
 test('updates, differences and rollbacks deal in versions', async () => {
   for (const name of ['db', 'key']) await skep(`secret set ${name}`, ['one']);
   const made = await skep('run -d -n 0 web app --secret db:/db,uid=70 --secret key,env=KEY');
-  expect(made.err).toContain('docker inspect shows it');
+  expect(made.err).toContain('docker inspect shows them');
   for (const name of ['db', 'key']) await skep(`secret set --no-update ${name}`, ['two']);
-  expect((await skep('secret ls')).out).toContain('web (keeps version 1)');
+  expect((await skep('secret ls')).out).toContain('web (still on version 1)');
   await skep('update -dy web --secret db');
   const key = { name: 'key', version: 1, env: 'KEY' };
   expect(web()?.secrets).toEqual([{ name: 'db', version: 2, path: '/db', uid: 70 }, key]);

@@ -242,7 +242,7 @@ describe('refused before anything begins', () => {
     [['web', '--abort', '-m', '64'], 2, /leave out the other options: skep cancel web/],
     [['web', '--memory', 'much'], 2, /-m: "much" is not a size/],
     [['web', '--canary', '0', '-m', '64'], 2, /--canary: "0"/],
-    [['web', '--image', 'Bad Image'], 2, /^skep: --image: has a part "Bad Image"/],
+    [['web', '--image', 'Bad Image'], 2, /^skep: --image: has an invalid path component "Bad Image"/],
     [['web', '-p', '81', '--timeout', '5ms'], 2, /^skep: --timeout in ms: must be 1000 or more/],
   ])('%j', async (args, code, said) => {
     const refused = await skep(['update', ...args, '-y']);

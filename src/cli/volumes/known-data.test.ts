@@ -230,7 +230,7 @@ describe('a rename', () => {
     ['would forget the password', () => seedVolumes(buildVolume('orders', 'a', { isNew: true, backup }))],
     ['exists already', () => seedVolumes(buildVolume('orders', undefined, { driver: nfs }))],
     [
-      'cell b runs an older release',
+      'host b is running an older release',
       () => fixture.seed({ cells: [volumeCell('b', { knows: ['definitions', volumeRecords] })] }),
     ],
   ])('is refused: %s', async (said, prepare) => {

@@ -99,7 +99,7 @@ describe('mounts', () => {
   test.each([
     ['run db img:1 -v a:/x -v b:/x', '--volume', 'each path once'],
     ['run db img:1 -v a:/x/../y', '--volume path', 'without ":" and ".."'],
-    ['run db img:1 -v a$b:/x', '--volume name', 'may only hold letters'],
+    ['run db img:1 -v a$b:/x', '--volume name', 'may only contain letters'],
     ['run db img:1 --app blog -v shop/data:/x', 'belongs to one application', '--app shop'],
   ])('%s is refused', (line, ...said) => refused(line, ...said));
 
@@ -154,7 +154,7 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
 test('why offers the takeover with the age of the copy', async () => {
   const cause = { code: 'volume-home', wanted: ['data'], cellId: 'gone' as CellId, said: 'is away' };
   const placementError = {
-    message: 'volume data is on cell gone, which is away',
+    message: 'volume data is on host gone, which is away',
     cause,
     cells: 1,
     counts: {},
@@ -163,7 +163,7 @@ test('why offers the takeover with the age of the copy', async () => {
   await seedVolumes(buildVolume('data', 'gone', { sets: [set('copy', 'standby', 'b')] }));
   await fixture.seed({ actual: [buildActual({ guid: 'db', placementError })] });
   const text = (await skep('why db')).out.replace(/\s+/g, ' ');
-  expect(text).toContain('take over the copy on b from 4 min ago: skep volume takeover data');
+  expect(text).toContain('fail over to the copy on b from 4 min ago: skep volume takeover data');
 });
 
 test('a lost cell can be forgotten although an instance waits for its volume', async () => {
@@ -292,7 +292,7 @@ test('a drain and a removal say how to move a host directory, which no room else
   });
   const advice = 'stop files, copy the directory to another host, and name that host in a constraint';
   await refused('cell drain a -d', `${advice}; for the others, --move-volumes moves their volumes first`);
-  expect((await skep('plan drain a')).out).not.toMatch(/add a cell with|its volume, which/);
+  expect((await skep('plan drain a')).out).not.toMatch(/add a host with|its volume, which/);
   const removal = await skep('host rm a --no-uninstall --plan');
   expect(removal.out + removal.err).toContain(advice);
   expect(removal.out + removal.err).not.toContain('make room');

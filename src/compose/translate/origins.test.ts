@@ -11,7 +11,7 @@ test.each(
     [`user: ${'a'.repeat(200)}`, 'user: It must have at most 128 characters.'],
     [
       'environment:\n      - X=1\n      - A = b',
-      '6 refused services.a.environment.A : The name may not hold',
+      '6 refused services.a.environment.A : The name must not contain',
     ],
     ['cpus: 2000', 'cpus: It must be at most 1024.'],
     ['mem_reservation: 1m', 'mem_reservation: It must be at least 6m.'],
@@ -28,16 +28,16 @@ test.each(
     ['healthcheck: {test: a, interval: 999h}', 'healthcheck.interval: It must be at most'],
     ['healthcheck: {test: a, start_period: 999h}', 'healthcheck.start_period: It must be at most'],
     ['volumes: [/x, {type: volume, target: "/a:b"}]', 'volumes[1]: The target must be an absolute path'],
-    ['tmpfs: [/x, "/y:big"]', 'tmpfs[1]: The text after the path is not a list of options'],
+    ['tmpfs: [/x, "/y:big"]', 'tmpfs[1]: The text after the path must be a list of options'],
     ['ulimits: {files: 5}', 'ulimits.files: The name is not one of'],
     ['cap_add: [CHOWN, FLY]', 'cap_add[1]: "FLY" is not a capability'],
-    ['dns_opt: ["a b"]', 'dns_opt[0]: "a b" is not an option'],
+    ['dns_opt: ["a b"]', 'dns_opt[0]: "a b" must be a DNS option'],
     ['extra_hosts: ["db:nowhere"]', 'extra_hosts[0]: The address is not an IP address'],
     ['logging: {driver: "a b"}', 'logging.driver: It is not a log driver'],
     ['security_opt: ["seccomp=./p.json"]', 'security_opt[0]: Skep sends no seccomp profile to cells. Remove'],
     [`command: [a, ${'b'.repeat(140_000)}]`, 'command[1]: It must have at most 131072 characters.'],
     [`volumes: ${many(65, (at) => `/v${at}`)}`, 'volumes: It must have at most 64 entries.'],
-    ['volumes: ["v:/v"]\nvolumes: {v: {name: "a b"}}', 'volumes.v: The name of the volume may only hold'],
+    ['volumes: ["v:/v"]\nvolumes: {v: {name: "a b"}}', 'volumes.v: The name of the volume may only contain'],
   ].map(([keys = '', said = '']) => [said, keys] as const),
 )('%s', (said, keys) => {
   const lines = translated(`services:\n  a:\n    image: a\n    ${keys}`).findings.map(lineOf).join('\n');

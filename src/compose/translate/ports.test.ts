@@ -44,7 +44,7 @@ test.each([
   ['ports: ["8000-8010:80"], scale: 2', /^2 warning .* write only "80"/],
   ['ports: ["6881/udp"]', /^2 warning .* "6881:6881\/udp"/],
   ['ports: ["127.0.0.1:53:53/udp"]', /^2 warning .* no UDP from 127.0.0.1/],
-  ['ports: ["127.0.0.1:7400:80"]', /^2 refused .* Skep itself uses it/],
+  ['ports: ["127.0.0.1:7400:80"]', /^2 refused .* it is reserved for Skep/],
   ['ports: ["8000-8100"]', /^2 refused services.a.ports: These are 101 ports without/],
   ['ports: ["21000-21300:21000-21300"]', /2 refused services.a.ports: These are 301 ports/],
   ['expose: ["1000-1200", "2000-2200"]', /^2 refused services.a.expose: These are 402 ports/],

@@ -39,7 +39,7 @@ test.each([
   [file('cron: daily, in: true'), 'dump', 'needs a command'],
   [file('cron: daily, command: pg_dump -f x'), 'dump.command', 'must be an array'],
   [file('cron: daily, every: 1h'), 'dump.every', 'does not know this key'],
-  [file('cron: daily', 'a b'), 'a b', 'may only hold'],
+  [file('cron: daily', 'a b'), 'a b', 'may only contain'],
   [file('cron: daily, command: [dump, hunter-2]'), 'dump.command', 'seems to hold a password'],
 ])('finding %#', (text, key, words) => {
   const finding = translated(text).findings.find((one) => one.key.includes('schedules'));

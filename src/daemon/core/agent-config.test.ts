@@ -19,7 +19,7 @@ describe('the agent configuration', () => {
 
   it('lists every problem, not just the first', () => {
     expect(problemsOf({ name: 'a b', ports: { api: 0 }, cell: { zone: '' } })).toEqual([
-      'name: may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit',
+      'name: may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit',
       'ports.api: must be 1 to 65535',
       'cell.zone: must not be empty',
     ]);

@@ -29,7 +29,7 @@ test('one retired instance is the subject itself', () => {
       type: 'instance.retired',
       at: builtAt,
       subject: 'web/2',
-      message: 'is told to stop: scaled to 2',
+      message: 'stopping: scaled to 2',
       cellId: 'a',
       cause: { code: 'scaled', count: 2 },
     },
@@ -39,7 +39,7 @@ test('one retired instance is the subject itself', () => {
 test('an instance of a lost cell is given up, in the words of an operator', () => {
   const because = { code: 'cell-lost', cellId: 'a' as CellId } as const;
   const [event] = decisionEvents([{ kind: 'delete', record: record(0), because }], builtAt);
-  expect(event?.message).toBe('is given up: cell a is lost');
+  expect(event?.message).toBe('abandoned: cell a is lost');
 });
 
 test('a thousand retired instances are one line, their indexes as ranges', () => {
@@ -48,7 +48,7 @@ test('a thousand retired instances are one line, their indexes as ranges', () =>
     (index): Decision => ({ kind: 'retire', record: record(index), because: { code: 'scaled', count: 0 } }),
   );
   expect(decisionEvents(decisions, builtAt).map(({ subject, message }) => [subject, message])).toEqual([
-    ['web', '999 instances (0-6, 8-999): is told to stop: scaled to 0'],
+    ['web', '999 instances (0-6, 8-999): stopping: scaled to 0'],
   ]);
 });
 
@@ -59,7 +59,7 @@ test('ranges beyond eight are counted', () => {
   );
   const [event] = decisionEvents(decisions, builtAt);
   expect(event?.message).toBe(
-    '10 instances (0, 2, 4, 6, 8, 10, 12, 14 and 2 more): is told to stop: the LRP was removed',
+    '10 instances (0, 2, 4, 6, 8, 10, 12, 14 and 2 more): stopping: the service was removed',
   );
 });
 
@@ -120,7 +120,7 @@ test('a cell is told of when it joins, when its agent or engine changes, and whe
   expect(types([buildCell('a', { bootId: 'boot-2' })])).toEqual([
     ['cell.changed', 'its agent restarted; docker answers again'],
   ]);
-  expect(types([])).toEqual([['cell.lost', 'it stopped answering; it held 0 instances and 0 tasks']]);
+  expect(types([])).toEqual([['cell.lost', 'it stopped responding; it was running 0 instances and 0 tasks']]);
 });
 
 test('a new leader tells of cells that came or went while nobody led', () => {
@@ -173,18 +173,18 @@ test('an update has a line when it waits, fails, returns and ends, and none for 
   const what = 'web: the update to definition 3 that ann asked for';
   expect(told(update(), update({}, { turns: [{ index: 0, since: 1 }] }))).toEqual([]);
   expect(told(update(), update({ pause: { at: 1, problem: { code: 'canary', text: '1 is new' } } }))).toEqual(
-    [`${what} waits for an operator: 1 is new`],
+    [`${what} is waiting for approval: 1 is new`],
   );
   expect(told(update(), update({ back }))).toEqual([
-    `${what} has failed: web/0 crashed; the LRP returns to definition 2`,
+    `${what} failed: web/0 crashed; rolling back to definition 2`,
   ]);
   expect(told(update({ back }), update({ back, pause: { at: 1, problem: crashed } }))).toEqual([
     `${what} is paused: web/0 crashed`,
   ]);
   expect(told(update({ back }), update({ back }, { ended }))).toEqual([
-    'web: the LRP has returned to definition 2: 3 of 3 instances run it',
+    'web: rolled back to definition 2: 3 of 3 instances are running it',
   ]);
   expect(told(update(), update({}, { ended }))).toEqual([`${what} has ended: 3 of 3 instances are new`]);
-  expect(told(update(), undefined)).toEqual([`${what} has ended, because the LRP was removed`]);
+  expect(told(update(), undefined)).toEqual([`${what} was cancelled because the service was removed`]);
   expect(told(update({}, { ended }), undefined)).toEqual([]);
 });

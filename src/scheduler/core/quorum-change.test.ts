@@ -25,11 +25,15 @@ describe('adding', () => {
     expect(move(two, [buildHost('h3')])).toEqual({ do: 'order' });
     expect(move(two, [buildHost('h3', { serves: true })])).toEqual({ do: 'wait', why: 'it starts' });
     expect(move([...two, buildMember('h3', { isLearner: true })], [])).toMatchObject({ do: 'wait' });
-    expect(move([...two, buildMember('h3')], [])).toEqual({ do: 'end', isDone: true, outcome: 'it votes' });
+    expect(move([...two, buildMember('h3')], [])).toEqual({
+      do: 'end',
+      isDone: true,
+      outcome: 'it is a voting member',
+    });
   });
 
   it('waits for a host that is away, and gives up in the end', () => {
-    expect(move(two, [])).toEqual({ do: 'wait', why: 'the host is not there' });
+    expect(move(two, [])).toEqual({ do: 'wait', why: 'the host is offline' });
     const late = now - defaults.serverChangeDeadlineMs;
     expect(move(two, [], late)).toMatchObject({ do: 'end', isDone: false });
     expect(move([...two, buildMember('h3', { isLearner: true })], [], late)).toEqual({ do: 'remove' });
@@ -82,7 +86,10 @@ describe('removing', () => {
 
   it('never goes below a majority that answers, whoever asked', () => {
     const members = [buildMember('h1'), buildMember('h2', { isReachable: false }), buildMember('h3')];
-    expect(move(members)).toEqual({ do: 'wait', why: '1 of the 2 other servers answer, but 2 must' });
+    expect(move(members)).toEqual({
+      do: 'wait',
+      why: '1 of the 2 other servers are responding, but 2 are required',
+    });
     const late = { at: now - defaults.serverChangeDeadlineMs };
     expect(move(members, late)).toMatchObject({ do: 'end', isDone: false });
     expect(move([buildMember('h3')])).toMatchObject({ do: 'wait' });

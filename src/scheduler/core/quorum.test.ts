@@ -41,13 +41,13 @@ describe('growth', () => {
     const waiting = plan({ hosts, record });
     expect(waiting.change).toBeUndefined();
     expect(waiting.next).toEqual({
-      text: 'waiting for h2 and h3 to join again; otherwise h4 becomes a server',
+      text: 'waiting for h2 and h3 to rejoin; otherwise h4 becomes a server',
       at: until,
     });
     const two = [buildMember('h1'), buildMember('h2')];
     expect(plan({ hosts, record, members: two })).toMatchObject({
       awaited: { servers: ['h3'] },
-      next: { text: 'waiting for h3 to join again; otherwise h4 becomes a server', at: until },
+      next: { text: 'waiting for h3 to rejoin; otherwise h4 becomes a server', at: until },
     });
     const three = plan({ hosts, record, members: [...two, buildMember('h3')] });
     expect([three.awaited, three.change, three.next]).toEqual([undefined, undefined, undefined]);
@@ -167,7 +167,7 @@ describe('replacement', () => {
     const record = { ...emptyQuorum, silentSince: { h3: now - 60 * minute } };
     const planned = plan({ members, record });
     expect(planned.change).toBeUndefined();
-    expect(planned.next).toEqual({ text: 'h3 is silent, and no other host can become a server' });
+    expect(planned.next).toEqual({ text: 'h3 is unresponsive, and no other host can become a server' });
   });
 
   it('removes one too many without anybody in its place', () => {

@@ -60,7 +60,7 @@ test('a service waits until its database runs, also behind a migration that has 
   const { states, refusal, start, fill, work } = await begin();
   await start();
   expect(refusal('db')?.cause?.code).toBe('volume-held');
-  expect(refusal('web')?.message).toBe('it waits until db runs again');
+  expect(refusal('web')?.message).toBe('waiting for db to start');
   await fill();
   expect([states('db'), states('web')]).toEqual([['CLAIMED'], ['UNCLAIMED']]);
   await work();

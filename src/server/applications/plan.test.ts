@@ -148,11 +148,11 @@ test('it refuses what does not fit together, and what others own', async () => {
     [buildShop([web, web]), 'LRP shop_web is there twice'],
     [
       buildShop([buildService('a', {}, { b: 'started' }), buildService('b', {}, { a: 'started' })]),
-      'in a circle: a, b',
+      'cycle detected: a, b',
     ],
-    [buildShop([buildService('a', {}, { web: 'completed' }), web]), 'web is restarted when it ends'],
+    [buildShop([buildService('a', {}, { web: 'completed' }), web]), 'web is restarted whenever it exits'],
     [buildShop([buildService('a', { domain: 'default' })]), 'the domain of service a must be shop'],
-    [buildShop([web], { routes: [routeTo('shop_mine')] }), 'which is no service of shop'],
+    [buildShop([web], { routes: [routeTo('shop_mine')] }), 'which is not a service of shop'],
     [buildShop([], { secrets: [buildSecret('db', 'x')] }), 'must begin with shop_'],
     [buildShop([], { secrets: [large] }), 'has 600000 bytes'],
     [

@@ -98,11 +98,13 @@ test('beside an older cell a file still runs, as it did before, and the plan say
   const knows = knowingCell('b').knows?.filter((word) => word !== 'docker-defaults');
   await setCells(world, { knows });
   const file = fileOf('restart: "no"');
-  expect((await world.plan(file)).warnings).toEqual([expect.stringMatching(/^cell b runs an older release/)]);
+  expect((await world.plan(file)).warnings).toEqual([
+    expect.stringMatching(/^host b is running an older release/),
+  ]);
   expect((await world.up(file)).state).toBe('up');
   expect([world.lrp('web')?.dockerDefaults, world.lrp('web')?.noRestart]).toEqual([undefined, undefined]);
   const body = { guid: 'own', image: 'web', dockerDefaults: {} };
-  await expect(world.call('desireLrp', { body })).rejects.toThrow('cell b runs an older release');
+  await expect(world.call('desireLrp', { body })).rejects.toThrow('host b is running an older release');
   await setCells(world, {});
   await world.up(file);
   expect(world.lrp('web')).toMatchObject({ dockerDefaults: {}, noRestart: true });

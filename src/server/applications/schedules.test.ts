@@ -94,7 +94,9 @@ describe('in an application', () => {
       params: { name: 'shop' },
       body: { ...request, basis: (await world.plan(request)).basis },
     };
-    await expect(world.call('applyApplication', input, operator)).rejects.toThrow('may not enter containers');
+    await expect(world.call('applyApplication', input, operator)).rejects.toThrow(
+      'may not access containers',
+    );
     await expect(world.plan(shop({ cron: '0 0 31 2 *' }))).rejects.toThrow('never comes');
     await world.call('setSchedule', { ...own, body: { cron: 'hourly', job: like } });
     await expect(world.plan(shop({}))).rejects.toThrow('somebody added it by hand');

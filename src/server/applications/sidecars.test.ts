@@ -99,7 +99,7 @@ test('a cell of an older release keeps new sidecars out, and gets no instance th
   for (const id of ['a', 'b']) await makeOlder(world, id);
   await expect(
     world.call('desireLrp', { body: { guid: 'other', image: 'web', sidecars: [vpn] } }),
-  ).rejects.toThrow(/older release, which does not know sidecars/);
+  ).rejects.toThrow(/older release that does not support sidecars/);
   await world.call('updateLrp', { params: { guid }, query: {}, body: { instances: 1 } });
   await world.pass(2_000);
   expect(instance()?.placementError?.cause?.code).toBe('sidecars');
@@ -180,7 +180,7 @@ test.each<[unknown[], RegExp]>([
   [[{ ...vpn, name: '../x' }], /letters, digits/],
   [[{ ...vpn, ports: [80] }], /ports/],
   [[{ ...vpn, completes: 'may' }], /needs "after"/],
-  [[{ ...vpn, after: 'started', waitsFor: ['vpn'] }], /listed earlier/],
+  [[{ ...vpn, after: 'started', waitsFor: ['vpn'] }], /earlier sidecars/],
 ])('bad sidecars are refused (%#)', (sidecars, why) => {
   expect(
     sidecarsSchema

@@ -156,7 +156,7 @@ test.each([
   ['run new app --autoscale 0..1 --every-cell', 2, 'cannot both'],
   ['run new app --autoscale 0..1', 0, 'keeps it awake until it has a route'],
   ['update web -y --every-cell', 2, 'cannot both'],
-  ['update web -y --cpus 0.5', 2, 'would never add one'],
+  ['update web -y --cpus 0.5', 2, 'would never scale up'],
   ['update web -y --sleep-after 1m', 2, 'use --autoscale 0..5'],
   ['scale web 6', 2, 'so it cannot have 6'],
   ['scale web 4', 0, 'may change this number again'],

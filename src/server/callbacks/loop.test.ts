@@ -114,7 +114,7 @@ test.each([200, 204])('[diego 61, 69] after status %i the task is deleted', asyn
   expect(JSON.stringify(posts)).not.toContain('private');
   expect(task()).toBeUndefined();
   expect(events()).toContain(
-    `task.deleted: its callback was sent, and the receiver answered with status ${status}`,
+    `task.deleted: its callback was sent, and the endpoint responded with status ${status}`,
   );
 });
 

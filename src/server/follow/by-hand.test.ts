@@ -51,7 +51,7 @@ test('a cluster that cannot rehearse refuses to follow with rehearsals', async (
   for (const cellId of ['a', 'b'])
     await world.server.put(presenceKey(cellId as CellId), encode('presence', buildCell(cellId, { knows })));
   await expect(world.call('setFollow', { params, body: { url, rehearse: true } })).rejects.toThrow(
-    'no host has service addresses',
+    'service networking is not available on any host',
   );
   expect((await view())?.rehearse).toBe(false);
 });

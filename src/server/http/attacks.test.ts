@@ -170,7 +170,7 @@ test('a viewer changes nothing and enters nothing; an operator without console e
   });
   expect(await refusal(change(viewer))).toMatchObject({
     code: 'Unauthorized',
-    message: 'vera (viewer) may not change workloads, cells or settings',
+    message: 'vera (viewer) may not change workloads, hosts or settings',
     hint: expect.stringContaining('operator or admin'),
   });
   const operator = await server.holder('oleg', ['operator']);
@@ -244,7 +244,7 @@ test('a man in the middle at join shows another authority and is told nothing', 
   const pin = x509Maker.certificateHash(server.authorities.cluster.certificate);
   expect(await refusal(fetchCa(`127.0.0.1:${port}`, pin, signal))).toMatchObject({
     code: 'Unauthenticated',
-    hint: expect.stringContaining('the token was not sent'),
+    hint: expect.stringContaining('The token was not sent'),
   });
   expect(heard).toBe(0);
   middle.close();

@@ -140,14 +140,14 @@ test('something else that speaks HTTP is told apart from an agent', async () => 
   await new Promise<void>((resolve) => other.listen(path, resolve));
   const client = createClient({ socketPath: path, dial: wsDial, clock: systemClock });
   expect((await refusal(client.call('status', {}, { signal }))).message).toContain(
-    'not as a Skep agent does',
+    'does not appear to be a Skep agent',
   );
   other.close();
 });
 
 test('an address that is none', () => {
   expect(() => createClient({ baseUrl: 'nonsense', dial: wsDial, clock: systemClock })).toThrow(
-    'is not the address',
+    'invalid server address',
   );
 });
 

@@ -187,7 +187,7 @@ describe('what is missing', () => {
     const { b, clock, find } = cluster();
     b.keptMs = 86_400_000;
     const to = clock.now() - b.keptMs;
-    const text = 'the cell keeps lines for 1 day';
+    const text = 'the host keeps logs for 1 day';
     expect((await find({ since: to - 1 })).missing).toEqual([{ reason: 'limit', cellId: 'b', to, text }]);
     expect((await find({ since: to })).missing).toEqual([]);
   });
@@ -240,7 +240,7 @@ describe('a cell that fails', () => {
     await clock.advance(10_000);
     expect(await found).toMatchObject({
       lines: [{ at: 1 }],
-      missing: [{ reason: 'failed', cellId: 'b', text: 'the cell has sent nothing for 10 s' }],
+      missing: [{ reason: 'failed', cellId: 'b', text: 'received no data from the cell for 10 s' }],
     });
   });
 

@@ -55,7 +55,7 @@ test('cannot be scaled, but its routes can change', async () => {
   const scale = server.client.call('updateLrp', { params, body: { instances: 5 } }, limits);
   expect(await refusal(scale)).toMatchObject({
     code: 'InvalidRequest',
-    message: 'shipper runs one instance on every cell that fits, so nobody can choose their number',
+    message: 'shipper runs one instance on every eligible host, so it cannot be scaled',
   });
   await server.client.call('updateLrp', { params, body: { routes: { x: 'y' } } }, limits);
   expect(server.replica.state.desired.get(shipper)?.value).toMatchObject({

@@ -106,7 +106,7 @@ test('servers hear of a proxy that hangs, and forget the figures of a silent hos
   const { clock, two, cell } = await start('a');
   cell.isBroken = true;
   await clock.advance(10_000);
-  expect(two.feed.reports().get(cellId)).toMatchObject({ problem: 'the proxy does not answer' });
+  expect(two.feed.reports().get(cellId)).toMatchObject({ problem: 'the proxy is not responding' });
   cell.stop.abort();
   await clock.advance(20_000);
   expect(two.feed.reports().size).toBe(0);

@@ -40,7 +40,7 @@ async function atThree() {
   };
 }
 
-const stopped = { attempt: 'a', failureReason: 'shop_web/0 stopped before the command began' };
+const stopped = { attempt: 'a', failureReason: 'shop_web/0 stopped before the command started' };
 const cause = { code: 'task-cell-lost' } as const;
 
 test.each([stopped, { cause, failureReason: moveText(cause) }])(
@@ -58,7 +58,10 @@ test.each([stopped, { cause, failureReason: moveText(cause) }])(
 
 test('a run that may have begun is not repeated', async () => {
   const { open, results, fail } = await atThree();
-  await fail({ attempt: 'a', failureReason: 'shop_web/0 ended before the command: container stopped' });
+  await fail({
+    attempt: 'a',
+    failureReason: 'shop_web/0 stopped before the command finished: container stopped',
+  });
   expect([results(), open()]).toEqual([['failed'], []]);
 });
 

@@ -278,11 +278,11 @@ describe('refusals', () => {
     const body = { cron: 'hourly', job: inside, replace: true };
     await add('hourly', body);
     await expect(world.call('setSchedule', { params, body }, operator)).rejects.toThrow(
-      'may not enter containers',
+      'may not access containers',
     );
     await world.call('pauseSchedule', { params }, operator);
     for (const route of ['runSchedule', 'resumeSchedule'] as const)
-      await expect(world.call(route, { params }, operator)).rejects.toThrow('may not enter containers');
+      await expect(world.call(route, { params }, operator)).rejects.toThrow('may not access containers');
     await world.call('removeSchedule', { params }, operator);
   });
 

@@ -101,7 +101,7 @@ test('a cell gets only the versions that its instances and tasks name', async ()
     ['c-2', 'db', 1],
     ['c-2', 'db', 2],
   ];
-  for (const asked of refused) await expect(ask(...asked)).rejects.toThrow('no instance or task of cell');
+  for (const asked of refused) await expect(ask(...asked)).rejects.toThrow('no instance or task on host');
 });
 
 test('older releases leave an LRP with secrets alone, and an older cell holds new versions up', async () => {

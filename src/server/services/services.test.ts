@@ -64,13 +64,13 @@ describe('refuses', () => {
     [
       'a port that another LRP has on its hosts',
       { service: { publish: [tcp(443)] } },
-      'port 443 is taken: edge has it as a port of its hosts',
+      'port 443 is taken: edge uses it as a host port',
     ],
-    ['a port that Skep chooses', { service: { publish: [tcp(32_767)] } }, 'gives the ports 20000 to 32767'],
+    ['a port that Skep chooses', { service: { publish: [tcp(32_767)] } }, 'reserves ports 20000 to 32767'],
     ['a port of Skep itself', { service: { publish: [tcp(7400)] } }, 'port 7400 cannot be published: Skep'],
     ['a port twice', { service: { publish: [tcp(90), tcp(90)] } }, 'port 90/tcp of the hosts is there twice'],
     ['an exposed port twice', { expose: [{ port: 53 }, { port: 53 }] }, 'exposed port 53/tcp is there twice'],
-    ['a name with capitals', { service: { name: 'Db' } }, 'may only hold small letters'],
+    ['a name with capitals', { service: { name: 'Db' } }, 'may only contain lowercase letters'],
   ])('%s', async (_what, fields, message) => {
     const edge = buildDesired({ guid: 'edge', fixedPorts: [{ hostPort: 443, containerPort: 443 }] });
     await seed({ desired: [buildDesired({ guid: 'postgres', ...db }), edge] });
@@ -103,7 +103,7 @@ describe('refuses', () => {
   test('a chosen name that the DNS cannot hold, and says so of any other', async () => {
     const domain = 'a'.repeat(70);
     expect((await refusal(run({ domain, service: { name: 'db' } }))).message).toContain(
-      'nobody could look up "db"',
+      'is not a valid DNS name',
     );
     expect((await run({ domain, ports: [80] })).notes).toContainEqual(
       expect.stringContaining('new has no name'),
@@ -171,7 +171,7 @@ test('a name is free in another application, for a made name, and when its LRP i
 test('a note says when no host can answer a published port', async () => {
   await seed({ cells: [buildCell('a', { knows: [newFields] })] });
   const { notes } = await run({ service: { publish: [tcp(80)] } });
-  expect(notes).toEqual([expect.stringContaining('no host has service addresses')]);
+  expect(notes).toEqual([expect.stringContaining('service networking is not available on any host')]);
   expect(server.opened).toEqual([]);
   expect((await run({ guid: 'open', ports: [80] })).notes).toBeUndefined();
 });
@@ -180,7 +180,7 @@ test('a cell that does not say whether a port is free is named in a note', async
   await seed({ cells: [buildCell('a', { knows: [newFields, serviceAddresses] })] });
   const done = run({ service: { publish: [tcp(80)] } });
   await answer('a', undefined);
-  expect((await done).notes).toEqual(['a did not say whether a program there has port 80']);
+  expect((await done).notes).toEqual(['could not check whether port 80 is in use on a']);
 });
 
 test.each([...Object.values(defaultPorts), defaultMeshPort, copyPort])(

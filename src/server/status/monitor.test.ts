@@ -177,11 +177,11 @@ test('a failed backup of the store lasts until one succeeds', () => {
     type: 'backup.failed',
     at: builtAt,
     subject: 'a',
-    message: 'no backup in /b: no room',
+    message: 'backup to /b failed: no room',
   });
   const saved = event({ type: 'backup.saved', at: builtAt + 1, subject: 'a' });
   expect(look([server, failed]).incidents).toMatchObject([
-    { text: 'server a made no backup in /b: no room' },
+    { text: 'server a made backup to /b failed: no room' },
   ]);
   expect([look([server, failed, saved]).incidents, look([failed]).incidents]).toEqual([[], []]);
 });

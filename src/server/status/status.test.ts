@@ -148,18 +148,16 @@ test('an agent that is gone is told of although its etcd votes on; a connection 
   const asked = new Set<string>();
   const refused = await answerOf(all, async (address) => {
     asked.add(address);
-    return 'nothing listens there';
+    return 'connection refused';
   });
   expect([...asked]).toEqual(['127.0.0.1:7400']);
   expect(refused.problems[0]).toEqual(
-    expect.stringContaining(
-      'the agent of b (nothing listens there), c (nothing listens there) does not answer',
-    ),
+    expect.stringContaining('the agent of b (connection refused), c (connection refused) does not answer'),
   );
   const hanging = await answerOf(all, () => new Promise<string>(() => undefined));
   expect(hanging.problems[0]).toContain('b (no answer within 1 s)');
   expect((await answerOf(all, async () => '')).problems).toEqual(['no cell is present: nothing can run']);
-  const silent = await answerOf(says({ a: 'a', b: 'a' }), async () => 'nothing listens there');
+  const silent = await answerOf(says({ a: 'a', b: 'a' }), async () => 'connection refused');
   expect(silent.problems.filter((problem) => problem.includes('the agent of c'))).toEqual([]);
 });
 

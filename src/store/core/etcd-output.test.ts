@@ -21,11 +21,11 @@ describe('etcd exit', () => {
 
   /** Real last words of etcd 3.4.23. */
   test.each([
-    ['listen tcp 127.0.0.1:7401: bind: address already in use', 'Unavailable', 'port of etcd is in use'],
+    ['listen tcp 127.0.0.1:7401: bind: address already in use', 'Unavailable', 'etcd port is already in use'],
     [
       'listen tcp 10.9.9.9:7401: bind: cannot assign requested address',
       'InvalidConfig',
-      'not an address of this',
+      'not assigned to this',
     ],
     [
       'couldn\'t find local name \\"a\\" in the initial cluster configuration',
@@ -69,12 +69,12 @@ describe('etcd exit', () => {
     [
       'etcd 3.5 and 3.6',
       '{"level":"warn","ts":"x","caller":"etcdmain/etcd.go:75","msg":"failed to verify flags","error":"--max-txn-ops must be above 0"}',
-      'etcd ended (exit 1): failed to verify flags: --max-txn-ops must be above 0',
+      'etcd exited (exit 1): failed to verify flags: --max-txn-ops must be above 0',
     ],
     [
       'any, for an option that it does not know',
       'flag provided but not defined: -enable-v2\nUsage:\n\n  etcd [flags]\n    Start an etcd server.\n',
-      'etcd ended (exit 1): flag provided but not defined: -enable-v2',
+      'etcd exited (exit 1): flag provided but not defined: -enable-v2',
     ],
   ])('finds the flag that was refused: %s', (_version, log, says) => {
     expect(explainExit(log, exited).message).toBe(says);
@@ -82,7 +82,7 @@ describe('etcd exit', () => {
 
   test('passes on what it does not know', () => {
     expect(explainExit(fatal('the moon is full'), exited).message).toBe(
-      'etcd ended (exit 1): the moon is full',
+      'etcd exited (exit 1): the moon is full',
     );
   });
 
@@ -90,8 +90,8 @@ describe('etcd exit', () => {
     const log =
       '{"level":"info","ts":"x","msg":"serving"}\n{"level":"warn","ts":"x","msg":"slow","error":"x"}\n';
     const reason = explainExit(log, { code: undefined, killedBy: 'SIGKILL' });
-    expect(reason.message).toBe('etcd ended (killed by SIGKILL)');
-    expect(explainExit('', { code: undefined, killedBy: undefined }).message).toBe('etcd ended');
+    expect(reason.message).toBe('etcd exited (killed by SIGKILL)');
+    expect(explainExit('', { code: undefined, killedBy: undefined }).message).toBe('etcd exited');
   });
 
   test('a removed member is told how to come back', () => {

@@ -262,11 +262,14 @@ describe('corrupt records', () => {
   test.each([
     ['{', 'is not JSON'],
     ['{"v":99}', 'v: '],
-    [encode('actual', actual(1)), 'index: is 1 under the key of 0'],
-    [encode('actual', actual(0, {}, 'other' as ProcessGuid)), 'guid: is "other" under the key of "web"'],
+    [encode('actual', actual(1)), "index: is 1, but the record's key says 0"],
+    [
+      encode('actual', actual(0, {}, 'other' as ProcessGuid)),
+      'guid: is "other", but the record\'s key says "web"',
+    ],
     [
       encode('actual', actual(0, { presence: 'SUSPECT' })),
-      'presence: is "SUSPECT" under the key of "ORDINARY"',
+      'presence: is "SUSPECT", but the record\'s key says "ORDINARY"',
     ],
   ])('%s leaves the maps for `corrupt` with its reason', (text, reason) => {
     const state = new MutableState();

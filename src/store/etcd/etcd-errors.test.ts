@@ -48,6 +48,6 @@ test('a failure that is known already stays as it is', () => {
 });
 
 test('a call that earlier tries left no time says nothing of a time below zero', () => {
-  expect(lateFailure('get', -222, 'lost').message).toBe('etcd: get: no answer in time');
-  expect(lateFailure('get', 500, 'lost').message).toBe('etcd: get: no answer within 500 ms');
+  expect(lateFailure('get', -222, 'lost').message).toBe('etcd: get: no response in time');
+  expect(lateFailure('get', 500, 'lost').message).toBe('etcd: get: no response within 500 ms');
 });

@@ -166,7 +166,7 @@ describe('follows Raft', () => {
     await clock.advanceUntil(() => a.leads, limitMs);
     raftLeader = '0';
     await clock.advanceUntil(() => !a.leads, defaults.raftLeadingPollMs);
-    expect(a.lost.join()).toContain('no longer leads Raft');
+    expect(a.lost.join()).toContain('no longer the Raft leader');
   });
 
   test('a leader whose member leads on reads its record seldom, and still finds another one', async () => {

@@ -107,7 +107,7 @@ describe.skipIf(because(noRegistry))('docker-registry', () => {
     const { host } = registry;
     const { failure } = await ask(`${host}/db:17`, [{ host, login: { ...login, password: 'wrong' } }]);
     expect(failure).toBe(
-      `${host}: it answers the request for the tag 17 with HTTP status 401, so it needs a valid login`,
+      `${host}: the request for the tag 17 failed with HTTP status 401 (valid credentials required)`,
     );
   });
 

@@ -48,8 +48,8 @@ test("clients, cells and joins do not trust the host's CAs", async () => {
   onTestFinished(() => setDefaultCACertificates(usual));
   setDefaultCACertificates([ca]);
   const tls = { current: () => ({ ca: own.ca }) };
-  await expect(server.client(tls).call('listLrps', {}, { signal })).rejects.toThrow('cannot trust');
-  await expect(wsDial(link, { signal, tls })).rejects.toThrow('cannot trust');
+  await expect(server.client(tls).call('listLrps', {}, { signal })).rejects.toThrow('cannot verify');
+  await expect(wsDial(link, { signal, tls })).rejects.toThrow('cannot verify');
   await expect(fetchCa(address, pinOf(own.ca), signal)).rejects.toThrow('does not belong to the cluster');
 });
 

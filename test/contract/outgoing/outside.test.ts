@@ -118,10 +118,10 @@ test.each(Object.entries(overHttps))(
   async (_, call) => {
     const { host } = await httpProxy();
     expect(await call('forbidden.test')).toContain(
-      `the proxy ${host} refuses the connection with status 403`,
+      `the proxy ${host} refused the connection with status 403`,
     );
     useProxy(`http://ann:WRONG@${host}`);
-    expect(await call('peer.test')).toMatch(/^(?!.*WRONG).*the proxy \S+ wants a valid login/);
+    expect(await call('peer.test')).toMatch(/^(?!.*WRONG).*the proxy \S+ requires valid credentials/);
     useProxy(`127.0.0.1:${await freePorts(1)}`);
     expect(await call('peer.test')).toMatch(/the proxy \S+ does not answer \(ECONNREFUSED\)/);
   },
@@ -160,7 +160,7 @@ test('plain HTTP takes HTTP_PROXY', async () => {
   expect(await webhook(url)).toBeUndefined();
   expect([proxy.requests, peer.calls.length]).toEqual([[`POST ${url}`], 1]);
   useProxy(proxy.host);
-  expect(await webhook(url)).toContain('wants a valid login');
+  expect(await webhook(url)).toContain('requires valid credentials');
 });
 
 test('a sink keeps its tunnel for the next lines, and closes it', async () => {

@@ -72,7 +72,7 @@ test('a container has the address, the names and the ports that were chosen for 
   const second = await runtime.create(containers.spec(['sleep', '60'], { place }), { signal });
   await expect(runtime.start(second, { signal })).rejects.toMatchObject({
     code: 'ResourceConflict',
-    message: expect.stringContaining('another container has taken its address'),
+    message: expect.stringContaining('its IP address is in use by another container'),
   });
   await runtime.remove(id, { signal });
   await runtime.remove(second, { signal });

@@ -97,9 +97,7 @@ test('TLS needs the CA and the right name, and a wrong scheme is no success', as
   expect(await failure({ url: `syslog-tls://${wrongName.host}`, ca: other.ca })).toMatch(/does not match/);
   expect(await failure({ url: `syslog-tls://${plain.host}`, ca })).toMatch(/does not begin with TLS/);
   expect(await failure({ url: `syslog://${good.host}` })).toMatch(/^the receiver (closed|answers)/);
-  expect(await failure({ url: `syslog://${plain.host}` })).toMatch(
-    /^the receiver answers, which syslog does not/,
-  );
+  expect(await failure({ url: `syslog://${plain.host}` })).toMatch(/^the receiver sent a response/);
   expect(await failure({ url: `syslog-tls://${good.host}`, ca })).toBe('none');
   expect([good.messages.map(textIn), wrongName.messages]).toEqual([['a'], []]);
 });
@@ -129,16 +127,16 @@ test('a syslog server that closes first confirms nothing, though the write has s
   expect(opened.isConfirmDue).toBe(false);
   for (const socket of sockets) socket.end();
   await until(() => opened.isConfirmDue);
-  await expect(opened.confirm(signal)).rejects.toThrow('closed the connection before it had confirmed');
+  await expect(opened.confirm(signal)).rejects.toThrow('closed the connection before acknowledging');
 });
 
 test.each([
-  ['syslog', 'a line', ['a'], 'the receiver has not read the lines within 60 s'],
+  ['syslog', 'a line', ['a'], 'the receiver did not read the lines within 60 s'],
   [
     'syslog',
     'more than the buffers take',
     [huge, huge, huge],
-    'the receiver has not read the lines within 60 s',
+    'the receiver did not read the lines within 60 s',
   ],
   ['syslog-tls', 'a line', ['a'], 'no answer within 10 s'],
   ['http', 'a line', ['a'], 'no answer within 30 s'],
@@ -221,7 +219,7 @@ test.each([400, 413])('a line for which a whole request gets %i costs no other l
     count: 1,
     reason: 'no',
   });
-  expect(kept).toEqual([expect.stringContaining('smaller parts'), 'a', 'b', 'c', 'd']);
+  expect(kept).toEqual([expect.stringContaining('smaller batches'), 'a', 'b', 'c', 'd']);
 });
 
 test.each<[number, Record<string, string>, string, object]>([

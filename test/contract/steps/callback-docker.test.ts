@@ -118,5 +118,5 @@ test.each([
     await until(() => open === 0);
     await time.advance(callbackRules.pauseMs);
   }
-  expect(await round).toEqual({ kind: 'failed', reason: 'the receiver did not answer within 10 s' });
+  expect(await round).toEqual({ kind: 'failed', reason: 'the endpoint did not respond within 10 s' });
 });

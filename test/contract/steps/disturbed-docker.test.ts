@@ -80,7 +80,7 @@ longTest('a signal to reload reaches only the command, and no set-up', async () 
 
 longTest("a step that deletes Skep's own files fails its task", async () => {
   const task = await cell.task('tidy', { main: serial(sh('rm -rf /.skep/run/*'), sh('echo no')) });
-  expect(task.failureReason).toMatch(/^step 1 \(run rm\): .*exit status is lost/);
+  expect(task.failureReason).toMatch(/^step 1 \(run rm\): .*exit status is unknown/);
 });
 
 longTest(

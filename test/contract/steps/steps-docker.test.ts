@@ -181,7 +181,7 @@ longTest('a missing program, directory or user fails its step with the reason', 
   expect(await reasonOf('user', sh('true', { user: 'nobody-here' }))).toMatch(/nobody-here/);
   const to = files.serve('/never', (response) => response.end());
   expect(await reasonOf('reference', { kind: 'download', from: `${to}?t=\${NOPE}`, to: '/app' })).toMatch(
-    'its URL has ${NOPE}, but no secret has that reference: add --secret NAME,ref=NOPE',
+    'its URL contains ${NOPE}, but no secret has that reference: add --secret NAME,ref=NOPE',
   );
   expect(await reasonOf('folder', { kind: 'upload', from: '/tmp', to })).toMatch('/tmp is a directory');
   expect(await reasonOf('file', { kind: 'upload', from: '/no', to })).toMatch('there is no file /no;');
@@ -341,7 +341,7 @@ longTest('a download to a directory that its user cannot write says what to do',
     '/app is read-only: mount a tmpfs or a volume',
   );
   const foreign = { tmpfs: [{ path: '/app', options: 'mode=755' }], action: { kind: 'run', user: 'app' } };
-  expect(await reasonOf('foreign', foreign)).toMatch('user 1000 may not write to /app: ');
+  expect(await reasonOf('foreign', foreign)).toMatch('user 1000 cannot write to /app: ');
 });
 
 longTest('[diego 168, 170, 171, 172, 173, 174, 175] one tree has each kind of step', async () => {

@@ -118,5 +118,5 @@ test('a revision that was thrown away while it was read fails, and leaves no fil
   }
   const path = join(folder, 'two.skep-backup');
   await expect(writeBackupFile(path, backupBytes(compacted(), origin), signal)).rejects.toThrow('compacted');
-  await expect(verifyBackup(path, signal)).rejects.toThrow('there is no such file');
+  await expect(verifyBackup(path, signal)).rejects.toThrow('no such file');
 }, 60_000);

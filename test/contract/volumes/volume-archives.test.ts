@@ -149,9 +149,7 @@ test.each([
   vi.stubEnv('PATH', `${cell.root}:${process.env['PATH']}`);
   onTestFinished(() => void vi.unstubAllEnvs());
   const archive = await archiveOf({ name: 'a' }, { name: 'd', type: 'directory' });
-  await expect(importing(archive)).rejects.toThrow(
-    `${name} on the disk of the cell differs from the archive`,
-  );
+  await expect(importing(archive)).rejects.toThrow(`${name} on the host's disk differs from the archive`);
   expect(await sets()).toEqual(['now']);
 });
 

@@ -297,8 +297,8 @@ while True:
   });
 
   test.each([
-    ['rm -r *', 'wrote no directory'],
-    ['mv data ../away; ln -s ../away data', 'wrote no directory'],
+    ['rm -r *', 'did not restore a directory'],
+    ['mv data ../away; ln -s ../away data', 'did not restore a directory'],
     ['rm data/ledger', '(0 entries with 0 bytes) differs from backup'],
     ['mv data/ledger data/other', 'differs from backup'],
   ])('fails and leaves no set when restic ends well after: %s', async (script, refusal) => {
@@ -385,14 +385,16 @@ describe('a target', () => {
     const program = join(cell.root, 'restic');
     const line = 'Save(<data/00>) returned error, retrying after 1s: 503 Slow Down';
     fs.writeFileSync(program, `#!/bin/sh\necho '${line}' >&2; exec sleep 600\n`, { mode: 0o755 });
-    await expect(backUp({}, { program, silenceMs: 2_000 })).rejects.toThrow(`restic said last: ${line}`);
+    await expect(backUp({}, { program, silenceMs: 2_000 })).rejects.toThrow(
+      `Last output from restic: ${line}`,
+    );
   });
 
   test('that does not answer is given up', async () => {
     const [key = ''] = fs.globSync(join(repository.target, 'keys/*'));
     fs.rmSync(key);
     execFileSync('mkfifo', [key]);
-    await expect(backUp({}, { silenceMs: 200 })).rejects.toThrow('has taken and sent nothing');
+    await expect(backUp({}, { silenceMs: 200 })).rejects.toThrow('no data was transferred');
   });
 
   test('needs restic', async () => {
@@ -402,10 +404,10 @@ describe('a target', () => {
   });
 
   test.each([
-    ['elsewhere', 'only to directories below'],
-    ['backups', 'only to directories below'],
-    ['backups/link/x', 'only to directories below'],
-    ['backups/full', 'holds other files'],
+    ['elsewhere', 'only allows backups under'],
+    ['backups', 'only allows backups under'],
+    ['backups/link/x', 'only allows backups under'],
+    ['backups/full', 'contains other files'],
   ])('in the folder %s is refused', async (path, refusal) => {
     fs.symlinkSync(cell.data, join(cell.root, 'backups/link'));
     fs.cpSync(cell.data, join(cell.root, 'backups/full'), { recursive: true });

@@ -261,7 +261,7 @@ longTest(
     const events = (await skep(['events', '--limit', '100'])).stdout;
     expect(events).toMatch(/server\.added +f:/);
     expect(events).toMatch(/f joined as a server with token/);
-    expect(events).toMatch(/auth\.certificate +f: .*revoked for use as a server/);
+    expect(events).toMatch(/auth\.certificate +f: .*revoked for server use/);
     // What it held as a server: the API takes it for a cell's and says since when, etcd for nobody's.
     const told = await knock(ports.api, { cert: certificate, key }, { path: '/v1/status' });
     expect(told).toMatch(/^HTTP\/1.1 403[^]*f was removed from the servers at [^]*skep server add f/);

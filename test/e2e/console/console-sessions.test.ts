@@ -153,7 +153,7 @@ it('opens a shell on the host, which is taken up again and told in the journal',
   await eventually('the journal has its end', async () => {
     const told = await cluster.skep(['audit', '-o', 'json']);
     expect(told.stdout).toMatch(/a login shell on the host itself/);
-    expect(told.stdout).toMatch(new RegExp(`console ${session} ended by itself, status 6`));
+    expect(told.stdout).toMatch(new RegExp(`console ${session} exited, status 6`));
   });
 });
 

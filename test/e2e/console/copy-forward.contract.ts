@@ -104,7 +104,7 @@ async function pathRules(fixture: Fixture): Promise<void> {
     'e/ e/f',
     'skep: standard input is no whole tar or tar.gz: it ends early',
     'status 2',
-    'skep: the container has no /tmp/new/d',
+    'skep: /tmp/new/d not found in the container',
     'status 3',
     'skep: there is no directory /tmp/none/',
     'status 2',
@@ -124,7 +124,7 @@ async function others(fixture: Fixture): Promise<void> {
     skep cp hostname pair:/etc || :
     skep cp hostname pair:/tmp || :`,
   );
-  expect(said).toMatch(/\/etc is read-only in the container.*\/tmp is in the memory of the container/s);
+  expect(said).toMatch(/\/etc is read-only in the container.*\/tmp is an in-memory file system/s);
   for (const name of ['pair', 'job']) {
     const { ask } = await forward(fixture, name, 7000);
     await eventually(`${name} answers`, async () => expect(await ask(0, get)).toMatch(/hello\n$/));

@@ -41,7 +41,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
 
   test('[diego 39, 313] a login is tested, and then serves the lookup of the digest and the pull', async () => {
     const digest = await push('web:1', 'first');
-    expect(await login('-u ann', 2, 'wrong')).toContain('refuses the login of ann');
+    expect(await login('-u ann', 2, 'wrong')).toContain('rejected the credentials of ann');
     await login(`-u ann --ca ${registry.ca}`);
     let runs = 0;
     // On a slow machine the lookup may be late, and then nothing is pinned.
@@ -59,7 +59,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     await push('job:1', 'old');
     registry.allowOnly('bob');
     onTestFinished(() => registry.allowOnly('ann'));
-    expect(await skep(`run late ${host}/job:1`, 1)).toContain(`${host} refuses the login of ann`);
+    expect(await skep(`run late ${host}/job:1`, 1)).toContain(`${host} rejected the credentials of ann`);
     await skep('rm late --yes');
     await login('-u bob --no-ca');
     expect(await skep(`task run a ${host}/job:1 -- env`)).toContain('MADE=old');
@@ -71,7 +71,9 @@ describe.skipIf(because(noRegistry))('registries', () => {
     await login('-u bob --no-test');
     await skep(`registry login ${host}/team --password-stdin -u ann`, 0, 'secret');
     expect(await skep(`task run team ${host}/team/job:1 -- env`)).toContain('MADE=team');
-    expect(await skep(`task run teams ${host}/teams:1 -- env`, 1)).toContain('refuses the login of bob');
+    expect(await skep(`task run teams ${host}/teams:1 -- env`, 1)).toContain(
+      'rejected the credentials of bob',
+    );
   });
 
   test('a mirror serves the images of a registry that is down, with its own login', async () => {
@@ -91,7 +93,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     expect(await skep(`task run c ${host}/job:1 --pull always -- env`)).toContain('MADE=new');
     await registry.stop();
     expect(await skep(`task run d ${host}/job:1 --pull always -- env`)).toContain('MADE=new');
-    expect(await skep(`run never ${host}/none:1 --pull never`, 1)).toContain('its pull policy is "never"');
+    expect(await skep(`run never ${host}/none:1 --pull never`, 1)).toContain('the pull policy is "never"');
   });
 
   test('a slow registry, an image for another processor, and an error page', async () => {

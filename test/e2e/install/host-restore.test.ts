@@ -200,7 +200,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
       'not the passphrase of the backup',
     );
     truncateSync(path, 300);
-    expect((await restore('file', ['--restore', path])).text).toContain('is damaged or was cut off');
+    expect((await restore('file', ['--restore', path])).text).toContain('is damaged or truncated');
     await writeStore(path, { [serverKey('old')]: '{"v":99}' });
     expect((await restore('file', ['--restore', path])).text).toContain('a later release of Skep has made');
   });

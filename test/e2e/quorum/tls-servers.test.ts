@@ -198,7 +198,7 @@ test('a server that is removed while it is dead comes back as a cell: the store 
     }
   });
   expect((await asked(['events', '--limit', '100'])).stdout).toMatch(
-    new RegExp(`auth\\.certificate +${gone.name}: .*revoked for use as a server`),
+    new RegExp(`auth\\.certificate +${gone.name}: .*revoked for server use`),
   );
   cluster.start(gone.name, gone.address);
   await eventually('it has the certificate of a cell', async () => {

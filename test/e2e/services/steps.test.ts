@@ -42,7 +42,7 @@ async function reachesOnlyWhatItMay(net: NetworkHosts): Promise<void> {
     expect.stringContaining('cannot connect to files.shop.skep.internal'),
     expect.stringContaining(`cannot connect to ${cluster}:7400`),
     expect.stringContaining(`cannot connect to ${outside}`),
-    expect.stringContaining(`${outside} answered with status 404`),
+    expect.stringContaining(`${outside} responded with status 404`),
   ]);
   expect(results.join()).not.toContain('s3cret');
 }
@@ -80,7 +80,7 @@ async function updatesAndUploads(net: NetworkHosts): Promise<void> {
   ];
   const broken = await net.skep(update('3.tgz'));
   expect(broken.code).not.toBe(0);
-  expect(broken.stdout + broken.stderr).toContain('files answered with status 404');
+  expect(broken.stdout + broken.stderr).toContain('files responded with status 404');
   await net.insist(update('2.tgz'));
   const upload = ['--upload', '/app/run.sh=http://files/cgi-bin/up', '--time-limit', '5m'];
   await net.insist(['task', 'run', '--like', 'web', ...upload, '--', 'true']);

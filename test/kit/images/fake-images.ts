@@ -43,7 +43,7 @@ export class FakeImages {
     const { registryMs = 0, digest } = this.#script(image) ?? {};
     if (registryMs > 0) await this.#clock.sleep(registryMs, signal);
     if (digest !== undefined) return { digest, platforms: [platform] };
-    throw new SkepError('ResourceNotFound', `cannot ask the registry for image ${image}: manifest unknown`);
+    throw new SkepError('ResourceNotFound', `cannot query the registry for image ${image}: manifest unknown`);
   }
 
   /** @param used the images of all containers */

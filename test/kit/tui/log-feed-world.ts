@@ -64,7 +64,7 @@ export class World {
       call: (async (route: string) => {
         if (route === 'getTask') return { guid: 'night', state: this.taskState, cellId: 'cell-2' };
         if (route === 'getLrp' && !this.exists)
-          throw new SkepError('ResourceNotFound', 'there is no such LRP');
+          throw new SkepError('ResourceNotFound', 'the service does not exist');
         if (route === 'getLrp' && this.sidecars)
           return { desired: { generation: 1, sidecars: this.sidecars } };
         return { rows: [instance(0), instance(1)], revision: 1 };

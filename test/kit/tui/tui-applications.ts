@@ -101,7 +101,7 @@ export const volumeViews: readonly VolumeView[] = [
         severity: 'error',
         text: 'its home host-c is away',
         canTakeOver: true,
-        hint: 'bring cell host-c back; or take over the copy on host-b from 7 min ago: skep volume takeover shop/uploads',
+        hint: 'bring host host-c back; or fail over to the copy on host-b from 7 min ago: skep volume takeover shop/uploads',
       },
     ],
   }),

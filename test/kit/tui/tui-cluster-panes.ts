@@ -74,7 +74,12 @@ const events: Readonly<Record<Situation, readonly ViewRow[]>> = {
   ],
   trouble: [
     event(104 * second, 'instance.unplaced', 'search/0', 'cannot be placed: insufficient resources: memory'),
-    event(110 * second, 'cell.lost', 'host-e', 'it stopped answering; it held 3 instances and 0 tasks'),
+    event(
+      110 * second,
+      'cell.lost',
+      'host-e',
+      'it stopped responding; it was running 3 instances and 0 tasks',
+    ),
     event(6 * minute, 'instance.crashed', 'mailer/0', 'exited with status 3'),
     event(14 * minute, 'instance.crashed', 'mailer/1', 'exited with status 3'),
     event(22 * minute, 'instance.crashed', 'mailer/0', 'exited with status 3'),

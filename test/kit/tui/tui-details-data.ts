@@ -130,7 +130,7 @@ const task = {
 
 const standing: PlacementScores = {
   summary:
-    'cell host-11 would be better now: it runs fewer of its instances. Skep leaves it on host-03 until something moves it',
+    'host host-11 would be a better choice now: it runs fewer instances of the service. It stays on host-03 until it is rescheduled',
   rules: ['tag ssd', 'max per cell 4', 'spread by rack'],
   cells: 27,
   candidates: 21,

@@ -102,12 +102,12 @@ const problemList = [
     causedBy: [{ code: 'cell.lost', subject: 'host-e' }],
     ...advice(
       {
-        text: 'take over the copy on host-b from 7 min ago',
+        text: 'fail over to the copy on host-b from 7 min ago',
         command: ['volume', 'takeover', 'shop/uploads'],
         loses: 'the writes since 7 min ago',
       },
       {
-        text: 'give up its data and begin empty',
+        text: 'discard its data and start empty',
         command: ['volume', 'rm', '--lost', 'shop/uploads'],
         loses: 'all its data',
       },

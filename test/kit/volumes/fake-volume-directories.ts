@@ -59,7 +59,7 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
       requireMounted();
       const old = sets.get(id);
       if (old !== undefined && (old.label.hasCounted === true || old.label.volumeId !== volumeId))
-        fail('InvalidStateTransition', `set ${id} holds data that must not be overwritten`);
+        fail('InvalidStateTransition', `set ${id} contains data that must not be overwritten`);
       if (state.freeBytes === 0) fail('InsufficientResources', 'No space left on device');
       const label = { id, volumeId, domain, name, epoch, isComplete: false, at: clock.now() };
       sets.set(id, { label, files: old?.files ?? new Map() });

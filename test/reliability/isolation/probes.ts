@@ -43,7 +43,7 @@ function common(name: string, flags: string): Probe[] {
     [
       isHidden ? 'an interrupted exec says that it continues' : 'an interrupted exec ends',
       `timeout -s INT -k 5 8 skep exec ${name} -- sleep 987; sleep 6; skep exec ${name} -- sh -c 'echo left $(ps | grep -c "[s]leep 987")'`,
-      isHidden ? /so it continues.*left 1/s : /left 0/,
+      isHidden ? /so it keeps running.*left 1/s : /left 0/,
     ],
     [
       'a volume keeps its owners',
@@ -144,7 +144,7 @@ skep cp -q remap:/data/f - | skep cp -q - remap:/tmp; skep exec remap -- stat -c
   {
     what: 'remap: gVisor is refused',
     script: `skep task run both ${image} --runtime runsc ${on('h2')} ${briefly} -- true`,
-    shows: /has userns-remap, where gVisor cannot/,
+    shows: /uses userns-remap, so gVisor cannot/,
   },
   {
     what: 'remap: a timeout names its step',
@@ -172,13 +172,13 @@ skep run in ${image} -v in:/data ${briefly} -- sleep 999; skep why in`,
 const free = `${image} ${on('h3')} -m 0 --pids 0`;
 
 const rootless: readonly Probe[] = [
-  { what: 'skep cells says so', script: 'skep cells', shows: /h3.*not root: only tasks/ },
-  { what: 'skep doctor says so', script: 'skep doctor', shows: /rootless.*the agent is not root/ },
+  { what: 'skep cells says so', script: 'skep cells', shows: /h3.*rootless: tasks only/ },
+  { what: 'skep doctor says so', script: 'skep doctor', shows: /rootless.*the agent is not running as root/ },
   {
     what: 'skep doctor of its user needs no settings',
     host: 'h3',
     script: `${hostScript} as ${user} skep doctor | grep -E '^ *(bad|warn)|agent|etcd|rootless' | cut -c1-110`,
-    shows: /^(?!.*(etcd|127\.0\.0\.1)).*ok +agent +h3 is only a cell.*the agent is not root/s,
+    shows: /^(?!.*(etcd|127\.0\.0\.1)).*ok +agent +h3 is only a cell.*the agent is not running as root/s,
   },
   {
     what: 'a task with a secret and a file',
@@ -206,17 +206,17 @@ const rootless: readonly Probe[] = [
   ...[
     ['limits', `task run limits ${image} ${on('h3')}`, 'memory limits, process limits'],
     ['volumes', `task run volumes ${free} -v hpc:/data`, 'volumes'],
-    ['owners', `task run owners ${free} --secret key,uid=70`, 'owners of secrets'],
+    ['owners', `task run owners ${free} --secret key,uid=70`, 'ownership of secrets'],
     ['lrp', `run lrp ${free}`, 'LRPs'],
   ].map(([name, words, lacked]) => ({
     what: `no work with ${lacked}`,
     script: `skep ${words} -d -- true; sleep 3; skep why ${name}`,
-    shows: new RegExp(`root, for ${lacked}`),
+    shows: new RegExp(`root privileges, required for ${lacked}`),
   })),
   {
     what: 'no volume moves there',
     script: `skep task run writes ${image} ${on('h1')} -v moving:/data -- true; skep volume move moving h3 --yes`,
-    shows: /its agent is not root/,
+    shows: /its agent is not running as root/,
   },
 ].map((probe) => ({ ...probe, what: `rootless: ${probe.what}` }));
 

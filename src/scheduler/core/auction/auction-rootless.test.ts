@@ -20,14 +20,14 @@ test.each<[string, Work]>([
   ['CPU limits', task({ cpuMilli: 500 })],
   ['CPU limits', task({ cpuWeight: 10 })],
   ['volumes', task({ mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] })],
-  ['service addresses and network rules', task({ networks: [{ name: 'shared' }] })],
-  ['owners of secrets and files', task({ secrets: [{ ...secret, uid: 70 }] })],
+  ['service networking and firewall rules', task({ networks: [{ name: 'shared' }] })],
+  ['ownership of secrets and files', task({ secrets: [{ ...secret, uid: 70 }] })],
   ['privileged containers', task({ privileged: true })],
 ])('it gets no work with %s, and the refusal says so', (lacked, work) => {
   const { placements, unplaced } = auction([hpc()], [work]);
   expect(placements).toEqual([]);
   expect(unplaced[0]?.refusal.cause?.code).toBe('rootless');
-  expect(unplaced[0]?.refusal.nearest?.lacks).toContain(`root, for ${lacked}`);
+  expect(unplaced[0]?.refusal.nearest?.lacks).toContain(`root privileges, required for ${lacked}`);
 });
 
 test('each task of one auction is judged by its own needs', () => {

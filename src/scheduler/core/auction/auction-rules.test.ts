@@ -82,7 +82,7 @@ describe('placement tags', () => {
     const [refusal] = refusals(auction([tagged('a', ['gpu'])], [lrp('web', 0, {})]));
     expect(refusal).toMatchObject({
       message: 'found no compatible cell with no placement tags',
-      change: 'ask for tag "gpu" too',
+      change: 'add tag "gpu" to the workload',
     });
   });
   /** Rows: what the cell has; columns: what the work asks for. */
@@ -104,7 +104,7 @@ describe('placement tags', () => {
       message: 'found no compatible cell with placement tag "gpu"',
       counts: { 'volume drivers': 1, 'placement tags': 1 },
       nearest: { cellId: 'b' },
-      change: 'add tag "gpu" to a cell, such as b',
+      change: 'add tag "gpu" to a host, such as b',
     });
   });
 });
@@ -124,11 +124,11 @@ describe('a sticky index', () => {
   });
   test.each([
     ['is not present', cells('a')],
-    ['takes nothing now: no engine', [...cells('a'), buildAuctionCell('b', { unusable: 'no engine' })]],
+    ['is unschedulable: no engine', [...cells('a'), buildAuctionCell('b', { unusable: 'no engine' })]],
   ])('whose home %s waits for it and says so', (state, some) => {
     expect(refusals(auction(some, [lrp('db', 0, { sticky: true }, { home })]))[0]).toMatchObject({
-      message: `found no compatible cell: it stays with its data on cell b, which ${state}`,
-      change: 'bring cell b back',
+      message: `found no compatible cell: it is pinned to its data on host b, which ${state}`,
+      change: 'bring host b back',
     });
   });
   test('whose home is full is told what is short there', () => {
@@ -148,7 +148,7 @@ describe('neighbours', () => {
     const placed = where(auction(cells('a', 'b', 'c'), work));
     expect(placed['lrp/a-side/0']).toBe(placed['lrp/main/0']);
     expect(refusals(auction(cells('a'), [lrp('x', 0, { sameCellAs: 'main' })]))[0]).toMatchObject({
-      message: 'found no compatible cell: none that it may use runs an instance of "main"',
+      message: 'found no compatible cell: no eligible host runs an instance of "main"',
     });
   });
   test('two that wait for each other are both refused, and nothing hangs', () => {
@@ -172,7 +172,7 @@ describe('neighbours', () => {
     const result = auction([one, ...cells('b')], work);
     expect(result.placements).toHaveLength(3);
     expect(refusals(result)[0]?.message).toBe(
-      'found no compatible cell: each that it may use runs 2 of "web", its most per cell',
+      'found no compatible cell: every eligible host already runs 2 of "web", the maximum per host',
     );
   });
   test('a fixed host port is given once a cell', () => {
@@ -312,7 +312,7 @@ describe('settings', () => {
     expect(where(result)).toEqual({ 'lrp/web/0': 'a', 'lrp/web/1': 'b' });
     expect(refusals(result)[0]).toMatchObject({
       counts: { starting: 2 },
-      change: 'wait until others have started',
+      change: 'wait for other containers to finish starting',
     });
   });
   test('bin packing fills the first cells', () => {
@@ -325,7 +325,7 @@ describe('settings', () => {
 test("a refusal for memory names what Swarm's containers take", () => {
   const cell = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 }, swarmMb: 512 });
   expect(refusals(auction([cell], [lrp('web', 0, {})]))[0]?.change).toBe(
-    "free 5 MiB memory on a, or ask for that much less. Swarm's containers take 512 MiB memory on a",
+    "free 5 MiB memory on a, or request that much less. Swarm's containers use 512 MiB memory on a",
   );
 });
 
@@ -335,10 +335,10 @@ describe('cells out of use', () => {
     const unusable = 'cordoned by ann';
     const cordoned = buildAuctionCell('b', { unusable, undo: 'skep host uncordon b' });
     const [refusal] = refusals(auction([full, cordoned], [lrp('web', 0, {})]));
-    expect(refusal?.change).toBe('b has room for it but is cordoned by ann: skep host uncordon b');
+    expect(refusal?.change).toBe('b has enough capacity but is cordoned by ann: skep host uncordon b');
     const small = { ...cordoned, capacity: full.used };
     expect(refusals(auction([full, small], [lrp('web', 0, {})]))[0]?.change).toBe(
-      'free 5 MiB memory on a, or ask for that much less',
+      'free 5 MiB memory on a, or request that much less',
     );
   });
 });
@@ -375,7 +375,7 @@ describe('priorities', () => {
     const result = auction([a, b], [vip(0)]);
     expect(evicted(result)).toEqual(['r on a']);
     expect(result.placements).toEqual([]);
-    expect(refusals(result)[0]?.message).toBe('waiting for instances of lower priority to stop on cell a');
+    expect(refusals(result)[0]?.message).toBe('waiting for lower-priority instances to stop on host a');
     expect(auction([b], [vip(0)]).evictions).toEqual([]);
   });
   test('of equally many the least important goes', () => {

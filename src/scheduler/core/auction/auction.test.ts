@@ -42,7 +42,7 @@ describe('no cell', () => {
     const result = auction([], [lrp('pg-7', 0, 10), task('job', 10)]);
     expect(result.placements).toEqual([]);
     expect(messages(result)).toEqual(
-      Array(2).fill('found no compatible cell: all cells are away, or none has joined'),
+      Array(2).fill('found no compatible cell: all hosts are down, or none has joined'),
     );
   });
 
@@ -226,7 +226,7 @@ describe('refusals', () => {
         lacks: '5 MiB disk, 510 MiB memory',
         missing: { diskMb: 5, memoryMb: 510 },
       },
-      change: 'ask for less (B has 100 MiB memory in all), or add a larger cell',
+      change: 'request less (B has 100 MiB memory in total), or add a larger host',
     });
   });
   test('speak of a slot, not of megabytes, when only a slot is missing', () => {

@@ -19,7 +19,7 @@ describe('an instance', () => {
     const standing = scorePlacement(state, web, 0, builtAt);
     expect(standing).toMatchObject({ cells: 3, candidates: 3, rules: [] });
     expect(standing?.summary).toBe(
-      'a is still the best place. Compared with c: both are equal, and it comes first by name',
+      'a is still the best host. Compared with c: both are equal, and it comes first by name',
     );
     expect(standing?.ranking.map(({ cellId, inZone, isHere }) => [cellId, inZone, isHere])).toEqual([
       ['a', 0, true],
@@ -35,7 +35,7 @@ describe('an instance', () => {
       cells: ['a', 'b'],
     });
     expect(scorePlacement(state, web, 1, builtAt)?.summary).toBe(
-      'cell b would be better now: it runs fewer of its instances. Skep leaves it on a until something moves it',
+      'host b would be a better choice now: it runs fewer instances of the service. It stays on a until it is rescheduled',
     );
   });
   test('with rules lists them, and only cells that obey them compete', () => {
@@ -46,7 +46,7 @@ describe('an instance', () => {
       cells: [buildCell('a', { optionalTags: ['gpu'] }), 'b'],
     });
     expect(scorePlacement(state, web, 0, builtAt)).toMatchObject({
-      summary: 'no other cell could take it',
+      summary: 'no other host can run it',
       rules: ['tag gpu', 'max per cell 1', 'host port 80'],
       candidates: 1,
     });
@@ -60,7 +60,7 @@ describe('an instance', () => {
     });
     const standing = scorePlacement(state, web, 0, builtAt);
     expect(standing?.summary).toBe(
-      'b is still the best place. Compared with a: it crashed 5 times on a in the last five minutes',
+      'b is still the best host. Compared with a: it crashed 5 times on a in the last five minutes',
     );
     expect(standing?.ranking.map(({ cellId, crashes: count }) => [cellId, count])).toEqual([
       ['b', undefined],
@@ -71,7 +71,7 @@ describe('an instance', () => {
     const placement = placementSchema.parse({ tags: ['gpu'] });
     const desired = [buildDesired({ placement })];
     const moved = buildState({ desired, actual: [at(0, 'a')], cells: ['a'] });
-    expect(scorePlacement(moved, web, 0, builtAt)?.summary).toMatch('could not take it again');
+    expect(scorePlacement(moved, web, 0, builtAt)?.summary).toMatch('could not be scheduled');
     expect(
       scorePlacement(buildState({ desired, actual: [buildActual()], cells: ['a'] }), web, 0, builtAt),
     ).toBeUndefined();

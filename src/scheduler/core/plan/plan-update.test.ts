@@ -56,7 +56,7 @@ test('with room, every replacement starts beside its old instance', () => {
     warnings: [],
     survives: {
       cell: true,
-      text: expect.stringMatching(/^any one cell may be lost meanwhile: at least 1 of 3/),
+      text: expect.stringMatching(/^if any one host fails during the update, at least 1 of 3/),
     },
   });
   expect(moves(outcome)).toHaveLength(3);
@@ -120,7 +120,7 @@ test('an instance without a place does not hold up the update', () => {
   const outcome = plan(state, question, builtAt);
   expect(outcome).toMatchObject({ unplaced: [], stopFirst: [{ index: 0, code: 'max-per-cell' }] });
   expect(outcome.warnings).toEqual([
-    expect.stringMatching(/^web\/1 has no place now, and would have none afterwards: /),
+    expect.stringMatching(/^web\/1 cannot be scheduled, before or after the update: /),
   ]);
 });
 
@@ -134,21 +134,21 @@ test('the only instance stops first only if somebody allows it', () => {
   const full: Fixture = { room: { c1: 150 }, on: ['c1'] };
   const refused = planned(full);
   expect(refused.unplaced).toMatchObject([{ index: 0, refusal: { cause: { code: 'no-room' } } }]);
-  expect(refused.warnings).toEqual([expect.stringMatching(/^web has one instance, .* With --stop-first /)]);
+  expect(refused.warnings).toEqual([expect.stringMatching(/only instance of web .* Use --stop-first /)]);
   const allowed = planned(full, {}, { stopFirst: true });
   expect(firsts(allowed)).toEqual(['0 c1 no-room']);
-  expect(allowed.warnings).toEqual([expect.stringMatching(/^nothing of web serves between /)]);
+  expect(allowed.warnings).toEqual([expect.stringMatching(/^web has only one instance, so it will be down/)]);
 });
 
 test('limits that no cell can meet', () => {
   const outcome = planned({ room: { c1: 400, c2: 600 }, on: ['c1', 'c2'] }, { memoryMb: 5_000 });
   expect(outcome.summary).toBe(
-    'web would return to its old definition, because web/0 would find no place (insufficient resources: memory)',
+    'web would roll back, because web/0 could not be scheduled (insufficient resources: memory)',
   );
   expect(outcome).toMatchObject({ moves: [], stopFirst: [] });
   expect(outcome.warnings).toEqual([
     expect.stringMatching(
-      /^no cell could run it, even without its other work: insufficient resources: memory; nearest is c2/,
+      /^no host could run it, even when empty: insufficient resources: memory; the closest match is c2/,
     ),
   ]);
 });
@@ -159,14 +159,14 @@ test('the only cell that could run it is being drained', () => {
   const outcome = planned({ room: { c1: 400, c2: 9_000 }, on: ['c2', 'c2'], specs }, { memoryMb: 5_000 });
   expect(outcome.unplaced).toHaveLength(1);
   expect(outcome.warnings).toEqual([
-    'c2 could run it, but takes nothing new now (drained by ann): skep host undrain c2',
+    'c2 could run it, but is unschedulable (drained by ann): skep host undrain c2',
   ]);
 });
 
 test('a canary, and an LRP of which nothing runs', () => {
   const roomy = { c1: 900, c2: 900 };
   expect(planned({ room: roomy, on: ['c1', 'c2'] }, {}, { canary: 1 }).summary).toMatch(
-    /; after 1 the update would wait for you$/,
+    /; after 1 the update would wait for your approval$/,
   );
   const none = planned({ room: roomy, on: [] });
   expect(none.summary).toBe('no instance of web would be replaced');

@@ -39,7 +39,7 @@ describe('scale', () => {
       { guid: 'web', index: 4, refusal: { message: 'insufficient resources: memory' } },
     ]);
     expect(outcome.summary).toBe(
-      'web would go from 2 to 5 instances; 2 would start on 2 cells; 1 would find no place (insufficient resources: memory)',
+      'web would go from 2 to 5 instances; 2 would start on 2 cells; 1 could not be scheduled (insufficient resources: memory)',
     );
   });
 
@@ -101,7 +101,7 @@ describe('drain and loss', () => {
     expect(targets(outcome)).toEqual(['web/0 a1>c1', 'web/1 a1>b1']);
     expect(outcome).toMatchObject({ tasks: 2, unplaced: [] });
     expect(outcome.summary).toBe(
-      'draining a1 would move 2 instances to 2 other cells: everything fits; 2 tasks would be waited for',
+      'draining a1 would move 2 instances to 2 other cells: everything fits; it would wait for 2 tasks',
     );
   });
 
@@ -122,8 +122,7 @@ describe('drain and loss', () => {
   test('a loss that the storm guard would hold back says so', () => {
     const names = ['a1', 'a2', 'a3', 'a4'];
     const crowded = buildState({ cells: [...names.map((name) => zoned(name, 'a')), zoned('b1', 'b')] });
-    const held =
-      /; the storm guard would replace nothing until you confirm the loss \(skep brain confirm-loss\)/;
+    const held = /nothing would be replaced until you confirm the loss \(skep brain confirm-loss\)/;
     expect(plan(crowded, { kind: 'loseZone', zone: 'a' }, builtAt).summary).toMatch(held);
     expect(plan(crowded, { kind: 'loseCells', cells: cells('a1', 'a2') }, builtAt).summary).not.toMatch(held);
     expect(plan(crowded, { kind: 'loseZone', zone: 'b' }, builtAt).summary).not.toMatch(held);
@@ -155,7 +154,7 @@ test.each<[string, WhatIf, RegExp]>([
   ['an LRP', { kind: 'scale', guid: 'nope' as ProcessGuid, instances: 1 }, /no LRP "nope"/],
   ['a cell', { kind: 'drain', cells: cells('nope') }, /no cell "nope"/],
   ['a lost cell', { kind: 'loseCells', cells: cells('nope') }, /no cell "nope"/],
-  ['a zone', { kind: 'loseZone', zone: 'nope' }, /no cell in zone "nope"/],
+  ['a zone', { kind: 'loseZone', zone: 'nope' }, /no hosts found in zone "nope"/],
 ])('%s that is not there is refused with what there is', (_, what, message) => {
   const state = buildState({ cells: [zoned('a1', 'a')] });
   expect(() => plan(state, what, builtAt)).toThrow(message);
@@ -163,7 +162,7 @@ test.each<[string, WhatIf, RegExp]>([
     plan(state, what, builtAt);
   } catch (error) {
     expect((error as SkepError).code).toBe('ResourceNotFound');
-    expect((error as SkepError).hint).toMatch(/skep|the zones with cells are: a/);
+    expect((error as SkepError).hint).toMatch(/skep|available zones: a/);
   }
 });
 

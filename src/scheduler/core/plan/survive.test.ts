@@ -91,7 +91,7 @@ test('the home of a volume is not called away while it is only thought away', as
     },
     buildVolume('data', 'a'),
   );
-  expect(survival(state).worstCells).toMatchObject([{ name: 'a', reason: 'volume data is on cell a' }]);
+  expect(survival(state).worstCells).toMatchObject([{ name: 'a', reason: 'volume data is on host a' }]);
 });
 
 test('the copy of a rehearsal need not survive', () => {

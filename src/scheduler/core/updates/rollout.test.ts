@@ -45,7 +45,7 @@ describe('where both can run', () => {
     play.after(1_999).decide();
     expect(play.slots(0).evacuating?.value.retire).toBeUndefined();
     play.after(1).decide();
-    expect(play.slots(0).evacuating?.value.retire?.reason).toContain('its replacement runs on');
+    expect(play.slots(0).evacuating?.value.retire?.reason).toContain('its replacement is running on');
   });
 
   test('with a check, the next one begins as soon as the new one is ready', () => {
@@ -115,13 +115,15 @@ describe('where both cannot run', () => {
     expect(play.slots(0).evacuating?.value).toMatchObject({ routable: false, state: 'RUNNING' });
     expect(play.slots(0).evacuating?.value.retire).toBeUndefined();
     play.after(2_000).decide();
-    expect(play.slots(0).evacuating?.value.retire?.reason).toBe('its replacement needs its place');
+    expect(play.slots(0).evacuating?.value.retire?.reason).toBe(
+      'it must stop before its replacement can start',
+    );
     expect(play.ready).toBe(2);
     play.stopped().decide().started(0).after(2_000).decide();
     expect(slotNames(play, 1)).toEqual(['ordinary']);
     expect(play.slots(1).ordinary?.value).toMatchObject({ state: 'RUNNING', routable: false });
     play.after(2_000).decide();
-    expect(play.slots(1).ordinary?.value.retire?.reason).toBe('ann asked to restart it');
+    expect(play.slots(1).ordinary?.value.retire?.reason).toBe('restart requested by ann');
     replace(play.stopped().decide(), 1);
     replace(play.after(2_000).decide().stopped().decide(), 2);
     expect(play.rollout?.ended).toMatchObject({ done: 3, of: 3 });
@@ -281,7 +283,7 @@ describe('beside other changes', () => {
     expect(stepAfter({ id: 'a later one' })?.turns).toMatchObject([{ index: 0 }]);
     expect(stepAfter({ ended: { ...ended, problem } })?.ended?.problem).toEqual({
       code: 'earlier',
-      text: 'the restart of db before it stopped',
+      text: 'the preceding restart of db stopped',
     });
   });
 

@@ -36,7 +36,7 @@ describe('a command that hangs', () => {
     expect(taskOf(play)).toMatchObject({ state: 'COMPLETED', failed: true, cause: { code: 'task-late' } });
     expect(updateOf(play).ended?.problem).toEqual({
       code: 'before',
-      text: 'the command before the update failed: it did not end within 60 minutes. To see its output: skep task logs web-before-2',
+      text: 'the pre-update command failed: it did not end within 60 minutes. To see its output: skep task logs web-before-2',
     });
     expect([definitions(play), play.desired.generation]).toEqual([[1, 1, 1], 1]);
   });
@@ -45,7 +45,7 @@ describe('a command that hangs', () => {
     const play = waiting({ timeoutMs: 3 * hourMs });
     play.after(3 * hourMs - 1).decide();
     expect(taskOf(play)?.state).toBe('RUNNING');
-    expect(taskOf(play.after(1).decide())?.failureReason).toBe('it did not end within 180 minutes');
+    expect(taskOf(play.after(1).decide())?.failureReason).toBe('it did not finish within 180 minutes');
   });
 
   test('is cancelled also while the update is paused', () => {
@@ -68,7 +68,7 @@ test('a command ends with the update that somebody aborts', () => {
   play.put(rolloutKey(web), next);
   play.put(desiredKey(web), lrp);
   play.decide();
-  expect(taskOf(play)).toMatchObject({ state: 'COMPLETED', failureReason: 'ann asked to stop it' });
+  expect(taskOf(play)).toMatchObject({ state: 'COMPLETED', failureReason: 'stop requested by ann' });
   expect(updateOf(play).ended?.problem).toEqual(problem);
 });
 
@@ -76,5 +76,5 @@ test('a command ends with the LRP that somebody removes', () => {
   const play = waiting();
   play.put(desiredKey(web), removeLrp(play.desired, play.now));
   play.decide();
-  expect([taskOf(play)?.failureReason, play.rollout]).toEqual(['the LRP was removed', undefined]);
+  expect([taskOf(play)?.failureReason, play.rollout]).toEqual(['the service was removed', undefined]);
 });

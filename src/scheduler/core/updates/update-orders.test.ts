@@ -176,7 +176,7 @@ describe('the command before an update', () => {
   });
   test.each<[string, (play: LrpPlay) => void, string]>([
     ['fails', (play) => ended(play, true), 'exited with 1'],
-    ['is deleted', (play) => play.put(taskKey(task), undefined), 'was deleted before it ended'],
+    ['is deleted', (play) => play.put(taskKey(task), undefined), 'was deleted before it finished'],
   ])('%s: nothing is replaced', (_, happen, text) => {
     const play = begun();
     happen(play);

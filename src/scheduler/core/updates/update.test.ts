@@ -201,7 +201,7 @@ describe('where both cannot run at once', () => {
     const play = new LrpPlay(alone);
     play.update();
     finish(play, { least: 1 });
-    expect([running(play), problem(play)?.text]).toEqual([[1], expect.stringContaining('With --stop-first')]);
+    expect([running(play), problem(play)?.text]).toEqual([[1], expect.stringContaining('Use --stop-first')]);
     const allowed = new LrpPlay(alone);
     allowed.update({ stopFirst: true });
     finish(allowed);
@@ -231,7 +231,7 @@ describe('where both cannot run at once', () => {
     play.update({ withoutImage: cells });
     finish(play, { least: play.desired.instances });
     expect(stops(play)).toEqual([]);
-    expect(problem(play)?.text).toMatch(/cell c\d does not have image web:2, and no registry gave it/);
+    expect(problem(play)?.text).toMatch(/cell c\d does not have image web:2 and could not pull it/);
   });
 
   test('a sticky one stays when its neighbour has left, and the reason names the neighbour', () => {

@@ -43,9 +43,9 @@ function trace(to: string, change: Partial<TraceFacts> = {}): string[] {
 test('a name leads to the instances that are ready', () => {
   expect(trace('db:5432')).toEqual([
     'ok db is the service shop-db of application Shop, at 198.19.1.5',
-    'ok containers of application Shop may reach it',
-    'ok shop-db/0 on host-0 takes new connections',
-    'ok shop-db/1 on host-1 runs, but is not ready | see why: skep why shop-db/1',
+    'ok containers in application Shop are allowed to connect',
+    'ok shop-db/0 on host-0 is accepting connections',
+    'ok shop-db/1 on host-1 is running but not ready | see why: skep why shop-db/1',
   ]);
 });
 
@@ -57,13 +57,13 @@ test.each(['database', 'DB.shop', 'db.shop.skep.internal', '198.19.1.5', 'shop-d
 );
 
 test.each([
-  [['5432', '127.0.0.1:5432'], /^ok shop-db\/0 on host-0 takes new connections/],
-  [['127.0.0.1:5432'], /^no .* listens only at 127.0.0.1:5432, .* listen at 0.0.0.0:5432/],
+  [['5432', '127.0.0.1:5432'], /^ok shop-db\/0 on host-0 is accepting connections/],
+  [['127.0.0.1:5432'], /^no .* only listens on 127.0.0.1:5432, .* listen on 0.0.0.0:5432/],
   [
     ['15432', '127.0.0.11:40000'],
-    /^no .* does not listen on port 5432 \| dial a port on which it listens: 15432$/,
+    /^no .* is not listening on port 5432 \| connect to a port that it listens on: 15432$/,
   ],
-  [[], /^no .* does not listen on port 5432 \| .*skep logs shop-db\/0/],
+  [[], /^no .* is not listening on port 5432 \| .*skep logs shop-db\/0/],
 ])('an instance that listens at %j', (listens, said) => {
   expect(trace('db:5432', { listening: new Map([['i-0', listens]]) })[2]).toMatch(said);
 });
@@ -71,11 +71,11 @@ test.each([
 test('the name of one instance means only this one', () => {
   expect(trace('0.db:5432')).toHaveLength(3);
   expect(trace('0.db.shop.skep.internal:5432')[0]).toContain('at 198.19.1.6');
-  expect(trace('1.db:5432').at(-1)).toMatch(/^no shop-db\/1 on host-1 runs, but is not ready/);
+  expect(trace('1.db:5432').at(-1)).toMatch(/^no shop-db\/1 on host-1 is running but not ready/);
 });
 
 test.each<[string, string, Partial<TraceFacts>, RegExp]>([
-  ['a name that nobody has', 'cache:6379', {}, /^no no service is called cache in application Shop/],
+  ['a name that nobody has', 'cache:6379', {}, /^no service cache not found in application Shop/],
   ['an LRP without ports', 'worker:80', {}, /LRP worker has no ports: skep update worker --expose PORT/],
   [
     'a name of another application',
@@ -83,21 +83,31 @@ test.each<[string, string, Partial<TraceFacts>, RegExp]>([
     { from: 'web' },
     /another application: db\.shop\.skep\.internal/,
   ],
-  ['no right', 'db.shop:5432', { from: 'web' }, /^no containers of application web may not reach/],
-  ['a port that nothing serves', 'db:99', {}, /^no no instance has port 99\/tcp; the ports are 5432\/tcp/],
+  ['no right', 'db.shop:5432', { from: 'web' }, /^no containers in application web are not allowed/],
+  [
+    'a port that nothing serves',
+    'db:99',
+    {},
+    /^no no instance exposes port 99\/tcp; available ports: 5432\/tcp/,
+  ],
   [
     'a port of a Compose file',
     'db:99',
     { services: [{ ...db, guid: 'Shop_db' as ProcessGuid }] },
     /\| add it to the Compose file: expose: \[99\/tcp\]$/,
   ],
-  ['the wrong protocol', 'db:5432/udp', {}, /^no no instance has port 5432\/udp/],
-  ['no instance', 'db:5432', { services: [{ ...db, instances: [] }] }, /^no none of its 2 instances runs/],
+  ['the wrong protocol', 'db:5432/udp', {}, /^no no instance exposes port 5432\/udp/],
+  [
+    'no instance',
+    'db:5432',
+    { services: [{ ...db, instances: [] }] },
+    /^no none of its 2 instances is running/,
+  ],
   [
     'hosts without service addresses',
     'db:99',
     { withoutAddresses: new Set(['host-0', 'host-1'] as CellId[]) },
-    /^no nothing routes to shop-db\/0: its host host-0 has no service addresses/,
+    /^no shop-db\/0 is unreachable: service networking is not available on its host, host-0/,
   ],
   [
     'a host that is late',

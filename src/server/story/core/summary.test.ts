@@ -72,7 +72,7 @@ const outage = [
   event('03:10:00', 'cell.lost', 'a', { cellId: 'a' }),
   event('03:10:00', 'instance.suspect', 'web/0', {
     cellId: 'a',
-    message: 'cell a is lost; a replacement will start on another cell',
+    message: 'cell a is lost; a replacement will start on another host',
   }),
   event('03:11:31', 'cell.joined', 'a', { cellId: 'a' }),
   event('03:11:31', 'instance.recovered', 'web/0', { cellId: 'a' }),
@@ -212,7 +212,7 @@ test.each(['03:10:05', '03:11:00'])(
   'at %s a drain by force is the incident, and not a healed crash',
   (time) => {
     const { page } = tell(drained, time);
-    expect(page).toContain('Skep stopped web/0 at 03:10:01 on a: cell a is being drained by force.');
+    expect(page).toContain('Skep stopped web/0 at 03:10:01 on a: host a is being forcibly drained.');
     expect(page).toContain('ann began the drain at 03:10:00: a is being drained by force: kernel.');
     expect(page).toContain('web/0 was back after 19 s');
   },

@@ -26,7 +26,7 @@ test.each<readonly [change: Partial<CellSituation>, expected: string]>([
   ],
   [
     { presence: { ...presence, troubles: [{ code: 'disk.full', path: '/var', figure: 0, ofEngine: true }] } },
-    'bad the disk of /var takes no new container',
+    'bad the disk at /var cannot hold new containers',
   ],
   [
     { presence: { ...presence, troubles: [{ code: 'memory.low', figure: 64 }] } },

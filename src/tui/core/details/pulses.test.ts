@@ -87,7 +87,7 @@ describe('the page', () => {
     const servers = clusterStatus.servers.map((server, at) => ({
       ...server,
       health: 'follower' as const,
-      ...(at === 1 ? { agentProblem: 'nothing listens there' } : {}),
+      ...(at === 1 ? { agentProblem: 'connection refused' } : {}),
     }));
     const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, servers } });
     expect(driver.screen()).toContain('2 of 3 servers answer');

@@ -28,7 +28,7 @@ const saved = (value: string) => ({ kind: 'answer', id: 'edit', value }) as cons
 describe('the text', () => {
   test('has the whole definition, and says what happens next', () => {
     const { text } = begin();
-    expect(text).toMatch(/^# Save and leave the editor to see the differences and the plan\./);
+    expect(text).toMatch(/^# Save and exit to review the changes and the plan\./);
     expect(parse(text)).toMatchObject({ image: 'web:1', instances: 3, memoryMb: 128, env, routes: {} });
     expect(text).not.toMatch(/guid|generation|epoch/);
   });
@@ -109,7 +109,9 @@ describe('the text', () => {
     const desired = buildDesired({ everyCell: true, instances: 5, init: true });
     const [edit] = driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: { desired } } });
     const both = `${textIn(edit)}instances: 2\n`;
-    expect(textIn(driver.send(saved(both))[0])).toContain('# PROBLEM: instances: with everyCell');
+    expect(textIn(driver.send(saved(both))[0])).toContain(
+      '# PROBLEM: instances: cannot be set together with everyCell',
+    );
     driver.send(saved(both.replace('everyCell: true', '').replace('init: true', 'gpus: 1')));
     expect(driver.send({ kind: 'shown' })).toMatchObject([
       { input: { body: { everyCell: false, instances: 2, change: { init: null, gpus: 1 } } } },
@@ -132,8 +134,8 @@ describe('a text that cannot be read', () => {
     ['value: a', 'valeu: a', 'env.0.value: '],
     ['kind: run', 'kind: walk', 'action.kind: is not a known kind'],
     ['labels: {}', 'labels: ~', 'labels: must be an object'],
-    ['memoryMb: 128', 'memroyMb: 128', 'there is no field "memroyMb"'],
-    ['maxPids: 1024', 'maxPids: [1, }', 'this is not YAML: '],
+    ['memoryMb: 128', 'memroyMb: 128', 'unknown field "memroyMb"'],
+    ['maxPids: 1024', 'maxPids: [1, }', 'invalid YAML: '],
   ])('%s as %s comes back with the problem above its line', (right, wrong, said) => {
     const { driver, text } = begin();
     const [edit] = driver.send(saved(text.replace(right, wrong)));
@@ -166,7 +168,7 @@ describe('a text that cannot be read', () => {
 
   test.each(['', '- a\n', 'nonsense'])('%j is no list of fields', (value) => {
     const { driver } = begin();
-    expect(textIn(driver.send(saved(value))[0])).toContain('this is not a list of fields');
+    expect(textIn(driver.send(saved(value))[0])).toContain('expected a YAML mapping');
   });
 });
 
@@ -196,7 +198,7 @@ test('an editor that was left by :cq is not opened again', () => {
 describe('where no editor can be started', () => {
   const builtIn = () => {
     const { driver } = begin();
-    const error = { code: 'InvalidConfig', message: 'the editor "vi": it cannot be started' } as const;
+    const error = { code: 'InvalidConfig', message: 'the editor "vi": failed to start' } as const;
     driver.send({ kind: 'failed', id: 'edit', error });
     return driver;
   };

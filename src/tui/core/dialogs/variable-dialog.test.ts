@@ -41,7 +41,7 @@ test.each([
   ['LEVEL', 'NAME=VALUE sets one, and NAME- removes one'],
   ['LEVL-', 'there is none named "LEVL"'],
   ['=1', 'the name must not be blank'],
-  ['A B=1', 'the name may not hold "=", spaces or NUL'],
+  ['A B=1', 'the name must not contain "=", spaces or NUL'],
 ])('%s is refused', (text, reason) => {
   const driver = ask(text);
   driver.press('enter', 'enter');

@@ -45,7 +45,7 @@ test('the dialog starts a forward with the typed ports, and none with others', (
 test('the list shows each forward with its problem, and stops the chosen one', () => {
   const page = drivePage(forwardsPage(), { size: { columns: 120, rows: 20 } });
   const db = { target: 'db', task: false, local: 15_432, remote: 5_432, instance: 'db/0', connections: 2 };
-  const value: ShownForward[] = [{ ...db, startedAt: 0, trouble: 'nothing listens on port 5432' }];
+  const value: ShownForward[] = [{ ...db, startedAt: 0, trouble: 'nothing is listening on port 5432' }];
   page.send({ kind: 'data', want: 'forwards', data: { kind: 'answer', value } });
   expect(page.screen()).toMatch(/127\.0\.0\.1:15432 +db:5432 +db\/0 +2 .*nothing listens/);
   expect(page.send({ kind: 'action', action: 'endForward' })).toEqual([{ do: 'endForward', local: 15_432 }]);

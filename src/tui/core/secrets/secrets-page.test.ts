@@ -30,7 +30,7 @@ function opened(driver: PageDriver, ...all: ActionId[]): Page {
 
 test('a secret that an LRP did not get comes first, with the reason and the remedy', () => {
   const screen = filled(secretsPage()).screen();
-  expect(screen).toMatch(/db +secret +2 .*web \(keeps version 1\).*\n.*app\.conf/);
+  expect(screen).toMatch(/db +secret +2 .*web \(still on version 1\).*\n.*app\.conf/);
   expect(screen).toMatch(/because its update failed.*\n.*skep update web --secret db/);
   expect(screen).not.toContain('\x1b');
   expect(filled(secretsPage(), { rows: [] }).screen()).toContain(':secret set NAME');

@@ -16,7 +16,7 @@ test('what happens again is one line, at the time when it began, and who did it 
   };
   const rows = [
     event(30, { ...crashed, subject: 'mailer/0' }),
-    event(29, { type: 'cell.lost', subject: 'host-e', message: 'it stopped answering', cell: 'host-e' }),
+    event(29, { type: 'cell.lost', subject: 'host-e', message: 'it stopped responding', cell: 'host-e' }),
     event(28, { ...crashed, subject: 'mailer/1' }),
     event(20, { ...crashed, subject: 'mailer/0' }),
     event(10, {
@@ -27,7 +27,7 @@ test('what happens again is one line, at the time when it began, and who did it 
     }),
   ];
   expect(latestLines(rows)).toEqual([
-    { at: 29 * minute, text: 'host-e lost: it stopped answering', times: '', isTrouble: true },
+    { at: 29 * minute, text: 'host-e lost: it stopped responding', times: '', isTrouble: true },
     {
       at: 20 * minute,
       text: 'mailer crashed: exit 3: no such file',

@@ -126,7 +126,7 @@ export class MemoryStore {
     if (fence === undefined || this.#holds(fence)) return;
     throw new SkepError(
       'Fenced',
-      `${fence.key} is no longer at revision ${fence.revision}: another server leads now`,
+      `${fence.key} is no longer at revision ${fence.revision}: another server is now the leader`,
     );
   }
 
