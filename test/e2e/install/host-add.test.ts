@@ -120,7 +120,8 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     const sshd = (path: string) => [`ForceCommand PATH=${path}:$PATH; eval "$SSH_ORIGINAL_COMMAND"`];
     hosts.add('jammy', {
       sshd: sshd('/run/bin'),
-      before: `${docker}; cp ${hosts.folder}/old-etcd /run/bin/etcd`,
+      // Its apt-get fails, so that the search for the newest etcd downloads nothing.
+      before: `${docker}; cp ${hosts.folder}/old-etcd /run/bin/etcd; ln -s /bin/false /run/bin/apt-get`,
     });
     hosts.add('rocky', { sshd: sshd('/run/bin'), before: `${docker}\n${without('etcd', 'apt-get')}` });
     hosts.add('debian');
