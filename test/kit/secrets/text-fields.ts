@@ -85,6 +85,7 @@ export const shownFields = words({
   importSecret: 'container secret',
   takeOverVolume: 'copies',
   joinServer: 'server peerUrl',
+  probePeers: 'peers',
   join: 'tokenId addresses request storeRequest mesh.publicKey mesh.endpoint mesh.routes',
   renewCertificate: 'addresses request storeRequest',
   returnHost: 'addresses request',
