@@ -1,4 +1,4 @@
-/** Row 114: etcd and HAProxy updates on a mixed Debian 12 and 13 cluster, new server addresses, and the way back to etcd 3.4. */
+/** Row 114: etcd and package updates on a mixed Debian 12 and 13 cluster, new server addresses, and the way back to etcd 3.4. */
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import type { Examination } from '../../../src/cli/run/examine.ts';
@@ -18,7 +18,7 @@ export const securityUpdates: Playable = {
   id: 114,
   name: 'security-updates',
   fault:
-    'on Debian 12 and 13 under load, an upgrade from etcd 3.4 to 3.5 is interrupted and resumed, and the HAProxy package is replaced. Then two servers get new addresses and the third loses power',
+    'on Debian 12 and 13 under load, an upgrade from etcd 3.4 to 3.5 is interrupted and resumed, and the HAProxy, dnsmasq and keepalived packages are replaced. Then two servers get new addresses and the third loses power',
   outcome:
     'the updates fail no request and restart no container, and the quorum holds. Restoring the backup returns the cluster to etcd 3.4',
   headline: /requests, failed/,
@@ -29,7 +29,7 @@ export const securityUpdates: Playable = {
     const before = await containers(hosts);
     await underLoad(notes, async () => {
       await upgradeEtcd(notes);
-      await replaceHaproxy(notes);
+      await replacePackages(notes);
     });
     const after = await containers(hosts);
     notes.holds('the updates restart no container', after === before, `${before} → ${after}`);
@@ -122,18 +122,24 @@ async function upgradeEtcd(notes: Notes): Promise<void> {
   await checkDoctor(notes, 'ok');
 }
 
-async function replaceHaproxy(notes: Notes): Promise<void> {
-  const inode = 'stat -c %i /usr/sbin/haproxy';
-  const runningInodes = 'for pid in $(pgrep -x haproxy); do stat -Lc %i /proc/$pid/exe; done | sort -u';
+async function replacePackages(notes: Notes): Promise<void> {
+  const programs = ['haproxy', 'dnsmasq', 'keepalived'];
+  const inode = (program: string): string => `stat -c %i /usr/sbin/${program}`;
+  const inodesOn = (host: string) => Promise.all(programs.map((program) => must(host, inode(program))));
   for (const host of hosts) {
-    const before = await must(host, inode);
-    await type(notes, 'dpkg -i /var/cache/apt/archives/haproxy_*.deb', host);
-    notes.holds(`the HAProxy binary on ${host} is replaced`, (await must(host, inode)) !== before);
+    const before = await inodesOn(host);
+    await type(notes, 'cd /var/cache/apt/archives; dpkg -i haproxy_* dnsmasq-base_* keepalived_*', host);
+    const unchanged = (await inodesOn(host)).filter((one, index) => one === before[index]);
+    notes.count(`binaries on ${host} that dpkg did not replace`, unchanged.length, 0);
   }
 
-  await eventually('only the new HAProxy runs', () =>
-    Promise.all(hosts.map((host) => must(host, `sleep 1; [ "$(${runningInodes})" = "$(${inode})" ]`))),
-  );
+  for (const program of programs) {
+    const running = `for pid in $(pgrep -x ${program}); do stat -Lc %i /proc/$pid/exe; done | sort -u`;
+    await eventually(`only the new ${program} runs`, () =>
+      Promise.all(hosts.map((host) => must(host, `sleep 1; [ "$(${running})" = "$(${inode(program)})" ]`))),
+    );
+    notes.say(`only the new ${program} runs`);
+  }
 }
 
 /** Both followers still reach the leader, but could not form a quorum without it. */
