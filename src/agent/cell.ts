@@ -1,6 +1,6 @@
 /**
- * A cell: runs containers on a host as the servers assign them, checks them, and reports. It never stops a container
- * only because no server answers. It never calls a container dead only because the engine does not answer.
+ * A cell runs the containers that the servers assign to this host, monitors them and reports their state. Unreachable
+ * servers never stop a container, and an unresponsive engine never counts as a crash.
  */
 
 import { SkepError } from '../base/core/errors.ts';
@@ -45,7 +45,7 @@ export type { CellConfig, CellOptions } from './cell-parts.ts';
 export type { Cell } from './cell-status.ts';
 
 /**
- * Starts a cell, which runs until the signal aborts. The engine and the servers may be away; the cell waits for them.
+ * Starts a cell that runs until the signal aborts. If the engine or the servers are down, it waits for them.
  */
 export function startCell(options: CellOptions): Cell {
   return new RunningCell(options);
@@ -71,8 +71,8 @@ class RunningCell implements Cell {
   readonly #volumes: VolumeKeeper;
   #assigned: Assigned = nothingKnown;
   #facts: HostFacts | undefined;
-  /** The engine has changed, so its containers may be on another disk now. */
-  #areFactsOld = false;
+  /** Set when the engine or the settings change, since containers may then be on a different disk. */
+  #areFactsStale = false;
   readonly meet: Links['meet'] = (servers) => this.#links.meet(servers);
   readonly request: Links['request'] = (...all) => this.#links.request(...all);
   readonly work: Cell['work'] = () => ({ presence: this.#currentPresence(), assigned: this.#assigned });
@@ -83,6 +83,8 @@ class RunningCell implements Cell {
     this.#options = { ...options, log: this.#requests.log };
     this.#bootId = randomName(options.rng);
     this.#startedAt = options.clock.now();
+
+    // Connections to the container engine and the servers.
     const { runtime, clock, rng, log, signal } = this.#options;
     this.#engine = watchEngine({
       runtime,
@@ -92,14 +94,20 @@ class RunningCell implements Cell {
       onChange: (status) => this.#engineChanged(status),
     });
     this.#links = this.#startLinks();
+
+    // Workloads.
     const images = imageSupply(this.#options, this.#links);
-    this.#cell = this.#context(images);
+    this.#cell = this.#createContext(images);
     this.#instances = new Instances(this.#cell);
     this.#tasks = new Tasks(this.#cell, this.#instances);
+
+    // Consoles, metrics, logs and the other streams that clients open.
     this.#consoleEvents = consoleEvents({ links: this.#links, clock, rng, log, signal });
-    this.#consoles = this.#keepConsoles();
+    this.#consoles = this.#startConsoles();
     this.#usage = this.#startUsage();
     this.#streams = this.#startStreams(images);
+
+    // Reconciliation loops.
     this.#confirmer = startConfirmer(this.#cell, this.#instances, this.#tasks);
     this.#sweep = this.#startSweep();
     this.#volumes = new VolumeKeeper(this.#options, this.#cell, {
@@ -107,14 +115,17 @@ class RunningCell implements Cell {
       running: () => this.#running(),
       onChange: () => this.#presence.wake(),
     });
+
+    // Registration, which is refreshed whenever something it reports changes.
     const current = (): CellPresence | undefined => this.#currentPresence();
     this.#presence = keepPresence({ links: this.#links, clock, rng, log, signal, current });
     options.lacks?.onChange(() => this.#presence.wake());
     options.addresses?.onReports(() => this.#presence.wake());
     this.#cell.network.follow(this.#links, () => this.#presence.wake());
+
     followEdge(this.#links, options);
     const events = followEvents(this.#cell, (event) => this.#onEvent(event));
-    this.done = this.#untilDone(events, images);
+    this.done = this.#runUntilStopped(events, images);
   }
 
   status(): CellStatus {
@@ -130,7 +141,7 @@ class RunningCell implements Cell {
   }
 
   settingsChanged(): void {
-    this.#areFactsOld = true;
+    this.#areFactsStale = true;
     this.#sweep.wake();
     this.#volumes.heard();
   }
@@ -140,11 +151,12 @@ class RunningCell implements Cell {
     await this.#presence.stayFor(ttlMs);
   }
 
-  async #untilDone(events: Promise<void>, images: ImageSupply): Promise<void> {
+  async #runUntilStopped(events: Promise<void>, images: ImageSupply): Promise<void> {
     const { lacks } = this.#options;
-    const cleaner = { makeRoom: () => this.#makeRoom(), tidy: () => images.tidy() };
+    const cleaner = { makeRoom: () => this.#freeDiskSpace(), tidy: () => images.tidy() };
     const room = lacks && keepRoom(lacks, cleaner, this.#options);
     const sinks = followSinks(this.#cell, this.#options.sinkDirectory);
+
     const parts = [
       this.#engine,
       this.#links,
@@ -156,11 +168,12 @@ class RunningCell implements Cell {
     const { imageVolumes, logs } = this.#cell;
     const more = [this.#options.router, this.#usage, this.#volumes, imageVolumes, this.#consoles, logs];
     await Promise.all([...[...parts, ...more].map(async (part) => await part?.done), events, room, sinks]);
+
     this.#instances.close();
     this.#tasks.close();
   }
 
-  async #makeRoom(): Promise<void> {
+  async #freeDiskSpace(): Promise<void> {
     if (!(await this.#cell.images.makeRoom())) this.#instances.makeRoom();
   }
 
@@ -186,6 +199,7 @@ class RunningCell implements Cell {
       onAssignments: (address, message) => {
         const next = foldAssignments(this.#assigned, address, message);
         if (next === this.#assigned) return;
+
         this.#assigned = next;
         this.#requests.take(message);
         this.#cell.imageVolumes.heard();
@@ -201,7 +215,7 @@ class RunningCell implements Cell {
     });
   }
 
-  #context(images: ImageSupply): CellContext {
+  #createContext(images: ImageSupply): CellContext {
     return createContext(this.#options, images, {
       engine: this.#engine,
       links: this.#links,
@@ -216,7 +230,7 @@ class RunningCell implements Cell {
     });
   }
 
-  /** Before the first assignments nobody knows what the containers may do. */
+  /** Undefined until the first assignments arrive, since they carry the containers' network policy. */
   #held(): HeldContainer[] | undefined {
     const isKnown = this.#assigned.revision >= 0 && this.#instances.hasListed;
     return isKnown ? [...this.#instances.held(), ...this.#tasks.held()] : undefined;
@@ -241,7 +255,7 @@ class RunningCell implements Cell {
     return lrp ?? (previous ? undefined : this.#tasks.find(target.instanceGuid));
   }
 
-  #keepConsoles(): Consoles {
+  #startConsoles(): Consoles {
     const { config, runtime, createEmulator, hostShell, clock, rng, log, signal } = this.#options;
     return new Consoles({
       cellId: config.cellId,
@@ -276,6 +290,7 @@ class RunningCell implements Cell {
     const load = async () =>
       (await import('./links/copy-forward.ts')).copyForwardStreams(this.#cell, { ...this.#options, find });
     let copyForward: ReturnType<typeof load> | undefined;
+
     return serveStreams({
       ...this.#options,
       stats: this.#usage,
@@ -315,10 +330,11 @@ class RunningCell implements Cell {
       debounceMs: 20,
       maxDelayMs: 200,
       pass: async ({ sweep }) => {
-        await this.#listContainers();
-        if (!sweep && this.#facts !== undefined && !this.#areFactsOld) return;
+        await this.#reconcileContainers();
+        if (!sweep && this.#facts !== undefined && !this.#areFactsStale) return;
+
         if (!this.#engine.isKnown) await this.#engine.check();
-        this.#areFactsOld = false;
+        this.#areFactsStale = false;
         const { containersPath } = this.#engine.status;
         if (containersPath !== undefined) this.#options.lacks?.containersAreIn(containersPath);
         await this.#cell.devices.look();
@@ -329,7 +345,7 @@ class RunningCell implements Cell {
   }
 
   #engineChanged(status: EngineStatus): void {
-    this.#areFactsOld = true;
+    this.#areFactsStale = true;
     this.#presence.wake();
     if (status.ok) this.#wakeAll();
   }
@@ -348,15 +364,17 @@ class RunningCell implements Cell {
     (event.identity.kind === 'lrp' ? this.#instances : this.#tasks).touch(event.identity.instanceGuid);
   }
 
-  /** Lists all containers and compares them with the assignments. Without an engine or a cluster nothing is known. */
-  async #listContainers(): Promise<void> {
+  /** Reconciles the engine's containers with the assignments. Skipped until the engine and the cluster ID are known. */
+  async #reconcileContainers(): Promise<void> {
     if (!this.#engine.status.ok || this.#links.clusterId === undefined) return;
+
     const marks = { lrp: this.#instances.beginList(), task: this.#tasks.beginList() };
     try {
       const all = await this.#cell.imageVolumes.look(this.#options.signal);
       const of = (kind: 'lrp' | 'task') => all.filter(({ identity }) => identity.kind === kind);
       this.#instances.observe(of('lrp'), marks.lrp);
       this.#tasks.observe(of('task'), marks.task);
+
       this.#cell.network.look();
       this.#cell.logs?.observe(all);
       this.#cell.volumes.pauses.keepOnly(all);
@@ -368,7 +386,7 @@ class RunningCell implements Cell {
     }
   }
 
-  /** Undefined until the host and the engine have answered. A presence without them would be useless. */
+  /** The record that this cell registers. Undefined until the host and the engine have been inspected. */
   #currentPresence(): CellPresence | undefined {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
     const boot = { bootId: this.#bootId, at: this.#startedAt };

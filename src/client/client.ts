@@ -1,7 +1,6 @@
 /**
- * The client of the API. The CLI and the terminal UI reach a cluster only through it. It speaks over the local socket,
- * over TLS with a certificate, or over plain TCP on this machine. Every error is a `SkepError`: the server's own, or
- * one that says why the server cannot be reached.
+ * The API client, and the only way for the CLI and the terminal UI to reach a cluster. It connects over the local socket,
+ * mutual TLS, or plain TCP on loopback. Every error is a `SkepError`, either from the server or about the connection.
  */
 
 import type { RouteInput, RouteName, RouteOutput, WatchMessage, WatchQuery } from '../api/endpoints.ts';
@@ -29,23 +28,23 @@ export type { ViewFeed } from './view-feed.ts';
 
 export interface CallLimits {
   readonly signal: AbortSignal;
-  /** How long to wait for an answer, in ms. Default: 10 s, and 75 s for a change. */
+  /** The request timeout. Defaults to 10 s for reads and 75 s for writes. */
   readonly deadlineMs?: number | undefined;
 }
 
 export interface Client {
   /** The address of the server, for messages. */
   readonly address: string;
-  /** It connects from a host of the cluster, by the local socket or through ssh. So it uses the inner addresses. */
+  /** True over the local socket or SSH, where the cluster's internal addresses are reachable. */
   readonly isOnHost?: boolean;
   /**
-   * Calls one route. Throws the error of the server, `Unauthorized` when the user may not open the socket, and
-   * `Unavailable` when nobody answers in time. After `Unavailable` the change may have been made.
+   * Calls one route. Throws the server's error, `Unauthorized` when the user may not open the socket, and
+   * `Unavailable` on a timeout. After `Unavailable`, a write may still have been applied.
    */
   call<N extends RouteName>(name: N, input: RouteInput<N>, limits: CallLimits): Promise<RouteOutput<N>>;
   /**
-   * All rows, then every change, until the signal aborts. Throws when the connection is lost or refused. Then begin
-   * again: it starts with all rows.
+   * All rows, then every change, until the signal aborts. Throws when the connection is lost or refused. A new
+   * watch starts with all rows again.
    */
   watch(query: WatchQuery, options: { readonly signal: AbortSignal }): AsyncIterable<WatchMessage>;
   /**
@@ -58,22 +57,22 @@ export interface Client {
    * stream.
    */
   openStream(query: StreamOptions, options: { readonly signal: AbortSignal }): Promise<Socket>;
-  /** A search in the logs that cells keep. Older servers throw `ResourceNotFound`. */
+  /** Searches the logs stored on cells. Older servers throw `ResourceNotFound`. */
   openLogs(query: LogSearch, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Sends an image to cells, with the messages of base/image-wire.ts. */
   openPush(query: PushQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
-  /** The data of a volume as a tar, in the frames of core/backup-asks.ts. */
+  /** Downloads a volume as a tar archive, in the frames of core/backup-asks.ts. */
   openExport(query: ExportQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
-  /** Sends a tar in such frames. The answer names the job that makes it the data of the volume. */
+  /** Uploads a tar archive in the same frames. The response identifies the job that imports it. */
   openImport(query: ImportQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /**
-   * A part of a sorted list that stays current. Throws `Busy` when the server has no room for another view, and
+   * Subscribes to a window of a sorted list. Throws `Busy` when the server has too many views, and
    * `Unavailable` when it cannot be reached. The signal ends it too.
    */
   view(query: ViewQuery, options: { readonly signal: AbortSignal }): Promise<ViewFeed>;
   /**
-   * The bytes of a new backup, or of the metrics. It reads only as fast as the caller. A backup is complete only if its
-   * last line says so: when the server fails, it just ends early.
+   * Streams a new backup or the metrics, with backpressure. If the server fails, the stream just ends, so check that a
+   * backup has its trailer.
    */
   download(
     path: typeof backupPath | typeof metricsPath,
@@ -81,17 +80,19 @@ export interface Client {
   ): AsyncIterable<Uint8Array>;
 }
 
-const patienceOf = (name: RouteName): number =>
+const defaultTimeoutMs = (name: RouteName): number =>
   paths[name].method === 'GET' ? defaults.apiDeadlineMs : defaults.changeCallMs;
 
-const noAnswer = ({ address }: Endpoint, deadlineMs: number): SkepError =>
+const timeoutError = ({ address }: Endpoint, deadlineMs: number): SkepError =>
   new SkepError('Unavailable', `${address} did not respond within ${deadlineMs / 1_000} s`, {
     hint: 'the agent or its host is unresponsive. Try another server with --server HOST:PORT or SKEP_SERVER',
   });
 
-/** Throws `InvalidRequest` for an invalid address. It connects when it is first used. */
+/** Throws `InvalidRequest` for an invalid address. Connects lazily. */
 export function createClient(options: ClientOptions): Client {
   const endpoints = new Endpoints(endpointsOf(options), options.clock);
+
+  // On the local socket, a ticket identifies the user.
   const { prove, socketPath, requestId } = options;
   const ticket =
     prove === undefined || socketPath === undefined
@@ -107,6 +108,7 @@ export function createClient(options: ClientOptions): Client {
     const send = (held?: string): Promise<T> => use(headersOf(held, requestId));
     return ticket === undefined ? send() : ticket.use(signal, send);
   };
+
   const open = async (path: string, query: object, signal: AbortSignal): Promise<Socket> => {
     const { socketBase, address, tls, tunnel } = await endpoints.reachable(signal);
     return await withHeaders(signal, (headers) =>
@@ -124,19 +126,23 @@ export function createClient(options: ClientOptions): Client {
     get address() {
       return endpoints.current.address;
     },
-    async call(name, input, { signal, deadlineMs = patienceOf(name) }) {
+    async call(name, input, { signal, deadlineMs = defaultTimeoutMs(name) }) {
       if (options.tunnel !== undefined) await options.tunnel.ready(signal);
-      const late = (): SkepError =>
-        withRequestId(noAnswer(endpoints.current, deadlineMs), paths[name].method, requestId);
-      return await withDeadline(options.clock, deadlineMs, signal, late, async (inner) => {
+      const onTimeout = (): SkepError =>
+        withRequestId(timeoutError(endpoints.current, deadlineMs), paths[name].method, requestId);
+
+      return await withDeadline(options.clock, deadlineMs, signal, onTimeout, async (inner) => {
         const line = requestLine(paths[name], input);
-        const ask = async (endpoint: Endpoint, until: AbortSignal) => ({
+        const send = async (endpoint: Endpoint, until: AbortSignal) => ({
           address: endpoint.address,
           ...(await withHeaders(until, (headers) => requestJson(endpoint, line, headers, until))),
         });
-        const asking =
-          line.method === 'GET' ? endpoints.read(ask, inner) : ask(await endpoints.reachable(inner), inner);
-        const { address, body, stale, trust, servers } = await asking.catch(endpoints.noticed);
+
+        // Only reads can safely be retried on another server.
+        const response =
+          line.method === 'GET' ? endpoints.read(send, inner) : send(await endpoints.reachable(inner), inner);
+        const { address, body, stale, trust, servers } = await response.catch(endpoints.noticed);
+
         if (servers.length > 0) options.onServers?.(servers, address);
         if (stale !== undefined) options.onStale?.(stale);
         options.onTrust?.(trust);
