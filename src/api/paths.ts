@@ -1,6 +1,6 @@
 /**
- * Method, path and needed right of every route. They are not in endpoints.ts, because a short command should not load
- * all schemas.
+ * The method, path and required permission of every endpoint. Kept apart from the schemas in endpoints.ts, so that
+ * commands start without loading those.
  */
 import type { Right } from '../model/identity.ts';
 

@@ -1,7 +1,6 @@
 /**
- * The loop of every controller. It makes a pass after an event, and also at regular times, so a lost event costs time
- * but never the result. Only one pass runs at a time. Events during a pass cause one more. After an error it waits,
- * and tries again.
+ * The reconciliation loop behind every controller. It runs a pass after each event and also periodically, so a missed
+ * event only causes a delay. Passes never overlap, and a failed one is retried with exponential backoff.
  */
 import { type Clock, pause, toNextBeat, wakeableSleep } from './clock.ts';
 import { backoffMs } from './core/backoff.ts';

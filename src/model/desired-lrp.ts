@@ -1,4 +1,4 @@
-/** An LRP: a long-running process that somebody wants, and how many instances of it. */
+/** The desired state of a long-running process (LRP), which users know as a service: what to run, and how many instances. */
 
 import { z } from 'zod';
 import { autoscaledSchema, autoscaleSchema, withinRange } from './autoscale.ts';
@@ -46,14 +46,14 @@ const specShape = {
   routes: routesSchema.default({}),
 };
 
-/** What a client sends to create an LRP. Unknown fields are refused, so that nobody overlooks a typing mistake. */
+/** What a client sends to create an LRP. Unknown fields are rejected, to catch typos. */
 export const desiredLrpSpecSchema = z.strictObject({ ...specShape, image: imageReferenceSchema });
 export type DesiredLrpSpec = z.infer<typeof desiredLrpSpecSchema>;
-/** The same before defaults are filled in. */
+/** A spec before defaults are applied. */
 export type DesiredLrpInput = z.input<typeof desiredLrpSpecSchema>;
 
 const shape = definitionShape;
-/** What an update may change. `definitionShape` has defaults, but here an absent field stays as it is. */
+/** The fields that an update can change. Omitted fields keep their value instead of getting a default. */
 export const updatedFieldsSchema = z.strictObject({
   image: imageReferenceSchema.optional(),
   pull: shape.pull.nullable(),
@@ -141,7 +141,7 @@ export const desiredLrpSchema = z.object({
 });
 export type DesiredLrp = Readonly<z.infer<typeof desiredLrpSchema>>;
 
-/** A fresh record from a checked spec. With `everyCell`, the brain finds out how many instances it has. */
+/** Builds a new record from a validated spec. With `everyCell`, the scheduler sets the instance count. */
 export function desireLrp(spec: DesiredLrpSpec, now: number, epoch: string): DesiredLrp {
   // 1 is the default.
   const first = spec.autoscale && spec.instances === 1 ? withinRange(spec.autoscale, 1) : spec.instances;
