@@ -275,7 +275,7 @@ test('while the router is off, containers go where the engine puts them, unless 
   servers.claim('safe');
   await until(() => servers.actual('safe').crashCount === 1);
   expect(servers.actual('safe').crashReason).toContain(
-    'host cell-a cannot restrict outbound traffic, because it has no service addresses',
+    'host cell-a cannot restrict outbound traffic, because service networking is not available there',
   );
   await stopAgent();
 });
@@ -363,7 +363,7 @@ test('a fixed port among the exposed ones is never shared', async () => {
   servers.desire({ guid: 'late', image: 'app', fixedPorts: [{ containerPort: 80, hostPort: taken }] });
   servers.claim('late', 0);
   await until(() =>
-    JSON.stringify(servers.actual('late')).includes(`host port ${taken} routes to first/0 here`),
+    JSON.stringify(servers.actual('late')).includes(`host port ${taken} is in use by first/0 on this host`),
   );
   await stopAgent();
 });

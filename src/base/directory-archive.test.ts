@@ -46,8 +46,8 @@ test.each([
 test.each<[string, Headers[]]>([
   ['is outside', [{ name: 'a/../../b' }]],
   ['nested under a symlink', [{ name: 'a/b' }, { name: 'a', type: 'symlink', linkname: '..' }]],
-  ['is there twice', [{ name: 'a', type: 'symlink', linkname: '../b' }, { name: './a' }]],
-  ['is no file', [{ name: 'a', type: 'fifo' }]],
+  ['appears twice', [{ name: 'a', type: 'symlink', linkname: '../b' }, { name: './a' }]],
+  ['is not a file', [{ name: 'a', type: 'fifo' }]],
 ])('an archive is refused when an entry %s', async (why, headers) => {
   const tar = pack();
   for (const header of headers) tar.entry(header, '');

@@ -14,7 +14,7 @@ test.each([
 
 test.each([
   ['Latin-1', Buffer.from('A=1\nB=café\nC=3\n', 'latin1'), /^f:2: invalid UTF-8$/],
-  ['Latin-1 without a last newline', Buffer.from('A=1\n\nB=café', 'latin1'), /^f:3: this line/],
+  ['Latin-1 without a last newline', Buffer.from('A=1\n\nB=café', 'latin1'), /^f:3: invalid/],
   ['UTF-16 without a byte-order mark', Buffer.from(text, 'utf16le'), /^f is not UTF-8 text/, 'UTF-16LE'],
   ['UTF-16, big end first', Buffer.from(text, 'utf16le').swap16(), /^f is not UTF-8 text/, 'UTF-16BE'],
 ])('%s is refused, with what to type', async (_, bytes, message, encoding = 'ISO-8859-1') => {

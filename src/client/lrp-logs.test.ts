@@ -46,7 +46,7 @@ test('it reads the lowest indexes, and stops reading when the server is lost for
   ).catch((error: unknown) => error);
   await clock.advance(70_000);
   expect(await end).toBe(away);
-  expect(told).toEqual(['web/0', 'web/1', '2 shown, 1 left out', '-- h1 is away; trying again --']);
+  expect(told).toEqual(['web/0', 'web/1', '2 shown, 1 left out', '-- h1 is away; retrying --']);
   // A log that tried again for ever would keep `skep logs -f` alive after its error.
   expect(clock.pendingTimers).toBe(0);
 });

@@ -25,14 +25,14 @@ test.each([
 });
 
 test.each([
-  ['http://localhost:5000/x:1', 'must not include the scheme "http://": write "localhost:5000/x:1"'],
+  ['http://localhost:5000/x:1', 'must not include the scheme "http://": use "localhost:5000/x:1"'],
   [
     'https://hub.example.org//Team/App/',
-    'must not include the scheme "https://": write "hub.example.org/team/app"',
+    'must not include the scheme "https://": use "hub.example.org/team/app"',
   ],
-  ['bug-box:1/', 'has an extra "/": write "bug-box:1"'],
-  ['a//b', 'has an extra "/": write "a/b"'],
-  ['Nginx:1.27', 'has uppercase letters in "Nginx": write "nginx:1.27"'],
+  ['bug-box:1/', 'has an extra "/": use "bug-box:1"'],
+  ['a//b', 'has an extra "/": use "a/b"'],
+  ['Nginx:1.27', 'has uppercase letters in "Nginx": use "nginx:1.27"'],
   ['x/./y', 'has an invalid path component ".": use a reference such as "nginx:1.27"'],
   ['x/../../info', 'has an invalid path component "..": use a reference such as "nginx:1.27"'],
   ['my_host:5000/x', 'has an invalid registry "my_host:5000"'],

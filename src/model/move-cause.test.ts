@@ -6,7 +6,7 @@ const a = 'a' as CellId;
 
 test.each<[cause: MoveCause, text: string]>([
   [{ code: 'scaled', count: 2 }, 'scaled to 2'],
-  [{ code: 'cell-lost', cellId: a }, 'cell a is lost'],
+  [{ code: 'cell-lost', cellId: a }, 'host a is lost'],
   [{ code: 'cell-lost' }, 'it is not assigned to a host'],
   [{ code: 'rebalanced', from: 'a', to: 'b' }, 'moving from a to b to rebalance the hosts'],
   [{ code: 'preempted', by: 'db/0', priority: 5 }, 'preempted by db/0, which has priority 5'],
@@ -14,7 +14,7 @@ test.each<[cause: MoveCause, text: string]>([
     { code: 'drain-deadline', cellId: a, isUnreplaced: true },
     'the drain of a reached its deadline; no replacement is running yet',
   ],
-  [andLost({ code: 'told', said: 'stopped on request' }, a), 'stopped on request; cell a is lost'],
+  [andLost({ code: 'told', said: 'stopped on request' }, a), 'stopped on request; host a is lost'],
   [andLost({ code: 'removed' }, undefined), 'the service was removed; it is not assigned to a host'],
 ])('%j is said as "%s", and kept in a record as it is', (cause, text) => {
   expect(moveText(cause)).toBe(text);

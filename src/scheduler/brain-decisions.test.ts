@@ -49,7 +49,7 @@ describe('placement', () => {
     });
     await b.clock.advance(3 * defaults.convergeSweepMs);
     expect(events(b.state, 'instance.unplaced')).toEqual([
-      'web/0: cannot be placed: insufficient resources: memory; nearest is a, which lacks 500 MiB memory',
+      'web/0: cannot be scheduled: insufficient resources: memory; the closest match is a, which lacks 500 MiB memory',
     ]);
     await b.put({ cells: [buildCell('b', { capacity: { memoryMb: 2_000 } })] });
     await b.clock.advance(soonMs);

@@ -65,7 +65,7 @@ describe('a drain', () => {
     expect(evacuating(b)).toMatchObject({ state: 'RUNNING', cellId: 'a', presence: 'EVACUATING' });
     expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
     expect(events(b.state, 'instance.evacuating')).toEqual([
-      'web/0: cell a is being drained; a replacement will start on another host',
+      'web/0: host a is being drained; a replacement will start on another host',
     ]);
     expect(events(b.state, 'cell.drained')).toEqual([]);
     await playCells(b);
@@ -219,7 +219,7 @@ describe('the storm guard', () => {
     ];
     expect(held()).toEqual(all);
     expect(events(b.state, 'brain.storm')).toEqual([
-      expect.stringContaining('default: 3 of 4 cells of zone default were lost at once'),
+      expect.stringContaining('default: 3 of 4 hosts in zone default were lost at once'),
     ]);
     term.stop();
     await term.ended;

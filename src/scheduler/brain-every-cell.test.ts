@@ -111,8 +111,8 @@ describe('one instance on every cell', () => {
     expect(picture(b)).toEqual(['b: RUNNING', 'c: RUNNING', 'd: RUNNING']);
     expect(lrpOf(b)).toMatchObject({ instances: 3, cells: ['b', 'c', 'd'] });
     expect(events(b.state, 'lrp.changed')).toEqual([
-      'shipper: 2 cells fit; adding an instance on b, c',
-      'shipper: 3 cells fit; adding an instance on d',
+      'shipper: 2 hosts are eligible; adding an instance on b, c',
+      'shipper: 3 hosts are eligible; adding an instance on d',
     ]);
     await b.put({ cells: [buildCell('c')] });
     await settle(b);
@@ -131,7 +131,7 @@ describe('one instance on every cell', () => {
     expect(picture(b)).toEqual(['a: RUNNING', 'b: SUSPECT', 'c: RUNNING']);
     expect(lrpOf(b).instances).toBe(3);
     expect(events(b.state, 'instance.suspect')).toEqual([
-      'shipper/1: cell b is lost; waiting for the host to come back',
+      'shipper/1: host b is lost; waiting for the host to come back',
     ]);
     await b.put({ cells: ['b'] });
     await settle(b);
@@ -226,7 +226,7 @@ describe('one instance on every cell', () => {
     await lose(b, 'b');
     await b.clock.advance(defaults.convergeSweepMs);
     expect(b.state.actual.get(shipper)?.get(1)?.ordinary?.value.placementError).toMatchObject({
-      message: 'it can only run on host b, which is not present',
+      message: 'it can only run on host b, which is down',
       cause: { code: 'own-cell', cellId: 'b' },
       change: 'bring host b back',
     });

@@ -56,7 +56,7 @@ test.each([
   [where('node.labels.Disk == ssd', 'node.labels.x != 1'), { labels: { Disk: 'SSD' } }, 'Disk == ssd and'],
   [where('node.platform.arch == aarch64', 'node.hostname != a'), { arch: 'arm64' }, 'aarch64'],
   [{ setup: { kind: 'run' as const } }, { alsoKnows: ['step-tools'] }, 'a static busybox'],
-  [{ service: { egress: [] } }, { knows: [serviceAddresses] }, 'service addresses'],
+  [{ service: { egress: [] } }, { knows: [serviceAddresses] }, 'service networking'],
 ])('%j waits with a reason until a cell offers it', async (asked, offered, said) => {
   const cells = ['a', 'b'].map((id) =>
     buildCell(id, allows({ allowCapabilities: ['NET_RAW'], allowSysctls: ['net.ipv6.*'] })),

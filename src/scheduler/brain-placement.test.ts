@@ -68,7 +68,7 @@ describe('a sticky index', () => {
     await b.put({ actual: [{ ...rest, state: 'UNCLAIMED' }], domains: [] });
     await b.clock.advance(soonMs);
     expect(ordinary(b.state)?.placementError?.message).toBe(
-      'found no compatible cell: it is pinned to its data on host a, which is not present',
+      'found no compatible cell: it is pinned to its data on host a, which is down',
     );
     await b.put({ cells: ['a'], domains: [] });
     await b.clock.advance(soonMs);

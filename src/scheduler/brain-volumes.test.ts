@@ -139,7 +139,7 @@ describe('a home that is away', () => {
     expect(play.places()).toEqual(['0 SUSPECT a', '0 UNCLAIMED']);
     expect(events(play.state, 'instance.unplaced')).toEqual([
       expect.stringMatching(
-        /volume data is on host a, which is away; bring host a back; or fail over to the copy on b from 2023-11-14 22:13 UTC: skep volume takeover data; or give up/,
+        /volume data is on host a, which is down; bring host a back; or fail over to the copy on b from 2023-11-14 22:13 UTC: skep volume takeover data; or discard/,
       ),
     ]);
     const [slots] = play.state.actual.values();
@@ -148,7 +148,7 @@ describe('a home that is away', () => {
       count: 1,
     });
     expect(events(play.state, 'instance.suspect')).toEqual([
-      'web/0: cell a is lost; its replacement waits for volume data',
+      'web/0: host a is lost; its replacement is waiting for volume data',
     ]);
     await play.back('a');
     expect(play.places()).toEqual(['0 RUNNING a']);
@@ -263,7 +263,7 @@ describe('a drain', () => {
     expect(play.places()).toEqual(['0 EVACUATING a', '0 UNCLAIMED']);
     expect(play.refusal()).toMatchObject({
       message: 'volume data is on host a, which is unschedulable: drained by uid 0: disk swap',
-      change: 'skep host undrain a; or move the volume: skep volume move data CELL',
+      change: 'skep host undrain a; or move the volume: skep volume move data HOST',
     });
     await play.set(cellSpecKey(a), undefined);
     expect(play.places()).toEqual(['0 RUNNING a']);
@@ -315,7 +315,7 @@ test('plans and why know the home', async () => {
   );
   expect(scorePlacement(state, web, 0, builtAt)?.summary).toBe('it runs on a, because volume data is there');
   expect(plan(state, { kind: 'loseCells', cells: [a] }, builtAt).summary).toContain(
-    '(volume data is on host a, which is away)',
+    '(volume data is on host a, which is down)',
   );
   expect(plan(state, { kind: 'scale', guid: web, instances: 3 }, builtAt).moves.map(({ to }) => to)).toEqual([
     'a',

@@ -101,9 +101,9 @@ test('makes two hosts servers, one after the other, and says so in the journal',
   members.join('h3');
   await clock.advance(5_000);
   expect(told()).toEqual([
-    'server.adding h2: becomes a server: server 2 of 3',
+    'server.adding h2: is being promoted to a server: server 2 of 3',
     'server.added h2: is now a server: server 2 of 3',
-    'server.adding h3: becomes a server: server 3 of 3',
+    'server.adding h3: is being promoted to a server: server 3 of 3',
     'server.added h3: is now a server: server 3 of 3',
   ]);
 });
@@ -138,7 +138,7 @@ test('a server that was removed is out of the record of servers, and the host in
   await clock.advance(20_000);
   expect(replica.state.servers.has('h3')).toBe(false);
   expect(ordered).toContain('h4');
-  expect(told()).toContain('server.removed h3: is no longer a server: silent for 4 s; h4 replaces it');
+  expect(told()).toContain('server.removed h3: is no longer a server: unresponsive for 4 s; h4 replaces it');
 });
 
 const removal = (server: string) =>
@@ -183,7 +183,7 @@ test('what a removed server holds is revoked in the step that ends its removal, 
   expect(it.replica.state.revoked.get('S3')?.value.by).toBe('alice');
   expect(it.members.calls).toEqual(['remove h3']);
   expect(it.told()).toContainEqual(
-    expect.stringMatching(/^auth\.certificate h3: certificate S3 of h3: revoked for use as a server/),
+    expect.stringMatching(/^auth\.certificate h3: certificate S3 of h3: revoked for server use/),
   );
 });
 

@@ -53,7 +53,7 @@ test('of a mass of lines the first 500 of a kind are written, and how many more 
   const suspects = events.filter(({ type }) => type === 'instance.suspect');
   expect(events).toHaveLength(502);
   expect(events[0]).toMatchObject({ type: 'cell.lost' });
-  expect(suspects.at(-1)).toMatchObject({ subject: 'brain', message: expect.stringMatching('^700 more') });
+  expect(suspects.at(-1)).toMatchObject({ subject: 'brain', message: expect.stringMatching('^700 similar') });
 });
 
 test('a batch has 1,000 records, however many belong to one write', async () => {

@@ -89,10 +89,10 @@ test('a bit that changed anywhere, and an end that is missing anywhere, is told'
     altered[place] = (altered[place] ?? 0) ^ 4;
     writeFileSync(path, altered);
     await expect(verifyBackup(path, signal), `bit at ${place}`).rejects.toThrow(
-      /damaged|not a backup|does not know/,
+      /damaged|not a Skep backup|does not support/,
     );
     writeFileSync(path, whole.subarray(0, place));
-    await expect(verifyBackup(path, signal), `cut at ${place}`).rejects.toThrow(/damaged|not a backup/);
+    await expect(verifyBackup(path, signal), `cut at ${place}`).rejects.toThrow(/damaged|not a Skep backup/);
   }
   writeFileSync(path, whole);
   await verifyBackup(path, signal);

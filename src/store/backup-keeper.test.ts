@@ -79,7 +79,7 @@ test('one an hour, read back, told in the journal; only so many remain', async (
   const [newest, ...older] = await kept.list();
   expect(newest).toMatchObject({ problem: '', trailer: { records: 1 }, header: { clusterId: 'skep-x' } });
   expect(older.every((backup) => (backup.header?.at ?? 0) < (newest?.header?.at ?? 0))).toBe(true);
-  expect(told[0]?.message).toContain('1 records of revision 5');
+  expect(told[0]?.message).toContain('1 records at revision 5');
   life.abort();
   await clock.advance(60_000);
   await running;

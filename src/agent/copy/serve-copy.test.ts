@@ -106,7 +106,7 @@ test('the client learns that a file grew while the engine read it', async () => 
   expect(controls[1]).toEqual({
     kind: 'notice',
     code: 'changed',
-    message: '/var/log changed while it was copied',
+    message: '/var/log changed while it was being copied',
   });
 });
 

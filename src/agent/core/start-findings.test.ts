@@ -24,9 +24,9 @@ test('says what the process does and where it listens', () => {
     'never; at 172.17.0.5 process 17 (httpd) waits, listening on 127.0.0.1:3000, 8080',
   );
   expect(told('T', [])).toBe(
-    'never; at 172.17.0.5 process 17 (httpd) is stopped by a signal, nothing listens',
+    'never; at 172.17.0.5 process 17 (httpd) is stopped by a signal, not listening on any port',
   );
-  expect(told('X', [])).toContain('(httpd) is in state X, nothing listens');
+  expect(told('X', [])).toContain('(httpd) is in state X, not listening on any port');
   expect(withFindings('never', container, 'gone')).toBe(
     'never; the engine reports it as running, but process 17 does not exist',
   );

@@ -150,7 +150,7 @@ const rules: readonly Rule[] = [
   // gVisor's words end with EOF, as those about a registry do.
   { text: /(?:cannot create|waiting for) sandbox/, code: 'Internal' },
   {
-    text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|with an error page|deadline exceeded|failed to resolve reference|error from registry: |unexpected (?:HTTP )?status|httpReadSeeker|service unavailable/i,
+    text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|returned an error page|deadline exceeded|failed to resolve reference|error from registry: |unexpected (?:HTTP )?status|httpReadSeeker|service unavailable/i,
     code: 'Unavailable',
     crash: 'image-unreachable',
     hint: 'check that this host can reach the registry, or load the image: docker load',

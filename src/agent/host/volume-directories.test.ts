@@ -23,6 +23,6 @@ test('a program that hangs on a volume has ended when its deadline is reported',
   await until(() => existsSync(pidFile));
   await clock.advance(treeDeadlineMs);
 
-  expect(await failure).toMatchObject({ code: 'Unavailable', message: 'du has not ended after 12 hours' });
+  expect(await failure).toMatchObject({ code: 'Unavailable', message: 'du did not finish within 12 hours' });
   expect(existsSync(`/proc/${readFileSync(pidFile, 'utf8').trim()}`)).toBe(false);
 });

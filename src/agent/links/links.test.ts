@@ -13,7 +13,7 @@ test('a cell that knows one server learns of all, and holds a link with each', a
   expect(world.servers.links).toEqual(three);
   await world.stopAgent();
   expect(world.servers.links).toEqual([]);
-  const goodbye = { code: 1001, reason: 'the agent stops' };
+  const goodbye = { code: 1001, reason: 'the agent is shutting down' };
   expect(world.servers.ends).toEqual([goodbye, goodbye, goodbye]);
 });
 
@@ -255,7 +255,7 @@ test('a server of an older release hears nothing of rules, because it would disc
   links.tellRouting(rules);
   await world.clock.advance(5_000);
   expect(links.status).toMatchObject([{ live: true }]);
-  expect(world.servers.ends.at(-1)).toMatchObject({ reason: 'the agent stops' });
+  expect(world.servers.ends.at(-1)).toMatchObject({ reason: 'the agent is shutting down' });
   await end();
 });
 

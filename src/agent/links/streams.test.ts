@@ -112,7 +112,7 @@ test('no earlier container is said in words', async () => {
     expect.objectContaining({
       kind: 'error',
       code: 'ResourceNotFound',
-      message: expect.stringContaining('earlier'),
+      message: expect.stringContaining('previous'),
     }),
   ]);
   await world.stopAgent();

@@ -142,7 +142,9 @@ export class MetricStore {
         ? []
         : [`it cannot write metrics (${this.#failure}), and is keeping the latest in memory`]),
       ...(isHit
-        ? [`it could not write some metrics between ${atText(dropped.from)} and ${atText(dropped.to)}`]
+        ? [
+            `it could not write some metrics: the first ${atText(dropped.from)}, the last ${atText(dropped.to)}`,
+          ]
         : []),
     ];
   }

@@ -58,23 +58,23 @@ describe.each([
   });
 
   test.each<[string, Entry[], string]>([
-    ['a path that climbs', [{ name: 'a/../../x' }], 'leads outside'],
-    ['an absolute path', [{ name: '/etc/x' }], 'leads outside'],
+    ['a path that climbs', [{ name: 'a/../../x' }], 'points outside'],
+    ['an absolute path', [{ name: '/etc/x' }], 'points outside'],
     ['a file below an absolute link', [link('a', '/etc'), { name: 'a/x' }], 'nested under a symlink'],
     [
       'a link below a link that climbs',
       [link('a/b', '../..'), link('a/b/c/d', 'x')],
       'nested under a symlink',
     ],
-    ['a file in the place of a link', [link('a', '/etc/passwd'), { name: './a' }], 'there twice'],
+    ['a file in the place of a link', [link('a', '/etc/passwd'), { name: './a' }], 'appears twice'],
     [
       'a directory in the place of a link',
       [link('a', '/etc'), { name: 'a', type: 'directory' }],
-      'there twice',
+      'appears twice',
     ],
-    ['a link in the place of the directory itself', [link('.', '/etc')], 'leads outside'],
+    ['a link in the place of the directory itself', [link('.', '/etc')], 'points outside'],
     ['a file below a link', [link('a', 'b'), { name: 'a/x' }], 'nested under a symlink'],
-    ['a link in the place of a directory', [{ name: 'a/x' }, link('a', 'b')], 'there twice'],
+    ['a link in the place of a directory', [{ name: 'a/x' }, link('a', 'b')], 'appears twice'],
     [
       'more than the limit',
       ['a', 'b'].map((name) => ({ name, content: Buffer.alloc(600_000) })),
@@ -92,7 +92,7 @@ test('a hard link must name a file of the archive, and a device is refused', asy
   const hard = (linkname: string): Entry[] => [{ name: 'a' }, { name: 'b', type: 'link', linkname }];
   expect(await unpacked(tarOf(hard('./a')))).toEqual(['a 644 0', 'b 644 0 a']);
   expect(await unpacked(tarOf([{ name: 'b' }, ...hard('./b')]))).toEqual(['b 644 0', 'a 644 0']);
-  await expect(unpacked(tarOf(hard('../a')))).rejects.toThrow('leads outside');
+  await expect(unpacked(tarOf(hard('../a')))).rejects.toThrow('points outside');
   await expect(unpacked(tarOf(hard('c')))).rejects.toThrow('hard link to a file that is not in the archive');
   await expect(unpacked(tarOf([link('c', '/etc/passwd'), ...hard('c')]))).rejects.toThrow(
     'hard link to a file that is not in the archive',
@@ -129,7 +129,7 @@ test.each([0xff, 0x39])('a directory with a damaged size is refused: %d', async 
   tar.fill(' ', 148, 156)[124] = byte;
   const sum = tar.subarray(0, 512).reduce((all, one) => all + one);
   tar.write(`${sum.toString(8).padStart(6, '0')}\0`, 148);
-  await expect(unpacked(tar)).rejects.toThrow('impossible size');
+  await expect(unpacked(tar)).rejects.toThrow('the archive is damaged');
 });
 
 test.each(['gnu', 'pax'])('a sparse file of a %s tar is named as such', async (format) => {

@@ -183,8 +183,8 @@ test('[diego 175] a server that misbehaves fails the download, and no error show
     await errorOf('/file', (response) => response.writeHead(302, { location: 'file:///s3cret' }).end()),
     await errorOf('/busy', (response) => response.writeHead(503).end('s3cret')),
   ]).toEqual([
-    'it has more than the limit of 1 MiB',
-    'it has more than the limit of 1 MiB',
+    'its size is more than the limit of 1 MiB',
+    'its size is more than the limit of 1 MiB',
     expect.stringMatching(/^the connection to HOST closed unexpectedly/),
     'it was redirected more than 5 times',
     'its URL is not a valid HTTP or HTTPS URL',

@@ -184,7 +184,7 @@ test.each(['down', 'hung'] as const)('nothing is dead because the engine is %s',
   await running(world);
   world.runtime.fault(fault);
   await world.until(() => world.servers.presence?.engine.ok === false);
-  expect(world.servers.presence?.engine.reason).toMatch(/Docker daemon|does not answer/);
+  expect(world.servers.presence?.engine.reason).toMatch(/Docker daemon|did not respond/);
   await world.clock.advance(600_000);
   expect(world.servers.count('crashed')).toBe(0);
   world.runtime.fault('none');

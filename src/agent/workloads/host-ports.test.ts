@@ -9,7 +9,7 @@ test('a fixed port is held beside the picked ones, and never picked for another'
   const ports = hostPorts(range, seededRng(1));
   expect(ports.reserve('a', 1, [20_001])).not.toContain(20_001);
   expect(ports.reserve('b', 1)).not.toContain(20_001);
-  expect(() => ports.reserve('c', 1)).toThrow('no 1 free host ports');
+  expect(() => ports.reserve('c', 1)).toThrow('cannot find 1 free host ports');
 });
 
 test('a fixed port that another holds is refused until it is released; its own holder may have it again', () => {

@@ -243,7 +243,9 @@ test('no host port left is said as the reason', async () => {
   world.servers.desire({ guid: 'web', image: 'app', ports: [80, 81, 82] });
   world.servers.claim('web');
   await world.until(() => world.servers.actual('web').crashCount > 0);
-  expect(world.servers.actual('web').crashReason).toContain('no 3 free host ports between 20000 and 20001');
+  expect(world.servers.actual('web').crashReason).toContain(
+    'cannot find 3 free host ports between 20000 and 20001',
+  );
   await world.stopAgent();
 });
 

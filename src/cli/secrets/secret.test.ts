@@ -31,7 +31,7 @@ test('the same value makes no version, and a rollback makes one', async () => {
   await skep('secret set db', ['two']);
   await skep('secret rollback -y db');
   expect(await stored(3)).toBe('one\n');
-  expect((await skep('secret history db')).out).toMatch(/\n3 \(as 1\) .*\n2 .*\n1 /);
+  expect((await skep('secret history db')).out).toMatch(/\n3 \(same as 1\) .*\n2 .*\n1 /);
 });
 
 test('the largest value fits into a request', async () => {
@@ -54,8 +54,8 @@ test.each([
   ['run web app --file db:/a:/b', '--file path', ''],
   ['run web app --file db:/a/../b', '--file path', ''],
   ['run web app --secret db,env=A,signal=HUP', 'env cannot be combined with path', ''],
-  ['run web app --secret a:/x --file b:/x', 'secret a and file b would both be /x', ''],
-  ['run web app --secret a,env=A -e A=1', 'would both be $A', ''],
+  ['run web app --secret a:/x --file b:/x', 'secret a and file b both target /x', ''],
+  ['run web app --secret a,env=A -e A=1', 'both target $A', ''],
   ['task run job app --secret db,signal=HUP', 'cannot set a signal', ''],
 ])('%s is refused: %s', async (words, reason, input) => {
   const { code, err } = await skep(words, [input]);
@@ -68,7 +68,7 @@ test.each([
 test('on a terminal it asks twice and shows nothing', async () => {
   const run = fixture.start(['secret', 'set', 'db'], { terminal: true });
   run.stdin.type('wrong\x15hunterä\x7f2\r');
-  await expect.poll(() => run.err.text).toContain('Once more');
+  await expect.poll(() => run.err.text).toContain('Confirm value');
   run.stdin.type('hunter2\r');
   expect(await run.code).toBe(0);
   expect(await stored(1)).toBe('hunter2');

@@ -39,7 +39,7 @@ test('one retired instance is the subject itself', () => {
 test('an instance of a lost cell is given up, in the words of an operator', () => {
   const because = { code: 'cell-lost', cellId: 'a' as CellId } as const;
   const [event] = decisionEvents([{ kind: 'delete', record: record(0), because }], builtAt);
-  expect(event?.message).toBe('abandoned: cell a is lost');
+  expect(event?.message).toBe('abandoned: host a is lost');
 });
 
 test('a thousand retired instances are one line, their indexes as ranges', () => {
@@ -98,7 +98,7 @@ test('refusals with one message are one line', () => {
   const refusal = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
   const unplaced = [0, 1].map((index) => ({ work: buildLrpWork('web', index, 1), refusal }));
   expect(unplacedEvents(unplaced, builtAt).map(({ message }) => message)).toEqual([
-    '2 instances (0-1): cannot be placed: insufficient resources: memory',
+    '2 instances (0-1): cannot be scheduled: insufficient resources: memory',
   ]);
 });
 
@@ -115,10 +115,10 @@ test('a cell is told of when it joins, when its agent or engine changes, and whe
   expect(types(['a'])).toEqual([]);
   const down = { engine: { ok: false, name: 'docker', reason: 'connection refused' } };
   expect(types([buildCell('a', down)])).toEqual([
-    ['cell.changed', 'docker does not answer: connection refused'],
+    ['cell.changed', 'docker is not responding: connection refused'],
   ]);
   expect(types([buildCell('a', { bootId: 'boot-2' })])).toEqual([
-    ['cell.changed', 'its agent restarted; docker answers again'],
+    ['cell.changed', 'its agent restarted; docker is responding again'],
   ]);
   expect(types([])).toEqual([['cell.lost', 'it stopped responding; it was running 0 instances and 0 tasks']]);
 });
@@ -170,7 +170,7 @@ test('an update has a line when it waits, fails, returns and ends, and none for 
       ],
       builtAt,
     ).map(({ subject, message }) => `${subject}: ${message}`);
-  const what = 'web: the update to definition 3 that ann asked for';
+  const what = 'web: the update to definition 3 requested by ann';
   expect(told(update(), update({}, { turns: [{ index: 0, since: 1 }] }))).toEqual([]);
   expect(told(update(), update({ pause: { at: 1, problem: { code: 'canary', text: '1 is new' } } }))).toEqual(
     [`${what} is waiting for approval: 1 is new`],
@@ -184,7 +184,7 @@ test('an update has a line when it waits, fails, returns and ends, and none for 
   expect(told(update({ back }), update({ back }, { ended }))).toEqual([
     'web: rolled back to definition 2: 3 of 3 instances are running it',
   ]);
-  expect(told(update(), update({}, { ended }))).toEqual([`${what} has ended: 3 of 3 instances are new`]);
+  expect(told(update(), update({}, { ended }))).toEqual([`${what} finished: 3 of 3 instances replaced`]);
   expect(told(update(), undefined)).toEqual([`${what} was cancelled because the service was removed`]);
   expect(told(update({}, { ended }), undefined)).toEqual([]);
 });

@@ -85,7 +85,7 @@ test('the plan says what starts and what stops', () => {
   const { state, desired } = new LrpPlay({ room, on: ['c2', 'c2', 'c1'] });
   const everywhere = plan(state, { kind: 'reshape', next: switchEveryCell(desired, true) }, builtAt);
   expect(everywhere).toMatchObject({
-    summary: 'web would have one instance on each of 3 cells; 1 would start on 1 cell; 1 would stop',
+    summary: 'web would have one instance on each of 3 hosts; 1 would start on 1 host; 1 would stop',
     moves: [{ to: 'c3' }],
     stops: [{ index: 1, from: 'c2' }],
     unplaced: [],

@@ -23,7 +23,7 @@ describe('adding', () => {
 
   it('orders the host, waits while it starts and catches up, and ends when it votes', () => {
     expect(move(two, [buildHost('h3')])).toEqual({ do: 'order' });
-    expect(move(two, [buildHost('h3', { serves: true })])).toEqual({ do: 'wait', why: 'it starts' });
+    expect(move(two, [buildHost('h3', { serves: true })])).toEqual({ do: 'wait', why: 'it is starting' });
     expect(move([...two, buildMember('h3', { isLearner: true })], [])).toMatchObject({ do: 'wait' });
     expect(move([...two, buildMember('h3')], [])).toEqual({
       do: 'end',

@@ -53,7 +53,7 @@ describe('growth', () => {
     expect([three.awaited, three.change, three.next]).toEqual([undefined, undefined, undefined]);
     const [, ...few] = hosts;
     expect(plan({ hosts: few.slice(1), record }).next).toEqual({
-      text: '1 of 3 servers: waiting for h2 and h3 to join again',
+      text: '1 of 3 servers: waiting for h2 and h3 to rejoin',
     });
     expect(plan({ hosts, record, now: until }).change).toMatchObject({ kind: 'add', server: 'h4' });
   });
@@ -151,7 +151,7 @@ describe('replacement', () => {
     expect(change).toMatchObject({
       kind: 'remove',
       server: 'h3',
-      reason: 'silent for 10 min; h4 replaces it',
+      reason: 'unresponsive for 10 min; h4 replaces it',
     });
   });
 

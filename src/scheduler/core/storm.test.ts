@@ -186,10 +186,10 @@ describe('the roster', () => {
     const storm = roster({ a: 1, b: 1, c: 1 });
     const told = (before: Roster, after: Roster) =>
       stormEvents(before, after, now).map(({ message }) => message);
-    expect(told(calm, storm)).toEqual([expect.stringContaining('3 of 3 cells of zone z were lost at once')]);
+    expect(told(calm, storm)).toEqual([expect.stringContaining('3 of 3 hosts in zone z were lost at once')]);
     expect(told(storm, storm)).toEqual([]);
     const more = roster({ a: 1, b: 1, c: 1, d: 1 });
-    expect(told(storm, more)).toEqual([expect.stringContaining('4 of 4 cells')]);
+    expect(told(storm, more)).toEqual([expect.stringContaining('4 of 4 hosts')]);
     expect(told(more, storm)).toEqual([]);
     expect(told(storm, calm)).toEqual([expect.stringContaining('is over')]);
   });

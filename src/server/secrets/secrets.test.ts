@@ -108,7 +108,7 @@ test('older releases leave an LRP with secrets alone, and an older cell holds ne
   await run();
   expect((await fixture.api.bbs.read([desiredKey(guid)], fixture.api)).records[0]?.value).toContain('"v":2');
   await fixture.seed({ cells: ['old'] });
-  await expect(set('two')).rejects.toThrow('cell old runs an older release');
+  await expect(set('two')).rejects.toThrow('host old is running an older release');
 });
 
 test('another server begins the update, and a further version waits for its end', async () => {
@@ -221,7 +221,7 @@ test('a rollback never gets another secret of the same name', async () => {
 
 test.each([
   ['must be base64', 'hunter2!'],
-  ['the limit is 512000', btoa('x'.repeat(512_001))],
+  ['the limit of 512000', btoa('x'.repeat(512_001))],
 ])('the API refuses without repeating the value: %s', async (reason, base64) => {
   const call = fixture.api.client.call('setSecret', { ...db, body: { base64 } }, fixture.api);
   await expect(call).rejects.toThrow(new RegExp(`${reason}$`));

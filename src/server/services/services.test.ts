@@ -52,24 +52,32 @@ async function answer(
 describe('refuses', () => {
   const db: Partial<DesiredLrp> = { service: { name: 'db', aliases: ['pg'], publish: [tcp(8080)] } };
   test.each<[string, Partial<DesiredLrpInput>, string]>([
-    ['a name of another service', { service: { name: 'db' } }, '"db" is taken: postgres has this name'],
-    ['an alias of another service', { service: { aliases: ['pg'] } }, '"pg" is taken: postgres has'],
-    ['the name of an LRP with ports', { service: { name: 'edge' } }, '"edge" is taken: edge has'],
-    ['a published port', { service: { publish: [tcp(8080)] } }, 'port 8080 is taken: postgres publishes it'],
+    ['a name of another service', { service: { name: 'db' } }, '"db" is already in use by postgres'],
+    ['an alias of another service', { service: { aliases: ['pg'] } }, '"pg" is already in use by postgres'],
+    ['the name of an LRP with ports', { service: { name: 'edge' } }, '"edge" is already in use by edge'],
+    [
+      'a published port',
+      { service: { publish: [tcp(8080)] } },
+      'port 8080 is already in use: postgres publishes it',
+    ],
     [
       'a fixed port that another LRP publishes',
       { fixedPorts: [{ hostPort: 8080, containerPort: 80 }] },
-      'port 8080 is taken: postgres publishes it',
+      'port 8080 is already in use: postgres publishes it',
     ],
     [
       'a port that another LRP has on its hosts',
       { service: { publish: [tcp(443)] } },
-      'port 443 is taken: edge uses it as a host port',
+      'port 443 is already in use: edge uses it as a host port',
     ],
     ['a port that Skep chooses', { service: { publish: [tcp(32_767)] } }, 'reserves ports 20000 to 32767'],
-    ['a port of Skep itself', { service: { publish: [tcp(7400)] } }, 'port 7400 cannot be published: Skep'],
-    ['a port twice', { service: { publish: [tcp(90), tcp(90)] } }, 'port 90/tcp of the hosts is there twice'],
-    ['an exposed port twice', { expose: [{ port: 53 }, { port: 53 }] }, 'exposed port 53/tcp is there twice'],
+    ['a port of Skep itself', { service: { publish: [tcp(7400)] } }, 'port 7400: it is reserved'],
+    ['a port twice', { service: { publish: [tcp(90), tcp(90)] } }, 'host port 90/tcp is specified twice'],
+    [
+      'an exposed port twice',
+      { expose: [{ port: 53 }, { port: 53 }] },
+      'exposed port 53/tcp is specified twice',
+    ],
     ['a name with capitals', { service: { name: 'Db' } }, 'may only contain lowercase letters'],
   ])('%s', async (_what, fields, message) => {
     const edge = buildDesired({ guid: 'edge', fixedPorts: [{ hostPort: 443, containerPort: 443 }] });
@@ -96,7 +104,7 @@ describe('refuses', () => {
   ])('the name %s that another application has', async (name, other, fields) => {
     await seed({ desired: [buildDesired(other)] });
     expect((await refusal(run(fields))).message).toContain(
-      `${name}.skep.internal is taken: ${other.guid} of`,
+      `${name}.skep.internal is already in use by ${other.guid} in`,
     );
   });
 
@@ -106,7 +114,7 @@ describe('refuses', () => {
       'is not a valid DNS name',
     );
     expect((await run({ domain, ports: [80] })).notes).toContainEqual(
-      expect.stringContaining('new has no name'),
+      expect.stringContaining('new has no DNS name'),
     );
   });
 
@@ -131,7 +139,7 @@ describe('refuses', () => {
   test('names and ports while a host has an older release', async () => {
     await seed({ cells: [buildCell('old')] });
     for (const fields of [{ service: { name: 'db' } }, { expose: [{ port: 80 }] }]) {
-      expect((await refusal(run(fields))).message).toMatch(/cell old runs an older release/);
+      expect((await refusal(run(fields))).message).toMatch(/host old is running an older release/);
     }
     await run({ ports: [80] });
   });
@@ -145,7 +153,7 @@ describe('refuses', () => {
       { port: 79, protocol: 'tcp', program: 'nginx (pid 812)' },
       { port: 80, protocol: 'tcp', program: 'the Swarm service web', isSwarm: true },
     ]);
-    expect((await refused).message).toBe('host port 80 is taken: the Swarm service web on b has it');
+    expect((await refused).message).toBe('host port 80 is already in use by the Swarm service web on b');
   });
 
   test('a port on which a program listens, and names it', async () => {
@@ -155,7 +163,7 @@ describe('refuses', () => {
     await answer('b', [{ port: 80, protocol: 'tcp', program: 'nginx (pid 812)' }]);
     expect(await refused).toMatchObject({
       code: 'ResourceExists',
-      message: 'port 80 cannot be published: nginx (pid 812) on b has it',
+      message: 'cannot publish port 80: already in use by nginx (pid 812) on b',
     });
   });
 });
@@ -214,7 +222,7 @@ test('names and published ports change without another definition', async () => 
     ],
     cells: [buildCell('a', { knows: [newFields] })],
   });
-  expect((await refusal(changed('web', { name: 'pg' }))).message).toContain('"pg" is taken');
+  expect((await refusal(changed('web', { name: 'pg' }))).message).toContain('"pg" is already in use');
   // The cells are asked about new ports only.
   const { desired } = await changed('web', { name: 'sql', publish: [tcp(80)] });
   expect(desired).toMatchObject({ generation: 1, service: { name: 'sql', publish: [tcp(80)] } });

@@ -39,8 +39,8 @@ describe('etcd exit', () => {
     ],
     ['error validating peerURLs {ClusterID:x}: member count is unequal', 'InvalidConfig', 'another cluster'],
     ['member 5c76a90ae78bcee7 has already been bootstrapped', 'InvalidConfig', 'another cluster'],
-    ['wal: max entry size limit exceeded', 'Unavailable', 'damaged'],
-    ['walpb: crc mismatch', 'Unavailable', 'damaged'],
+    ['wal: max entry size limit exceeded', 'Unavailable', 'corrupt'],
+    ['walpb: crc mismatch', 'Unavailable', 'corrupt'],
     [
       'cannot access data directory: open x/.touch: permission denied',
       'InvalidConfig',
@@ -60,7 +60,7 @@ describe('etcd exit', () => {
     const log =
       'panic: freepages: failed to get all reachable pages (page 3)\n\ngoroutine 1 [running]:\nmain.main()\n';
     const reason = explainExit(log, { code: 2, killedBy: undefined });
-    expect(reason.message).toContain('damaged');
+    expect(reason.message).toContain('corrupt');
     expect(reason.message).toContain('page 3');
     expect(reason.message).not.toContain('goroutine');
   });

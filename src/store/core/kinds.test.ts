@@ -44,7 +44,7 @@ test.each(released)('a record of kind %s is misplaced when a field contradicts i
   const key = { kind, ...fields } as never;
   expect(misplaced(key, fields as never)).toBeUndefined();
   for (const field of Object.keys(fields))
-    expect(misplaced(key, { ...fields, [field]: 'other' } as never)).toContain(`${field}: is "other" under`);
+    expect(misplaced(key, { ...fields, [field]: 'other' } as never)).toContain(`${field}: is "other", but`);
 });
 
 test.each(['definition/web/0', 'definition/web/01', 'definition/web/#number', 'task/', 'volume//data'])(

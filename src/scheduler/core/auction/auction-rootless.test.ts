@@ -15,7 +15,7 @@ const task = (change: Partial<Task> = {}, guid = 'job'): Work =>
 const secret = { name: 'key', version: 1 };
 
 test.each<[string, Work]>([
-  ['LRPs', buildLrpWork('web', 0, 10, 1)],
+  ['services', buildLrpWork('web', 0, 10, 1)],
   ['memory limits, process limits', task({ memoryMb: 8, maxPids: 8 })],
   ['CPU limits', task({ cpuMilli: 500 })],
   ['CPU limits', task({ cpuWeight: 10 })],

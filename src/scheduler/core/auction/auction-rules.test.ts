@@ -123,7 +123,7 @@ describe('a sticky index', () => {
     });
   });
   test.each([
-    ['is not present', cells('a')],
+    ['is down', cells('a')],
     ['is unschedulable: no engine', [...cells('a'), buildAuctionCell('b', { unusable: 'no engine' })]],
   ])('whose home %s waits for it and says so', (state, some) => {
     expect(refusals(auction(some, [lrp('db', 0, { sticky: true }, { home })]))[0]).toMatchObject({

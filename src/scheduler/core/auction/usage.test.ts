@@ -78,7 +78,7 @@ describe('a cell', () => {
     );
     const mute = { ok: false, name: 'podman' };
     expect(auctionCells(buildState({ cells: [buildCell('a', { engine: mute })] }))[0]?.unusable).toBe(
-      'podman does not answer',
+      'podman is not responding',
     );
   });
   test('whose engine has no space for a container takes nothing; one whose agent lacks it does', () => {
@@ -88,7 +88,7 @@ describe('a cell', () => {
     expect(unusable({ ...full, ofEngine: true })).toBe('the disk at /x cannot hold new containers');
     expect(unusable({ ...full, figure: 128, ofEngine: true })).toBeUndefined();
     expect(unusable(full)).toBeUndefined();
-    expect(unusable({ code: 'disk.readonly', path: '/x', ofEngine: true })).toMatch(/^the disk of/);
+    expect(unusable({ code: 'disk.readonly', path: '/x', ofEngine: true })).toMatch(/^the disk at/);
   });
   test('[A.8 20] that is drained or cordoned takes nothing, says by whom, and knows what takes that back', () => {
     const cordon = { by: 'uid 0', at: builtAt, reason: '' };

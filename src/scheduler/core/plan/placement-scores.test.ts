@@ -47,7 +47,7 @@ describe('an instance', () => {
     });
     expect(scorePlacement(state, web, 0, builtAt)).toMatchObject({
       summary: 'no other host can run it',
-      rules: ['tag gpu', 'max per cell 1', 'host port 80'],
+      rules: ['tag gpu', 'max per host 1', 'host port 80'],
       candidates: 1,
     });
   });

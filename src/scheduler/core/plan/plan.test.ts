@@ -39,7 +39,7 @@ describe('scale', () => {
       { guid: 'web', index: 4, refusal: { message: 'insufficient resources: memory' } },
     ]);
     expect(outcome.summary).toBe(
-      'web would go from 2 to 5 instances; 2 would start on 2 cells; 1 could not be scheduled (insufficient resources: memory)',
+      'web would go from 2 to 5 instances; 2 would start on 2 hosts; 1 could not be scheduled (insufficient resources: memory)',
     );
   });
 
@@ -101,7 +101,7 @@ describe('drain and loss', () => {
     expect(targets(outcome)).toEqual(['web/0 a1>c1', 'web/1 a1>b1']);
     expect(outcome).toMatchObject({ tasks: 2, unplaced: [] });
     expect(outcome.summary).toBe(
-      'draining a1 would move 2 instances to 2 other cells: everything fits; it would wait for 2 tasks',
+      'draining a1 would move 2 instances to 2 other hosts: everything fits; it would wait for 2 tasks',
     );
   });
 
@@ -110,12 +110,12 @@ describe('drain and loss', () => {
     expect(targets(outcome)).toEqual(['web/0 a1>b1']);
     expect(outcome.unplaced.map(({ index }) => index)).toEqual([1]);
     expect(outcome.tasks).toBe(1);
-    expect(outcome.summary).toMatch(/^losing a1, c1 would move 1 instance to 1 other cell; 1 would find no/);
+    expect(outcome.summary).toMatch(/^losing a1, c1 would move 1 instance to 1 other host; 1 could not be/);
   });
 
   test('a zone is all its cells', () => {
     expect(plan(state, { kind: 'loseZone', zone: 'b' }, builtAt).summary).toMatch(
-      /^losing zone b \(1 cell\) would move 1 /,
+      /^losing zone b \(1 host\) would move 1 /,
     );
   });
 
@@ -151,9 +151,9 @@ describe('drain and loss', () => {
 });
 
 test.each<[string, WhatIf, RegExp]>([
-  ['an LRP', { kind: 'scale', guid: 'nope' as ProcessGuid, instances: 1 }, /no LRP "nope"/],
-  ['a cell', { kind: 'drain', cells: cells('nope') }, /no cell "nope"/],
-  ['a lost cell', { kind: 'loseCells', cells: cells('nope') }, /no cell "nope"/],
+  ['an LRP', { kind: 'scale', guid: 'nope' as ProcessGuid, instances: 1 }, /service "nope" not found/],
+  ['a cell', { kind: 'drain', cells: cells('nope') }, /host "nope" not found/],
+  ['a lost cell', { kind: 'loseCells', cells: cells('nope') }, /host "nope" not found/],
   ['a zone', { kind: 'loseZone', zone: 'nope' }, /no hosts found in zone "nope"/],
 ])('%s that is not there is refused with what there is', (_, what, message) => {
   const state = buildState({ cells: [zoned('a1', 'a')] });

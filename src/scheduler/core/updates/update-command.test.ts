@@ -36,7 +36,7 @@ describe('a command that hangs', () => {
     expect(taskOf(play)).toMatchObject({ state: 'COMPLETED', failed: true, cause: { code: 'task-late' } });
     expect(updateOf(play).ended?.problem).toEqual({
       code: 'before',
-      text: 'the pre-update command failed: it did not end within 60 minutes. To see its output: skep task logs web-before-2',
+      text: 'the pre-update command failed: it did not finish within 60 minutes. To see its output: skep task logs web-before-2',
     });
     expect([definitions(play), play.desired.generation]).toEqual([[1, 1, 1], 1]);
   });

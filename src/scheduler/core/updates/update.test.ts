@@ -58,7 +58,7 @@ describe('when the new definition fails, the old instances serve on', () => {
     finish(play, { least: 3 });
     isAsBefore(play);
     expect(problem(play)?.text).toBe(
-      'the replacement of web/0 does not start: failed to create container: cannot pull image web:2',
+      'the replacement of web/0 failed to start: failed to create container: cannot pull image web:2',
     );
   });
 
@@ -231,7 +231,7 @@ describe('where both cannot run at once', () => {
     play.update({ withoutImage: cells });
     finish(play, { least: play.desired.instances });
     expect(stops(play)).toEqual([]);
-    expect(problem(play)?.text).toMatch(/cell c\d does not have image web:2 and could not pull it/);
+    expect(problem(play)?.text).toMatch(/host c\d does not have image web:2 and could not pull it/);
   });
 
   test('a sticky one stays when its neighbour has left, and the reason names the neighbour', () => {
@@ -239,7 +239,7 @@ describe('where both cannot run at once', () => {
     play.update({}, {}, { placement: { ...placement, sameCellAs: 'db' as ProcessGuid } });
     finish(play, { least: 3 });
     expect(stops(play)).toEqual([]);
-    expect(problem(play)?.text).toBe('web/0 cannot be replaced: cell c1 lacks an instance of "db"');
+    expect(problem(play)?.text).toBe('web/0 cannot be replaced: host c1 lacks an instance of "db"');
   });
 
   test('a sticky one stays when its cell could not take the new definition', () => {

@@ -42,7 +42,7 @@ function trace(to: string, change: Partial<TraceFacts> = {}): string[] {
 
 test('a name leads to the instances that are ready', () => {
   expect(trace('db:5432')).toEqual([
-    'ok db is the service shop-db of application Shop, at 198.19.1.5',
+    'ok db is service shop-db in application Shop, at 198.19.1.5',
     'ok containers in application Shop are allowed to connect',
     'ok shop-db/0 on host-0 is accepting connections',
     'ok shop-db/1 on host-1 is running but not ready | see why: skep why shop-db/1',
@@ -52,7 +52,7 @@ test('a name leads to the instances that are ready', () => {
 test.each(['database', 'DB.shop', 'db.shop.skep.internal', '198.19.1.5', 'shop-db-1', 'db.shop_default'])(
   '%s is the same service',
   (name) => {
-    expect(trace(`${name}:5432`)[0]).toContain('is the service shop-db');
+    expect(trace(`${name}:5432`)[0]).toContain('is service shop-db');
   },
 );
 
@@ -76,13 +76,8 @@ test('the name of one instance means only this one', () => {
 
 test.each<[string, string, Partial<TraceFacts>, RegExp]>([
   ['a name that nobody has', 'cache:6379', {}, /^no service cache not found in application Shop/],
-  ['an LRP without ports', 'worker:80', {}, /LRP worker has no ports: skep update worker --expose PORT/],
-  [
-    'a name of another application',
-    'db:5432',
-    { from: 'web' },
-    /another application: db\.shop\.skep\.internal/,
-  ],
+  ['an LRP without ports', 'worker:80', {}, /service worker has no ports: skep update worker --expose PORT/],
+  ['a name of another application', 'db:5432', { from: 'web' }, /with that name: db\.shop\.skep\.internal/],
   ['no right', 'db.shop:5432', { from: 'web' }, /^no containers in application web are not allowed/],
   [
     'a port that nothing serves',
