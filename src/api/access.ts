@@ -56,13 +56,13 @@ export interface Caller {
 }
 
 const howToBeKnown =
-  'use a context (`skep ctx ls`), or the local socket on a server as root or in the group skep; ' +
-  '`skep user add` on a server makes a context';
+  'use a context (`skep ctx ls`), or run on a server as root or a member of the skep group; ' +
+  'to create a context, run `skep user add` on a server';
 
 const howToRenew = ({ name, isHost }: NonNullable<Caller['expired']>): string =>
   isHost
-    ? `its agent asks for a new one. If that is refused: skep host add root@${name}`
-    : `with ssh to a server, get a new one: skep host add root@SERVER. Otherwise ask an admin for: skep user add ${name} --role ROLE --file FILE`;
+    ? `its agent requests a new one automatically. If that fails, run: skep host add root@${name}`
+    : `if you have SSH access to a server, get a new one with: skep host add root@SERVER. Otherwise, ask an admin to run: skep user add ${name} --role ROLE --file FILE`;
 
 export const may = ({ how, roles }: Caller, right: Right): boolean =>
   right === 'none' || how === 'open' || mayDo(roles, right);
@@ -75,7 +75,7 @@ export const seesValues = (caller: Caller | undefined): boolean =>
 export function authorize(caller: Caller, right: Right): void {
   if (may(caller, right)) return;
   if (caller.how === 'nothing') {
-    const why = caller.refusal ?? 'this needs a certificate of the cluster, and none was shown';
+    const why = caller.refusal ?? 'a cluster certificate is required, but none was provided';
     throw new SkepError('Unauthenticated', why, {
       hint: caller.expired ? howToRenew(caller.expired) : howToBeKnown,
     });
@@ -85,7 +85,7 @@ export function authorize(caller: Caller, right: Right): void {
     throw new SkepError('Unauthorized', caller.lost, { hint: serverAgain(caller.name) });
   }
   const has = caller.roles.length === 0 ? 'no role' : caller.roles.join('+');
-  const message = `${caller.name} (${has}) may not ${rightMeanings[right]}`;
+  const message = `${caller.name} (${has}) is not allowed to ${rightMeanings[right]}`;
   throw new SkepError('Unauthorized', message, { hint: hintFor(right) });
 }
 
@@ -102,27 +102,28 @@ export function closedTo({
 }: Pick<Caller, 'name' | 'roles' | 'application'>): SkepError {
   const mayApply = roles.includes('deployer');
   const what = mayApply
-    ? 'plan, rehearse, apply and roll back this application, push its images, and read its state and its logs'
-    : 'read the state and the logs of this application';
+    ? 'plan, rehearse, deploy and roll back this application, push its images, and view its state and logs'
+    : "view this application's state and logs";
   const more = mayApply
-    ? 'Another application, or another command, needs another user'
-    : `To plan or apply it, an admin types: skep user add NAME --app ${application} --role operator`;
-  return new SkepError('Unauthorized', `${name} is a user for ${application}, and may only ${what}`, {
-    hint: `\`skep apps ${application}\` shows it. ${more}`,
+    ? 'Other applications and commands require a different user'
+    : `To plan or deploy it, ask an admin to run: skep user add NAME --app ${application} --role operator`;
+  return new SkepError('Unauthorized', `${name} is restricted to ${application}, and can only ${what}`, {
+    hint: `view it with \`skep apps ${application}\`. ${more}`,
   });
 }
 
 /** What to do when a host was removed from the servers and should be one again. */
 export const serverAgain = (name: string): string =>
-  `to make it a server again, type on a server: \`skep server add ${name}\`. If it runs no cell: \`skep cert revoke ${name}\`, then join with a new token`;
+  `to make it a server again, run \`skep server add ${name}\` on a server. If it is a server-only host, run \`skep cert revoke ${name}\`, then rejoin with a new token`;
 
 function hintFor(right: Right): string {
   const people = rolesWith(right).filter((role) => (userRoles as readonly Role[]).includes(role));
   const enough = (people.length > 0 ? people : rolesWith(right)).join(' or ');
-  if (right === 'console') return 'needed: console; an admin gives it with `skep user add NAME --console`';
+  if (right === 'console')
+    return 'required role: console; an admin can grant it with `skep user add NAME --console`';
   if (right === 'host' || right === 'server' || right === 'cell')
-    return `needed: a certificate of a ${enough}`;
-  return `needed: ${enough}; an admin makes such a user with \`skep user add NAME --role ROLE\``;
+    return `this requires a ${enough} certificate`;
+  return `required role: ${enough}; an admin can grant it with \`skep user add NAME --role ROLE\``;
 }
 
 /**
@@ -140,16 +141,16 @@ export function authorizeHostShell(caller: Caller): void {
   if (caller.how === 'open') {
     throw new SkepError(
       'Unauthorized',
-      `${caller.name} may not have a shell on a host of an insecure cluster`,
+      `${caller.name} is not allowed to open a host shell in an insecure cluster`,
       {
-        hint: 'without TLS nobody can prove who they are, so this works only on the machine of a server itself',
+        hint: 'users cannot be authenticated without TLS, so run this command directly on a server',
       },
     );
   }
   if (caller.how === 'nothing') authorize(caller, 'console');
   const has = caller.roles.length === 0 ? 'no role' : caller.roles.join('+');
-  throw new SkepError('Unauthorized', `${caller.name} (${has}) may not have a shell on a host`, {
-    hint: 'needed: admin and console together; an admin makes such a user with `skep user add NAME --role admin --console`',
+  throw new SkepError('Unauthorized', `${caller.name} (${has}) is not allowed to open a host shell`, {
+    hint: 'required roles: admin and console; an admin can grant them with `skep user add NAME --role admin --console`',
   });
 }
 
@@ -162,9 +163,9 @@ export function authorizeCell(caller: Caller, cellId: string): void {
   if (caller.how === 'open') return;
   authorize(caller, 'cell');
   if (caller.name === cellId) return;
-  const message = `the certificate of ${caller.name} speaks for cell ${caller.name}, not for ${cellId}`;
+  const message = `the certificate of ${caller.name} is valid for host ${caller.name}, not ${cellId}`;
   throw new SkepError('Unauthorized', message, {
     field: 'cell',
-    hint: `a cell's name is that in its certificate: set "name: ${caller.name}", or join again under the new name`,
+    hint: `a host's name must match its certificate: set "name: ${caller.name}", or rejoin under the new name`,
   });
 }

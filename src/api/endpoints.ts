@@ -71,7 +71,7 @@ const page = {
 const paged = <T extends z.ZodType>(row: T) =>
   z.object({ rows: z.array(row), next: z.string().optional(), revision: z.number() });
 
-const indexParam = z.coerce.number().int('must be a whole number').min(0, 'must be 0 or more');
+const indexParam = z.coerce.number().int('must be an integer').min(0, 'must be at least 0');
 
 /** What somebody should know about the change, though it is done. */
 const notes = z.array(z.string()).optional();
@@ -162,7 +162,7 @@ export const routes = {
   /** What happened to an LRP, a task, a schedule or a cell at a time: the page of `skep why --at`. */
   story: {
     ...paths.story,
-    params: z.object({ name: z.string().regex(/^[\w.-]{1,256}$/, 'must be a name') }),
+    params: z.object({ name: z.string().regex(/^[\w.-]{1,256}$/, 'must be a valid name') }),
     query: storyQuerySchema,
     response: storySchema,
   },

@@ -33,24 +33,21 @@ function reasonIn(body: string): string {
 
 export function statusText(status: number, body: string, secrets: readonly string[]): string {
   if (status >= 300 && status < 400) {
-    return `the receiver answers with a redirect (status ${status}), which Skep does not follow`;
+    return `the endpoint returned a redirect (status ${status}), which Skep does not follow`;
   }
   const reason = quoted(reasonIn(body), secrets);
-  return `the receiver answers with status ${status}${reason === '' ? '' : `: ${reason}`}`;
+  return `the endpoint returned status ${status}${reason === '' ? '' : `: ${reason}`}`;
 }
 
 const networkFailures = (sender: string, noun: string): readonly (readonly [RegExp, string])[] => [
-  [/ECONNREFUSED/, 'nothing listens at that address'],
-  [/ENOTFOUND|EAI_AGAIN/, `the ${sender} cannot find that host name`],
+  [/ECONNREFUSED/, 'connection refused'],
+  [/ENOTFOUND|EAI_AGAIN/, `the ${sender} cannot resolve the hostname`],
   [/EHOSTUNREACH|ENETUNREACH/, `the ${sender} has no route to that host`],
-  [/ECONNRESET|EPIPE/, 'the receiver closed the connection without an answer'],
-  [
-    /wrong version number|packet length too long/,
-    'that port does not begin with TLS: check the scheme and the port',
-  ],
+  [/ECONNRESET|EPIPE/, 'the endpoint closed the connection without responding'],
+  [/wrong version number|packet length too long/, 'that port does not use TLS: check the scheme and port'],
   [
     /self[- ]signed|unable to (verify|get)/i,
-    `the receiver's certificate is not from a known CA: add the ${noun} with --ca FILE, and the CA that signed it in that file`,
+    `the endpoint's certificate is signed by an unknown CA: add the ${noun} with --ca FILE to trust that CA`,
   ],
 ];
 

@@ -71,14 +71,17 @@ export function meaningOf(typed: string, known: readonly Named[], question: Name
     (begun.length === 1 ? begun[0] : undefined);
   if (found !== undefined) return found.kind === 'lrp' && index !== undefined ? { ...found, index } : found;
   if (begun.length > 0) {
-    const message = `${JSON.stringify(name)} may mean ${someOf(begun.map((one) => one.name).sort(), listedMax)}`;
-    throw new SkepError('InvalidRequest', message, { field: 'name', hint: 'type more of the name' });
+    const message = `${JSON.stringify(name)} is ambiguous: it matches ${someOf(begun.map((one) => one.name).sort(), listedMax)}`;
+    throw new SkepError('InvalidRequest', message, {
+      field: 'name',
+      hint: 'use a longer prefix or the full name',
+    });
   }
   const [only] = allowed.length === 1 ? allowed : kinds.length === 1 ? kinds : [];
-  const what = only === undefined ? 'nothing has the name' : `there is no ${question.noun ?? kindWord(only)}`;
+  const what = only === undefined ? 'resource' : `${question.noun ?? kindWord(only)}`;
   throw new SkepError('ResourceNotFound', `${what} ${JSON.stringify(kinds.length === 0 ? typed : name)}`, {
     field: 'name',
-    hint: nearHint(name, all) ?? 'to see the names: skep ps, skep task ls, skep hosts',
+    hint: nearHint(name, all) ?? 'list names with skep ps, skep task ls or skep hosts',
   });
 }
 
@@ -87,7 +90,7 @@ function nearHint(name: string, known: readonly Named[]): string | undefined {
   const names = known.map((one) => one.name);
   const whole = names.filter((one) => one.endsWith(`_${name}`) || one.endsWith(`/${name}`));
   if (whole.length === 0) return didYouMean(name, names);
-  return `write the name with its application: ${someOf(whole.sort(), listedMax)}`;
+  return `include the application in the name: ${someOf(whole.sort(), listedMax)}`;
 }
 
 /** The same among the names of one kind. */

@@ -6,6 +6,9 @@ const requestIdMaxChars = 64;
 /** @param source the header or the environment variable that holds it */
 export function checkedRequestId(text: string, source: string): string {
   if (/^[a-z\d][\w.:-]*$/i.test(text) && text.length <= requestIdMaxChars) return text;
-  const message = `${source} must be 1 to ${requestIdMaxChars} letters, digits, "_", "-", "." and ":", and begin with a letter or a digit`;
-  throw new SkepError('InvalidRequest', message, { field: source, hint: 'without it, Skep chooses an id' });
+  const message = `${source} must be 1 to ${requestIdMaxChars} letters, digits, "_", "-", "." or ":", and start with a letter or digit`;
+  throw new SkepError('InvalidRequest', message, {
+    field: source,
+    hint: 'omit it to generate an ID automatically',
+  });
 }

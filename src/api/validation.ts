@@ -84,7 +84,7 @@ function violationsOf(issue: z.core.$ZodIssue, input: unknown, schema: z.ZodType
 
 function unknownField(parent: string, key: string, known: readonly string[]): Hinted {
   const field = parent === '' ? key : `${parent}.${key}`;
-  const hint = didYouMean(key, known) ?? (known.length > 0 ? `known fields: ${known.join(', ')}` : undefined);
+  const hint = didYouMean(key, known) ?? (known.length > 0 ? `valid fields: ${known.join(', ')}` : undefined);
   return { field: clip(field), message: 'is not a known field', hint };
 }
 
@@ -132,12 +132,12 @@ export function phrase(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'invalid_type':
       if (issue.input === undefined) return 'is required';
-      if (issue.expected === 'int') return 'must be a whole number';
+      if (issue.expected === 'int') return 'must be an integer';
       if (issue.expected === 'record') return 'must be an object';
       return `must be ${/^[aeiou]/.test(issue.expected) ? 'an' : 'a'} ${issue.expected}`;
     case 'too_small':
       return units[issue.origin] === undefined
-        ? `must be ${issue.minimum} or more`
+        ? `must be at least ${issue.minimum}`
         : `must have at least ${issue.minimum}${units[issue.origin]}`;
     case 'too_big':
       return `must ${units[issue.origin] === undefined ? 'be' : 'have'} at most ${issue.maximum}${units[issue.origin] ?? ''}`;

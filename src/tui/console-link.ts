@@ -100,7 +100,7 @@ export class ConsoleLink implements PaneLink {
           return { code: undefined, isLeft: false, message: await this.#explained(known, signal) };
         if (clock.monotonic() - openedAt > retry.maxMs) failures = 1;
         connection.suspect();
-        onLost(`${known.message}; trying again`);
+        onLost(`${known.message}; retrying`);
         await this.#pause(backoffMs(retry, failures, rng), signal);
       }
     }
@@ -135,7 +135,8 @@ export class ConsoleLink implements PaneLink {
 
   async #once(signal: AbortSignal): Promise<ConsoleEnd> {
     const { clock, connection } = this.#options;
-    const late = (): SkepError => new SkepError('Timeout', 'the cell did not open the console in time');
+    const late = (): SkepError =>
+      new SkepError('Timeout', 'timed out waiting for the host to open the console');
     const socket = await withDeadline(clock, openDeadlineMs, signal, late, (inner) =>
       connection.client.openStream(this.#query(), { signal: inner }),
     );
@@ -205,7 +206,7 @@ export class ConsoleLink implements PaneLink {
     const { target } = this.#options.request;
     const cell = await this.#cellNow(signal);
     return cell === undefined || cell === this.cell
-      ? 'this console has ended, or nobody came back to it within 10 minutes'
+      ? 'this console was closed, or expired after 10 minutes detached'
       : `${target} moved to ${cell}`;
   }
 

@@ -70,7 +70,7 @@ export function runPageEffect(options: EffectsOptions, { page, effect }: PageEff
       // Whether the terminal took it, nobody can know.
       const text = sent
         ? `sent to your terminal's clipboard: ${effect.what}`
-        : 'too long for a clipboard: save it';
+        : 'too large for the clipboard: save it to a file instead';
       send({ kind: 'flash', level: sent ? 'info' : 'warn', text });
       return;
     }

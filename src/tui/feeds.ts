@@ -271,7 +271,7 @@ async function* statsOf(client: Client, target: StatsTarget, signal: AbortSignal
       if (message.kind === 'data') yield statsSampleSchema.parse(JSON.parse(decoder.decode(message.payload)));
       else if (message.control.kind === 'error') throw streamError(message.control);
     }
-    throw new SkepError('Unavailable', 'the cell ended the measurements');
+    throw new SkepError('Unavailable', 'the host closed the metrics stream');
   } finally {
     signal.removeEventListener('abort', close);
     socket.close();

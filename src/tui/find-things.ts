@@ -38,7 +38,7 @@ async function load(client: Client, named: Named, signal: AbortSignal): Promise<
     case 'route': {
       const { rows } = await client.call('listRoutes', { query: {} }, { signal });
       const route = rows.find((one) => one.name === name);
-      if (route === undefined) throw new SkepError('ResourceNotFound', `somebody removed the route ${name}`);
+      if (route === undefined) throw new SkepError('ResourceNotFound', `route ${name} no longer exists`);
       return routeThing(route);
     }
     default:

@@ -43,7 +43,7 @@ export async function handOverConsole(
   const { target } = request;
   if (end === undefined) {
     if (console.wasOpen() && request.kind === 'shell')
-      options.flash('info', `${target} runs on for 10 minutes; to come back: :consoles`);
+      options.flash('info', `${target} stays open for 10 minutes; to reattach: :consoles`);
     return;
   }
   if (!console.wasOpen()) throw new SkepError('Unavailable', `${target}: ${end.message}`);
@@ -135,7 +135,7 @@ const inputFor = (link: ConsoleLink, rng: Rng): PaneInput =>
 /** The whole terminal has no title that says where the keys go. */
 const placeText = ({ kind, host, target }: ConsoleRequest, cell: string): string =>
   host === true
-    ? `shell on the host ${target}`
+    ? `shell on host ${target}`
     : `${kind === 'shell' ? 'shell in' : 'output of'} ${target}${cell && ` on ${cell}`}`;
 
 function act(
@@ -149,7 +149,7 @@ function act(
     case 'detach':
       return leave();
     case 'close':
-      if (!link.isOpen) return say('not connected, so the console cannot be ended now');
+      if (!link.isOpen) return say('cannot close the console while disconnected');
       // A line that is lost now is told by its end.
       link.control({ kind: 'close' }).catch(() => undefined);
       return;

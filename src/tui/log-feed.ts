@@ -153,7 +153,7 @@ class LogFeed {
       },
       onAway: (text) => this.#note(`-- ${text} --`),
       onCrowd: (shown, waiting) =>
-        this.#note(`-- this shows ${shown} instances; to see one of the other ${waiting}, open it --`),
+        this.#note(`-- showing ${shown} instances; open one of the other ${waiting} to see its logs --`),
       open: ({ name, id, cellId: cell, sidecar }, isNew) => {
         if (isNew && !isBrief) this.#note(`-- new instance: ${name} on ${cell} --`);
         return this.#listen({ name: withSidecarName(name, sidecar), id, cell }, false);
@@ -174,7 +174,7 @@ class LogFeed {
           error instanceof SkepError && error.code === 'ResourceNotFound' ? error : undefined,
       );
     if (unknown?.field === 'sidecar') this.#note(`-- ${guid}: ${unknown.hint} --`);
-    else if (unknown) this.#note(`-- there is no LRP "${guid}" now: ":lrps" lists them --`);
+    else if (unknown) this.#note(`-- service "${guid}" not found: use ":lrps" to list services --`);
     else this.#note('-- no instance has a container yet --');
   }
 
@@ -189,7 +189,7 @@ class LogFeed {
     if (silent.length > told.length)
       this.#note(`-- ${silent.length - told.length} more instances have no container --`);
     if (crashed.length > 0 && !isBrief)
-      this.#note(`-- the last lines before the crash, ":logs -p" has all --`);
+      this.#note('-- last lines before the crash; use ":logs -p" for the full log --');
     for (const instance of crashed) this.#readEnded(instance, 'lastWords');
   }
 
@@ -209,7 +209,7 @@ class LogFeed {
   async #readTask(guid: string): Promise<void> {
     await this.#lookAtTask(guid);
     if (this.#signal.aborted) return;
-    if (this.#task?.state === 'PENDING') this.#note(`-- ${guid} has not been started yet --`);
+    if (this.#task?.state === 'PENDING') this.#note(`-- ${guid} has not started yet --`);
     await this.#read({ name: guid, cell: this.#task?.cellId ?? '', id: guid }, 'task');
   }
 
@@ -245,7 +245,7 @@ class LogFeed {
       const asked = rows.filter((row) => isAsked(this.#options.request, row));
       const crashed = asked.filter(({ presence }) => presence === 'ORDINARY').slice(0, streamsMax);
       for (const row of crashed) this.#readEnded(row, 'previous');
-      if (rows.length === 0) this.#note(`-- there is no instance of ${guid} --`);
+      if (rows.length === 0) this.#note(`-- ${guid} has no instances --`);
     } catch (error) {
       if (!this.#signal.aborted) this.#note(`-- ${messageOf(error)} --`);
     }
@@ -305,8 +305,8 @@ class LogFeed {
       ended(end, record) {
         const text =
           isPrevious && end.at === undefined
-            ? `-- end of what ${name} wrote before --`
-            : describeEnd(end, { name, cellId: cell || 'its cell', record, now: clock.now(), timeOf });
+            ? `-- end of previous logs for ${name} --`
+            : describeEnd(end, { name, cellId: cell || 'its host', record, now: clock.now(), timeOf });
         close(text, end.at ?? lastAt);
       },
       failed: (error) => close(`-- ${name}: ${messageOf(error)} --`),
@@ -340,7 +340,7 @@ class LogFeed {
     }
     for (const stream of stalled)
       this.#note(
-        `-- ${this.#sources.get(stream)?.name ?? stream} has not answered for 10 s: its lines may come in the wrong order --`,
+        `-- ${this.#sources.get(stream)?.name ?? stream} has not responded for 10 s: its logs may be out of order --`,
       );
     if (againAt !== undefined)
       this.#timer = clock.after(Math.max(1, againAt - clock.monotonic()), () => this.#flush());

@@ -125,7 +125,7 @@ function problemOf(error: unknown): string {
   if (!(error instanceof z.ZodError)) return messageOf(error);
   const [issue] = error.issues;
   const where = issue?.path.join('.') ?? '';
-  return `${where === '' ? '' : `${where}: `}${issue?.message ?? 'makes no sense'}`;
+  return `${where === '' ? '' : `${where}: `}${issue?.message ?? 'invalid format'}`;
 }
 
 /** Text is '' where there is no file, and where it is not ours to read: then the problem says so. */
@@ -134,7 +134,7 @@ async function readIfThere(path: string): Promise<{ readonly text: string; reado
     return { text: decodeText(await readFile(path), path), problem: '' };
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    return { text: '', problem: isMissing ? '' : `it is not used: ${messageOf(error)}` };
+    return { text: '', problem: isMissing ? '' : `file ignored: ${messageOf(error)}` };
   }
 }
 

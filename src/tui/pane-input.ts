@@ -53,7 +53,7 @@ const pieceBytes = 8 * 1024;
 
 const pauseReasons = {
   unacknowledged: 'keystrokes may have been lost, because this host runs an older Skep',
-  overflow: 'more than 16 MiB would be waiting, so the excess was discarded',
+  overflow: 'the 16 MiB input buffer is full, so the excess was discarded',
 };
 
 interface PaneInputOptions {

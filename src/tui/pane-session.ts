@@ -107,8 +107,7 @@ export class PaneSession implements PaneScreen {
     if (warning !== undefined) return this.state === 'open' ? warning : `${this.#message}; ${warning}`;
     if (this.state === 'lost' && left > 0)
       return `${this.#message}; your input will be sent after reconnecting`;
-    if (this.state === 'open' && left > largePasteBytes)
-      return `pasting: ${Math.ceil(left / 1024)} KiB are left`;
+    if (this.state === 'open' && left > largePasteBytes) return `pasting: ${Math.ceil(left / 1024)} KiB left`;
     return this.state === 'open' ? '' : this.#message;
   }
   /** Only the error of a `skep` command, because the lines before it may have a password. */
@@ -187,7 +186,7 @@ export class PaneSession implements PaneScreen {
       this.#input.resume();
       return this.#changed();
     }
-    if (this.state === 'open') return this.#options.flash('info', 'it is connected');
+    if (this.state === 'open') return this.#options.flash('info', 'already connected');
     if (this.state !== 'ended') return this.#link.retryNow();
     this.#closing?.cancel();
     this.#closing = undefined;
@@ -195,7 +194,7 @@ export class PaneSession implements PaneScreen {
     if (watch === true)
       return this.#options.flash(
         'info',
-        'the console that you watched has ended: press Enter to close the pane',
+        'the console you were watching has closed: press Enter to close the pane',
       );
     this.#link = this.#newLink({
       target,
@@ -215,10 +214,10 @@ export class PaneSession implements PaneScreen {
     const { clock, request, flash, onGone } = this.#options;
     if (this.state === 'ended' || (!this.#link.isOpen && this.#link.session === undefined)) return onGone();
     if (!this.#link.isOpen)
-      return flash('warn', `${request.target} is not connected, so its console cannot be ended now`);
+      return flash('warn', `cannot close the console for ${request.target} while disconnected`);
     this.#isEnding = true;
     this.#ending ??= clock.after(endMs, () => {
-      flash('warn', `the cell has not confirmed the end of the console of ${request.target}; see :consoles`);
+      flash('warn', `the host did not confirm closing the console for ${request.target}; see :consoles`);
       onGone();
     });
     // A line that is lost now is told by its end; the timer waits for either.

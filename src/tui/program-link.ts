@@ -61,7 +61,7 @@ export class ProgramLink implements PaneLink {
 
   send(bytes: Uint8Array): Promise<void> {
     return (
-      this.#program?.write(bytes) ?? Promise.reject(new SkepError('NotRunning', 'the command has ended'))
+      this.#program?.write(bytes) ?? Promise.reject(new SkepError('NotRunning', 'the command has exited'))
     );
   }
 

@@ -289,6 +289,11 @@ function connect(
     onStatus: (status, skewMs) => send({ kind: 'status', status, skewMs }),
     onConnection: (connection) => send({ kind: 'connection', connection }),
     onMoved: (from, to, reason) =>
-      send({ kind: 'flash', level: 'warn', text: `now on ${to}: ${from} does not answer`, hint: reason }),
+      send({
+        kind: 'flash',
+        level: 'warn',
+        text: `switched to ${to}: ${from} is not responding`,
+        hint: reason,
+      }),
   });
 }

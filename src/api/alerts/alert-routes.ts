@@ -10,7 +10,7 @@ const params = z.object({ name: guidSchema });
 const written = z.object({ revision: z.number() });
 /** What somebody should know about the change, though it is done. */
 const notes = z.array(z.string());
-const target = z.string().regex(/^[!-~]{1,300}$/, 'must be one word');
+const target = z.string().regex(/^[!-~]{1,300}$/, 'must be a single word');
 const muteMaxMs = 30 * 86_400_000;
 
 const channelViewSchema = alertChannelSchema
@@ -94,7 +94,7 @@ export const alertRoutes = {
       /** What to mute. Absent: everything. */
       target: target.optional(),
       /** For how long, in ms. */
-      forMs: z.number().int().min(1_000, 'must be 1 s or more').max(muteMaxMs, 'must be at most 30 days'),
+      forMs: z.number().int().min(1_000, 'must be at least 1 s').max(muteMaxMs, 'must be at most 30 days'),
       /** A note for your colleagues. */
       reason: z.string().max(200).optional(),
     }),

@@ -5,7 +5,7 @@ import type { Mute } from '../../model/alert.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { AlertView, ChannelView } from './alert-routes.ts';
 
-export const noChannelText = 'there is no alert channel, so nobody hears of an outage';
+export const noChannelText = 'no alert channel is configured, so outages will not be reported';
 
 /** A heartbeat gets no alerts. */
 export const reachesNobody = (channels: readonly ChannelView[]): boolean =>
@@ -13,14 +13,14 @@ export const reachesNobody = (channels: readonly ChannelView[]): boolean =>
 
 /** Which alerts a channel gets: `all alerts`, `errors of shop, blog`. */
 export function filterText({ kind, severity, applications }: ChannelView): string {
-  if (kind === 'heartbeat') return 'a call a minute';
+  if (kind === 'heartbeat') return 'a ping every minute';
   const isAll = severity === 'warning';
   if (applications.length === 0) return isAll ? 'all alerts' : 'errors';
-  return `${isAll ? 'alerts' : 'errors'} of ${applications.join(', ')}`;
+  return `${isAll ? 'alerts' : 'errors'} for ${applications.join(', ')}`;
 }
 
 export function healthText({ kind, failure, sentAt, waiting }: ChannelView, now: Millis): string {
-  const queue = waiting === 0 ? '' : ` (${plural(waiting, 'message')} waiting)`;
+  const queue = waiting === 0 ? '' : ` (${plural(waiting, 'message')} queued)`;
   if (failure !== undefined) return `failing for ${calmSpan(now - failure.since)}${queue}: ${failure.reason}`;
   if (sentAt === undefined) return `nothing sent yet${queue}`;
   const span = calmSpan(now - sentAt);
@@ -30,13 +30,13 @@ export function healthText({ kind, failure, sentAt, waiting }: ChannelView, now:
 /** Who knows of an alert. */
 export function deliveryText({ sentTo, waitsFor, isMuted, isEnding }: AlertView): string {
   const parts = [
-    isEnding && 'gone, and ends if it stays away',
+    isEnding && 'cleared; resolves unless it recurs',
     sentTo.length > 0 && `sent to ${sentTo.join(', ')}`,
     isMuted && 'muted',
-    !isMuted && waitsFor.length > 0 && `waits for ${waitsFor.join(', ')}`,
+    !isMuted && waitsFor.length > 0 && `queued for ${waitsFor.join(', ')}`,
   ];
-  return parts.filter(Boolean).join('; ') || 'no channel gets it';
+  return parts.filter(Boolean).join('; ') || 'no matching channel';
 }
 
 export const mutedText = ({ target }: Pick<Mute, 'target'>): string =>
-  target === undefined ? 'all alerts' : `alerts about ${target}`;
+  target === undefined ? 'all alerts' : `alerts for ${target}`;

@@ -41,8 +41,8 @@ const refusal = (message: string, hint: string, field = 'url'): SkepError =>
 export function parseChannelUrl(text: string, options: ChannelOptions = {}): ChannelAddress {
   if (!/^(https?|smtps?):\/\//i.test(text)) {
     throw refusal(
-      'the URL must begin with https://, http://, smtp:// or smtps://',
-      'for examples, type: skep alert add --help',
+      'the URL must start with https://, http://, smtp:// or smtps://',
+      'for examples, run: skep alert add --help',
     );
   }
   const url = readUrl(text);
@@ -50,20 +50,20 @@ export function parseChannelUrl(text: string, options: ChannelOptions = {}): Cha
   const kind = options.kind ?? (isSmtp ? 'mail' : kindOf(url));
   if (isSmtp !== (kind === 'mail')) {
     const schemes = isSmtp ? 'https:// or http://' : 'smtp:// or smtps://';
-    throw refusal(`the URL of a ${kind} channel must begin with ${schemes}`, 'correct the URL or the type');
+    throw refusal(`a ${kind} channel URL must start with ${schemes}`, 'check the URL and the channel type');
   }
   if (kind === 'mail') mailOf(url, options);
   else if (options.from !== undefined || (options.to?.length ?? 0) > 0) {
-    throw refusal('only mail has a sender and recipients', 'leave out --to and --from', 'to');
+    throw refusal('only mail channels have a sender and recipients', 'remove --to and --from', 'to');
   }
   if (kind === 'ntfy') ntfyOf(url);
   if (kind === 'telegram' && !(isTelegram(url) && url.searchParams.get('chat_id'))) {
     const form = 'https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT';
-    throw refusal('the URL of Telegram needs the token of a bot and a chat', `write it as '${form}'`);
+    throw refusal('a Telegram URL must include a bot token and a chat ID', `use the format '${form}'`);
   }
   if (kind === 'gotify' && gotifyToken(url) === '') {
     const form = 'https://HOST/message?token=TOKEN';
-    throw refusal('the URL of Gotify needs the token of an application', `write it as '${form}'`);
+    throw refusal('a Gotify URL must include an application token', `use the format '${form}'`);
   }
   const hasMore = url.pathname.length > 1 || url.search !== '';
   return { kind, shown: `${url.protocol}//${url.host}${hasMore ? '/...' : ''}` };
@@ -71,20 +71,23 @@ export function parseChannelUrl(text: string, options: ChannelOptions = {}): Cha
 
 /** Sinks read their URLs with it too. */
 export function readUrl(text: string): Url {
-  const encode = 'in a password, write # as %23, / as %2F, ? as %3F, % as %25 and a space as %20';
+  const encode = 'in a password, encode # as %23, / as %2F, ? as %3F, % as %25 and a space as %20';
   if (text.length > urlMaxChars) {
-    throw refusal(`the URL has more than ${urlMaxChars} characters`, 'give only the URL');
+    throw refusal(
+      `the URL is longer than ${urlMaxChars} characters`,
+      'make sure the input contains only the URL',
+    );
   }
   const url = /[\s\p{Cc}\\]/u.test(text) ? null : URL.parse(text);
   // `smtp://me:12#x@host` parses with `me:12` as its host, which would show a part of the password.
   const hasCutLogin = /^[^/]+\/\/[^/?#@]*:\d*(?:[?#][^=]*|\/[^/?]*)@/.test(text);
   if (url === null || url.hostname === '' || url.hash !== '' || hasCutLogin) {
-    throw refusal('the URL is not valid', `check the host and the port; ${encode}`);
+    throw refusal('invalid URL', `check the host and port; ${encode}`);
   }
   try {
     loginOf(url);
   } catch {
-    throw refusal('the login in the URL is not valid', encode);
+    throw refusal('invalid credentials in the URL', encode);
   }
   return url;
 }
@@ -142,14 +145,14 @@ export function ntfyOf({ pathname, searchParams }: Url): NtfySettings {
   const [, base, topic] = /^(.*\/)([\w-]{1,64})\/?$/.exec(pathname) ?? [];
   if (base === undefined || topic === undefined) {
     throw refusal(
-      'the URL of ntfy must end with a topic of at most 64 letters, digits, - and _',
-      'write it as https://HOST/TOPIC',
+      'an ntfy URL must end with a topic of up to 64 letters, digits, - and _',
+      'use the format https://HOST/TOPIC',
     );
   }
   const word = searchParams.get('priority');
   const priority = word === null ? undefined : (ntfyPriorities.get(word) ?? Number(word));
   if (priority !== undefined && ![1, 2, 3, 4, 5].includes(priority)) {
-    throw refusal('ntfy has no such priority', 'use 1 to 5, or min, low, default, high or urgent');
+    throw refusal('invalid ntfy priority', 'use 1 to 5, or min, low, default, high or urgent');
   }
   const tags = (searchParams.get('tags') ?? '').split(',').filter((tag) => tag !== '');
   return { base, topic, priority, tags };
@@ -167,24 +170,31 @@ const isMailAddress = (text: string): boolean =>
 export function mailOf(url: Url, options: ChannelOptions): MailAddresses {
   if (url.pathname.length > 1 || url.search !== '') {
     throw refusal(
-      'the URL of a mail server ends after its host and port',
-      'name recipients with --to, and the sender with --from',
+      'an SMTP URL cannot include a path or query',
+      'specify recipients with --to and the sender with --from',
     );
   }
   const login = loginOf(url);
   if (login !== undefined && (login.user === '' || login.password === '')) {
-    throw refusal('the login needs a user and a password', 'write it as smtp://USER:PASSWORD@HOST');
+    throw refusal(
+      'the credentials must include both a username and a password',
+      'use the format smtp://USER:PASSWORD@HOST',
+    );
   }
   const own = login !== undefined && isMailAddress(login.user) ? [login.user] : [];
   const to = options.to?.length ? options.to : own;
   const [first] = to;
-  if (first === undefined) throw refusal('mail needs a recipient', 'add --to ADDRESS', 'to');
+  if (first === undefined) throw refusal('a mail channel requires a recipient', 'add --to ADDRESS', 'to');
   if (to.length > recipientsMax) {
-    throw refusal(`a channel has at most ${recipientsMax} recipients`, 'send to a mailing list', 'to');
+    throw refusal(
+      `a channel can have at most ${recipientsMax} recipients`,
+      'use a mailing list instead',
+      'to',
+    );
   }
   const from = options.from ?? own[0] ?? `skep${first.slice(first.indexOf('@'))}`;
-  const hint = 'write it as name@example.com';
-  if (!to.every(isMailAddress)) throw refusal('a recipient is not a mail address', hint, 'to');
-  if (!isMailAddress(from)) throw refusal('the sender is not a mail address', hint, 'from');
+  const hint = 'use the format name@example.com';
+  if (!to.every(isMailAddress)) throw refusal('invalid recipient email address', hint, 'to');
+  if (!isMailAddress(from)) throw refusal('invalid sender email address', hint, 'from');
   return { to, from };
 }

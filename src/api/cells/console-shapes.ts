@@ -17,7 +17,7 @@ export const consoleSessionsMax = 64;
 export const consoleSessionSchema = z
   .string()
   .max(160)
-  .regex(/^[a-zA-Z0-9][a-zA-Z0-9._-]*\.[a-z0-9]+$/, 'is not the name of a console session: CELL.LETTERS');
+  .regex(/^[a-zA-Z0-9][a-zA-Z0-9._-]*\.[a-z0-9]+$/, 'must be a console session ID in the form HOST.SUFFIX');
 
 /** The cell that has the session. */
 export function cellOfConsole(session: string): string {
@@ -49,7 +49,7 @@ export type ConsoleInfo = Readonly<z.infer<typeof consoleInfoSchema>>;
 
 /** What runs in the session, for lists. */
 export function consoleRuns({ host, args }: ConsoleInfo): string {
-  if (host === true) return 'shell on the host';
+  if (host === true) return 'host shell';
   return args.length === 0 ? 'login shell' : args.join(' ');
 }
 

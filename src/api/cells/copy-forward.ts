@@ -56,4 +56,4 @@ export const copyNotices = {
 /** Frames of a quarter of this size take half as much processor time again. */
 export const dataFrameBytes = 512 * 1024;
 
-export const tmpfsHint = 'use a program of the image instead: skep exec -i NAME -- tar …';
+export const tmpfsHint = 'run tar inside the container instead: skep exec -i NAME -- tar …';

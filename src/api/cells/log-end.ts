@@ -52,7 +52,7 @@ export function describeEnd(end: LogEnd, { name, cellId, record, now, timeOf }: 
   const why = reason === undefined || reason === '' ? '' : ` (${reason})`;
   const after = ranMs === undefined ? '' : ` after ${lifeText(ranMs)}`;
   const nextAt = nextTryOf(end, record);
-  const next = nextAt === undefined || nextAt <= now ? '' : `; next try ${timeOf(nextAt)}`;
+  const next = nextAt === undefined || nextAt <= now ? '' : `; retrying at ${timeOf(nextAt)}`;
   return `-- ${name} ${how}${why}${after} on ${end.cellId ?? cellId}${next} --`;
 }
 

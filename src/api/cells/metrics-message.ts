@@ -11,7 +11,7 @@ const containersMax = 10_000;
  */
 const tenths = z.custom<readonly number[]>(
   (value) => Array.isArray(value) && value.length <= containersMax && value.every(Number.isInteger),
-  'must be a list of whole numbers',
+  'must be a list of integers',
 );
 
 /**

@@ -82,7 +82,7 @@ export const logFrameSchema = z.object({
 export type LogFrame = z.infer<typeof logFrameSchema>;
 
 /** The note before a line that says `isAfterGap`. */
-export const gapNote = 'lines are missing here, because they were written faster than they could be read';
+export const gapNote = 'some lines were skipped because they were written faster than they could be read';
 
 /** The line for people. A line that continues ends with `…`. */
 export const lineText = ({ text, goesOn }: Pick<LogFrame, 'text' | 'goesOn'>): string =>

@@ -45,7 +45,7 @@ function periodText(from: number | undefined, to: number | undefined, timeOf: Ti
 
 /** `lines of web/2 on host-b before 03:12:00 are missing: …`. Escape it before you show it. */
 export function missingText({ reason, cellId, name, from, to, text }: MissingLogs, timeOf: TimeOf): string {
-  const lines = `lines ${name === undefined ? '' : `of ${name} `}on ${cellId}${periodText(from, to, timeOf)}`;
+  const lines = `logs ${name === undefined ? '' : `for ${name} `}on ${cellId}${periodText(from, to, timeOf)}`;
   if (reason === 'clock') return `${lines} may be out of order: ${text}`;
   return `${lines} ${reason === 'limit' ? 'are' : 'may be'} missing: ${text}`;
 }

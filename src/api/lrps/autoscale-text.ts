@@ -7,10 +7,10 @@ import type { Difference } from '../status/plan-shapes.ts';
 export const isAsleep = ({ instances, autoscaled, removedAt }: DesiredLrp): boolean =>
   instances === 0 && autoscaled !== undefined && removedAt === undefined;
 
-export const asleepWords = 'sleeps until a request comes';
+export const asleepWords = 'asleep until the next request';
 
 export const noRouteNote = ({ guid, autoscale }: DesiredLrp): string =>
-  `Skep counts no requests of ${guid}${autoscale?.min === 0 ? ' and keeps it awake' : ''} until it has a route: skep route add HOST ${guid}`;
+  `Skep cannot count requests to ${guid}${autoscale?.min === 0 ? ' or scale it to zero' : ''} until it has a route: skep route add HOST ${guid}`;
 
 /** Never rounded, because the operator has typed it. */
 export function waitText(ms: number): string {
@@ -26,7 +26,7 @@ export function autoscaleText(policy: Autoscale | undefined): string {
     `${min}..${max}`,
     ...(requests === undefined ? [] : [`${requests} requests/s each`]),
     ...(cpuPercent === undefined ? [] : [`${cpuPercent}% CPU each`]),
-    ...(max > Math.max(1, min) ? [`fewer after ${waitText(downAfterMs)}`] : []),
+    ...(max > Math.max(1, min) ? [`scales down after ${waitText(downAfterMs)}`] : []),
     ...(min === 0 ? [`sleeps after ${waitText(sleepAfterMs)}`] : []),
   ].join(', ');
 }

@@ -19,11 +19,11 @@ export function taskEndText({ crashCause, cause, failureReason = 'failed' }: Tas
     case 'asked':
       return `cancelled by ${cause.by}`;
     case 'task-lost':
-      return `${cause.cellId} was lost while it ran`;
+      return `${cause.cellId} went down while it was running`;
     case 'task-drained':
-      return `${cause.cellId} was drained while it ran`;
+      return `${cause.cellId} was drained while it was running`;
     case 'task-expired':
-      return `found no place within ${defaults.taskPendingExpiryMs / 60_000} minutes`;
+      return `could not be scheduled within ${defaults.taskPendingExpiryMs / 60_000} minutes`;
     default:
       return failureReason;
   }
@@ -42,64 +42,64 @@ export type LostWith = (tags: readonly string[]) => readonly CellId[];
 export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith: LostWith): string {
   const { code, wanted = [], cellId, count, said } = refusal.cause ?? { code: '' };
   const known = code as RefusalCode;
-  if (known === 'volume-home' && count) return `${cellId} is away: skep volume takeover ${wanted[0]}`;
+  if (known === 'volume-home' && count) return `${cellId} is down: skep volume takeover ${wanted[0]}`;
   if (isOfMounts(known)) return refusal.message;
   switch (known) {
     case 'no-room':
       return roomText(refusal, need);
     case 'start-limit':
     case 'cell-start-limit':
-      return 'waits until others have started';
+      return 'waiting for others to start';
     case 'preempts':
-      return `waits until others stop on ${cellId}`;
+      return `waiting for others to stop on ${cellId}`;
     case 'recovery':
       return refusal.message;
     case 'no-cells':
-      return 'no cell is present';
+      return 'no hosts are connected';
     case 'no-usable-cell':
-      return `no cell takes work: ${said}`;
+      return `no schedulable hosts: ${said}`;
     case 'platform':
-      return `no cell with ${wanted.join(', ')}`;
+      return `no host with ${wanted.join(', ')}`;
     case 'volume-drivers':
-      return `no cell has volume driver ${wanted.join(', ')}`;
+      return `no host has volume driver ${wanted.join(', ')}`;
     case 'tags':
       return tagsText(refusal, wanted, lostWith);
     case 'runtime':
-      return `no cell has runtime ${wanted.join(', ')}`;
+      return `no host has runtime ${wanted.join(', ')}`;
     case 'constraints':
-      return `no cell with ${wanted.join(' and ')}`;
+      return `no host with ${wanted.join(' and ')}`;
     case 'home':
       return `its volume is on ${cellId}, which ${said}`;
     case 'target':
-      return `moves to ${cellId}, which ${said}`;
+      return `moving to ${cellId}, which ${said}`;
     case 'own-cell':
-      return `its cell ${cellId} ${said}`;
+      return `its host ${cellId} ${said}`;
     case 'same-cell-as':
-      return `no cell with room runs ${wanted.join(', ')}`;
+      return `no host with free capacity is running ${wanted.join(', ')}`;
     case 'not-with':
-      return `every cell runs ${wanted.join(', ')}, which it avoids`;
+      return `every host runs ${wanted.join(', ')}, which it must avoid`;
     case 'repelled':
-      return 'every cell runs something that avoids it';
+      return 'every host runs a service that must avoid it';
     case 'max-per-cell':
-      return `every cell runs ${count} of it, the most allowed`;
+      return `every host is at the per-host limit of ${count}`;
     case 'host-ports':
-      return `host port ${wanted.join(', ')} is in use on every cell`;
+      return `host port ${wanted.join(', ')} is in use on every host`;
     case 'rights':
-      return `needs a cell that allows ${wanted.join(' and ')}`;
+      return `needs a host that allows ${wanted.join(' and ')}`;
     case 'devices':
-      return `needs a cell with ${wanted.join(' and ')}`;
+      return `needs a host with ${wanted.join(' and ')}`;
     case 'devices-in-use':
-      return `needs ${wanted.join(' and ')}; too few are free`;
+      return `needs ${wanted.join(' and ')}; not enough available`;
     case 'service-addresses':
-      return 'its egress rules need a cell with service addresses';
+      return 'egress rules need a host with service networking';
     case 'sidecars':
-      return 'its sidecars need a cell with a newer release';
+      return 'sidecars need a host with a newer release';
     case 'steps':
-      return 'its steps need a cell with busybox-static';
+      return 'steps need a host with busybox-static';
     case 'rootless':
-      return 'needs a cell whose agent is root';
+      return 'needs a host whose agent runs as root';
     case 'none':
-      return 'no cell can take it';
+      return 'no suitable host';
     default:
       // An older release wrote no cause, or a later one an unknown cause.
       return refusal.message;
@@ -108,8 +108,7 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
 
 function roomText({ cause, nearest }: Refusal, need: Need | undefined): string {
   const { lacking = [] } = cause ?? {};
-  if (lacking.length === 1 && lacking[0] === 'containers')
-    return 'every cell runs as many containers as it may';
+  if (lacking.length === 1 && lacking[0] === 'containers') return 'every host is at its container limit';
   const short = (['memoryMb', 'diskMb'] as const).filter(
     (name) => lacking.length === 0 || lacking.includes(resourceWords[name]),
   );
@@ -123,18 +122,19 @@ function roomText({ cause, nearest }: Refusal, need: Need | undefined): string {
   const needed = need?.[only] ?? 0;
   const free = formatMb(Math.max(0, needed - missing));
   // Rounded, the two may be the same.
-  if (free === formatMb(needed)) return `${needs}; ${nearest.cellId} lacks ${formatMb(missing)}`;
-  return `${needs}; most free is ${free}, on ${nearest.cellId}`;
+  if (free === formatMb(needed)) return `${needs}; ${nearest.cellId} is ${formatMb(missing)} short`;
+  return `${needs}; at most ${free} free, on ${nearest.cellId}`;
 }
 
 function tagsText({ cells, counts }: Refusal, wanted: readonly string[], lostWith: LostWith): string {
-  if (wanted.length === 0) return 'every cell wants a tag that it does not ask for';
+  if (wanted.length === 0) return 'every host requires a tag that it does not have';
   const tags = `tag${wanted.length === 1 ? '' : 's'} ${wanted.join(', ')}`;
   const lost = lostWith(wanted);
   const [first] = lost;
   // Otherwise a cell that is there may have the tags, but lacks something else.
   const isNowhere = counts['placement tags'] === cells;
-  if (first === undefined || !isNowhere) return `no cell${isNowhere ? '' : ' with room'} has ${tags}`;
-  if (lost.length === 1) return `only ${first} has ${tags}, and ${first} is lost`;
-  return `all ${lost.length} cells with ${tags} are lost`;
+  if (first === undefined || !isNowhere)
+    return `no host${isNowhere ? '' : ' with free capacity'} has ${tags}`;
+  if (lost.length === 1) return `only ${first} has ${tags}, and ${first} is down`;
+  return `all ${lost.length} hosts with ${tags} are down`;
 }

@@ -41,21 +41,21 @@ function registryText(said: string): string {
 const crashes: Readonly<Record<CrashCode, (cause: CrashCause, count: number) => string>> = {
   exited: exitedText,
   'out-of-memory': outOfMemoryText,
-  vanished: () => 'its container was removed by somebody else',
-  'start-timeout': (cause) => andSaid('its check never passed', wordsOf(cause)),
-  'check-failed': (cause) => andSaid('its check fails', wordsOf(cause)),
+  vanished: () => 'container was removed outside Skep',
+  'start-timeout': (cause) => andSaid('health check never passed', wordsOf(cause)),
+  'check-failed': (cause) => andSaid('health check failed', wordsOf(cause)),
   'step-failed': (cause) => wordsOf(cause) || 'a step failed',
   'no-result': ({ said = '' }) => andSaid('failed to fetch result', said),
-  'image-not-found': ({ line }) => line ?? 'there is no such image',
-  'image-login': ({ line }) => line ?? 'its image needs a login',
-  'image-platform': ({ line }) => line ?? 'its image is made for another CPU architecture',
-  'image-unreachable': (cause) => andSaid('its image cannot be pulled', registryText(wordsOf(cause))),
-  'image-name': () => 'no image can have this name',
+  'image-not-found': ({ line }) => line ?? 'image not found',
+  'image-login': ({ line }) => line ?? 'image requires registry credentials',
+  'image-platform': ({ line }) => line ?? 'image was built for another CPU architecture',
+  'image-unreachable': (cause) => andSaid('failed to pull image', registryText(wordsOf(cause))),
+  'image-name': () => 'invalid image name',
   'port-taken': ({ port }) => `${port === undefined ? 'a host port' : `host port ${port}`} is in use`,
-  command: (cause) => andSaid('its command is not in the image', wordsOf(cause)),
-  user: (cause) => andSaid('its user is not in the image', wordsOf(cause)),
-  'disk-full': () => 'the disk of its host is full',
-  refused: (cause) => wordsOf(cause) || 'the engine does not start it',
+  command: (cause) => andSaid('command not found in the image', wordsOf(cause)),
+  user: (cause) => andSaid('user not found in the image', wordsOf(cause)),
+  'disk-full': () => 'host disk is full',
+  refused: (cause) => wordsOf(cause) || 'the container engine refused to start it',
 };
 
 const often = (count: number): string => (count === 2 ? 'twice' : `${count} times`);
@@ -66,7 +66,7 @@ interface Crashed {
 }
 
 /** Why a record says that it crashed last. An older cell wrote only a sentence. */
-export const lastCrashText = ({ crashCause, crashReason = 'no reason is known' }: Crashed): string =>
+export const lastCrashText = ({ crashCause, crashReason = 'unknown reason' }: Crashed): string =>
   crashCause === undefined ? crashReason : crashText(crashCause);
 
 /** Nothing beside the reason of a task shows its image, so a reason about the image names it. */

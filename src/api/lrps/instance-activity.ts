@@ -92,10 +92,10 @@ export function activityText(told: InstanceActivity, now: Millis): string {
   const doing = byClockOf(now, told);
   const { trouble, engineAway, at } = doing;
   const parts = [`${doing.sidecar === undefined ? '' : `sidecar ${doing.sidecar}: `}${phaseText(doing)}`];
-  if (engineAway !== undefined) parts.push(`its container engine does not answer: ${engineAway}`);
+  if (engineAway !== undefined) parts.push(`the container engine is not responding: ${engineAway}`);
   if (trouble !== undefined) {
-    const again = trouble.againAt <= at ? 'the next try is now' : `next try ${atText(trouble.againAt)}`;
-    parts.push(`the last step failed ${times(trouble.times)}, last: ${trouble.reason}; ${again}`);
+    const again = trouble.againAt <= at ? 'retrying now' : `retrying ${atText(trouble.againAt)}`;
+    parts.push(`the last step failed ${times(trouble.times)} (${trouble.reason}); ${again}`);
   }
   return parts.join('; ');
 }
@@ -120,26 +120,26 @@ function phaseText(doing: InstanceActivity): string {
   const after = reason === undefined ? '' : `, after a crash: ${reason}`;
   switch (phase) {
     case 'waiting':
-      return `the cell has not begun yet${because}`;
+      return `the host has not started it yet${because}`;
     case 'looking':
-      return `the cell has been checking${span} whether its host has image ${image}${after}`;
+      return `the host has been checking for image ${image}${span}${after}`;
     case 'pulling':
-      return `the cell has been pulling image ${image}${span}${progress === undefined ? '' : ` (${progress})`}${after}`;
+      return `the host has been pulling image ${image}${span}${progress === undefined ? '' : ` (${progress})`}${after}`;
     case 'queued':
-      return `it has been waiting${span}, because the cell creates other containers first${after}`;
+      return `it has been queued behind other containers${span}${after}`;
     case 'creating':
-      return `the cell has been creating its container${span}${after}`;
+      return `the host has been creating its container${span}${after}`;
     case 'starting':
-      return `the cell has been starting its container${span}${after}`;
+      return `the host has been starting its container${span}${after}`;
     case 'checking':
-      return `its container has run${span} and ${checksText(doing)}${untilText(at, nextAt, 'that counts as a crash')}`;
+      return `its container has been running${span} and ${checksText(doing)}${untilText(at, nextAt, 'it will be treated as crashed')}`;
     case 'running':
-      return `its container runs${span}${(doing.checks ?? []).length === 0 ? '' : ` but ${checksText(doing)}`}`;
+      return `its container has been running${span}${(doing.checks ?? []).length === 0 ? '' : ` but ${checksText(doing)}`}`;
     case 'stopping':
-      return `the cell has been stopping its container${span}${because}${untilText(at, nextAt, 'it is killed')}`;
+      return `the host has been stopping its container${span}${because}${untilText(at, nextAt, 'it will be killed')}`;
     case 'crashed': {
       const ago = since === undefined ? '' : ` ${atText(since)}`;
-      const alone = 'the cell restarts it by itself, unless a server does so before';
+      const alone = 'unless a server restarts it first, the host will do so';
       return `it crashed${ago}${because}${untilText(at, nextAt, alone)}`;
     }
   }
@@ -150,7 +150,7 @@ function checksText({ checks = [] }: InstanceActivity): string {
   return checks
     .map(({ check, failures = 0, output }) => {
       const counted = failures === 0 ? '' : `, failed ${times(failures)}`;
-      return `has not passed ${check} yet${counted}${output === undefined ? '' : `, last: ${output}`}`;
+      return `has not passed ${check} yet${counted}${output === undefined ? '' : `, last output: ${output}`}`;
     })
     .join('; ');
 }

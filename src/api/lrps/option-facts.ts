@@ -21,10 +21,10 @@ export function optionFacts(work: Work): readonly Fact[] {
       'tmpfs',
       tmpfs.map(({ path, options }) => (options === undefined ? path : `${path}:${options}`)),
     ),
-    ['/dev/shm', shmMb === undefined ? undefined : `${shmMb} MiB`, "the engine's default"],
+    ['/dev/shm', shmMb === undefined ? undefined : `${shmMb} MiB`, 'engine default'],
     flag('init', work.init),
     flag('terminal', work.tty),
-    ['stop signal', work.stopSignal, "the image's own"],
+    ['stop signal', work.stopSignal, 'image default'],
     list(
       'ulimits',
       ulimits.map(({ name, soft, hard }) => `${name}=${soft}${soft === hard ? '' : `:${hard}`}`),
@@ -33,10 +33,10 @@ export function optionFacts(work: Work): readonly Fact[] {
       'sysctls',
       sysctls.map(({ name, value }) => `${name}=${value}`),
     ),
-    ['host name', work.hostname, "the container's id"],
+    ['host name', work.hostname, 'container ID'],
     ['domain name', work.domainname, 'none'],
     flag('templates', work.templates),
-    ['reserved memory', reserved === undefined ? undefined : `${reserved} MiB`, 'its limit'],
+    ['reserved memory', reserved === undefined ? undefined : `${reserved} MiB`, 'same as the limit'],
     list('more groups', work.groupAdd),
     list('security options', work.securityOpt),
     flag('processes of the host', work.pidMode === 'host'),
@@ -51,7 +51,7 @@ export function optionFacts(work: Work): readonly Fact[] {
         ].join(' '),
       'json-file',
     ],
-    ['network', work.networkMode, "its application's"],
+    ['network', work.networkMode, 'application network'],
     ['inner networks', work.innerNetworks && (work.innerNetworks.join(', ') || 'none'), 'all'],
     list(
       'shared networks',
@@ -64,7 +64,7 @@ export function optionFacts(work: Work): readonly Fact[] {
       extraHosts.map(({ name, address }) => `${name}=${address}`),
     ),
     ['name servers', work.dns?.join(', '), "Skep's"],
-    ['searched domains', work.dnsSearch && (work.dnsSearch.join(', ') || 'none'), "the host's"],
+    ['searched domains', work.dnsSearch && (work.dnsSearch.join(', ') || 'none'), 'host default'],
     list('resolver options', work.dnsOptions),
     ['GPUs', work.gpus?.toString(), 'none'],
     list('devices', work.devices),
@@ -94,7 +94,7 @@ export function healthcheckText({ test, retries, ...times }: Healthcheck): strin
   ] as const;
   return [
     test === undefined
-      ? "the image's own"
+      ? 'image default'
       : test[0] === 'CMD'
         ? JSON.stringify(test.slice(1))
         : test.slice(1).join(' '),
@@ -131,12 +131,12 @@ export function offerFacts({
     return name === gpu ? { key: 'GPUs', text } : { key: 'device', text: `${name}: ${text}` };
   });
   if (swarm !== undefined) {
-    const text = `this host is in a Swarm, whose containers take ${swarm.memoryMb} MiB of memory. Skep offers only the rest`;
+    const text = `this host is part of a Swarm whose containers use ${swarm.memoryMb} MiB of memory. Only the remainder is available to Skep`;
     facts.push({ key: 'Swarm', text });
   }
   const { allowPrivileged, allowCapabilities = [], allowSysctls = [], allowUlimits = [] } = allowed ?? {};
   const rights = allowPrivileged
-    ? ['privileged containers, and so all other rights']
+    ? ['privileged containers, which implies all other permissions']
     : [
         ...allowCapabilities.map((name) => `capability ${name}`),
         ...allowSysctls.map((name) => `sysctl ${name}`),

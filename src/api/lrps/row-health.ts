@@ -45,7 +45,7 @@ export function timedWhy(values: Readonly<Record<string, Scalar>>, now: Millis):
   if (state === 'lost' && typeof since === 'number' && text.startsWith(noAnswer))
     return `${noAnswer} for ${roughSpan(now - since)}${text.slice(noAnswer.length)}`;
   if (typeof retryAt !== 'number') return text;
-  return `${text}; ${retryAt <= now ? 'retries now' : `retry in ${roughSpan(retryAt - now)}`}`;
+  return `${text}; ${retryAt <= now ? 'retrying now' : `retry in ${roughSpan(retryAt - now)}`}`;
 }
 
 /** What the records of the row do not say. */
@@ -61,7 +61,7 @@ export interface RowFacts {
 }
 
 /** How the reason of a lost cell begins. */
-export const noAnswer = 'no answer';
+export const noAnswer = 'no response';
 
 const severities: Readonly<Record<InstanceProblem, Severity>> = {
   crashed: 'bad',
@@ -94,15 +94,15 @@ export function instanceHealth(
   facts: RowFacts,
 ): RowHealth {
   const { presence, cellId, retire, since } = lrp;
-  const then = 'it is kept until its replacement is ready';
+  const then = 'kept until its replacement is ready';
   if (lrp.state === 'COMPLETED') return completed;
   if (presence === 'SUSPECT' && desired?.completes === 'must')
-    return { health: 'bad', why: `${cellId} is lost; ${notRepeated}`, retryAt: null };
+    return { health: 'bad', why: `${cellId} is down; ${notRepeated}`, retryAt: null };
   if (presence === 'SUSPECT' && isBound(lrp)) return { health: 'bad', why: awayText(cellId), retryAt: null };
-  if (presence === 'SUSPECT') return { health: 'bad', why: `${cellId} is lost; ${then}`, retryAt: null };
-  if (presence === 'EVACUATING') return { health: 'warn', why: `leaves ${cellId}; ${then}`, retryAt: null };
+  if (presence === 'SUSPECT') return { health: 'bad', why: `${cellId} is down; ${then}`, retryAt: null };
+  if (presence === 'EVACUATING') return { health: 'warn', why: `leaving ${cellId}; ${then}`, retryAt: null };
   if (retire !== undefined && retire.overdueAt === undefined)
-    return { health: 'idle', why: `stops: ${retire.reason}`, retryAt: null };
+    return { health: 'idle', why: `stopping: ${retire.reason}`, retryAt: null };
   const problem = instanceProblemOf(records);
   if (problem === undefined || isPast(problem, since, facts.now)) {
     const row = full(facts.memoryOf(lrp), '');
@@ -111,24 +111,24 @@ export function instanceHealth(
   const old = (records.suspect ?? records.evacuating)?.cellId;
   const why =
     problem === 'moving' && lrp.state === 'CLAIMED' && old !== undefined
-      ? `replaces the one on ${old}${pullingText(lrp, desired, facts)}`
+      ? `replacing the one on ${old}${pullingText(lrp, desired, facts)}`
       : problemText(problem, records, desired, facts);
   const health = isOnItsWay(problem, since, facts.now) ? 'ok' : severities[problem];
   return { health, why, retryAt: retryOf(lrp) };
 }
 
 /** No cell has refused it. In a restart, it may only wait until the old instance has stopped. */
-export const waitsToStart = 'waits to start';
+export const waitsToStart = 'waiting to start';
 
-const notRepeated = 'not repeated without asking';
+const notRepeated = 'not retried automatically';
 
 /** Nothing else can be done, because it runs nowhere else. */
-const awayText = (cellId: CellId | undefined): string => `its cell ${cellId} is away`;
+const awayText = (cellId: CellId | undefined): string => `its host ${cellId} is down`;
 
 /** Nothing is wrong, but it may need nearly all memory that it may have. */
 const full = (percent: number | null | undefined, who: string): RowHealth =>
   isFull(percent)
-    ? { health: 'warn', why: `${who}uses ${Math.round(percent)}% of its memory limit`, retryAt: null }
+    ? { health: 'warn', why: `${who}at ${Math.round(percent)}% of its memory limit`, retryAt: null }
     : fine;
 
 /** Null unless it waits for its next start. */
@@ -155,11 +155,11 @@ function problemText(
 ): string {
   const old = suspect ?? evacuating;
   if (ordinary === undefined) {
-    if (problem !== 'lost') return `leaves ${old?.cellId}`;
-    if (desired?.completes === 'must') return `${old?.cellId} is lost; ${notRepeated}`;
+    if (problem !== 'lost') return `leaving ${old?.cellId}`;
+    if (desired?.completes === 'must') return `${old?.cellId} is down; ${notRepeated}`;
     return suspect !== undefined && isBound(suspect)
       ? awayText(suspect.cellId)
-      : `${old?.cellId} is lost; Skep waits for it`;
+      : `${old?.cellId} is down; waiting for it`;
   }
   const { cellId, crashCount, checkOutput = '', placementError } = ordinary;
   const pulling = pullingText(ordinary, desired, facts);
@@ -167,27 +167,27 @@ function problemText(
     case 'crashed': {
       if (ordinary.isFinal === true) return `${crashText(lastCrash(ordinary))}; ${notRepeated}`;
       const hasGivenUp = ordinary.state === 'CRASHED' && retryOf(ordinary) === null;
-      return `${crashText(lastCrash(ordinary), crashCount)}${hasGivenUp ? '; Skep gave up' : ''}`;
+      return `${crashText(lastCrash(ordinary), crashCount)}${hasGivenUp ? '; not restarting' : ''}`;
     }
     case 'unplaced':
       return placementError === undefined ? '' : refusalShort(placementError, desired, facts.lostWith);
     case 'lost':
-      return `${cellId} is lost`;
+      return `${cellId} is down`;
     case 'unready':
       return checkOutput === '' ? 'not ready' : `not ready: ${checkOutput}`;
     case 'stuck':
-      return `does not stop on ${cellId}`;
+      return `stuck stopping on ${cellId}`;
     case 'moving':
-      if (cellId === undefined) return `leaves ${old?.cellId}`;
-      return `${cellId === old?.cellId ? 'its replacement starts on' : 'moves to'} ${cellId}${pulling}`;
+      if (cellId === undefined) return `leaving ${old?.cellId}`;
+      return `${cellId === old?.cellId ? 'replacement starting on' : 'moving to'} ${cellId}${pulling}`;
     case 'starting':
-      if (cellId !== undefined) return pulling === '' ? `starts on ${cellId}` : `${cellId}${pulling}`;
+      if (cellId !== undefined) return pulling === '' ? `starting on ${cellId}` : `${cellId}${pulling}`;
       return placementError === undefined
         ? waitsToStart
         : refusalShort(placementError, desired, facts.lostWith);
     case 'recovered': {
       const memory = facts.memoryOf(ordinary);
-      const now = isFull(memory) ? `at ${Math.round(memory)}% again` : 'runs again';
+      const now = isFull(memory) ? `at ${Math.round(memory)}% again` : 'running again';
       return `${crashText(lastCrash(ordinary), crashCount)}; ${now}`;
     }
   }
@@ -236,8 +236,8 @@ export function lrpHealth(lrp: LrpSituation, facts: RowFacts): RowHealth {
 }
 
 function restText({ desired, records }: LrpSituation): string {
-  if (desired.removedAt !== undefined) return 'is being removed';
-  if (desired.everyCell === true) return 'no cell fits';
+  if (desired.removedAt !== undefined) return 'being removed';
+  if (desired.everyCell === true) return 'no eligible host';
   if (isAsleep(desired)) return asleepWords;
   return records === 0 ? 'stopped' : 'stopping';
 }
@@ -260,6 +260,6 @@ export function taskHealth(task: Task, facts: RowFacts): RowHealth {
   if (placementError !== undefined && !isTurn(placementError))
     return { health: 'warn', why: refusalShort(placementError, task, facts.lostWith), retryAt: null };
   if (rejectionCount > 0) return { health: 'warn', why: crashText(lastCrash(task)), retryAt: null };
-  const why = cellId === undefined ? 'waits for a place' : `starts on ${cellId}`;
+  const why = cellId === undefined ? 'waiting to be scheduled' : `starting on ${cellId}`;
   return { health: isOnItsWay('starting', createdAt, facts.now) ? 'ok' : 'warn', why, retryAt: null };
 }

@@ -21,14 +21,14 @@ export function requireSidecar(owner: string, { sidecars = [] }: Work, name: str
   if (names.includes(name)) return;
   throw new SkepError('ResourceNotFound', `${owner} has no sidecar ${JSON.stringify(name)}`, {
     field: 'sidecar',
-    hint: names.length === 0 ? 'it has only its main container' : `its sidecars: ${names.join(', ')}`,
+    hint: names.length === 0 ? 'it only has a main container' : `available sidecars: ${names.join(', ')}`,
   });
 }
 
 /** @param name as the user typed it */
-export const likeSidecar = (name: string, owner = 'its LRP'): SkepError =>
-  new SkepError('InvalidRequest', `${name} is a sidecar, and a task would not have the network of ${owner}`, {
-    hint: `run it inside that container: skep exec ${name}, or a schedule with --in ${name}`,
+export const likeSidecar = (name: string, owner = 'its service'): SkepError =>
+  new SkepError('InvalidRequest', `${name} is a sidecar, and a task cannot share the network of ${owner}`, {
+    hint: `run the command inside that container with skep exec ${name}, or schedule it with --in ${name}`,
   });
 
 /** '' while all sidecars of the instance run, except those that must end. */

@@ -9,10 +9,10 @@ export const cellsText = (cells: readonly Pick<SinkCell, 'cellId'>[]): string =>
   )}`;
 
 export const linesText = (applications: readonly string[]): string =>
-  applications.length === 0 ? 'all lines' : `lines of ${applications.join(', ')}`;
+  applications.length === 0 ? 'all logs' : `logs from ${applications.join(', ')}`;
 
 export const olderText = (cells: readonly Pick<SinkCell, 'cellId'>[]): string =>
-  `${cellsText(cells)} ${cells.length === 1 ? 'runs an older release, and sends' : 'run an older release, and send'} no lines`;
+  `${cellsText(cells)} ${cells.length === 1 ? 'is running' : 'are running'} an older release that cannot send logs`;
 
 /** What will never arrive from these cells. `at`: when it happened last. */
 export function lossesOf(cells: readonly SinkCell[]): { readonly text: string; readonly at: number }[] {
@@ -23,8 +23,8 @@ export function lossesOf(cells: readonly SinkCell[]): { readonly text: string; r
     const count = hit.reduce((sum, cell) => sum + (cell[field]?.count ?? 0), 0);
     const text =
       field === 'refused'
-        ? `Loki has refused ${plural(count, 'line')} of ${cellsText(hit)}: ${last.refused?.reason}`
-        : `${cellsText(hit)} deleted old lines of ${plural(count, 'container')} before they were sent`;
+        ? `Loki rejected ${plural(count, 'line')} from ${cellsText(hit)}: ${last.refused?.reason}`
+        : `${cellsText(hit)} deleted old logs from ${plural(count, 'container')} before they could be sent`;
     return { text, at: last[field]?.at ?? 0 };
   });
 }

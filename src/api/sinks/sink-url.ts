@@ -35,29 +35,30 @@ export function parseSinkUrl(text: string, { tenant, ca }: Options = {}): SinkAd
   const [, name = ''] = /^([a-z+-]+):\/\//.exec(text.slice(0, 20).toLowerCase()) ?? [];
   if (name.includes('udp')) {
     throw refusal(
-      'Skep sends no syslog over UDP, which loses lines unnoticed',
+      'syslog over UDP is not supported, because it can silently drop logs',
       'use TCP: syslog://HOST:PORT',
     );
   }
   const scheme = Object.hasOwn(schemes, name) ? schemes[name] : undefined;
   if (scheme === undefined) {
     throw refusal(
-      'the URL must begin with syslog:// or syslog-tls://, or for Loki with https:// or http://',
-      'for examples, type: skep sink add --help',
+      'the URL must start with syslog:// or syslog-tls://, or with https:// or http:// for Loki',
+      'for examples, run: skep sink add --help',
     );
   }
   const url = readUrl(text);
   const login = loginOf(url);
   const hasMore = url.pathname.length > 1 || url.search !== '';
-  if (url.port === '0') throw refusal('the port must not be 0', 'give the port on which the target listens');
+  if (url.port === '0')
+    throw refusal('the port must not be 0', 'specify the port that the log server listens on');
   if (ca !== undefined && !scheme.isTls) {
-    throw refusal('a CA needs TLS', 'use syslog-tls:// or https://, or leave out --ca', 'ca');
+    throw refusal('a CA can only be used with TLS', 'use syslog-tls:// or https://, or remove --ca', 'ca');
   }
   if (scheme.kind === 'syslog' && (login !== undefined || hasMore)) {
-    throw refusal('the URL of a syslog server has no login and no path', `write it as ${name}://HOST:PORT`);
+    throw refusal('a syslog URL cannot include credentials or a path', `use the format ${name}://HOST:PORT`);
   }
   if (scheme.kind === 'syslog' && tenant !== undefined) {
-    throw refusal('only Loki has tenants', 'leave out --tenant', 'tenant');
+    throw refusal('tenants are only supported for Loki', 'remove --tenant', 'tenant');
   }
   const base = url.pathname.replace(/\/$/, '');
   return {

@@ -14,7 +14,7 @@ export function refusePastLimit(kind: keyof typeof clusterLimits, stored: number
   if (added === 0 || stored + added <= max) return;
   throw new SkepError(
     'InvalidRequest',
-    `the cluster has ${stored} ${kind}s, and ${added} more would pass the limit of ${max}`,
-    { hint: `find those that you no longer need with \`${list}\`, and remove them: ${remove}` },
+    `the cluster has ${stored} ${kind}s, and adding ${added} would exceed the limit of ${max}`,
+    { hint: `list them with \`${list}\`, and remove any you no longer need: ${remove}` },
   );
 }

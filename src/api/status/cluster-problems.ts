@@ -46,21 +46,21 @@ export function serverProblems(facts: ServerFacts): FoundProblem[] {
   const { server, stale, hasLeader, untold = '' } = facts;
   const problems: FoundProblem[] = [];
   if (stale !== '') {
-    const text = `this server's copy of the state may be old: ${stale}`;
-    const hint = 'ask another server: --server HOST:7400';
+    const text = `this server's copy of the cluster state may be stale: ${stale}`;
+    const hint = 'try another server: --server HOST:7400';
     problems.push(
-      problem('state.stale', { subject: server, short: `server ${server} is not up to date`, text, hint }, [
+      problem('state.stale', { subject: server, short: `server ${server} is out of sync`, text, hint }, [
         text,
       ]),
     );
   }
   if (!hasLeader) {
-    const text = 'no server leads: nothing is placed or replaced until a majority of the servers runs';
+    const text = 'no leader: nothing can be scheduled or replaced until the servers have quorum';
     const hint = 'on each server that is down: systemctl start skep';
-    problems.push(problem('leader.none', { short: 'no server leads', text, hint }, [text]));
+    problems.push(problem('leader.none', { short: 'no leader', text, hint }, [text]));
   }
   if (untold !== '') {
-    const short = 'it is not known which servers answer';
+    const short = 'server health is unknown';
     const text = `${short}: ${untold}`;
     problems.push(problem('servers.unknown', { short, text, ...lookAt('server', 'ls') }, [text]));
   }
@@ -76,27 +76,27 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
   const { voters, lost, spare } = votesOf(servers);
   const left =
     spare < 0
-      ? 'the majority is lost'
+      ? 'quorum is lost'
       : spare === 0
-        ? 'if one more is lost, nothing can be changed'
-        : `${spare} more may be lost`;
+        ? 'one more failure would break quorum'
+        : `the cluster can lose ${spare} more`;
   const silent = sharingLine(
     'server.silent',
     lost,
     ({ server, isBehind }) => ({
       subject: server,
       since: silentSince?.[server],
-      short: `server ${server} ${isBehind === true ? 'is cut off' : 'does not answer'}`,
+      short: `server ${server} ${isBehind === true ? 'is isolated' : 'is not responding'}`,
     }),
     (some, first) => {
       const command = ['server', 'rm', first.server];
-      const remove = wayText({ text: `If ${first.server} is gone for good`, command });
+      const remove = wayText({ text: `If ${first.server} is permanently gone`, command });
       const ways = [
         { text: wayBack(some) },
         {
-          text: 'remove it from the servers, if it is gone for good',
+          text: 'remove the server if it is permanently gone',
           command,
-          loses: 'its place among the servers',
+          loses: 'its etcd membership',
         },
       ];
       const text = `${lostVoters(some)} (${lost.length} of ${voters} servers): ${left}`;
@@ -106,20 +106,18 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
   if (spare >= 0 || voters === 0) return silent;
   // The leader's own vote is late, so nobody can say which of the servers are at fault.
   if (followed !== undefined) {
-    const text = `most servers follow ${followed}, but it answers them late or not at all, so changes are slow or fail`;
-    const hint = `look at the load and the network of ${followed}`;
-    return [
-      problem('leader.slow', { short: `the leader ${followed} is slow`, text, hint, tail: `: ${hint}` }),
-    ];
+    const text = `the leader ${followed} is responding slowly or not at all, so changes may be slow or fail`;
+    const hint = `check the load and network on ${followed}`;
+    return [problem('leader.slow', { short: `leader ${followed} is slow`, text, hint, tail: `: ${hint}` })];
   }
-  const recover = voters === 1 ? '' : '. If a majority is gone for good: skep server recover';
+  const recover = voters === 1 ? '' : '. If most servers are permanently gone: skep server recover';
   const sentence: Sentence = {
-    text: `no quorum: ${lostVoters(lost)} (${lost.length} of ${voters} servers), so nothing can be changed`,
-    hint: voters === 1 ? 'see why on that host: journalctl -u skep -n 50' : wayBack(lost) + recover,
+    text: `no quorum: ${lostVoters(lost)} (${lost.length} of ${voters} servers), so changes are blocked`,
+    hint: voters === 1 ? 'check the logs on that host: journalctl -u skep -n 50' : wayBack(lost) + recover,
     ...(voters > 1 && { tail: recover }),
   };
   return [
-    problem('quorum.lost', { short: 'no quorum: nothing can be changed', ...sentence }),
+    problem('quorum.lost', { short: 'no quorum: changes are blocked', ...sentence }),
     // No server can be removed without a majority.
     ...silent.map((one) => ({
       ...one,
@@ -132,17 +130,17 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
 
 const wayBack = (lost: readonly ServerState[]): string =>
   lost.every(({ isBehind }) => isBehind === true)
-    ? 'look at the network between the servers: each must reach the etcd peer port of the others, 7402 unless set otherwise'
-    : 'on each silent server: systemctl start skep';
+    ? 'check the network: every server must be able to reach the others on the etcd peer port (7402 by default)'
+    : 'on each unresponsive server: systemctl start skep';
 
 function lostVoters(lost: readonly ServerState[]): string {
   const behind = lost.filter(({ isBehind }) => isBehind === true).map(({ server }) => server);
   const silent = lost.filter(({ isBehind }) => isBehind !== true).map(({ server }) => server);
   const parts = [
-    silent.length === 0 ? '' : `etcd does not answer on ${someNames(silent)}`,
+    silent.length === 0 ? '' : `etcd is not responding on ${someNames(silent)}`,
     behind.length === 0
       ? ''
-      : `${someNames(behind)} ${behind.length === 1 ? 'is' : 'are'} cut off from the others`,
+      : `${someNames(behind)} ${behind.length === 1 ? 'is' : 'are'} isolated from the other servers`,
   ];
   return parts.filter((part) => part !== '').join(', and ');
 }
@@ -167,11 +165,11 @@ function agentProblems(servers: readonly ServerState[]): FoundProblem[] {
   return sharingLine(
     'server.agent',
     servers.filter(({ health, agentProblem }) => health !== 'unknown' && agentProblem !== undefined),
-    ({ server }) => ({ subject: server, short: `the agent of ${server} does not answer` }),
+    ({ server }) => ({ subject: server, short: `the agent on ${server} is not responding` }),
     (some) => {
       const named = someNames(some.map(({ server, agentProblem }) => `${server} (${agentProblem})`));
-      const text = `the agent of ${named} does not answer, but ${some.length === 1 ? 'its' : 'their'} etcd still votes`;
-      const hint = 'systemctl start skep on that host';
+      const text = `the agent on ${named} is not responding, but ${some.length === 1 ? 'its' : 'their'} etcd still counts toward quorum`;
+      const hint = 'on that host: systemctl start skep';
       return { text, hint, tail: `: ${hint}` };
     },
   );
@@ -185,17 +183,17 @@ export interface CellEngine {
 /** @param cells all that are present */
 export function engineProblems(cells: readonly CellEngine[]): FoundProblem[] {
   if (cells.length === 0) {
-    const [text, hint] = ['no cell is present: nothing can run', 'on each host: systemctl start skep'];
-    return [problem('cells.none', { short: 'no cell is present', text, hint }, [text])];
+    const [text, hint] = ['no hosts are connected, so nothing can run', 'on each host: systemctl start skep'];
+    return [problem('cells.none', { short: 'no hosts are connected', text, hint }, [text])];
   }
   return sharingLine(
     'engine.down',
     cells.filter(({ engine }) => !engine.ok),
     ({ cellId }) => ({ subject: cellId, short: `${cellId} engine down` }),
     (some) => {
-      const named = some.map(({ cellId, engine }) => `${cellId} (${engine.reason ?? 'no reason known'})`);
+      const named = some.map(({ cellId, engine }) => `${cellId} (${engine.reason ?? 'unknown reason'})`);
       return {
-        text: `the container engine does not answer on ${someNames(named)}: nothing new is placed there`,
+        text: `the container engine is not responding on ${someNames(named)}: nothing new will be scheduled there`,
         hint: 'on that host: systemctl restart docker   # stops its containers, unless live-restore is on',
         tail: '',
       };
@@ -210,8 +208,8 @@ export function recordProblems(keys: readonly string[]): FoundProblem[] {
     keys,
     (key) => ({ subject: key, short: '1 record cannot be read' }),
     (some) => ({
-      text: `${plural(some.length, 'record')} cannot be read, so Skep does not touch what is described there: ${someNames(some)}`,
-      hint: 'skep debug state FILE   # and report it',
+      text: `${plural(some.length, 'record')} cannot be read, so Skep is leaving the affected resources untouched: ${someNames(some)}`,
+      hint: 'skep debug state FILE   # then file a bug report',
       tail: '',
     }),
   );

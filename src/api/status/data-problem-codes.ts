@@ -2,59 +2,69 @@
 
 const volume = { subject: 'volume', list: 'volumes', coveredBy: ['volume.takeover'] } as const;
 const volumeError = { ...volume, error: 'volumes have problems' } as const;
-const volumeWarning = { ...volume, warning: 'volumes need a look' } as const;
+const volumeWarning = { ...volume, warning: 'volumes need attention' } as const;
 
 export const volumeKinds = {
   'volume.home': {
     ...volumeError,
     ...volumeWarning,
     means:
-      'its home is away, has lost the data, or has a full or unreadable disk. A warning if nothing uses it',
+      'its home host is down, has lost the data, or has a full or unreadable disk. Only a warning if the volume is unused',
   },
-  'volume.conflict': { ...volumeError, means: 'a cell has other data of it, so nothing starts on it' },
+  'volume.conflict': {
+    ...volumeError,
+    means: 'a host has conflicting data for the volume, so nothing that mounts it can start',
+  },
   'volume.newer': {
     ...volumeError,
-    means: 'a later image has written to it than the restored store knows, so the earlier one does not start',
+    means:
+      'it was written by a newer image than the one in the restored cluster state, so the older image is not started',
   },
   'volume.backup': { ...volumeError, means: 'its last backup failed' },
   'volume.drill': {
     ...volumeError,
-    means: 'the last drill of its backups failed. It ends with the next that passes',
+    means: 'its last restore drill failed. Clears when a drill passes',
   },
   'volume.times': {
     ...volumeWarning,
     subject: 'volume:job',
-    means: 'as `schedule.times`, for its backups or drills',
+    means: 'same as `schedule.times`, but for backups or restore drills',
   },
   'volume.backup-late': {
     ...volumeWarning,
-    means: 'its backup is an hour late, or six hours if it has begun',
+    means: 'its backup is an hour overdue, or six hours if already running',
   },
-  'volume.backup-target': { ...volumeWarning, means: 'its backups lie on its own host, or out of its reach' },
-  'volume.standby': { ...volumeWarning, means: 'its standby copy is late, missing or out of reach' },
-  'volume.incomplete': { ...volumeWarning, means: 'its backups and copies lack a `VOLUME` of the image' },
-  'volume.changed': { ...volumeWarning, means: 'an update was rolled back, and the data was not' },
+  'volume.backup-target': { ...volumeWarning, means: 'its backups are on the same host, or unreachable' },
+  'volume.standby': { ...volumeWarning, means: 'its standby copy is out of date, missing or unreachable' },
+  'volume.incomplete': {
+    ...volumeWarning,
+    means: "one of the image's `VOLUME` paths is missing from its backups and copies",
+  },
+  'volume.changed': { ...volumeWarning, means: 'an update was rolled back, but the data was not' },
   'volume.unknown': {
     ...volumeWarning,
     subject: 'volume:host:copy',
-    means: 'a cell has data that the records do not name',
+    means: 'a host has volume data that is not recorded in the cluster state',
   },
 } as const;
 
 export const backupKinds = {
   'backup.foreign': {
     error: '',
-    means: 'another cluster owns the target of `skep backup to`, so this one makes no backups',
+    means: 'the `skep backup to` target belongs to another cluster, so this cluster is not being backed up',
   },
-  'backup.failed': { error: '', means: 'the last backup of the cluster failed' },
-  'backup.damaged': { error: '', means: 'the weekly check has found that a restore would miss something' },
+  'backup.failed': { error: '', means: 'the last cluster backup failed' },
+  'backup.damaged': {
+    error: '',
+    means: 'the weekly integrity check found that a restore would be incomplete',
+  },
   'backup.incomplete': {
     warning: '',
-    means: 'the newest backup of the cluster lacks a volume or an image, or has only an earlier state of it',
+    means: 'a volume or image is missing or out of date in the latest cluster backup',
   },
   'backup.late': {
     warning: '',
-    means: 'the backup of the cluster is an hour late, or six hours if it has begun',
+    means: 'the cluster backup is an hour overdue, or six hours if already running',
   },
-  'backup.local': { warning: '', means: 'the backups of the cluster lie on one of its own hosts' },
+  'backup.local': { warning: '', means: "cluster backups are stored on one of the cluster's own hosts" },
 } as const;

@@ -59,7 +59,8 @@ export function edgeLacks({ hosts, problem }: EdgeView, change: EdgeChange): Lac
     if (state === 'behind' || state === 'failed') return lack(why, state === 'behind');
     if (state === 'unable') return routes.length > 0 ? lack(why) : [];
     if (state === 'away') {
-      if (revokes) return lack('its agent is away, and its HAProxy may still serve what it had');
+      if (revokes)
+        return lack('its agent is down, and HAProxy may still be serving the previous configuration');
       return routes.length > 0 && hosts.every((one) => one.state === 'away') ? lack(why) : [];
     }
     return gaps.flatMap((gap) => {

@@ -64,16 +64,17 @@ export function scoreSentences({
 }: PlacementScores): readonly string[] {
   return [
     summary,
-    ...(rules.length > 0 ? [`It asks for: ${rules.join(', ')}`] : []),
-    `${candidates} of ${cells} ${cells === 1 ? 'cell' : 'cells'} could take it: ${orderText(ranking)}:`,
+    ...(rules.length > 0 ? [`Requirements: ${rules.join(', ')}`] : []),
+    `${candidates} of ${cells} ${cells === 1 ? 'host' : 'hosts'} eligible, ranked by ${orderText(ranking)}:`,
   ];
 }
 
 /** What decides between the cells, in the order of the columns. */
 function orderText(ranking: PlacementScores['ranking']): string {
-  if (ranking.some(({ label }) => label !== undefined)) return 'fewest in label, in zone, lower score';
-  if (ranking.some(({ inZone }) => inZone > 0)) return 'fewest in zone first, then lower score';
-  return 'the lower score wins';
+  if (ranking.some(({ label }) => label !== undefined))
+    return 'fewest per label, then per zone, then lowest score';
+  if (ranking.some(({ inZone }) => inZone > 0)) return 'fewest per zone, then lowest score';
+  return 'lowest score';
 }
 
 const points = (value: number): string => value.toFixed(3);

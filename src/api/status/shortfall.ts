@@ -59,7 +59,7 @@ export const shortfallColumns = (now: Millis): readonly ShortfallColumn[] => [
     title: '',
     isBlank: true,
     cell({ also, lostAt }) {
-      const lost = lostAt === undefined ? '' : `lost ${roughSpan(now - lostAt)} ago`;
+      const lost = lostAt === undefined ? '' : `down for ${roughSpan(now - lostAt)}`;
       return [lost, also].filter((text) => text !== '').join('; ');
     },
   },
@@ -75,22 +75,19 @@ export function helpLines({
   return helps.flatMap(({ code, cellId = '', memoryMb = 0, text = '' }): (readonly [string, string])[] => {
     switch (code) {
       case 'back':
-        return [[`${cellId} comes back`, `${name} runs there again`]];
+        return [[`bring ${cellId} back`, `${name} runs there again`]];
       case 'command':
         return [[text, `${name} starts on ${cellId}`]];
       case 'ask': {
         const again = isTask ? 'skep task run' : `skep update ${guid}`;
         return [
-          [
-            `it asks for ${formatMb(memoryMb)}`,
-            `it starts on ${cellId}: ${again} -m ${Math.floor(memoryMb)}`,
-          ],
+          [`request ${formatMb(memoryMb)}`, `it starts on ${cellId}: ${again} -m ${Math.floor(memoryMb)}`],
         ];
       }
       case 'change':
         return [[text, `${name} can start there`]];
       case 'join':
-        return [['a larger cell joins', `${formatMb(memoryMb)} free are enough`]];
+        return [['add a larger host', `it needs ${formatMb(memoryMb)} free`]];
       default:
         return [];
     }

@@ -19,7 +19,7 @@ import type { Survives } from './plan-shapes.ts';
 export function quorumLine({ change, next }: QuorumView, now: number): string | undefined {
   if (change !== undefined) {
     const { kind, server, by, reason, at } = change;
-    const what = kind === 'add' ? `${server} is being made a server` : `${server} is being removed`;
+    const what = kind === 'add' ? `${server} is being promoted to server` : `${server} is being removed`;
     return `${what} (${reason}; ${by}, for ${spanOf(now - at)})${next === undefined ? '' : `: ${next.text}`}`;
   }
   if (next === undefined) return undefined;
@@ -87,91 +87,94 @@ const mountOf = (path: string): string => `$(findmnt -nT ${path} -o TARGET)`;
 
 const says: Readonly<Record<HostProblemCode, Say>> = {
   'disk.full': ({ path, figure }) => ({
-    what: figure === 0 ? `the disk of ${path} is full` : `only ${figure} MiB are free on the disk of ${path}`,
-    remedy: `see what fills it: du -xh --max-depth=3 ${mountOf(path)} | sort -h | tail`,
+    what:
+      figure === 0
+        ? `the disk containing ${path} is full`
+        : `only ${figure} MiB free on the disk containing ${path}`,
+    remedy: `find what is using the space: du -xh --max-depth=3 ${mountOf(path)} | sort -h | tail`,
   }),
   'disk.files': ({ path }) => ({
-    what: `the disk of ${path} has no room for another file`,
-    remedy: `see where so many are: du -x --inodes --max-depth=3 ${mountOf(path)} | sort -n | tail`,
+    what: `the disk containing ${path} is out of inodes`,
+    remedy: `find the directories with the most files: du -x --inodes --max-depth=3 ${mountOf(path)} | sort -n | tail`,
   }),
   'disk.readonly': ({ path }) => ({
-    what: `the disk of ${path} is read-only`,
-    remedy: `see why (dmesg | tail), then: mount -o remount,rw ${mountOf(path)}`,
+    what: `the disk containing ${path} is read-only`,
+    remedy: `find the cause (dmesg | tail), then run: mount -o remount,rw ${mountOf(path)}`,
   }),
   'disk.failing': ({ path, reason }) => ({
-    what: `the disk of ${path} fails: ${reason}`,
-    remedy: 'see what the kernel says: dmesg | tail',
+    what: `the disk containing ${path} is failing: ${reason}`,
+    remedy: 'check the kernel log: dmesg | tail',
   }),
   'disk.slow': ({ path, figure }) => ({
-    what: `the disk of ${path} takes ${figure} s for a small write`,
-    remedy: 'see what keeps it busy: iostat -x 5',
+    what: `a small write takes ${figure} s on the disk containing ${path}`,
+    remedy: 'check disk activity: iostat -x 5',
   }),
   'log.lost': ({ path, reason }) => ({
     what: `the agent cannot write its log to ${path}: ${reason}`,
-    remedy: 'see whether its disk is full and its reader runs',
+    remedy: 'check that the disk has free space and that the log collector is running',
   }),
   'logs.unsaved': ({ path, reason }) => ({
-    what: `the cell cannot store the logs of containers in ${path}: ${reason}`,
-    remedy: `lines wait in the container engine until that deletes them. See whether the disk is full: df -h ${path}`,
+    what: `cannot store container logs in ${path}: ${reason}`,
+    remedy: `logs remain in the container engine until it rotates them. Check for a full disk: df -h ${path}`,
   }),
   'backup.after': ({ reason }) => ({
-    what: `the agent died in a backup, and its --after command then failed. So ${reason} may still hold what --before has locked`,
+    what: `the agent crashed during a backup and the --after command then failed, so ${reason} may still hold locks taken by --before`,
     remedy: `skep restart ${reason}`,
   }),
   'files.open': ({ figure }) => ({
-    what: `the agent has nearly all of the ${figure} files open that it may`,
-    remedy: 'set LimitNOFILE=1048576: systemctl edit skep, then: systemctl restart skep',
+    what: `the agent is close to its limit of ${figure} open files`,
+    remedy: 'set LimitNOFILE=1048576 with systemctl edit skep, then run: systemctl restart skep',
   }),
   'memory.low': ({ figure }) => ({
-    what: `only ${figure} MiB of memory are available`,
-    remedy: 'see who uses it: skep top',
+    what: `only ${figure} MiB of memory is available`,
+    remedy: 'check memory usage: skep top',
   }),
   'network.off': ({ reason }) => ({
-    what: `services have no names and addresses here: ${reason}`,
+    what: `service networking is unavailable on this host: ${reason}`,
     remedy: 'run on the host: skep doctor',
   }),
   'network.names': ({ reason }) => ({
-    what: `a name server for services does not work: ${reason}`,
-    remedy: "install dnsmasq (apt-get install dnsmasq-base), or see what it says: journalctl -u 'skep-dns@*'",
+    what: `a DNS server for service names is not working: ${reason}`,
+    remedy: "install dnsmasq (apt-get install dnsmasq-base), or check its logs: journalctl -u 'skep-dns@*'",
   }),
   'network.route-port': ({ reason, figure }) => ({
-    what: `routes do not answer at port ${figure} here, because it belongs to ${reason || 'another program'}`,
+    what: `cannot serve routes on port ${figure}, because it is in use by ${reason || 'another process'}`,
     remedy:
       reason === outgoingConnection
-        ? 'give the route a port below 20000, or add this one to the sysctl net.ipv4.ip_local_reserved_ports and end that connection'
-        : 'stop that program, or choose other edge hosts: skep route edge HOST…',
+        ? 'use a route port below 20000, or add this port to the net.ipv4.ip_local_reserved_ports sysctl and close that connection'
+        : 'stop that process, or choose different edge hosts: skep route edge HOST…',
   }),
   'network.proxy': ({ reason }) => ({
-    what: `not all routes work here: ${reason}`,
-    remedy: 'see more on that host: journalctl -u skep -u skep-proxy',
+    what: `some routes are not working on this host: ${reason}`,
+    remedy: 'check the logs on that host: journalctl -u skep -u skep-proxy',
   }),
   'network.restart': ({ reason }) => ({
-    what: `${reason} started before this host had service addresses, so it finds no service by name and may not be reached`,
+    what: `${reason} started before service networking was enabled on this host, so it cannot resolve service names and may be unreachable`,
     remedy: `skep restart ${reason}`,
   }),
   'network.docker': () => ({
-    what: 'somebody has removed the firewall rules of Docker, so this cell gets no new containers',
+    what: "Docker's firewall rules were removed, so no new containers are scheduled on this host",
     remedy: 'on that host: systemctl restart docker   # stops its containers, unless live-restore is on',
   }),
   'network.address': ({ reason }) => ({
-    what: `its settings name the address ${reason}, which this host does not have`,
+    what: `the configured address ${reason} is not assigned to this host`,
     remedy:
-      'bring that address back, or correct "address" in /etc/skep/agent.yaml and type: systemctl restart skep',
+      'restore that address, or update "address" in /etc/skep/agent.yaml and run: systemctl restart skep',
   }),
   'network.firewall-rules': ({ reason }) => ({
-    what: `its firewall may keep out new hosts and the clients of new routes: ${reason}`,
-    remedy: 'see on that host whether the firewall works: ufw status, or firewall-cmd --state',
+    what: `its firewall may block new hosts and traffic to new routes: ${reason}`,
+    remedy: 'check the firewall on that host: ufw status, or firewall-cmd --state',
   }),
   'network.old-address': ({ reason }) => ({
-    what: `the ports of ${reason} do not answer, because they are bound to an earlier address of this host`,
+    what: `the ports of ${reason} are unreachable, because they are bound to this host's previous address`,
     remedy: `skep restart ${reason}`,
   }),
   'network.port': ({ reason, figure }) => ({
-    what: `the published port ${figure} does not answer here, because ${reason ? `it belongs to ${reason}` : 'Skep cannot listen on it'}`,
+    what: `published port ${figure} is unavailable on this host, because ${reason ? `it is in use by ${reason}` : 'Skep cannot listen on it'}`,
     remedy:
       reason === ''
-        ? "see why: journalctl -u skep -u 'skep-port-*' -n 50"
-        : 'stop that program, or publish another port',
+        ? "check the logs: journalctl -u skep -u 'skep-port-*' -n 50"
+        : 'stop that process, or publish a different port',
   }),
 };
 
@@ -179,14 +182,14 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
 export function hostProblemText({ code, path = '', reason = '', figure = 0 }: HostProblem): ReturnType<Say> {
   const say = Object.hasOwn(says, code) ? says[code as HostProblemCode] : undefined;
   if (say !== undefined) return say({ path, reason, figure });
-  return { what: [code, path, reason].filter(Boolean).join(' '), remedy: 'see what its agent logs' };
+  return { what: [code, path, reason].filter(Boolean).join(' '), remedy: "check the agent's logs" };
 }
 
 /** The same for a host that has a loopback address, as after `install.sh --demo`. */
 export const loopbackText = (host: string, address: string): ReturnType<Say> => ({
-  what: `${host} has the address ${address}, so names of services, published ports and routes do not work`,
+  what: `${host} advertises the address ${address}, so service names, published ports and routes do not work`,
   remedy:
-    'give it an IPv4 address of its network, there: /opt/skep/current/install.sh --advertise-addr ADDRESS',
+    'advertise its IPv4 network address instead. On that host, run: /opt/skep/current/install.sh --advertise-addr ADDRESS',
 });
 
 export interface UnhealthyHost {

@@ -56,8 +56,8 @@ export function explainInstance(
     const summary = `has been stopping on ${lrp.cellId} ${sinceText(since)}: ${reason}${toldText(state, lrp, now)}`;
     if (overdueAt === undefined) return { summary };
     return {
-      summary: `${summary}; the cell did not stop it in time`,
-      hint: `look at the container engine and the agent on ${lrp.cellId}`,
+      summary: `${summary}; the host did not stop it in time`,
+      hint: `check the container engine and the agent on ${lrp.cellId}`,
     };
   }
   if (lrp.presence === 'EVACUATING') return explainEvacuating(state, lrp, replacement, now);
@@ -86,15 +86,15 @@ function explainSuspect(
 ): Explanation {
   if (state.desired?.get(lrp.guid)?.value.everyCell === true) {
     return {
-      summary: `waits for its cell ${lrp.cellId}, which has been away ${sinceText(lrp.updatedAt)}`,
-      hint: `it runs on no other cell. If the cell is gone for good: skep host forget ${lrp.cellId}`,
+      summary: `is waiting for its host ${lrp.cellId}, which has been down ${sinceText(lrp.updatedAt)}`,
+      hint: `it cannot run on any other host. If the host is permanently gone: skep host forget ${lrp.cellId}`,
     };
   }
-  const lost = `is suspect: its cell ${lrp.cellId} has been lost ${sinceText(lrp.updatedAt)}`;
+  const lost = `may be down: its host ${lrp.cellId} has been unreachable ${sinceText(lrp.updatedAt)}`;
   if (replacement === undefined && definedOf(state, lrp)?.completes === 'must') {
     return {
-      summary: `${lost}. It may have done a part of its work, so Skep does not repeat it without asking`,
-      hint: `wait for the cell, or run it again: skep stop ${instanceName(lrp.guid, lrp.index)}`,
+      summary: `${lost}. It may have partially completed, so it is not retried automatically`,
+      hint: `wait for the host, or force a new run: skep stop ${instanceName(lrp.guid, lrp.index)}`,
     };
   }
   const storm = stormsOf(state.roster?.value).find((each) => each.lost.some((id) => id === lrp.cellId));
@@ -106,8 +106,8 @@ function explainSuspect(
 
 function heldBack(lost: string, { zone, lost: cells, ofCells }: Storm): Explanation {
   return {
-    summary: `${lost}. ${cells.length} of ${ofCells} cells of zone ${zone} were lost at once, so Skep does not replace it yet`,
-    hint: 'Skep waits for the cells. If they are gone for good: skep brain confirm-loss',
+    summary: `${lost}. ${cells.length} of ${ofCells} hosts in zone ${zone} went down at once, so rescheduling is paused`,
+    hint: 'Skep is waiting for the hosts. If they are permanently gone: skep brain confirm-loss',
   };
 }
 
@@ -117,36 +117,36 @@ function explainEvacuating(
   replacement: ActualLrp | undefined,
   now: Millis,
 ): Explanation {
-  const leaves = `still runs on ${lrp.cellId} until its replacement is ready`;
+  const leaves = `keeps running on ${lrp.cellId} until its replacement is ready`;
   if (replacement === undefined) return { summary: `${leaves}; its replacement has not been created yet` };
   const { summary, hint } = explainInstance(state, replacement, undefined, now);
   return { summary: `${leaves}; its replacement ${summary}`, ...(hint === undefined ? {} : { hint }) };
 }
 
 function explainRunning(state: Surroundings, lrp: ActualLrp, now: Millis): Explanation {
-  const where = `has run on ${lrp.cellId} ${sinceText(lrp.since)}`;
+  const where = `has been running on ${lrp.cellId} ${sinceText(lrp.since)}`;
   const past = crashesOf(lrp) + toldText(state, lrp, now);
-  if (isLost(state, lrp)) return { summary: `${where}, but the cell does not answer now${past}` };
+  if (isLost(state, lrp)) return { summary: `${where}, but the host is not responding${past}` };
   if (!lrp.routable) {
     const output = lrp.checkOutput === undefined ? '' : `: ${lrp.checkOutput}`;
     return {
       summary: `${where}, but is not ready${output}${past}`,
-      hint: `see its output: skep logs ${instanceName(lrp.guid, lrp.index)}`,
+      hint: `view its logs: skep logs ${instanceName(lrp.guid, lrp.index)}`,
     };
   }
   if (lrp.endedSidecars === undefined) return { summary: where + past };
   return {
     summary: `${where}, but ${endedSidecarsText(lrp)}${past}`,
-    hint: `status 0 is no crash for it. To start all containers again: skep restart ${instanceName(lrp.guid, lrp.index)}`,
+    hint: `exit status 0 is not treated as a crash for this sidecar. To restart all containers: skep restart ${instanceName(lrp.guid, lrp.index)}`,
   };
 }
 
 function explainClaimed(state: Surroundings, lrp: ActualLrp, now: Millis): Explanation {
   const where = `has been starting on ${lrp.cellId} ${sinceText(lrp.since)}`;
-  if (isLost(state, lrp)) return { summary: `${where}, but the cell does not answer now` };
+  if (isLost(state, lrp)) return { summary: `${where}, but the host is not responding` };
   const step = stepOn(state.cells, lrp.cellId, lrp.instanceGuid);
   if (step !== undefined)
-    return { summary: `${where}, and is at ${step}${crashesOf(lrp)}`, hint: logsHint(lrp) };
+    return { summary: `${where}; current step: ${step}${crashesOf(lrp)}`, hint: logsHint(lrp) };
   const { doing, silence } = toldOf(state, lrp) ?? {};
   if (doing !== undefined) {
     return {
@@ -169,13 +169,13 @@ function definedOf({ desired, definitions }: Surroundings, lrp: ActualLrp): Defi
 }
 
 const logsHint = (lrp: ActualLrp): string =>
-  `see its output so far: skep logs -f ${instanceName(lrp.guid, lrp.index)}`;
+  `follow its logs: skep logs -f ${instanceName(lrp.guid, lrp.index)}`;
 
 function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceActivity): string {
-  if (engineAway !== undefined) return `look at the container engine of ${lrp.cellId}: skep doctor`;
-  if (phase === 'waiting' && trouble !== undefined) return 'look for what is broken: skep doctor';
+  if (engineAway !== undefined) return `check the container engine on ${lrp.cellId}: skep doctor`;
+  if (phase === 'waiting' && trouble !== undefined) return 'check for problems: skep doctor';
   if (phase === 'looking' || phase === 'pulling') {
-    return `${lrp.cellId} continues as long as the pull makes progress; skep registry ls shows logins and mirrors`;
+    return `${lrp.cellId} keeps pulling as long as there is progress; to check credentials and mirrors: skep registry ls`;
   }
   return logsHint(lrp);
 }
@@ -186,7 +186,8 @@ const toldOf = (state: Surroundings, lrp: ActualLrp): ActivityAnswer | undefined
 /** What the cell says beyond the record. */
 function toldText(state: Surroundings, lrp: ActualLrp, now: Millis): string {
   const { doing, silence } = toldOf(state, lrp) ?? {};
-  if (doing !== undefined) return isNoteworthy(doing) ? `; its cell says: ${activityText(doing, now)}` : '';
+  if (doing !== undefined)
+    return isNoteworthy(doing) ? `; its host reports: ${activityText(doing, now)}` : '';
   return silence === undefined ? '' : `; ${silence}`;
 }
 
@@ -204,7 +205,7 @@ function startingText(defined: Defined | undefined): string {
   const named = texts.length > checksMaxChars ? `${texts.slice(0, checksMaxChars - 1)}…` : texts;
   const until =
     startTimeoutMs > 0
-      ? `; if this takes more than ${spanOf(startTimeoutMs)} after its start, it counts as a crash`
+      ? `; it is treated as crashed if it is not healthy within ${spanOf(startTimeoutMs)} of starting`
       : '';
   return `its image is being pulled, or it has not passed ${named} yet${until}`;
 }
@@ -226,15 +227,15 @@ function explainUnclaimed(state: Surroundings, lrp: ActualLrp): Explanation {
   if (lrp.placementError !== undefined) {
     const { summary, hint } = explainRefusal(lrp.placementError);
     return {
-      summary: `could not be placed ${sinceText(lrp.since)}: ${summary}${past}`,
+      summary: `has been unschedulable ${sinceText(lrp.since)}: ${summary}${past}`,
       ...(hint && { hint }),
     };
   }
-  const waits = `has waited for a place ${sinceText(lrp.since)}${past}`;
+  const waits = `has been waiting to be scheduled ${sinceText(lrp.since)}${past}`;
   if (state.leader !== undefined) return { summary: waits };
   return {
-    summary: `${waits}; no server leads now, so nothing is placed`,
-    hint: 'a majority of the servers must run: skep status',
+    summary: `${waits}; the cluster has no leader, so nothing can be scheduled`,
+    hint: 'check that the servers have quorum: skep status',
   };
 }
 
@@ -246,19 +247,19 @@ export function explainRefusal(refusal: Refusal): Explanation {
   }
   if (refusal.cells === 0) {
     return {
-      summary: `${refusal.message} (no cell is present)`,
-      hint: 'start an agent on some host: skep hosts',
+      summary: `${refusal.message} (no hosts are connected)`,
+      hint: 'start the agent on at least one host, then check: skep hosts',
     };
   }
   const counts = Object.entries(refusal.counts).map(([filter, count]) => `${filter}: ${count}`);
-  const looked = `${refusal.cells} ${refusal.cells === 1 ? 'cell' : 'cells'} looked at${counts.length === 0 ? '' : `, refused by ${counts.join(', ')}`}`;
+  const looked = `${refusal.cells} ${refusal.cells === 1 ? 'host' : 'hosts'} checked${counts.length === 0 ? '' : `, ruled out by ${counts.join(', ')}`}`;
   const nearest =
     refusal.nearest === undefined
       ? ''
-      : `; nearest is cell ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
+      : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
   return {
     summary: `${refusal.message} (${looked})${nearest}`,
-    hint: `${refusal.change ?? 'ask for less, stop something, or add a cell'}; Skep places it as soon as there is room`,
+    hint: `${refusal.change ?? 'request fewer resources, stop another workload, or add a host'}; it will be scheduled as soon as there is capacity`,
   };
 }
 
@@ -268,19 +269,19 @@ function explainCrashed(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
   const again = isOnly ? `skep restart ${lrp.guid}` : `skep stop ${name}, which replaces it`;
   if (lrp.isFinal === true) {
     return {
-      summary: `failed: ${lastCrashText(lrp)}. It may have done a part of its work, so Skep does not repeat it without asking`,
-      hint: `see its output: skep logs ${name}. To run it again: ${again}`,
+      summary: `failed: ${lastCrashText(lrp)}. It may have partially completed, so it is not retried automatically`,
+      hint: `view its logs: skep logs ${name}. To run it again: ${again}`,
     };
   }
   const dueAt = nextStartOf(lrp);
   const next =
     dueAt === undefined
-      ? `Skep gave up and does not restart it${lrp.pauseMs === null ? ', as its restart policy says' : ''}`
+      ? `it will not be restarted${lrp.pauseMs === null ? ', because of its restart policy' : ''}`
       : dueAt <= now
-        ? 'next try now'
-        : `next try ${atText(dueAt)}`;
-  const summary = `crashed ${times(lrp.crashCount)}, last: ${lastCrashText(lrp)}; ${next}`;
-  if (dueAt === undefined) return { summary, hint: `to start it again: skep stop ${name}` };
+        ? 'retrying now'
+        : `retrying ${atText(dueAt)}`;
+  const summary = `crashed ${times(lrp.crashCount)}, last error: ${lastCrashText(lrp)}; ${next}`;
+  if (dueAt === undefined) return { summary, hint: `to replace it with a new instance: skep stop ${name}` };
   return { summary, hint: crashHint(lrp, hasOutput(state, lrp)) };
 }
 
@@ -297,42 +298,42 @@ function hasOutput({ cells, told }: Surroundings, { guid, index, crashes }: Actu
  */
 function crashHint(lrp: ActualLrp, isReadable: boolean): string {
   const name = instanceName(lrp.guid, lrp.index);
-  const output = isReadable ? `. Its last output: skep logs ${name} --previous` : '';
+  const output = isReadable ? `. To view the crash logs: skep logs ${name} --previous` : '';
   const update = `skep update ${lrp.guid}`;
   const cause = lastCrash(lrp);
   switch (cause?.code ?? '') {
     case 'image-unreachable':
-      return `check that its cell reaches the registry; Skep then tries again. If the image's name is wrong: ${update} --image NAME`;
+      return `check that its host can reach the registry; Skep retries automatically. If the image name is wrong: ${update} --image NAME`;
     case 'image-not-found':
     case 'image-name':
       return `use an image that exists: ${update} --image NAME`;
     case 'image-login':
-      return `check the image's name. If the image is private, the login has expired, or the registry limits pulls: skep registry login HOST (ECR needs its credential helper on each host instead). Skep then tries again; to try at once: skep stop ${name}`;
+      return `check the image name. For a private image, expired credentials or a rate limit, run: skep registry login HOST (for ECR, install its credential helper on each host instead). Skep retries automatically; to retry now: skep stop ${name}`;
     case 'image-platform':
-      return `build the image for the CPU of its cell, or choose other cells: ${update} --arch NAME`;
+      return `build the image for the host's architecture, or select different hosts: ${update} --arch NAME`;
     case 'command':
-      return `use a command that the image has: ${update} -- COMMAND`;
+      return `use a command that exists in the image: ${update} -- COMMAND`;
     case 'start-timeout':
-      return `Skep stopped it, because its check did not pass in time. If it only starts slowly, raise start_period in its Compose file, or: ${update} --start-timeout TIME${output}`;
+      return `it was stopped because its health check did not pass in time. If it is just slow to start, increase start_period in its Compose file, or run: ${update} --start-timeout TIME${output}`;
     case 'out-of-memory':
-      return `it used more memory than its limit. To raise the limit: ${update} -m SIZE${output}`;
+      return `it exceeded its memory limit. To raise the limit: ${update} -m SIZE${output}`;
   }
   // A process that never started has no output.
   if (neverRan(cause))
-    return `fix what the reason names; Skep then tries again. To try at once: skep stop ${name}`;
+    return `fix the reported error; Skep retries automatically. To retry now: skep stop ${name}`;
   // Without an event log, a cell cannot know every kill for memory.
   if (cause?.code === 'exited' && cause.signal === 'SIGKILL')
-    return `something killed it, perhaps the kernel for using too much memory. To raise the limit: ${update} -m SIZE${output}`;
+    return `it was killed, possibly by the kernel's OOM killer. To raise the memory limit: ${update} -m SIZE${output}`;
   if (endedByItself(cause))
-    return `its program ended without an error. If it should end by itself, run it as a task (skep task run)${output}`;
+    return `its process exited successfully. If it is meant to run only once, run it as a task (skep task run)${output}`;
   return isReadable
-    ? `see its last output: skep logs ${name} --previous`
-    : `its last output cannot be read any more. Wait for the next start: skep logs -f ${name}`;
+    ? `view the crash logs: skep logs ${name} --previous`
+    : `the crash logs are no longer available. Follow the next attempt: skep logs -f ${name}`;
 }
 
 function crashesOf(lrp: ActualLrp): string {
   if (lrp.crashCount === 0) return '';
-  return `; it crashed ${times(lrp.crashCount)} before, last: ${lastCrashText(lrp)}`;
+  return `; it previously crashed ${times(lrp.crashCount)}, last error: ${lastCrashText(lrp)}`;
 }
 
 const isLost = (state: Surroundings, lrp: ActualLrp): boolean =>

@@ -23,12 +23,12 @@ export function explainTask(state: Surroundings, task: Task): Explanation {
     case 'RUNNING': {
       const progress = pullOn(state.cells, task.cellId, task.image);
       if (progress !== undefined)
-        return { summary: `is on ${task.cellId}, which pulls image ${task.image} (${progress})` };
+        return { summary: `is on ${task.cellId}, which is pulling image ${task.image} (${progress})` };
       const lost = task.cellId !== undefined && !state.cells.has(task.cellId);
-      const where = `has run on ${task.cellId} ${sinceText(task.startedAt ?? task.updatedAt)}`;
+      const where = `has been running on ${task.cellId} ${sinceText(task.startedAt ?? task.updatedAt)}`;
       const step = stepOn(state.cells, task.cellId, task.attempt);
-      if (step !== undefined) return { summary: `${where}, and is at ${step}` };
-      return { summary: lost ? `${where}, but the cell does not answer now` : where };
+      if (step !== undefined) return { summary: `${where}; current step: ${step}` };
+      return { summary: lost ? `${where}, but the host is not responding` : where };
     }
     case 'COMPLETED':
     case 'RESOLVING': {
@@ -45,20 +45,20 @@ function explainPending(state: Surroundings, task: Task): Explanation {
   const rejected =
     task.rejectionCount === 0
       ? ''
-      : `; rejected ${task.rejectionCount} of at most ${defaults.taskMaxRejections} times, last: ${task.rejectionReason ?? 'no reason known'}`;
+      : `; ${task.rejectionCount} of ${defaults.taskMaxRejections} start attempts failed, last error: ${task.rejectionReason ?? 'unknown reason'}`;
   if (task.cellId !== undefined) {
     return {
-      summary: `is given to ${task.cellId}, which has not started it yet (waiting ${since})${rejected}`,
+      summary: `is assigned to ${task.cellId}, which has not started it yet (waiting ${since})${rejected}`,
     };
   }
   if (task.placementError !== undefined) {
     const { summary, hint } = explainRefusal(task.placementError);
-    return { summary: `could not be placed ${since}: ${summary}${rejected}`, ...(hint && { hint }) };
+    return { summary: `has been unschedulable ${since}: ${summary}${rejected}`, ...(hint && { hint }) };
   }
-  if (state.leader !== undefined) return { summary: `has waited for a place ${since}${rejected}` };
+  if (state.leader !== undefined) return { summary: `has been waiting to be scheduled ${since}${rejected}` };
   return {
-    summary: `has waited for a place ${since}${rejected}; no server leads now, so nothing is placed`,
-    hint: 'a majority of the servers must run: skep status',
+    summary: `has been waiting to be scheduled ${since}${rejected}; the cluster has no leader, so nothing can be scheduled`,
+    hint: 'check that the servers have quorum: skep status',
   };
 }
 
@@ -70,6 +70,6 @@ function explainEnded(task: Task): Explanation {
   const hasRun = attempt !== undefined && !neverRan(lastCrash({ crashCause, crashReason }));
   return {
     summary: `failed${where} ${when}: ${lastCrashText({ crashCause, crashReason })}`,
-    ...(hasRun ? { hint: `see its output: skep task logs ${task.guid}` } : {}),
+    ...(hasRun ? { hint: `view its logs: skep task logs ${task.guid}` } : {}),
   };
 }

@@ -97,7 +97,7 @@ export function explain(state: WhyState, question: WhyQuestion): Why | undefined
   }
   const last = events.at(-1);
   if (last === undefined) return undefined;
-  const summary = `"${subject}" does not exist any more. Its last event, ${atText(last.at)}: ${last.message}`;
+  const summary = `"${subject}" no longer exists. Last event, ${atText(last.at)}: ${last.message}`;
   return { subject, summary, instances: [], events };
 }
 
@@ -147,7 +147,7 @@ function avoidedText(
   const cells = [...faultyCells(histories, now)].sort(([a], [b]) => (a < b ? -1 : 1));
   if (cells.length === 0) return '';
   const listed = cells.map(([cellId, count]) => `${cellId} (${count})`).join(', ');
-  return `; Skep uses these cells only when no other can take it, because its LRP crashed there in the last five minutes: ${listed}`;
+  return `; these hosts are used only as a last resort, because the service crashed there in the last five minutes: ${listed}`;
 }
 
 const isWell = (lrp: ActualLrp): boolean =>
@@ -164,7 +164,7 @@ function summarise(
   if (index !== undefined && first !== undefined) return { summary: first.summary, head: '' };
   const counted = countedText(desired, instances, now);
   const changes = rollout === undefined ? '' : rolloutText(guid, rollout);
-  const sidecars = counted.isAll && desired?.sidecars ? `its sidecars: ${sidecarsText(desired)}` : '';
+  const sidecars = counted.isAll && desired?.sidecars ? `sidecars: ${sidecarsText(desired)}` : '';
   const endedSidecars = [...new Set(instances.flatMap(({ actual }) => actual.endedSidecars ?? []))];
   const ended = counted.isAll ? endedSidecarsText({ endedSidecars }) : '';
   const head = [counted.text, ended, changes, address, scaling, sidecars, counted.isAll ? homes : '']
@@ -191,11 +191,11 @@ function countedText(
     return all(
       first === undefined
         ? 'it was removed'
-        : `it was removed; instances that still have to stop: ${instances.length}`,
+        : `it was removed; instances still stopping: ${instances.length}`,
     );
   }
   const wanted = wantedInstances(desired);
-  if (isAsleep(desired)) return all('it sleeps');
+  if (isAsleep(desired)) return all('it is asleep');
   if (wanted === 0) {
     const isNowhere = desired.everyCell === true;
     const folders = allMounts(desired)
@@ -204,8 +204,8 @@ function countedText(
     const needs = [needsOf(desired)?.text ?? [], folders].flat().join('; ');
     return all(
       isNowhere
-        ? `no cell fits it now; it starts on each one that does${needs ? `. It asks for: ${needs}` : ''}`
-        : 'it is scaled to 0, so nothing runs',
+        ? `no host is currently eligible; it will start on any host that becomes eligible${needs ? `. Requirements: ${needs}` : ''}`
+        : 'it is scaled to 0, so nothing is running',
     );
   }
   const well = instances.filter(({ actual }) => isWell(actual)).length;
@@ -215,11 +215,11 @@ function countedText(
     const completed = instances.filter(({ actual }) => actual.state === 'COMPLETED').length;
     if (completed > 0)
       return all(wanted === 1 ? 'it has completed' : `${completed} of ${wanted} instances have completed`);
-    return all(wanted === 1 ? 'its one instance runs' : `all ${wanted} instances run`);
+    return all(wanted === 1 ? 'its only instance is running' : `all ${wanted} instances are running`);
   }
   const counted = `${well} of ${wanted} ready`;
-  if (first === undefined) return all(`${counted}: the brain has not created the instances yet`);
-  if (isWell(first.actual)) return all(`${counted}: the brain has not created the others yet`);
+  if (first === undefined) return all(`${counted}: the scheduler has not created the instances yet`);
+  if (isWell(first.actual)) return all(`${counted}: the scheduler has not created the others yet`);
   return { text: counted, isAll: false };
 }
 
@@ -228,18 +228,18 @@ function crashingText(wanted: number, crashing: readonly Instance[]): string {
     other.actual.crashCount > one.actual.crashCount ? other : one,
   );
   const { guid, index, crashCount } = worst.actual;
-  const last = `${crashCount} times, last: ${lastCrashText(worst.actual)}`;
-  if (wanted === 1) return `its one instance runs now, but keeps crashing (${last})`;
+  const last = `${crashCount} times, last error: ${lastCrashText(worst.actual)}`;
+  if (wanted === 1) return `its only instance is running, but keeps crashing (${last})`;
   const some = crashing.length === 1 ? '1 keeps' : `${crashing.length} keep`;
-  return `${wanted} run now, but ${some} crashing (${instanceName(guid, index)} ${last})`;
+  return `${wanted} are running, but ${some} crashing (${instanceName(guid, index)} ${last})`;
 }
 
 function noSuchIndex(desired: DesiredLrp | undefined, guid: string, index: number): SkepError {
   const said =
     desired !== undefined && isWanted(desired, index)
-      ? 'the brain has not created it yet'
+      ? 'the scheduler has not created it yet'
       : `valid indexes: ${desired === undefined ? 'none' : indexesText(desired)}`;
-  return new SkepError('ResourceNotFound', `LRP "${guid}" has no instance ${index}: ${said}`, {
+  return new SkepError('ResourceNotFound', `service "${guid}" has no instance ${index}: ${said}`, {
     field: 'index',
   });
 }

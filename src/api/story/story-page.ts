@@ -38,19 +38,19 @@ export function storyPage(story: Story, offsetMinutes: (at: number) => number): 
       return place === 0 && verdict === 'trouble' ? { ...line, role: 'bad' } : line;
     }),
     ...section(
-      change?.later.length ? 'Last changes before' : 'Last change before',
+      change?.later.length ? 'Preceding changes' : 'Preceding change',
       change ? changeLines(change, clock, subject) : [],
     ),
     ...logSection(story, clock),
-    ...section(`CPU and memory of ${usage?.name}`, usage ? usageLines(usage, clock) : []),
+    ...section(`CPU and memory usage of ${usage?.name}`, usage ? usageLines(usage, clock) : []),
     ...(host
       ? section(
-          `On the host ${host.cellId}, ${clock.minute(host.since)} to ${clock.minute(host.until)}`,
+          `On host ${host.cellId}, ${clock.minute(host.since)} to ${clock.minute(host.until)}`,
           hostLines(host, clock),
         )
       : []),
     ...section(
-      story.incident ? 'What Skep did, and what followed' : 'What followed',
+      story.incident ? 'How Skep responded, and later events' : 'Later events',
       eventLines(events, moreEvents, clock, subject),
     ),
     ...section('Missing', story.missing.map(said)),
@@ -94,7 +94,7 @@ function logSection({ lines }: Story, clock: Clock): PageLine[] {
   const names = new Set(lines.map(({ name }) => name));
   const [only] = names.size === 1 ? names : [];
   return section(
-    only === undefined ? 'Last lines' : `Last lines of ${only}`,
+    only === undefined ? 'Last log lines' : `Last log lines from ${only}`,
     lines.map(({ at, name, stream, text }) => {
       const said = stream === 'stdout' || stream === 'stderr' ? `| ${text}` : `(${text})`;
       return { text: `${clock.time(at)} ${only === undefined ? `${name} ` : ''}${said}`, role: 'log' };
@@ -126,8 +126,8 @@ function usageLines({ points: read }: Series, clock: Clock): PageLine[] {
 function peakText({ memoryBytes, memoryLimitBytes, cpuPeakPercent, diskPercent }: Point): string {
   const limit = memoryLimitBytes ? ` of ${bytes(memoryLimitBytes)}` : '';
   return [
-    ...(memoryBytes === undefined ? [] : [`memory up to ${bytes(memoryBytes)}${limit}`]),
-    ...(cpuPeakPercent === undefined ? [] : [`CPU up to ${whole(cpuPeakPercent)}%`]),
+    ...(memoryBytes === undefined ? [] : [`peak memory ${bytes(memoryBytes)}${limit}`]),
+    ...(cpuPeakPercent === undefined ? [] : [`peak CPU ${whole(cpuPeakPercent)}%`]),
     ...(diskPercent === undefined ? [] : [`disk ${whole(diskPercent)}% full`]),
   ].join(', ');
 }
@@ -136,11 +136,11 @@ function hostLines(
   { usage, neighbours, events, moreEvents }: NonNullable<Story['host']>,
   clock: Clock,
 ): PageLine[] {
-  const rows = [...(usage ? [{ ...usage, name: 'the host' }] : []), ...neighbours];
+  const rows = [...(usage ? [{ ...usage, name: 'whole host' }] : []), ...neighbours];
   const width = Math.max(0, ...rows.map(({ name }) => name.length));
   return [
     ...rows.map(({ name, total }) => ({
-      text: `${name.padEnd(width)}  ${peakText(total) || 'not measured'}`,
+      text: `${name.padEnd(width)}  ${peakText(total) || 'no data'}`,
     })),
     ...eventLines(events, moreEvents, clock),
   ];
@@ -166,8 +166,8 @@ function eventWords(event: ClusterEvent, of: string | undefined): string {
     'instance.ready': `${subject} is ready`,
     'instance.unready': `${subject} ${text}`,
     'instance.crashed': `${subject} crashed: ${text}`,
-    'instance.suspect': `${count ? `${count} instances of ` : ''}${subject} lost the host ${cellId}${volume ? `; its replacement waits for volume ${volume}` : ''}`,
-    'cell.lost': `${subject} was lost: ${text}`,
+    'instance.suspect': `${count ? `${count} instances of ` : ''}${subject} lost host ${cellId}${volume ? `; its replacement is waiting for volume ${volume}` : ''}`,
+    'cell.lost': `${subject} went down: ${text}`,
     'cell.joined': `${subject} connected`,
   };
   const name = type.startsWith('lrp.') && subject === of ? '' : `${subject}: `;

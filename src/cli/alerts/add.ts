@@ -77,7 +77,7 @@ export function addCommand(host: Host): Command {
 
 async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<number> {
   const { name, from, severity, replace, app: applications } = flags;
-  const oneHint = 'add each with a command of its own, also a heartbeat';
+  const oneHint = 'run the command once for each channel or heartbeat';
   const url = await readSecretUrl(cli, 'skep alert add', args, flags.fromFile, oneHint);
   const to = flags.to?.flatMap((list) => list.split(',').map((address) => address.trim()));
   const { kind } = parseChannelUrl(url, { kind: flags.heartbeat ? 'heartbeat' : flags.type, to, from });
@@ -86,16 +86,16 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   const { channel, signingKey, notes } = await inFlags(
     cli.client.call('addAlertChannel', { body }, { signal: cli.signal }),
   );
-  cli.note(`Channel ${channel.name} (${kind}, ${channel.shown}) gets ${filterText(channel)}.`);
+  cli.note(`Channel ${channel.name} (${kind}, ${channel.shown}) will receive ${filterText(channel)}.`);
   for (const note of notes) cli.warn(`Note: ${note}.`);
-  if (/^http:\/\/[^/]*@/i.test(url)) cli.warn('Without TLS, everybody on the way can read the login.');
+  if (/^http:\/\/[^/]*@/i.test(url)) cli.warn('Without TLS, the credentials are sent in plaintext.');
   if (kind === 'webhook' && flags.type === undefined) {
     cli.note(
-      'If this URL belongs to ntfy, Gotify or a chat, add it with --type ntfy, gotify or slack instead.',
+      'If this is an ntfy, Gotify or chat webhook URL, add it with --type ntfy, gotify or slack instead.',
     );
   }
   if (signingKey !== undefined) {
-    cli.note('The receiver can verify messages with this key. Skep shows it only now.');
+    cli.note('Use this key to verify message signatures. It will not be shown again.');
     if (!isData(cli)) cli.print(signingKey);
   }
   let test: TestResult | undefined;
@@ -107,7 +107,7 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
       await printData(cli, { name: channel.name, kind, shown: channel.shown, signingKey, test });
   }
   if (test?.failure === undefined) return 0;
-  cli.warn(`The channel is stored. To try again: skep alert test ${channel.name}`);
-  cli.warn(`To correct it: skep alert add URL --name ${channel.name} --replace`);
+  cli.warn(`The channel was saved. To try again: skep alert test ${channel.name}`);
+  cli.warn(`To fix it: skep alert add URL --name ${channel.name} --replace`);
   return 1;
 }

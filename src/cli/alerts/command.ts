@@ -53,8 +53,8 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   if (channel !== undefined) await confirm(cli, `Remove channel ${name} (${channel.shown})?`);
   const { revision } = await client.call('removeAlertChannel', { params: { name } }, { signal });
   if (isData(cli)) await printData(cli, { name, revision });
-  cli.note(`Channel ${name} is removed.`);
+  cli.note(`Removed channel ${name}.`);
   if (channel?.kind === 'heartbeat')
-    cli.note('Remove its check at the receiver too, or that raises an alarm.');
-  else if (reachesNobody(channels.filter((one) => one !== channel))) cli.warn(`Now ${noChannelText}.`);
+    cli.note('Also remove the check from your monitoring service, or it will report an outage.');
+  else if (reachesNobody(channels.filter((one) => one !== channel))) cli.warn(`Warning: ${noChannelText}.`);
 }

@@ -35,7 +35,7 @@ const channelColumns = (now: number): Column<ChannelView>[] => [
   { title: 'BY', wideOnly: true, cell: (row) => row.addedBy },
   {
     title: 'HEALTH',
-    cell: ({ health, waiting }) => (waiting === 0 ? health : `${health}, ${waiting} waiting`),
+    cell: ({ health, waiting }) => (waiting === 0 ? health : `${health}, ${waiting} queued`),
   },
   { title: 'SENT', align: 'right', cell: (row) => sentText(row, now) },
 ];
@@ -87,5 +87,5 @@ async function list(cli: Cli): Promise<undefined> {
     cli.warn(`${channel.name} is ${healthText(channel, now)}`);
   }
   if (reachesNobody(channels)) cli.note(`Note: ${noChannelText}. To add one: skep alert add URL`);
-  else if (firing.length === 0) cli.note('No alert fires.');
+  else if (firing.length === 0) cli.note('No alerts are firing.');
 }

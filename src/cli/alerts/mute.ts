@@ -54,7 +54,7 @@ async function mute(cli: Cli, target: string | undefined, flags: Flags): Promise
   const answer = await inFlags(cli.client.call('muteAlerts', { body }, { signal: cli.signal }));
   if (isData(cli)) await printData(cli, answer.mute);
   const undo = `skep alert unmute${target === undefined ? '' : ` ${shellWord(target)}`}`;
-  cli.note(`Muted ${mutedText(answer.mute)} for ${formatDuration(flags.for)}. To end it: ${undo}`);
+  cli.note(`Muted ${mutedText(answer.mute)} for ${formatDuration(flags.for)}. To unmute: ${undo}`);
   for (const note of answer.notes) cli.warn(`Note: ${note}.`);
 }
 
@@ -71,5 +71,5 @@ export function unmuteCommand(host: Host): Command {
 async function unmute(cli: Cli, target: string | undefined): Promise<undefined> {
   const { ended } = await cli.client.call('unmuteAlerts', { query: { target } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, ended);
-  for (const one of ended) cli.note(`The mute of ${mutedText(one)} has ended.`);
+  for (const one of ended) cli.note(`Unmuted ${mutedText(one)}.`);
 }

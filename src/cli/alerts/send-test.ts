@@ -28,8 +28,8 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
     throw new SkepError('ResourceNotFound', noChannelText, { hint: 'skep alert add URL' });
   const unknown = given.find((name) => !known.includes(name));
   if (unknown !== undefined) {
-    const hint = `the channels are ${known.join(', ')}`;
-    throw new SkepError('ResourceNotFound', `there is no channel ${unknown}`, { hint });
+    const hint = `available channels: ${known.join(', ')}`;
+    throw new SkepError('ResourceNotFound', `channel "${unknown}" not found`, { hint });
   }
   // All at once, so that a silent channel holds up no other.
   const names = known.filter((name) => given.length === 0 || given.includes(name));
@@ -41,7 +41,7 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
 export async function sendTest(cli: Cli, name: string): Promise<TestResult> {
   const result = await cli.client.call('testAlertChannel', { params: { name } }, { signal: cli.signal });
   const { server, tookMs, failure } = result;
-  if (failure === undefined) cli.note(`${name} accepted the test from ${server} in ${tookMs} ms.`);
-  else cli.warn(`The test of ${name} from ${server} failed: ${failure}`);
+  if (failure === undefined) cli.note(`${name} accepted the test message from ${server} in ${tookMs} ms.`);
+  else cli.warn(`The test message from ${server} to ${name} failed: ${failure}`);
   return result;
 }

@@ -40,7 +40,7 @@ export function confirmLossCommand(host: Host): Command {
         const body = { stormConfirmForMs: flags.for };
         await client.call('updateSettings', { body }, { signal });
         note(
-          `Skep now replaces what ran on the lost cells. The same holds for cells lost in the next ${formatDuration(flags.for)}: skep status`,
+          `Skep is rescheduling the workloads from the lost hosts, and will do the same for any host lost in the next ${formatDuration(flags.for)}. To check progress: skep status`,
         );
         return undefined;
       }),
@@ -108,12 +108,12 @@ function parseChange(text: string): readonly [Name, number | boolean | string | 
   const value = text.slice(at + 1);
   if (!Object.hasOwn(kinds, name)) {
     const names = Object.keys(kinds);
-    const hint = didYouMean(name, names) ?? `the settings are ${names.join(', ')}`;
-    throw new SkepError('InvalidRequest', `there is no setting "${name}"`, { hint });
+    const hint = didYouMean(name, names) ?? `available settings: ${names.join(', ')}`;
+    throw new SkepError('InvalidRequest', `unknown setting "${name}"`, { hint });
   }
   if (at === -1) throw wrongValue(name, text, 'NAME=VALUE');
   if (kinds[name as Name] === 'number') {
-    if (!/^\d{1,9}(\.\d{1,6})?$/.test(value)) throw wrongValue(name, value, 'a number of 0 or more');
+    if (!/^\d{1,9}(\.\d{1,6})?$/.test(value)) throw wrongValue(name, value, 'a non-negative number');
     return [name as Name, Number(value)];
   }
   if (kinds[name as Name] === 'list') return [name as Name, value.split(',').filter(Boolean)];

@@ -58,7 +58,7 @@ async function list(cli: Cli, nameOf: (view: CellView) => string): Promise<void>
     if (after === undefined) away = page.lost ?? [];
     return page;
   });
-  const none = 'There is no cell: does an agent run on any host? systemctl status skep';
+  const none = 'No hosts are connected. Check that the agent is running: systemctl status skep';
   const now = cli.io.clock.now();
   if (format !== 'table' && format !== 'wide') {
     return await printListing(cli, { columns: cellColumns(now), rows: present, nameOf, none });

@@ -14,15 +14,15 @@ export function rowLine(row: DrainRow): string {
   const to = row.to === undefined ? '' : ` on ${row.to}`;
   switch (row.state) {
     case 'queued':
-      return row.isLast === true ? `${name} stops last` : `${name} is queued`;
+      return row.isLast === true ? `${name} will stop last` : `${name} is queued`;
     case 'waiting':
-      return `${name} waits for a place for its replacement${why}`;
+      return `${name} is waiting for its replacement to be scheduled${why}`;
     case 'starting':
       return `${name} is starting${to}`;
     case 'not ready':
-      return `${name} runs${to}, but is not ready yet${why}`;
+      return `${name} is running${to}, but is not ready yet${why}`;
     case 'crashed':
-      return `the replacement of ${name} crashed${why}`;
+      return `the replacement for ${name} crashed${why}`;
     case 'healthy':
       return `${name} is healthy${to}`;
     case 'stopping':
@@ -37,7 +37,7 @@ function barOf(instances: number | undefined, left: number): string[] {
   if (instances === undefined || instances < 2 || left > instances) return [];
   const gone = instances - left;
   const filled = Math.round((gone / instances) * barWidth);
-  return [`[${'#'.repeat(filled)}${'-'.repeat(barWidth - filled)}] ${gone} of ${instances} have left`];
+  return [`[${'#'.repeat(filled)}${'-'.repeat(barWidth - filled)}] ${gone} of ${instances} drained`];
 }
 
 /** `host-4: [#####-----] 5 of 10 have left, 5 instances and 1 task left, 2 starting, about 40s to go, 59m58s until the deadline`. */
@@ -57,7 +57,7 @@ export function drainSummary(view: DrainView, now: number): string {
   if (deadlineAt !== undefined && deadlineAt > now) {
     parts.push(`${formatDuration(deadlineAt - now)} until the deadline`);
   }
-  if (!present) parts.push('the cell is not present');
+  if (!present) parts.push('the host is not connected');
   return `${cellId}: ${parts.join(', ')}`;
 }
 
@@ -93,7 +93,7 @@ export class DrainReporter {
     for (const name of this.#told.keys()) if (!told.has(name)) lines.push(this.#gone(name));
     this.#told = told;
     if (this.#tasks !== undefined && this.#tasks !== left.tasks) {
-      lines.push(`${this.#cellId} still runs ${plural(left.tasks, 'task')}`);
+      lines.push(`${this.#cellId} is still running ${plural(left.tasks, 'task')}`);
     }
     this.#tasks = left.tasks;
     return lines;
@@ -104,7 +104,7 @@ export class DrainReporter {
     this.#rows.delete(name);
     if (last?.to !== undefined) {
       this.#moved += 1;
-      return `${name} has stopped; it runs on ${last.to}`;
+      return `${name} has stopped; it is now running on ${last.to}`;
     }
     // Only the deadline or --force stops an instance without a replacement.
     if (last?.state === 'stopping' && last.isLast !== true) this.#cut.push(name);
@@ -114,11 +114,11 @@ export class DrainReporter {
   /** How the drain ended. */
   verdict({ done, spec }: DrainView): DrainOutcome {
     if (!done) {
-      const text = `Somebody stopped the drain of ${this.#cellId}. What is still there stays.`;
+      const text = `The drain of ${this.#cellId} was cancelled. Remaining workloads stay on the host.`;
       return { text, exit: exitCodes.failed };
     }
     if (this.#cut.length > 0 && spec?.drain?.force !== true) {
-      const text = `${this.#cellId} is drained. These stopped before their replacement ran: ${this.#cut.join(', ')}`;
+      const text = `${this.#cellId} is drained. These instances stopped before their replacements were running: ${this.#cut.join(', ')}`;
       return { text, exit: exitCodes.partial };
     }
     const moved = this.#moved === 0 ? '' : `: ${plural(this.#moved, 'instance')} moved`;

@@ -32,7 +32,7 @@ export async function offerMoves(cli: Cli, cells: readonly CellId[], flags: Volu
   // The drain says what finds no place. Nothing should have moved by then.
   if (moves.length === 0 || (isRefused && flags.anyway !== true)) return;
   if (!(await isWanted(cli, flags, moves.length))) {
-    return cli.note('These volumes stay where they are. To move them, add --move-volumes.');
+    return cli.note('These volumes will not be moved. To move them, add --move-volumes.');
   }
   // Standard output belongs to the drain.
   const quiet: Cli = { ...cli, format: 'table', print: cli.note };
@@ -42,9 +42,9 @@ export async function offerMoves(cli: Cli, cells: readonly CellId[], flags: Volu
     if ((await moveVolume(quiet, volumeIdOf(volume), to)) === exitCodes.done) continue;
     throw new SkepError(
       'Unavailable',
-      `the drain has not begun, because the move of ${volume} did not end well`,
+      `the drain was not started, because volume ${volume} could not be moved`,
       {
-        hint: `see skep volume show ${volume}, then try again`,
+        hint: `check skep volume show ${volume}, then try again`,
       },
     );
   }
@@ -63,6 +63,6 @@ async function hasHome({ client, signal }: Cli, cells: readonly CellId[]): Promi
 async function isWanted(cli: Cli, { moveVolumes }: VolumeFlags, count: number): Promise<boolean> {
   if (moveVolumes === true || cli.flags.yes === true) return true;
   if (!mayAsk(cli)) return false;
-  const question = `Move ${plural(count, 'volume')} first? Instances are away while the last changes are copied. [y/N]`;
+  const question = `Move ${plural(count, 'volume')} first? Instances will be down while the final changes are copied. [y/N]`;
   return /^y(es)?$/i.test(await askFor(cli, question, '--move-volumes'));
 }

@@ -97,7 +97,9 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   const refused = await begin(cli, cells, flags);
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {
-    cli.note(`The drain continues by itself: skep host drain --watch ${cells.join(' ')}`);
+    cli.note(
+      `The drain continues in the background. To follow it: skep host drain --watch ${cells.join(' ')}`,
+    );
     return refused;
   }
   return (await watchDrain(cli, cells)) || refused;
@@ -110,11 +112,11 @@ async function awaitUpdates(cli: Cli, cells: readonly CellId[]): Promise<void> {
   for (const id of cells) {
     const look = async () => {
       const { updates = [] } = await cli.client.call('getDrain', { params: { id } }, { signal: cli.signal });
-      return updates.map((update) => `its drain waits for ${update}`);
+      return updates.map((update) => `the drain is waiting for ${update}`);
     };
     // The request for the drain reports a wrong name or a silent server.
     if ((await look().catch(() => [])).length === 0) continue;
-    const hint = `to begin at once: skep host drain ${cells.join(' ')} --anyway`;
+    const hint = `to start immediately: skep host drain ${cells.join(' ')} --anyway`;
     await untilNothingLeft(cli, { host: id, late: 'is not drained', limitMs: updatesLimitMs, hint }, look);
   }
 }
@@ -129,8 +131,8 @@ export async function cellsMeant(
   const isEveryDrain = names.length === 0 && zone === undefined && flags.monitor === true;
   if (names.length > 0 && zone === undefined) return [...new Set(names)] as CellId[];
   if (names.length === 0 && zone === undefined && !isEveryDrain) {
-    throw new SkepError('InvalidRequest', 'name the cells to drain, or a zone with --zone', {
-      hint: 'skep hosts lists the cells',
+    throw new SkepError('InvalidRequest', 'specify the hosts to drain, or a zone with --zone', {
+      hint: 'to list hosts: skep hosts',
     });
   }
   const { client, signal } = cli;
@@ -141,8 +143,8 @@ export async function cellsMeant(
     isEveryDrain ? spec?.drain !== undefined : presence.zone === zone;
   const found = views.filter(isMeant).map(({ presence }) => presence.cellId);
   if (found.length === 0) {
-    const message = isEveryDrain ? 'no cell is being drained' : `zone "${zone}" has no cell that is present`;
-    throw new SkepError('ResourceNotFound', message, { hint: 'skep hosts lists cells and their zones' });
+    const message = isEveryDrain ? 'no drain is in progress' : `zone "${zone}" has no connected hosts`;
+    throw new SkepError('ResourceNotFound', message, { hint: 'to list hosts and their zones: skep hosts' });
   }
   return [...new Set([...names, ...found])] as CellId[];
 }

@@ -47,6 +47,7 @@ async function label(cli: Cli, id: CellId, given: readonly string[], remove: str
     { signal: cli.signal },
   );
   if (isData(cli)) await printData(cli, labels);
-  else if (Object.keys(labels).length === 0) cli.note(`${id} has only the labels of its settings.`);
+  else if (Object.keys(labels).length === 0)
+    cli.note(`${id} has no labels other than those in its configuration.`);
   else for (const [name, value] of Object.entries(labels)) cli.print(`${name}=${value}`);
 }

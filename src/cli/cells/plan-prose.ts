@@ -41,7 +41,7 @@ export const volumeColumns: readonly Column<PlannedVolume>[] = [
   { title: 'VOLUME TO MOVE', cell: ({ volume }) => volume },
   { title: 'SIZE', align: 'right', cell: ({ bytes }) => sizeText(bytes) },
   { title: 'FROM', cell: ({ from }) => from },
-  { title: 'TO', cell: ({ to }) => to ?? 'no cell fits' },
+  { title: 'TO', cell: ({ to }) => to ?? 'no suitable host' },
   { title: 'MOUNTED BY', cell: ({ instances }) => instances.join(', ') },
 ];
 
@@ -70,7 +70,7 @@ function volumeRemedy({ unplaced, volumes = [] }: Plan): string[] {
   const helped = new Set(volumes.flatMap(({ to, instances }) => (to === undefined ? [] : instances)));
   const count = unplaced.filter(({ guid, index }) => helped.has(instanceName(guid, index))).length;
   const what = count === 1 ? '1 of these with its volume' : `${count} of these with their volumes`;
-  return count === 0 ? [] : [`But a drain with --move-volumes moves ${what}.`];
+  return count === 0 ? [] : [`However, draining with --move-volumes would move ${what}.`];
 }
 
 function section<T>(
@@ -82,5 +82,5 @@ function section<T>(
   const shown = wide ? rows : rows.slice(0, rowsMax);
   const lines = ['', ...renderTable(columns, shown, { headers, wide })];
   const left = rows.length - shown.length;
-  return left === 0 ? lines : [...lines, `… and ${left} more: -o wide shows all`];
+  return left === 0 ? lines : [...lines, `… and ${left} more (use -o wide to show all)`];
 }

@@ -106,10 +106,10 @@ async function lossOf(cli: Cli, names: readonly string[]): Promise<PlanRequest> 
   }
   const zone = names.find((name) => !cellIds.includes(name) && zones.has(name));
   if (zone !== undefined) {
-    const message = `${JSON.stringify(zone)} is a zone: name one zone alone, or only cells`;
+    const message = `${JSON.stringify(zone)} is a zone: specify either a single zone or a list of hosts`;
     throw new SkepError('InvalidRequest', message, { field: 'cell', hint: `skep plan lose ${zone}` });
   }
-  const resolved = names.map((name) => nameAmong('host', name, [...cellIds, ...zones], 'cell or zone'));
+  const resolved = names.map((name) => nameAmong('host', name, [...cellIds, ...zones], 'host or zone'));
   const beginnings = resolved.filter((name) => !cellIds.includes(name));
   if (names.length === 1 && beginnings[0] !== undefined) return { kind: 'loseZone', zone: beginnings[0] };
   return { kind: 'loseCells', cells: resolved as CellId[] };

@@ -58,8 +58,7 @@ async function rebalance(cli: Cli, { plan: onlyPlan, stop, maxMoves }: Flags): P
     cli.client.call('rebalance', { body: { maxMoves } }, limits),
   );
   await printPlan(cli, plan);
-  if (plan.moves.length > 0)
-    cli.note('Skep now moves the instances. To see how many moves are left: skep status');
+  if (plan.moves.length > 0) cli.note('Rebalancing started. To check progress: skep status');
   return 0;
 }
 
@@ -69,12 +68,12 @@ async function stopMoves(cli: Cli): Promise<number> {
   const { left, asked } = stopped;
   cli.note(
     asked === 0
-      ? 'There is no rebalance to stop.'
-      : `The rebalance has stopped with ${left} of ${asked} moves left. What has not moved stays.`,
+      ? 'No rebalance is in progress.'
+      : `Rebalance cancelled with ${left} of ${asked} moves left. The remaining instances stay where they are.`,
   );
   const { autoRebalance } = await cli.client.call('getSettings', {}, { signal: cli.signal });
   if (autoRebalance) {
-    cli.note('Skep will rebalance by itself again. To end that: skep settings autoRebalance=false');
+    cli.note('Automatic rebalancing is still enabled. To disable it: skep settings autoRebalance=false');
   }
   return exitCodes.done;
 }

@@ -37,6 +37,6 @@ async function shell(cli: Cli, cell: CellId): Promise<number> {
   return await openConsole(
     cli,
     { kind: 'console', cell },
-    { name: `the host of ${cell}`, isWatching: false, forScripts: `for scripts: ssh ${cell} COMMAND` },
+    { name: `host ${cell}`, isWatching: false, forScripts: `in scripts, use: ssh ${cell} COMMAND` },
   );
 }

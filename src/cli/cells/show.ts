@@ -56,7 +56,7 @@ async function presentCell({ client, signal }: Cli, id: CellId): Promise<CellVie
 
 /** `4 instances (1 moving to other cells), 2 tasks`. */
 function holdsText({ ordinary, evacuating, suspect, tasks }: DrainView['left']): string {
-  const moving = evacuating === 0 ? [] : [`${evacuating} moving to other cells`];
+  const moving = evacuating === 0 ? [] : [`${evacuating} moving to other hosts`];
   const lost = suspect === 0 ? [] : [`${suspect} being replaced`];
   const some = [...moving, ...lost].join(', ');
   const instances = plural(ordinary + evacuating + suspect, 'instance');
@@ -65,7 +65,7 @@ function holdsText({ ordinary, evacuating, suspect, tasks }: DrainView['left']):
 
 const awayText = ({ away }: DrainView, now: number): string =>
   away === undefined || away.drained !== undefined
-    ? 'not present'
+    ? 'not connected'
     : `lost for ${formatAge(away.lostAt, now)}`;
 
 function cellLines(cell: CellView | undefined, drain: DrainView, now: number): string[] {
@@ -77,7 +77,7 @@ function cellLines(cell: CellView | undefined, drain: DrainView, now: number): s
   const { left, rows, spec, remainingMs } = drain;
   const overheadMb = cell?.presence.overheadMemoryMb ?? 0;
   if (cell !== undefined && isMesh([cell])) facts.push(['IN THE MESH', cell.presence.address]);
-  if (overheadMb > 0) facts.push(['OVERHEAD', `${formatMb(overheadMb)} for each container`]);
+  if (overheadMb > 0) facts.push(['OVERHEAD', `${formatMb(overheadMb)} per container`]);
   if (cell !== undefined)
     facts.push(...offerFacts(cell).map(({ key, text }) => [key.toUpperCase(), text] as const));
   facts.push(['HOLDS', holdsText(left)]);
@@ -95,7 +95,7 @@ function cellLines(cell: CellView | undefined, drain: DrainView, now: number): s
     ];
     if (pace.length > 0) facts.push(['PACE', pace.join(', ')]);
     if (deadlineAt !== undefined && !drain.done) {
-      facts.push(['DEADLINE', deadlineAt > now ? `in ${formatDuration(deadlineAt - now)}` : 'has passed']);
+      facts.push(['DEADLINE', deadlineAt > now ? `in ${formatDuration(deadlineAt - now)}` : 'passed']);
     }
   }
   const lines = facts.map(([title, text]) => `${title.padEnd(12)}${text}`.trimEnd());

@@ -57,7 +57,7 @@ export function cellCordonCommand(host: Host): Command {
     .plannable()
     .action((cells: string[], { reason }: { reason: string }) =>
       runCli(host, command, (cli) =>
-        setEach(cli, cells, 'is cordoned: Skep places nothing new there.', (id) =>
+        setEach(cli, cells, 'is cordoned: nothing new will be scheduled there.', (id) =>
           cli.client.call('cordonCell', { params: { id }, body: { reason } }, { signal: cli.signal }),
         ),
       ),
@@ -75,7 +75,7 @@ export const cellUncordonCommand = (host: Host): Command =>
     summary: 'mark cordoned hosts as schedulable again',
     description: 'Marks cordoned hosts as schedulable again.',
     manual: uncordonManual,
-    done: 'takes new work again.',
+    done: 'is schedulable again.',
     set: ({ client, signal }, id) => client.call('uncordonCell', { params: { id } }, { signal }),
   });
 
@@ -109,7 +109,7 @@ export const cellForgetCommand = (host: Host): Command =>
     summary: 'remove lost hosts from the host list',
     description: 'Removes lost hosts from the host list. Use this for hosts that are permanently gone.',
     manual: forgetManual,
-    done: 'is no longer in the list.',
+    done: 'was removed from the host list.',
     set: ({ client, signal }, id) => client.call('forgetCell', { params: { id } }, { signal }),
   });
 

@@ -54,7 +54,7 @@ export async function topOfAll(cli: Cli, order: TopOrder, isLive: boolean): Prom
   if (isLive) await follow(cli, column, found, rows);
   else {
     await Promise.all(kinds.map(async (kind) => found.set(kind, (await ask(cli, kind, column)).rows)));
-    const none = 'No cell has reported any CPU and memory yet. Cells do so every 15 seconds.';
+    const none = 'No CPU or memory metrics yet. Hosts report them every 15 seconds.';
     await printListing(cli, { columns, rows: rows(), nameOf: ({ name }) => name, none });
   }
   return exitCodes.done;
@@ -90,9 +90,9 @@ type SortColumn = 'cpuPercent' | 'memoryMb';
 function columnOf(order: TopOrder): SortColumn {
   if (order === 'cpu') return 'cpuPercent';
   if (order === 'memory') return 'memoryMb';
-  throw new SkepError('InvalidRequest', `--sort ${order}: with --all, only cpu and memory are possible`, {
+  throw new SkepError('InvalidRequest', `--sort ${order}: --all can only sort by cpu or memory`, {
     field: '--sort',
-    hint: `name an LRP: skep top NAME --sort ${order}`,
+    hint: `specify a service: skep top NAME --sort ${order}`,
   });
 }
 

@@ -49,7 +49,7 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
   if (isData(cli)) await printData(cli, history);
   else await printTable(cli, history, history.isHost ? { ...query, kind: 'host' } : query, timeOf);
   const { missing, more } = history;
-  if (more > 0) cli.note(`${more} more are not shown. Name an LRP or a cell, or choose another --sort.`);
+  if (more > 0) cli.note(`${more} more not shown. Specify a service or host, or use a different --sort.`);
   const sentences = missing.map(({ text }) => withTimes(text, timeOf));
   for (const line of someLines(sentences, 10)) cli.warn(line);
   const isPartial = missing.some(({ code }) => ['away', 'older', 'silent'].includes(code));
@@ -59,19 +59,20 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
 /** The route itself names only cells that it cannot find. */
 const explained = (error: unknown): unknown =>
   error instanceof SkepError && error.code === 'ResourceNotFound' && error.field === undefined
-    ? new SkepError('Unavailable', 'the server runs an older release, which keeps no metrics', {
+    ? new SkepError('Unavailable', 'the server is running an older release that does not store metrics', {
         hint: 'skep upgrade',
       })
     : error;
 
 const refusal = (field: string, message: string): SkepError =>
-  new SkepError('InvalidRequest', message, { field, hint: 'leave out one of the two' });
+  new SkepError('InvalidRequest', message, { field, hint: 'use one or the other' });
 
 type Subject = Pick<HistoryQuery, 'kind' | 'name' | 'cell'>;
 
 function subjectOf(name: string | undefined, flags: HistoryFlags): Subject {
   const lists = (['all', 'volumes', 'routes'] as const).filter((flag) => flags[flag] === true);
-  if (lists.length > 1) throw refusal(`--${lists[1]}`, `--${lists[0]} and --${lists[1]} are different lists`);
+  if (lists.length > 1)
+    throw refusal(`--${lists[1]}`, `--${lists[0]} and --${lists[1]} cannot be used together`);
   const cell = flags.cell === undefined ? {} : { cell: flags.cell as CellId };
   const named = name === undefined ? {} : { name };
   if (flags.volumes === true) return { kind: 'volume', ...named, ...cell };
@@ -85,7 +86,7 @@ function periodOf({ io }: Cli, flags: HistoryFlags): Partial<HistoryQuery> {
   const clock = { now: io.clock.now(), offsetMinutes: io.offsetMinutes };
   if (flags.at !== undefined) {
     const other = (['since', 'until', 'every'] as const).find((flag) => flags[flag] !== undefined);
-    if (other !== undefined) throw refusal('--at', `--at shows one minute, and --${other} a period`);
+    if (other !== undefined) throw refusal('--at', `--at and --${other} cannot be used together`);
     const at = parseTime('--at', flags.at, clock);
     if (at > clock.now) throw wrongValue('--at', flags.at, 'a time in the past');
     return { since: Math.max(0, at), until: Math.max(0, at), points: 1 };
@@ -98,7 +99,7 @@ function periodOf({ io }: Cli, flags: HistoryFlags): Partial<HistoryQuery> {
   if (flags.every === undefined) return { ...period, points: 1 };
   const stepMinutes = parseDurationMs('--every', flags.every) / minuteMs;
   if (stepMinutes < 1 || !Number.isInteger(stepMinutes))
-    throw wrongValue('--every', flags.every, 'whole minutes, such as 1m or 6h');
+    throw wrongValue('--every', flags.every, 'a whole number of minutes, such as 1m or 6h');
   return { ...period, stepMinutes };
 }
 
@@ -125,9 +126,7 @@ async function printTable(
   const what = name === undefined ? `${kind}s` : name;
   if (rows.length > 0 && cli.format !== 'name') cli.note(`Metrics ${when}:`);
   const none =
-    kind === 'route'
-      ? `No requests of ${what} were counted ${when}.`
-      : `No metrics of ${what} were found ${when}.`;
+    kind === 'route' ? `No requests recorded for ${what} ${when}.` : `No metrics found for ${what} ${when}.`;
   await printListing(cli, { columns, rows, nameOf: (row) => row.name, none });
   if (cli.format === 'name' || marks.length === 0) return;
   cli.note('');

@@ -105,9 +105,9 @@ async function meansHosts(cli: Cli, name: string | undefined, { volumes, routes 
 async function top(cli: Cli, typed: string | undefined, flags: Flags): Promise<number> {
   const name = typed ?? 'cells';
   if (flags.all === true && name !== 'cells') {
-    throw new SkepError('InvalidRequest', `--all shows all instances, but ${name} was named`, {
+    throw new SkepError('InvalidRequest', `--all cannot be used with a name (${name})`, {
       field: '--all',
-      hint: 'leave out one of the two',
+      hint: 'use one or the other',
     });
   }
   if (asksForHistory(flags)) return await topOfHistory(cli, typed, flags);
@@ -115,8 +115,8 @@ async function top(cli: Cli, typed: string | undefined, flags: Flags): Promise<n
   if (flags.all === true) return await topOfAll(cli, flags.sort, isLive);
   const wanted = name === 'cells' ? await wholeCells(cli) : await instancesOf(cli, name);
   if (wanted.cells.length > maxCells) {
-    const message = `${wanted.cells.length} cells are too many to show at once (${maxCells} at most)`;
-    throw new SkepError('InvalidRequest', message, { hint: 'name an LRP: skep top NAME' });
+    const message = `too many hosts to show at once (${wanted.cells.length}, maximum ${maxCells})`;
+    throw new SkepError('InvalidRequest', message, { hint: 'specify a service: skep top NAME' });
   }
   return isLive ? await watch(cli, wanted, flags.sort) : await once(cli, wanted, flags.sort);
 }
@@ -154,7 +154,7 @@ async function once(cli: Cli, wanted: Wanted, order: TopOrder): Promise<number> 
   );
   if (refusals.length > 0 && samples.length === 0) throw refusals[0];
   for (const problem of problemsOf(samples)) cli.note(problem);
-  const none = 'Nothing runs here that Skep could measure.';
+  const none = 'No running containers to measure.';
   if (wanted.isMeant === undefined) {
     const rows = hostRows(samples, order);
     await printListing(cli, { columns: hostColumns, rows, nameOf: (row) => row.cellId, none });
@@ -171,7 +171,7 @@ function firstSample(cli: Cli, cell: CellId): Promise<StatsSample> {
     new SkepError('Unavailable', `${cell} sent no metrics within ${firstSampleDeadlineMs / 1_000} s`);
   return withDeadline(io.clock, firstSampleDeadlineMs, signal, late, async (within) => {
     for await (const sample of samplesOf(cli, cell, within)) return sample;
-    throw new SkepError('Unavailable', 'the cell sent no metrics');
+    throw new SkepError('Unavailable', 'the host sent no metrics');
   });
 }
 

@@ -36,7 +36,7 @@ export function attachCommand(host: Host): Command {
 async function attach(cli: Cli, name: string, stdin: boolean): Promise<number> {
   const target = await pickInstance(cli, name);
   const socket = await cli.client.openStream({ kind: 'attach', target, stdin }, { signal: cli.signal });
-  cli.note(`-- connected to ${target}; Ctrl-C leaves it running --`);
+  cli.note(`-- attached to ${target}; press Ctrl-C to detach --`);
   const options = { name: target, stdin, tty: false, detachable: true, forwardsSignals: false };
   let screen: ScreenFollower | undefined;
   const code = await joinConsole(cli, socket, {

@@ -65,7 +65,7 @@ async function run(
   return await openConsole(cli, query, {
     name: query.target ?? flags.session ?? '',
     isWatching: flags.watch === true,
-    forScripts: 'for scripts: skep exec NAME -- COMMAND',
+    forScripts: 'in scripts, use: skep exec NAME -- COMMAND',
   });
 }
 
@@ -76,15 +76,15 @@ async function begin(
   { watch, user }: Flags,
 ): Promise<StreamOptions> {
   if (watch === true) {
-    throw new SkepError('InvalidRequest', '--watch needs a console to look at', {
+    throw new SkepError('InvalidRequest', '--watch requires --session', {
       field: '--watch',
-      hint: 'add --session ID; skep console ls lists the consoles',
+      hint: 'add --session ID. To list sessions: skep console ls',
     });
   }
   if (name === undefined) {
-    throw new SkepError('InvalidRequest', 'name the instance to open a console in', {
+    throw new SkepError('InvalidRequest', 'specify an instance to open a console in', {
       field: 'name',
-      hint: 'skep console NAME, or --session ID to come back to one',
+      hint: 'run skep console NAME, or use --session ID to reattach',
     });
   }
   const target = await pickConsole(cli, name);
@@ -95,7 +95,7 @@ function join(name: string | undefined, flags: Flags): StreamOptions {
   if (name !== undefined) {
     throw new SkepError(
       'InvalidRequest',
-      `--session already names the console: leave out "${escapeText(name)}"`,
+      `--session cannot be used with a name: remove "${escapeText(name)}"`,
       {
         field: 'name',
       },
@@ -108,8 +108,8 @@ function join(name: string | undefined, flags: Flags): StreamOptions {
 function sessionId(text: string): string {
   const parsed = consoleSessionSchema.safeParse(text);
   if (parsed.success) return parsed.data;
-  throw new SkepError('InvalidRequest', `--session: "${escapeText(text)}" is not the ID of a console`, {
+  throw new SkepError('InvalidRequest', `--session: invalid console ID "${escapeText(text)}"`, {
     field: '--session',
-    hint: 'skep console ls lists the IDs, such as host-4.x7f3k2',
+    hint: 'IDs look like host-4.x7f3k2. To list them: skep console ls',
   });
 }

@@ -74,7 +74,9 @@ class ExecCommand extends Command {
     // Also with -q, which may be meant for grep.
     if (taken.length > 0) {
       const flags = escapeText(taken.join(' '));
-      this.#host.io.stderr.write(`skep: ${flags} is for Skep. To pass it on, put -- before the command.\n`);
+      this.#host.io.stderr.write(
+        `skep: ${flags} was interpreted by Skep. To pass it to the command, put -- before the command.\n`,
+      );
     }
     this.setOptionValue('taken', taken);
     if (!taken.some(isHelp) || !mayHaveApplication(this.#host)) return super.parseOptions([...words]);
@@ -104,9 +106,13 @@ export function execCommand(host: Host): Command {
     .details(manual)
     .action(async (name: string, args: string[], flags: Flags): Promise<void> => {
       if (flags.isShortName === true && flags.taken.length > 0)
-        throw new SkepError('InvalidRequest', 'nothing ran, because the command would lose a flag', {
-          hint: escapeText(`skep exec ${command.args[0]} -- ${args[0]} …`),
-        });
+        throw new SkepError(
+          'InvalidRequest',
+          'the command was not run, because one of its flags is also a Skep flag',
+          {
+            hint: escapeText(`skep exec ${command.args[0]} -- ${args[0]} …`),
+          },
+        );
       if (flags.taken.some(isHelp)) return command.outputHelp();
       await runCli(host, command, (cli) => exec(cli, name, args, flags), { forwardsInterrupt: true });
     });
@@ -119,15 +125,15 @@ function checkLengths(args: readonly string[]): void {
   if (longest < argMaxBytes) return;
   throw new SkepError(
     'TooLarge',
-    `an argument has ${longest} bytes, and Linux allows at most ${argMaxBytes - 1}`,
+    `argument too long: ${longest} bytes (Linux allows at most ${argMaxBytes - 1})`,
     {
-      hint: 'pass it as input: skep exec -i NAME -- sh < FILE',
+      hint: 'pass it on standard input: skep exec -i NAME -- sh < FILE',
     },
   );
 }
 
 function processOf({ io }: Cli, { env, workdir }: Flags): StreamOptions['process'] {
-  if (workdir?.startsWith('/') === false) throw wrongValue('-w', workdir, 'a path that begins with /');
+  if (workdir?.startsWith('/') === false) throw wrongValue('-w', workdir, 'an absolute path');
   if ((env ?? workdir) === undefined) return undefined;
   return { env: env?.map((text) => parseEnvVar(text, io.env)), dir: workdir };
 }
@@ -138,9 +144,9 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
   const isLikeCompose = flags.isShortName === true && (flags.interactive ?? flags.tty) === undefined;
   const isShell = (args.length === 0 || isLikeCompose) && isTerminal && io.stdout.isTTY === true && !flags.T;
   if (args.length === 0 && !isShell && flags.interactive !== true && !flags.T) {
-    throw new SkepError('InvalidRequest', 'name a command to run: there is no terminal for a shell', {
+    throw new SkepError('InvalidRequest', 'a command is required when there is no terminal', {
       field: 'command',
-      hint: `skep exec ${escapeText(name)} -- COMMAND, or -i for a script on standard input`,
+      hint: `run skep exec ${escapeText(name)} -- COMMAND, or use -i to read a script from standard input`,
     });
   }
   const tty = flags.tty === true || isShell;

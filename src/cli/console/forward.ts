@@ -62,13 +62,13 @@ function portPair(text: string): PortPair {
 function pairsOf(name: string, ports: readonly string[]): PortPair[] {
   const [, before, port] = /^(?!task:\d+$)(.+):(\d+)$/.exec(name) ?? [];
   if (port !== undefined && ports.length === 0)
-    throw new SkepError('InvalidRequest', 'the port is a word of its own', {
+    throw new SkepError('InvalidRequest', 'the port must be a separate argument', {
       hint: `skep forward ${before} ${port}`,
     });
   const pairs = ports.map(portPair);
   const locals = pairs.map(({ local }) => local);
   const twice = locals.find((local, at) => local !== 0 && locals.indexOf(local) !== at);
-  if (twice !== undefined) throw new SkepError('InvalidRequest', `you name the local port ${twice} twice`);
+  if (twice !== undefined) throw new SkepError('InvalidRequest', `local port ${twice} is specified twice`);
   return pairs;
 }
 
@@ -80,8 +80,8 @@ async function onlyPort(cli: Cli, target: string, isTask: boolean): Promise<Port
   const ports = [...new Set(found)];
   const [only] = ports;
   if (only !== undefined && ports.length === 1) return portPair(offeredPair(only));
-  const why = only === undefined ? `Skep knows no TCP port of ${guid}` : `${guid} has ${someOf(ports, 10)}`;
-  throw new SkepError('InvalidRequest', `PORT is missing: ${why}`, {
+  const why = only === undefined ? `${guid} has no known TCP ports` : `${guid} exposes ${someOf(ports, 10)}`;
+  throw new SkepError('InvalidRequest', `PORT is required: ${why}`, {
     hint: `skep forward ${isTask ? 'task:' : ''}${target} ${only === undefined ? 'PORT' : offeredPair(only)}`,
   });
 }
@@ -92,7 +92,7 @@ async function forward(cli: Cli, name: string, typed: readonly PortPair[]): Prom
   if (typed.length === 0 && picked.sidecar !== undefined)
     throw new SkepError(
       'InvalidRequest',
-      `PORT is missing: Skep does not know which port belongs to the sidecar ${picked.sidecar}`,
+      `PORT is required: cannot determine which port belongs to sidecar ${picked.sidecar}`,
       {
         hint: `skep forward ${target} PORT`,
       },
@@ -124,7 +124,7 @@ async function forward(cli: Cli, name: string, typed: readonly PortPair[]): Prom
     else
       for (const { localPort, port } of rows)
         cli.print(`Forwarding from ${withPort(forwardHost, localPort)} to ${withPort(target, port)}`);
-    cli.note('Ctrl-C ends it.');
+    cli.note('Press Ctrl-C to stop.');
     return await untilAborted(signal);
   } finally {
     over.abort();

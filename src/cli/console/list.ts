@@ -34,7 +34,7 @@ export function consoleCloseCommand(host: Host): Command {
 
 async function close(cli: Cli, id: string): Promise<undefined> {
   await closeConsole(cli, id);
-  cli.note(`console ${id} has ended`);
+  cli.note(`closed console ${id}`);
   return undefined;
 }
 
@@ -76,7 +76,7 @@ async function list(cli: Cli, name: string | undefined, cell: string | undefined
     columns: columns(cli.io.clock.now()),
     rows,
     nameOf: (info) => info.session,
-    none: 'No console is open. Open one: skep console NAME',
+    none: 'No open consoles. To open one: skep console NAME',
   });
   return failed === 0 ? exitCodes.done : exitCodes.partial;
 }

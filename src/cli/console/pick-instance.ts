@@ -81,7 +81,7 @@ const isUnknown = (error: unknown): error is SkepError =>
 
 /** The error about the LRP, which also says that there is no such task. */
 const noneOf = ({ message, hint }: SkepError): SkepError =>
-  new SkepError('ResourceNotFound', `${message}, and no task of that name`, {
+  new SkepError('ResourceNotFound', `${message}, and no task has that name`, {
     field: 'name',
     ...(hint === undefined ? {} : { hint }),
   });

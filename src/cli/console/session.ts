@@ -47,7 +47,7 @@ export async function openConsole(
 ): Promise<number> {
   const { io, client, signal } = cli;
   if (io.stdin.isTTY !== true || io.stdout.isTTY !== true) {
-    throw new SkepError('InvalidRequest', 'a console needs a terminal for its input and its output', {
+    throw new SkepError('InvalidRequest', 'a console requires an interactive terminal', {
       hint: options.forScripts,
     });
   }
@@ -95,7 +95,7 @@ async function joinSession(cli: Cli, socket: Socket, options: JoinOptions): Prom
     onOutput: (data) => screen.push(data),
     onExit: (reason) => {
       hasEnded = true;
-      if (reason !== undefined) notes.push(`the console has ended: ${reason}`);
+      if (reason !== undefined) notes.push(`console closed: ${reason}`);
     },
   });
   tidyTerminal(cli, screen);
@@ -103,7 +103,7 @@ async function joinSession(cli: Cli, socket: Socket, options: JoinOptions): Prom
   if (!hasEnded && id !== '' && !isWatching) {
     if (code === exitCodes.transport)
       cli.warn('-- your last keystrokes may not have arrived: check the command line before you continue --');
-    cli.note(`-- left ${name}; the console runs on. To come back within ten minutes:`);
+    cli.note(`-- detached from ${name}; the console is still running. To reattach within ten minutes:`);
     cli.note(`skep console --session ${id}`);
   }
   return code;

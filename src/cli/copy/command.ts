@@ -64,34 +64,34 @@ function sidesOf(cli: Cli, source: string, target: string): { remote: Remote; lo
   const [from, to] = [parseRemote(source), parseRemote(target)];
   if (from !== undefined && to !== undefined)
     refuse(
-      'both paths are in containers',
+      'copying between containers is not supported',
       `use a pipe: skep cp ${source} - | skep cp - ${to.name}:DIRECTORY`,
     );
   const remote =
-    from ?? to ?? refuse('neither path is in a container', 'write one as NAME:PATH, such as web:/srv');
+    from ?? to ?? refuse('one of the paths must be in a container', 'use NAME:PATH, such as web:/srv');
   const [isIn, local] = from === undefined ? [true, source] : [false, target];
-  if (remote.path === '' || local === '') refuse('a path is empty', `for example: ${remote.name}:/srv`);
+  if (remote.path === '' || local === '') refuse('path cannot be empty', `for example: ${remote.name}:/srv`);
   if (local === '-' && (isIn ? cli.io.stdin : cli.io.stdout).isTTY === true)
-    refuse('- means a tar, which does not belong on a terminal', 'name a path, or use a pipe');
+    refuse('cannot stream a tar archive to or from a terminal', 'specify a path, or use a pipe');
   if (local === '-' && !isIn && isData(cli))
-    refuse(`standard output cannot hold both a tar and ${cli.format}`);
+    refuse(`cannot write both a tar archive and ${cli.format} to standard output`);
   return { remote, local, isIn };
 }
 
 /** Undefined: each file keeps its own. */
 function ownerOf({ archive, chown }: Flags, isIn: boolean, local: string): Owner | undefined {
   if (chown !== undefined && (!isIn || local === '-' || archive === true))
-    refuse('--chown is for files that go into a container, and fits neither -a nor a tar');
+    refuse('--chown only applies when copying into a container, and cannot be used with -a or a tar stream');
   if (chown !== undefined) {
     const owner = parseOwner(chown);
-    if (owner === undefined) throw wrongValue('--chown', chown, 'UID:GID in numbers, such as 999:999');
+    if (owner === undefined) throw wrongValue('--chown', chown, 'a numeric UID:GID, such as 999:999');
     return owner;
   }
   if (archive !== true) return { uid: 0, gid: 0 };
   if (!isIn && local !== '-' && process.getuid?.() !== 0)
     refuse(
-      '-a: only root can give files on this machine to other users',
-      'leave -a out, or keep a tar: skep cp NAME:PATH - > FILE',
+      '-a: preserving ownership on this machine requires root',
+      'remove -a, or save a tar archive: skep cp NAME:PATH - > FILE',
     );
   return undefined;
 }
@@ -117,7 +117,7 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
       const isMissing = error instanceof SkepError && error.code === 'ResourceNotFound';
       if (isIn || !isMissing || !/[*?]/.test(remote.path)) throw error;
       throw new SkepError(error.code, error.message, {
-        hint: 'skep cp knows no patterns: copy the directory, or name each file',
+        hint: 'skep cp does not support wildcards: copy the directory, or each file separately',
       });
     },
   );
@@ -136,7 +136,7 @@ async function refuseStopped(cli: Cli, instance: string, error: unknown): Promis
   const { desired } = await findLrp(cli, parseTarget(instance).name);
   if (!desired.mounts?.length || (error.code !== 'NotRunning' && desired.instances > 0)) return;
   throw new SkepError(error.code, error.message, {
-    hint: `for a shell with its volumes: skep task run -it --like ${instance} --entrypoint sh`,
+    hint: `to open a shell with its volumes: skep task run -it --like ${instance} --entrypoint sh`,
   });
 }
 
@@ -144,5 +144,5 @@ async function refuseStopped(cli: Cli, instance: string, error: unknown): Promis
 async function tellOthers(cli: Cli, instance: string): Promise<void> {
   const [guid = ''] = instance.split('/');
   const count = new Set((await listInstances(cli, guid).catch(() => [])).map(({ index }) => index)).size;
-  if (count > 1) cli.note(`${guid} has ${count} instances, and the copy went only to ${instance}.`);
+  if (count > 1) cli.note(`${guid} has ${count} instances, but the files were only copied to ${instance}.`);
 }

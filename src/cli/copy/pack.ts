@@ -80,15 +80,15 @@ class Packer {
       const chunk = Buffer.allocUnsafe(Math.min(dataFrameBytes, size - at));
       const { bytesRead } = await file.read(chunk, 0, chunk.length, at);
       if (bytesRead === 0)
-        throw new SkepError('ResourceConflict', `${path} became shorter while it was copied`, {
-          hint: 'copy it again when nothing writes to it',
+        throw new SkepError('ResourceConflict', `${path} was truncated during the copy`, {
+          hint: 'try again when nothing is writing to it',
         });
       at += bytesRead;
       tally.bytes += bytesRead;
       yield chunk.subarray(0, bytesRead);
     }
     const now = await file.stat();
-    if (now.size !== size || now.mtimeMs !== mtimeMs) tally.lacks(`${path} changed while it was copied`);
+    if (now.size !== size || now.mtimeMs !== mtimeMs) tally.lacks(`${path} changed during the copy`);
   }
 
   #entry(stats: Stats, own: Headers, content?: AsyncIterable<Uint8Array>): Promise<void> {

@@ -21,7 +21,7 @@ export class Tally {
 
   warn(text: string): void {
     if (this.warnings.length < warningsMax) this.warnings.push(text);
-    else this.warnings[warningsMax] = 'more warnings are not shown';
+    else this.warnings[warningsMax] = 'further warnings omitted';
   }
 
   lacks(text: string): void {
@@ -31,7 +31,7 @@ export class Tally {
 
   /** Sockets, pipes and devices hold no data. */
   leaveOut(path: string): void {
-    this.warn(`${path} is no file, directory or link, and was left out`);
+    this.warn(`skipped ${path}: not a regular file, directory or link`);
   }
 }
 

@@ -52,7 +52,7 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
       const { type, size = 0 } = entry.header;
       // tar-stream would wait for ever for the end of such an entry.
       if (!Number.isSafeInteger(size) || size < 0 || (type === 'directory' && size > 0))
-        throw reader.broken('an entry has an impossible size');
+        throw reader.broken('invalid entry size');
       const { offset } = entry as unknown as { readonly offset: number };
       entryEnd = offset + blockBytes * (1 + Math.ceil(size / blockBytes));
       await reader.take(entry.header, entry);
@@ -68,5 +68,7 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
   if (failure === undefined && damage === undefined && hasEnd) return;
   if (bytes >= entryEnd) reader.onCutBetweenFiles?.();
   const isCut = damage === undefined || isEarlyEnd(damage);
-  throw (failure as Error | undefined) ?? reader.broken(isCut ? 'it ends early' : 'it has a wrong header');
+  throw (
+    (failure as Error | undefined) ?? reader.broken(isCut ? 'unexpected end of archive' : 'invalid header')
+  );
 }

@@ -40,7 +40,7 @@ export function toOutput(cli: Cli, tar: AsyncIterable<Uint8Array>, tally: Tally)
 }
 
 const brokenInput = (why: string): SkepError =>
-  new SkepError('InvalidRequest', `standard input is no whole tar or tar.gz: ${why}`);
+  new SkepError('InvalidRequest', `standard input is not a valid tar or tar.gz archive: ${why}`);
 
 /** It throws at the end unless the tar is whole. The signal must abort afterwards. */
 export function fromInput(

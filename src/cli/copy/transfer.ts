@@ -37,7 +37,8 @@ async function withStream<T>(
   const stream = await openDataStream(cli.client, { ...query, ...container, path: remote }, options);
   try {
     const { found } = stream.opened;
-    if (found === undefined) throw new SkepError('Internal', `the cell says nothing about ${remote}`);
+    if (found === undefined)
+      throw new SkepError('Internal', `the host returned no information about ${remote}`);
     return await use(stream, found);
   } finally {
     stream.close();
@@ -52,8 +53,8 @@ async function localSide(typed: string, follows: boolean): Promise<Side> {
   const stats = await (follows ? stat : lstat)(typed).catch(unlessMissing);
   if (stats === undefined) return { typed, path: resolve(typed), kind: 'missing' };
   if (!stats.isFile() && !stats.isDirectory() && !stats.isSymbolicLink())
-    throw new SkepError('InvalidRequest', `${typed} is no file or directory`, {
-      hint: 'for a pipe, write - and use a tar',
+    throw new SkepError('InvalidRequest', `${typed} is not a regular file or directory`, {
+      hint: 'to read from a pipe, use - and send a tar archive',
     });
   const path = follows ? await realpath(typed) : join(await realpath(dirname(typed)), basename(typed));
   return { typed, path, kind: stats.isDirectory() ? 'directory' : 'file' };
@@ -69,11 +70,11 @@ export async function copyOut(transfer: Transfer): Promise<string> {
   const { cli, remote, local, tally } = transfer;
   const target = local === '-' ? undefined : await localSide(local, true);
   if (target?.kind === 'missing' && (await localSide(dirname(target.path), true)).kind !== 'directory')
-    throw new SkepError('ResourceNotFound', `there is no directory ${dirname(local)}`);
+    throw new SkepError('ResourceNotFound', `directory ${dirname(local)} does not exist`);
   const query = { kind: 'copyOut', followLink: transfer.followLink || meansDirectory(remote) } as const;
   const onNotice = ({ message }: Notice): void => tally.lacks(message);
   return await withStream(transfer, query, onNotice, async (stream, found) => {
-    for (const path of found.tmpfs) tally.lacks(`the copy lacks the files of the tmpfs ${path}`);
+    for (const path of found.tmpfs) tally.lacks(`files in tmpfs ${path} were not copied`);
     if (found.kind === 'file') tally.total = found.size;
     if (target === undefined) return await toOutput(cli, stream.read(), tally).then(() => local);
     const placement = placeCopy({ ...found, typed: remote }, target);
@@ -94,16 +95,16 @@ export async function copyIn(transfer: Transfer): Promise<string> {
   const source =
     local === '-' ? undefined : await localSide(local, transfer.followLink || meansDirectory(local));
   if (source?.kind === 'missing')
-    throw new SkepError('ResourceNotFound', `there is no ${local} on this machine`);
+    throw new SkepError('ResourceNotFound', `${local} does not exist on this machine`);
   if (source?.kind === 'file') tally.total = (await lstat(source.path)).size;
-  let state = 'the container got nothing';
+  let state = 'nothing was copied to the container';
   const onNotice = ({ code, message }: Notice): void => {
     tally.warn(message);
-    if (code === copyNotices.direct) state = `${remote} in the container may hold a cut file`;
+    if (code === copyNotices.direct) state = `${remote} in the container may contain a truncated file`;
   };
   return await withStream(transfer, { kind: 'copyIn' }, onNotice, async (stream, found) => {
     if (source === undefined && found.kind !== 'directory')
-      throw new SkepError('InvalidRequest', `a tar needs a directory, and ${found.path} is none`);
+      throw new SkepError('InvalidRequest', `cannot extract a tar archive to ${found.path}: not a directory`);
     const { directory, name } = source
       ? placeCopy(source, { ...found, typed: remote })
       : { directory: found.path, name: '' };
@@ -119,8 +120,8 @@ export async function copyIn(transfer: Transfer): Promise<string> {
       ? freeing(packTar(source.path, name, { owner, tally, admit }))
       : fromInput(cli, { tally, admit, signal: over.signal });
     const onEnd = (): void => {
-      tally.doing = 'the container engine writes them';
-      state = 'everything was sent, so the cell may still finish the copy';
+      tally.doing = 'writing to the container';
+      state = 'all data was sent, so the host may still finish the copy';
     };
     const sent = stream.send(inFrames(tar, onEnd)).catch((error: unknown) => {
       throw withHint(error, state);

@@ -36,8 +36,8 @@ export interface Unpacking extends Placement {
 }
 
 export const brokenArchive = (why: string): SkepError =>
-  new SkepError('ResourceConflict', `the archive from the container is not whole: ${why}`, {
-    hint: 'a file may have become shorter, or the container has ended; copy it again',
+  new SkepError('ResourceConflict', `the archive from the container is incomplete: ${why}`, {
+    hint: 'a file may have been truncated, or the container may have stopped; try again',
   });
 
 const refused = (name: string, why: string, hint?: string): SkepError =>
@@ -110,14 +110,18 @@ class Stage {
   /** Throws unless it is the top, or lies in a directory that was made here. */
   #relative(name: string): string {
     if (name.includes('\uFFFD'))
-      throw refused(name, 'has a name that is not UTF-8', 'copy it as a tar: skep cp NAME:PATH - | tar x');
+      throw refused(
+        name,
+        'has a name that is not valid UTF-8',
+        'copy it as a tar archive: skep cp NAME:PATH - | tar x',
+      );
     const parts = partsOf(name);
     const top = this.#unpacking.isNameless ? '' : parts.shift();
     this.#topName ??= top;
     const relative = parts.join('/') || '.';
     const isInside = relative === '.' || this.#directories.has(dirname(relative));
     if (top !== this.#topName || parts.includes('..') || !isInside)
-      throw refused(name, 'leads outside the copy');
+      throw refused(name, 'points outside the destination');
     return relative;
   }
 
@@ -139,7 +143,7 @@ class Stage {
     const first = join(this.#top, this.#relative(to));
     // On macOS, a hard link to a symbolic link is one to its target.
     if ((await lstatIfAny(first))?.isFile() !== true)
-      throw refused(name, 'is a hard link to no file of the copy');
+      throw refused(name, 'is a hard link to a file that is not being copied');
     await link(first, path);
   }
 
@@ -155,7 +159,7 @@ class Stage {
 
   async moveTo(target: string): Promise<void> {
     if ((await lstatIfAny(this.#top)) === undefined)
-      throw new SkepError('InvalidRequest', 'the source is no file, directory or link');
+      throw new SkepError('InvalidRequest', 'the source is not a regular file, directory or link');
     await merge(this.#top, target, () => Promise.resolve());
     try {
       await merge(this.#top, target, rename);
@@ -166,7 +170,7 @@ class Stage {
       }
     } catch (error) {
       throw new SkepError('ResourceConflict', messageOf(error), {
-        hint: `${target} may hold a part of the copy`,
+        hint: `${target} may contain a partial copy`,
       });
     }
   }
@@ -186,6 +190,6 @@ async function merge(
     return;
   }
   if (!isDirectory && (there.isFile() || there.isSymbolicLink())) return await move(from, to);
-  const message = `cannot replace ${to} by a ${isDirectory ? 'directory' : 'file'}`;
-  throw new SkepError('ResourceExists', message, { hint: 'remove it first, or copy to another place' });
+  const message = `cannot overwrite ${to} with a ${isDirectory ? 'directory' : 'file'}`;
+  throw new SkepError('ResourceExists', message, { hint: 'remove it first, or choose another destination' });
 }

@@ -100,7 +100,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
   const range = isGone || (flags.cell ?? flags.definition) !== undefined ? asSearch(asked) : asked;
   const previous = flags.previous === true;
   if (previous && flags.follow === true) {
-    throw new SkepError('InvalidRequest', '--previous: this log has ended, so -f cannot follow it', {
+    throw new SkepError('InvalidRequest', '--previous cannot be used with -f', {
       field: '--previous',
     });
   }
@@ -165,7 +165,7 @@ async function readAll(
     const name = instanceName(guid, index);
     const origin = {
       name,
-      cellId: cellOf(lrp) ?? '(last cell)',
+      cellId: cellOf(lrp) ?? '(last host)',
       id: withSidecarName(instanceGuid ?? `${i}`, sidecar),
       definition,
       sidecar,
@@ -196,7 +196,7 @@ async function readAll(
   if (!range.isSearch) for (const lrp of away.slice(0, notesMax)) cli.warn(`-- ${awayText(lrp)} --`);
   if (instances.length + away.length === 0 && lrps.length > 0 && !range.isSearch) {
     const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
-    cli.note(`No instance has a container, so there is no log: ${why}`);
+    cli.note(`No logs, because no instance has a container. For details: ${why}`);
   }
   if (!range.isSearch && !previous) hintAtHistory(cli, range, instances);
   const failed = codes.filter((each) => each !== exitCodes.done);
@@ -213,10 +213,10 @@ function hintAtHistory(cli: Cli, { grep, isTailImplied }: LogRange, instances: r
     instances.some(({ crashCount, definition = 1 }) => crashCount > 0 || definition > 1);
   if (grep !== undefined && isTailImplied)
     cli.note(
-      `-- --grep has seen only the last ${defaultLines} lines of each container; to search all, add --history --`,
+      `-- --grep only searched the last ${defaultLines} lines of each container; add --history to search all logs --`,
     );
   else if (cli.io.stderr.isTTY === true && (grep !== undefined || hasEarlier))
-    cli.note('-- these are only lines of the present containers; for earlier ones, add --history --');
+    cli.note('-- showing logs from current containers only; add --history to include earlier ones --');
 }
 
 /** For an instance that could not start, the useful answer is why, and not that it has no log. */
@@ -225,7 +225,7 @@ function whySilent(lrp: ActualLrp | undefined, error: unknown): unknown {
     error instanceof SkepError && (error.code === 'NotRunning' || error.code === 'ResourceNotFound');
   if (lrp === undefined || !isSilent || !neverRan(lastCrash(lrp))) return error;
   const why = lastCrashText(lrp);
-  return new SkepError('NotRunning', `there is no output, because its last start failed: ${why}`, {
+  return new SkepError('NotRunning', `no logs, because the container failed to start: ${why}`, {
     hint: `skep why ${instanceName(lrp.guid, lrp.index)}`,
   });
 }

@@ -40,7 +40,7 @@ export const printLrpLogs = (
       onAway: (text) => cli.warn(`-- ${text} --`),
       onCrowd: (shown, waiting) =>
         cli.warn(
-          `-- this shows ${shown} instances; to see one of the other ${waiting}: skep logs -f ${guid ?? 'NAME'}/INDEX --`,
+          `-- showing ${shown} instances; to follow one of the other ${waiting}: skep logs -f ${guid ?? 'NAME'}/INDEX --`,
         ),
       open(origin, isNew) {
         if (isNew) cli.note(`-- new instance: ${origin.name} on ${origin.cellId} --`);

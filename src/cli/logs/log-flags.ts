@@ -126,7 +126,8 @@ export function sinceOf({ io, note }: Cli, { since }: Pick<LogFlags, 'since'>): 
   if (since === undefined) return undefined;
   const now = io.clock.now();
   const at = parseTime('--since', since, { now, offsetMinutes: io.offsetMinutes });
-  if (at > now) note(`--since: ${formatTime(at, io.offsetMinutes(at))} is still to come: nothing is newer.`);
+  if (at > now)
+    note(`--since: ${formatTime(at, io.offsetMinutes(at))} is in the future, so no logs match yet.`);
   return at;
 }
 
@@ -134,7 +135,7 @@ export function sinceOf({ io, note }: Cli, { since }: Pick<LogFlags, 'since'>): 
 export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
   const { grep, ignoreCase, follow } = flags;
   if (follow === true && flags.until !== undefined)
-    throw new SkepError('InvalidRequest', '--until: this period ends, so -f cannot follow it', {
+    throw new SkepError('InvalidRequest', '--until cannot be used with -f', {
       field: '--until',
     });
   const since = sinceOf(cli, flags);
@@ -181,13 +182,13 @@ async function matcherOf(cli: Cli, flags: LogFlags): Promise<(text: string) => b
   if (pattern === undefined) return () => true;
   if (/\[:[a-z]+:\]|\\<\w+\\>/.test(pattern))
     cli.warn(
-      "--grep has JavaScript's syntax: write \\d, \\s or \\w for [[:digit:]] and the like, and \\b for \\< and \\>",
+      '--grep uses JavaScript syntax: use \\d, \\s or \\w instead of classes like [[:digit:]], and \\b instead of \\< and \\>',
     );
   const { isLiteral, test } = expressionOf(pattern, await loadLinear(), ignoreCase);
   if (!isLiteral) return (text) => test(plainText(text)) !== invertMatch;
-  const message = `--grep: ${JSON.stringify(pattern)} is not a regular expression that Skep can use`;
+  const message = `--grep: invalid or unsupported regular expression ${JSON.stringify(pattern)}`;
   throw new SkepError('InvalidRequest', message, {
     field: '--grep',
-    hint: "use JavaScript's syntax, -i in place of (?i), at most 300 characters, and no \\1 or look-ahead beside repetitions; or pipe into grep",
+    hint: 'use JavaScript syntax, at most 300 characters, and -i instead of (?i). To combine \\1 or lookahead with repetition, pipe to grep',
   });
 }

@@ -160,7 +160,7 @@ export class LogPrinter {
     if (startedAt <= since || this.#late.has(name) || this.#late.size >= lateNotesMax) return;
     this.#late.add(name);
     const time = secondOf(this.#cli, startedAt);
-    const note = `-- ${name}: its log begins at ${time}, when its container started. Earlier containers are not in it --`;
+    const note = `-- ${name}: logs begin at ${time}, when its container started. Earlier containers are not included --`;
     this.#cli.note(note);
   }
 
@@ -201,7 +201,7 @@ export class LogPrinter {
       const origin = this.#origins.get(id);
       if (origin === undefined) continue;
       this.#cli.warn(
-        `-- ${this.#sourceOf(origin)} has not answered for 10 s: its lines may come in the wrong order --`,
+        `-- ${this.#sourceOf(origin)} has not responded for 10 s: its logs may be out of order --`,
       );
     }
     if (againAt !== undefined)

@@ -88,7 +88,7 @@ const namesOrApplication: typeof namesOf = async (cli, names, app, cell) => {
   // A volume often has the name of the LRP that it has outlived.
   const kinds = only.includes(':') ? undefined : (['schedule', 'host', 'route'] as const);
   if (!found.isGone || cell !== undefined || (await namedIfAny(cli, only, kinds)) === undefined) return found;
-  throw new SkepError('ResourceNotFound', `there is no LRP "${only}"`, { field: 'name' });
+  throw new SkepError('ResourceNotFound', `service "${only}" not found`, { field: 'name' });
 };
 
 async function namesOf(
@@ -115,15 +115,15 @@ async function namesOf(
   }
   if (application === undefined) {
     if (cell !== undefined) return { about: {}, lrps: undefined, isGone: false };
-    const here = await requireApplicationHere(cli, 'name an LRP, an application, or a cell with --host NAME');
+    const here = await requireApplicationHere(cli, 'specify a service, an application, or --host NAME');
     return await namesOf(cli, [], here, cell);
   }
   const about = { application, kind: 'lrp' } as const;
   const lrps = (await listLrps(cli, application)).map(({ desired }) => ({ name: desired.guid }));
   if (lrps.length > 0 || (/^[\w-]{1,63}$/.test(application) && (await hasStored(cli, about))))
     return { about, lrps, isGone: lrps.length === 0 };
-  throw new SkepError('ResourceNotFound', `nothing of an application "${application}" runs`, {
-    hint: '`skep apps` lists them',
+  throw new SkepError('ResourceNotFound', `application "${application}" has no running services`, {
+    hint: 'to list applications: skep apps',
   });
 }
 

@@ -58,7 +58,9 @@ export async function openStored(
   if (begun === undefined && isSearch && !cli.signal.aborted) cli.warn(`-- ${olderServerText} --`);
   if (begun === undefined) return nothingStored;
   if (wantsContext(query) && begun.hasContext !== true)
-    cli.warn('-- a host runs an older release, so some matches lack the lines around them: skep upgrade --');
+    cli.warn(
+      '-- some matches have no context lines, because a host is running an older release: skep upgrade --',
+    );
   const present = new Map(begun.present.map((log) => [withSidecarName(log.instanceGuid, log.sidecar), log]));
   printer.beginStored();
   return {
@@ -69,9 +71,11 @@ export async function openStored(
         printer.endStored(),
       );
       if (isSearch && range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
-        cli.note(`-- these are the last ${defaultLines} lines of each instance; for more: -n all --`);
+        cli.note(`-- showing the last ${defaultLines} lines of each instance; use -n all for more --`);
       if (about.definition !== undefined && counts.size === 0)
-        cli.note(`-- no line of definition ${about.definition} fits; skep history lists the definitions --`);
+        cli.note(
+          `-- no matching logs for definition ${about.definition}; to list definitions: skep history --`,
+        );
       const isPartial =
         range.mustBeWhole && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
       tellMissing(cli, isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));
@@ -118,7 +122,7 @@ function originOf(log: FoundLog): LogOrigin {
 function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
   for (const each of missing.slice(0, missingMax))
     cli.warn(`-- ${missingText(each, (at) => secondOf(cli, at))} --`);
-  if (missing.length > missingMax) cli.warn(`-- and ${missing.length - missingMax} more such periods --`);
+  if (missing.length > missingMax) cli.warn(`-- and ${missing.length - missingMax} more gaps --`);
 }
 
 /** Whether a cell has lines of something, or ran it and cannot be asked. If not, it says what else is missing. */

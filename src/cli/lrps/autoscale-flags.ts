@@ -57,7 +57,7 @@ function parseRange(text: string): Range {
   throw wrongValue(
     '--autoscale',
     text,
-    `MIN..MAX such as 2..10 or 0..1. MAX must be at least MIN, and from 1 to ${maxInstances}`,
+    `a range such as 2..10 or 0..1. MAX must be at least MIN, and between 1 and ${maxInstances}`,
   );
 }
 
@@ -68,13 +68,13 @@ export function autoscaleOf(flags: AutoscaleFlags, before?: Autoscale): DesiredL
   if (!hasOptions && flags.autoscale === undefined) return undefined;
   if (!hasOptions && range === false) return null;
   if (typeof sleepAfter === 'number' && (!range || range.min > 0)) {
-    throw new SkepError('InvalidRequest', '--sleep-after needs a range that begins at 0', {
+    throw new SkepError('InvalidRequest', '--sleep-after requires an --autoscale range that starts at 0', {
       hint: `use --autoscale 0..${range ? range.max : 1}`,
     });
   }
   if (!range) {
-    throw new SkepError('InvalidRequest', '--requests, --cpu-percent and --down-after need --autoscale', {
-      hint: 'name the fewest and the most instances, such as --autoscale 2..10',
+    throw new SkepError('InvalidRequest', '--requests, --cpu-percent and --down-after require --autoscale', {
+      hint: 'specify the minimum and maximum number of instances, such as --autoscale 2..10',
     });
   }
   const changed = (flag: number | false | undefined, old: number | undefined) =>

@@ -21,11 +21,13 @@ export async function awaitEveryCell(cli: Cli, asked: Asked): Promise<number> {
     isDone: (now, waitedMs) => now.desired.cells !== undefined || waitedMs >= asked.timeoutMs,
   });
   if (desired.cells === undefined) {
-    cli.warn(`No server has looked yet which cells fit ${guid}: skep status`);
+    cli.warn(`The scheduler has not selected hosts for ${guid} yet. Check: skep status`);
     return exitCodes.timedOut;
   }
   if (desired.instances > 0)
     return await awaitLrp(cli, { ...asked, guid, desired, wanted: desired.instances });
-  cli.warn(`No cell fits ${guid} now. It starts on each one that does. To take it back: ${asked.takeBack}`);
+  cli.warn(
+    `No host is currently eligible for ${guid}. It will start on any host that becomes eligible. To undo: ${asked.takeBack}`,
+  );
   return exitCodes.unplaced;
 }

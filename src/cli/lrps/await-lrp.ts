@@ -63,7 +63,7 @@ type Outcome =
   | { readonly kind: 'interrupted' };
 
 export const changeOfLrp = (guid: string): Change => ({
-  what: `the change of ${guid}`,
+  what: `the change to ${guid}`,
   howToWatch: `skep why ${guid}`,
 });
 
@@ -200,18 +200,22 @@ function tellOutcome(
       return exitCodes.done;
     case 'crashed':
       tell(outcome.lines);
-      cli.warn(`Skep tries again after growing waits: skep why ${guid}${saidSomething(last, guid)}`);
+      cli.warn(
+        `Skep will retry with exponential backoff. For details: skep why ${guid}${saidSomething(last, guid)}`,
+      );
       if (last?.instances.some((lrp) => endedByItself(lastCrash(lrp))))
-        cli.warn('Its program ended without an error. If it should run only once: skep task run');
+        cli.warn('Its process exited successfully. If it is meant to run only once, use: skep task run');
       return exitCodes.failed;
     case 'unplaced':
       tell(outcome.lines);
       cli.warn(
-        `Skep has accepted it and starts it as soon as there is room: skep why ${guid}. To take it back: ${takeBack}`,
+        `It will start as soon as there is capacity. For details: skep why ${guid}. To undo: ${takeBack}`,
       );
       return exitCodes.unplaced;
     case 'overruled':
-      cli.warn(`${guid}: somebody else ${outcome.by} while this command waited: skep events ${guid}`);
+      cli.warn(
+        `${guid}: someone else ${outcome.by} while this command was waiting. For details: skep events ${guid}`,
+      );
       return exitCodeOf('ResourceConflict');
     case 'timeout':
       if (last !== undefined) tell(notReady(last));

@@ -27,7 +27,7 @@ export function parseCheck(what: string, text: string): CheckInput {
 function parseTarget(what: string, kind: string, text: string): Target {
   if (kind === 'cmd') return { kind: 'command', args: ['sh', '-c', text] };
   if (kind === 'tcp') return { kind: 'tcp', port: parsePort(what, text) };
-  if (text.startsWith('//')) throw wrongValue(what, `http:${text}`, `a check: ${withoutHost(text)}`);
+  if (text.startsWith('//')) throw wrongValue(what, `http:${text}`, `a valid check: ${withoutHost(text)}`);
   const slash = text.indexOf('/');
   const port = parsePort(what, slash < 0 ? text : text.slice(0, slash));
   return { kind: 'http', port, path: slash < 0 ? '/' : text.slice(slash) };
@@ -48,7 +48,7 @@ function parsePace(what: string, text: string): Pace {
 /** For a pasted URL: suggests the check that it means. */
 function withoutHost(url: string): string {
   const [, port = '80', path = '/'] = /^\/\/[^/]*?(?::(\d+))?(\/.*)?$/s.exec(url) ?? [];
-  return `write http:${port}${path}, without a host: Skep asks the instance itself`;
+  return `use http:${port}${path} without a hostname, because checks always connect to the instance`;
 }
 
 function parsePort(what: string, text: string): number {

@@ -17,17 +17,17 @@ export function parseEnvVar(text: string, environment: Readonly<Record<string, s
   const at = text.indexOf('=');
   const name = at < 0 ? text : text.slice(0, at);
   const problem = problemOf(name);
-  if (problem !== undefined) throw refused('-e', problem, 'write NAME=VALUE');
+  if (problem !== undefined) throw refused('-e', problem, 'use NAME=VALUE');
   if (at >= 0) return { name, value: text.slice(at + 1) };
   const value = environment[name];
   if (value !== undefined) return { name, value };
-  const shown = plainName.test(name) ? `variable ${name}` : 'such variable';
-  throw refused('-e', `there is no ${shown} here to take the value from`, 'write NAME=VALUE');
+  const shown = plainName.test(name) ? `variable ${name}` : 'the variable';
+  throw refused('-e', `${shown} is not set in your environment`, 'use NAME=VALUE');
 }
 
 function problemOf(name: string): string | undefined {
-  if (name === '') return 'there is no name before the "="';
-  return /[\s\0]/.test(name) ? 'the name of the environment variable has a space in it' : undefined;
+  if (name === '') return 'missing variable name before "="';
+  return /[\s\0]/.test(name) ? 'the variable name contains whitespace' : undefined;
 }
 
 /** Something in a value that other programs would leave out of it. */
@@ -61,26 +61,26 @@ export function parseEnvFile(path: string, text: string): readonly EnvVar[] {
   });
 }
 
-const lineHint = 'each line is NAME=VALUE; the line is not shown, because it may hold a secret';
+const lineHint = 'each line must be NAME=VALUE; the line is not shown because it may contain a secret';
 
 function parseLine(line: string, lines: readonly string[], index: number, where: string): EnvVar {
   const at = line.indexOf('=');
-  if (at < 0) throw refused(where, 'there is no "=" in this line', lineHint);
+  if (at < 0) throw refused(where, 'missing "=" on this line', lineHint);
   const name = line.slice(0, at).trim();
   const [, exported = ''] = /^export\s+(.*)$/.exec(name) ?? [];
   if (plainName.test(exported))
     throw refused(
       where,
-      `"export" does not belong here`,
-      `write ${exported}=VALUE: no shell reads this file`,
+      '"export" is not allowed in an env file',
+      `use ${exported}=VALUE: this file is not read by a shell`,
     );
   const problem = problemOf(name);
   if (problem !== undefined) throw refused(where, problem, lineHint);
   const value = line.slice(at + 1);
   if (!goesOn(value, lines.slice(index + 1))) return { name, value };
   const shown = plainName.test(name) ? name : 'NAME';
-  const reason = `the value of ${shown} continues in the next lines, and a value must fit in one line`;
-  throw refused(where, reason, `set ${shown} in your shell, then pass its name alone: -e ${shown}`);
+  const reason = `the value of ${shown} spans multiple lines, which env files do not support`;
+  throw refused(where, reason, `set ${shown} in your shell, then pass only its name: -e ${shown}`);
 }
 
 /** Whether the value begins with a quote that a later line closes, as in a shell. */

@@ -15,38 +15,40 @@ export function parseMount(flag: MountFlag, text: string): Mount {
   const [source = '', path, list, ...more] = text.split(':');
   if (source.startsWith('/') && (path === undefined || path === 'ro' || path === 'rw')) {
     throw refuse(
-      'a volume needs a name, so that the next instance finds it',
-      `for example ${flag} data:${source}`,
+      'a volume name is required, so that replacement instances can find the data',
+      `for example: ${flag} data:${source}`,
     );
   }
   if (source === '' || path === undefined || more.length > 0 || !path.startsWith('/')) {
-    throw refuse('write NAME:/PATH, or NAME:/PATH:ro', `for example ${flag} data:/var/lib/postgresql/data`);
+    throw refuse(
+      'expected NAME:/PATH or NAME:/PATH:ro',
+      `for example: ${flag} data:/var/lib/postgresql/data`,
+    );
   }
   if (/^[.~]/.test(source)) {
     throw refuse(
-      'instances run on other hosts, which do not have your directories',
-      "name a volume, or the absolute path of a directory of the cell. For one file: 'skep file --help'",
+      'local directories cannot be mounted, because instances run on other hosts',
+      "specify a volume name or an absolute path on the host. To mount a single file, see 'skep file --help'",
     );
   }
   const isHost = source.startsWith('/');
-  if (isHost && flag === '--volume-each')
-    throw refuse('it takes the name of a volume', `use --volume ${text}`);
+  if (isHost && flag === '--volume-each') throw refuse('expected a volume name', `use --volume ${text}`);
   if (!isHost && source.includes('/')) {
     const [application, name] = source.split('/');
     throw refuse(
-      'a volume belongs to one application, and only its LRPs and tasks may mount it',
-      `for a volume of ${application}: --app ${application} ${flag} ${name}:${path}. A directory of the host begins with "/"`,
+      'a volume can only be mounted by services and tasks in its own application',
+      `to use a volume from ${application}: --app ${application} ${flag} ${name}:${path}. For a bind mount, start the path with "/"`,
     );
   }
   const options = list?.split(',') ?? [];
   const own = isHost ? 'create' : 'nocopy';
   const unknown = options.find((option) => !['ro', own, ...idle].includes(option));
   if (unknown === 'z' || unknown === 'Z')
-    throw refuse('Skep changes no SELinux labels', `leave "${unknown}" out`);
+    throw refuse('SELinux relabelling is not supported', `remove "${unknown}"`);
   if (unknown !== undefined)
-    throw refuse(`there is no option "${unknown}"`, `the options are ro, rw and ${own}`);
+    throw refuse(`unknown option "${unknown}"`, `valid options are ro, rw and ${own}`);
   if (options.includes('ro') && options.includes('rw'))
-    throw refuse('it is either ro or rw', 'leave one out');
+    throw refuse('ro and rw cannot be used together', 'use one or the other');
   const place = { path: tidy(path), ...(options.includes('ro') && { readOnly: true }) };
   if (isHost)
     return { kind: 'host', source: tidy(source), ...(options.includes(own) && { create: true }), ...place };

@@ -104,10 +104,10 @@ function requireOrder(text: string, ports: readonly number[]): void {
   if (ports.includes(containerPort) || !ports.includes(hostPort)) return;
   throw new SkepError(
     'InvalidRequest',
-    `--host-port is CONTAINER:HOST, and -p says that ${hostPort} is a port of the container`,
+    `--host-port expects CONTAINER:HOST, but -p lists ${hostPort} as a container port`,
     {
       field: '--host-port',
-      hint: `unlike Docker, write --host-port ${hostPort}:${containerPort}`,
+      hint: `the order is the reverse of Docker's: use --host-port ${hostPort}:${containerPort}`,
     },
   );
 }

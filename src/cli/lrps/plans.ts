@@ -57,13 +57,15 @@ export async function printPlans<T>(
     await printPlan(cli, plan);
   }
   if (plans.filter(({ moves }) => moves.length > 0).length > 1)
-    cli.note('Each LRP was planned alone. Together they may need more room, or get other cells.');
+    cli.note(
+      'Each service was planned separately. Together, they may need more capacity or be scheduled on different hosts.',
+    );
   return plans.every(({ unplaced }) => unplaced.length === 0) ? exitCodes.done : exitCodes.unplaced;
 }
 
 export function requireIndex(desired: DesiredLrp, index: number | undefined): void {
   if (index === undefined || isWanted(desired, index)) return;
-  const message = `LRP "${desired.guid}" has no instance ${index}; its indexes are ${indexesText(desired)}`;
-  const hint = `\`skep ps ${desired.guid}\` lists its instances`;
+  const message = `service "${desired.guid}" has no instance ${index}; valid indexes: ${indexesText(desired)}`;
+  const hint = `to list its instances: skep ps ${desired.guid}`;
   throw new SkepError('ResourceNotFound', message, { field: 'index', hint });
 }

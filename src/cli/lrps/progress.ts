@@ -85,7 +85,7 @@ export function describe(lrp: InstanceView, wanted = Infinity): string {
       if (lrp.pulling !== undefined) return pullLine(name, cell, lrp.pulling);
       return `${name} is starting on ${cell}${afterCrash(lrp)}`;
     case 'RUNNING':
-      return `${name} is ${lrp.routable ? 'running' : 'running, not ready yet,'} on ${cell}${address(lrp)}${failing(lrp)}`;
+      return `${name} is ${lrp.routable ? 'running' : 'running (not ready yet)'} on ${cell}${address(lrp)}${failing(lrp)}`;
     case 'COMPLETED':
       return `${name} has completed`;
     case 'CRASHED':
@@ -106,12 +106,12 @@ export function pullNews(before: LrpView | undefined, now: LrpView | undefined):
 
 function describeUnclaimed(lrp: ActualLrp, name: string): string {
   const refusal = lrp.placementError;
-  if (refusal === undefined) return `${name} waits for a place${afterCrash(lrp)}`;
+  if (refusal === undefined) return `${name} is waiting to be scheduled${afterCrash(lrp)}`;
   const nearest =
     refusal.nearest === undefined
       ? ''
-      : `; nearest: ${refusal.nearest.cellId} lacks ${refusal.nearest.lacks}`;
-  return `${name} cannot be placed: ${refusal.message}${nearest}`;
+      : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
+  return `${name} cannot be scheduled: ${refusal.message}${nearest}`;
 }
 
 function afterCrash(lrp: ActualLrp): string {
@@ -139,7 +139,7 @@ export function summarize(name: string, seen: Seen): string {
   };
   count('not ready yet', (lrp) => lrp.state === 'RUNNING' && !lrp.routable);
   count('starting', (lrp) => lrp.state === 'CLAIMED');
-  count('without a place', isUnplaced);
+  count('unschedulable', isUnplaced);
   count('waiting', (lrp) => lrp.state === 'UNCLAIMED' && !isUnplaced(lrp));
   count('crashed', (lrp) => lrp.state === 'CRASHED');
   const stopping = seen.instances.filter((lrp) => lrp.index >= seen.wanted).length;

@@ -29,5 +29,5 @@ export async function listOnCell(
     cli.client.call('listInstances', { query: { cell, guid, after } }, cli),
   );
   const columns = instanceColumns(cli.io.clock.now(), rows);
-  await printListing(cli, { columns, rows, nameOf, none: `No instance is on ${cell}.` });
+  await printListing(cli, { columns, rows, nameOf, none: `No instances on ${cell}.` });
 }

@@ -89,8 +89,8 @@ async function listAll(cli: Cli, watch: boolean, app: string | undefined): Promi
   const columns = lrpColumns(cli.io.clock.now());
   const none =
     app === undefined
-      ? 'Nothing runs here yet: skep run NAME IMAGE'
-      : 'Nothing of this application runs: skep apps';
+      ? 'No services yet. To start one: skep run NAME IMAGE'
+      : 'This application has no services. To list applications: skep apps';
   await printListing(cli, { columns, rows, nameOf, none });
   return undefined;
 }
@@ -108,9 +108,9 @@ async function listOne(cli: Cli, { desired }: LrpView, target: Target, watch: bo
   if (rows.length === 0 && target.index !== undefined) noSuchInstance(guid, target.index, all);
   const columns = instanceColumns(cli.io.clock.now(), all);
   const none = isAsleep(desired)
-    ? `${guid} ${asleepWords}: skep why ${guid}`
-    : `${guid} has no instance. To start some: skep scale ${guid} N`;
+    ? `${guid} is ${asleepWords}: skep why ${guid}`
+    : `${guid} has no instances. To start some: skep scale ${guid} N`;
   await printListing(cli, { columns, rows, nameOf, none });
-  if (desired.sidecars !== undefined) cli.note(`Sidecars of each instance: ${sidecarsText(desired)}`);
+  if (desired.sidecars !== undefined) cli.note(`Sidecars in each instance: ${sidecarsText(desired)}`);
   return undefined;
 }

@@ -75,10 +75,10 @@ async function remove(cli: Cli, names: readonly string[], flags: WaitFlags & Pla
       planEnd(
         cli,
         guid,
-        `${guid} would be removed with ${plural(count, 'instance')}. Its volumes and routes would stay.`,
+        `${guid} and its ${plural(count, 'instance')} would be removed. Its volumes and routes would be kept.`,
       ),
     );
-  await confirm(cli, `Remove ${guids.join(', ')} with ${plural(instances, 'instance')}?`);
+  await confirm(cli, `Remove ${guids.join(', ')} (${plural(instances, 'instance')})?`);
   const codes = await Promise.all(all.map((one) => removeOne(cli, one, flags)));
   const removed = guids.filter((_, at) => codes[at] === exitCodes.done);
   if (isData(cli))
@@ -114,7 +114,7 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
     );
     for (const route of routes)
       cli.warn(
-        `The route ${route} stays, and a new ${guid} would get its clients. To change that: skep route --help`,
+        `Route ${route} was kept, so a new service named ${guid} would receive its traffic. To change that, see: skep route --help`,
       );
     if (volumes.length > 0) cli.note(volumesStay(volumes));
     if (flags.detach === true) cli.note(`${guid} is being removed.`);
@@ -132,8 +132,8 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
 function volumesStay(volumes: readonly string[]): string {
   const names = someOf(volumes, 5);
   return volumes.length === 1
-    ? `The volume ${names} stays. To delete its data: skep volume rm ${names}`
-    : `The volumes ${names} stay. To delete their data: skep volume rm VOLUME…`;
+    ? `Volume ${names} was kept. To delete its data: skep volume rm ${names}`
+    : `Volumes ${names} were kept. To delete their data: skep volume rm VOLUME…`;
 }
 
 /** Waits for the record, and then for the strays on cells that are present. */
@@ -152,10 +152,10 @@ async function untilGone(cli: Cli, { guid, isKnown }: Doomed, timeoutMs: number)
     },
     isDone: (strays) => strays !== undefined && ending(strays).length === 0,
     news: whenChanged((strays) => {
-      if (strays === undefined) return `${guid} is stopping; waiting until its instances have ended.`;
+      if (strays === undefined) return `${guid} is stopping; waiting for its instances to exit.`;
       const open = ending(strays);
       if (open.length === 0) return '';
-      return `${guid}: waiting for the end of ${plural(open.length, 'older container')}: ${placesOf(open)}.`;
+      return `${guid}: waiting for ${plural(open.length, 'older container')} to stop: ${placesOf(open)}.`;
     }),
   });
   await tellRemoved(cli, guid, left ?? []);
@@ -170,9 +170,13 @@ async function tellRemoved(
   const unheard = await unheardCells(cli);
   if (unheard.length > 0) {
     const cells = unheard.join(', ');
-    cli.warn(`Not heard of since the restore: ${cells}. What runs of ${guid} there ends once they are back.`);
+    cli.warn(
+      `Not connected since the restore: ${cells}. Any ${guid} containers on these hosts will stop when they reconnect.`,
+    );
   }
   if (left.length === 0) return;
   const what = left.length === 1 ? 'An older container is' : `${left.length} older containers are`;
-  cli.warn(`${what} on cells that are away. Those cells stop it when they are back: ${placesOf(left)}.`);
+  cli.warn(
+    `${what} on hosts that are down, and will be stopped when those hosts reconnect: ${placesOf(left)}.`,
+  );
 }

@@ -133,9 +133,9 @@ async function askIfService(cli: Cli, { name, image }: Input): Promise<void> {
   const lrps = await listLrps(cli, here).catch(() => []);
   if (!lrps.some(({ desired }) => desired.guid === lrpNameOf(here, name))) return;
   cli.warn(
-    `${name} is a service of ${here}. To run a command like it, once: skep task run --like ${name} -- COMMAND`,
+    `${name} is a service in ${here}. To run a one-off command with its configuration: skep task run --like ${name} -- COMMAND`,
   );
-  if (mayAsk(cli)) await confirm(cli, `Start a new LRP ${name} from the image ${image} instead?`);
+  if (mayAsk(cli)) await confirm(cli, `Start a new service ${name} from image ${image} instead?`);
 }
 
 async function run(cli: Cli, input: Input): Promise<number> {
@@ -190,7 +190,7 @@ async function follow(cli: Cli, desired: DesiredLrp, flags: Flags): Promise<numb
   if (cli.format === 'name') cli.print(guid);
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, desired);
-    else cli.note(`Skep has accepted ${guid}. To see how it starts: skep ps ${guid}`);
+    else cli.note(`Created ${guid}. To check its progress: skep ps ${guid}`);
     return 0;
   }
   const { timeout: timeoutMs } = flags;

@@ -67,6 +67,6 @@ export async function scale(cli: Cli, name: string, instances: number, flags: Wa
   const takeBack = `skep scale ${guid} ${before}`;
   if (flags.detach !== true)
     return await awaitLrp(cli, { guid, wanted: instances, desired, timeoutMs: flags.timeout, takeBack });
-  cli.note(`${guid} will have ${plural(instances, 'instance')}: to see how many run: skep ps ${guid}`);
+  cli.note(`Scaling ${guid} to ${plural(instances, 'instance')}. To check its progress: skep ps ${guid}`);
   return 0;
 }

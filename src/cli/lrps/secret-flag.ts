@@ -11,17 +11,21 @@ export function parseUse(kind: SecretKind, text: string): SecretUse {
   const [, name, path] = /^([\w.-]+)(?::(\/.*))?$/s.exec(head) ?? [];
   // The text is not repeated, because `NAME=VALUE` is the usual mistake.
   if (name === undefined) {
-    throw new SkepError('InvalidRequest', `${field} takes the name of a stored ${kind}: NAME or NAME:/PATH`, {
-      field,
-      hint: `store it first: skep ${kind} set NAME < FILE`,
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `${field} expects the name of a stored ${kind}: NAME or NAME:/PATH`,
+      {
+        field,
+        hint: `create it first: skep ${kind} set NAME < FILE`,
+      },
+    );
   }
   const given = rest.map((part) => {
     const [, option = '', value = ''] = /^([^=]*)=?(.*)$/s.exec(part) ?? [];
     if (options.includes(option)) return [option, optionValue(`${field} ${option}`, option, value)];
-    throw new SkepError('InvalidRequest', `${field} ${name}: there is no option ${JSON.stringify(option)}`, {
+    throw new SkepError('InvalidRequest', `${field} ${name}: unknown option ${JSON.stringify(option)}`, {
       field,
-      hint: `the options are ${options.join(', ')}. For several ${kind}s, repeat ${field}`,
+      hint: `valid options are ${options.join(', ')}. For multiple ${kind}s, repeat ${field}`,
     });
   });
   return { name, ...(path === undefined ? {} : { path }), ...Object.fromEntries(given) };

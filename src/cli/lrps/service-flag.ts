@@ -11,9 +11,9 @@ export function parsePublished(text: string): PublishedPort {
     /^(?:([^/]*):)?(\d+):(\d+)(?:\/(tcp|udp))?$/.exec(text) ?? [];
   if (host === '') throw wrongValue('-p', text, 'PORT or HOST-PORT:PORT, such as 80, 8080:80 or 53:53/udp');
   if (address !== undefined && address !== '127.0.0.1' && address !== '0.0.0.0') {
-    throw new SkepError('InvalidRequest', `-p: a published port cannot be at ${address} only`, {
+    throw new SkepError('InvalidRequest', `-p: cannot bind a published port to ${address}`, {
       field: '-p',
-      hint: `it answers on all hosts (-p ${host}:${container}), or for programs on the hosts (-p 127.0.0.1:${host}:${container}). --allow-from says who may connect`,
+      hint: `publish it on all addresses (-p ${host}:${container}) or on localhost only (-p 127.0.0.1:${host}:${container}). Use --allow-from to restrict who can connect`,
     });
   }
   return {
@@ -28,7 +28,7 @@ export function parsePublished(text: string): PublishedPort {
 export function parsePort(text: string): number {
   if (/^\d+\/udp$/.test(text)) {
     const [number] = text.split('/');
-    throw new SkepError('InvalidRequest', `-p: a port such as ${text} needs a port of the hosts`, {
+    throw new SkepError('InvalidRequest', `-p: ${text} requires a host port`, {
       field: '-p',
       hint: `to publish it on every host: -p ${number}:${text}; for the cluster only: --expose ${text}`,
     });
@@ -49,9 +49,9 @@ const egressForm = 'none, or PROTOCOL:RANGE[:PORTS] such as tcp:10.0.0.0/8:443 o
 export function parseEgress(texts: readonly string[]): EgressRule[] {
   if (texts.includes('none')) {
     if (texts.length === 1) return [];
-    throw new SkepError('InvalidRequest', '--egress: none forbids what the other rules allow', {
+    throw new SkepError('InvalidRequest', '--egress: none cannot be combined with other rules', {
       field: '--egress',
-      hint: 'leave out none: only what the rules name is allowed',
+      hint: 'remove none: anything the rules do not allow is already blocked',
     });
   }
   return texts.map((text) => {

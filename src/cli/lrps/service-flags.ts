@@ -75,9 +75,9 @@ export function serviceFieldsOf(flags: ServiceFlags) {
 function publishedOf({ port = [], allowFrom }: ServiceFlags): PublishedPort[] | undefined {
   const publish = port.filter((text) => text.includes(':')).map(parsePublished);
   if (allowFrom !== undefined && !publish.some(({ hostOnly }) => hostOnly !== true)) {
-    throw new SkepError('InvalidRequest', '--allow-from needs the port that it limits in the same command', {
+    throw new SkepError('InvalidRequest', '--allow-from requires a published port in the same command', {
       field: '--allow-from',
-      hint: 'name the port, too: -p 8080:80. Ports such as -p 80 and --host-port are open to everybody',
+      hint: 'add the port, such as -p 8080:80. Ports published with -p 80 or --host-port are open to everyone',
     });
   }
   if (publish.length === 0) return undefined;

@@ -61,8 +61,8 @@ export function servicesCommand(host: Host): Command {
         });
         const none =
           app === undefined
-            ? 'There is no service: no LRP has ports'
-            : 'There is no service in this application. To see all: skep services';
+            ? 'No services expose any ports'
+            : 'No services in this application expose any ports. To list all: skep services';
         await printListing(cli, { columns, rows, nameOf: (one) => one.guid, none });
         return undefined;
       }),

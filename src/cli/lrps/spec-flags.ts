@@ -225,12 +225,12 @@ export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags,
 }
 
 function parseProgram(text: string): string {
-  if (text.trim() === '') throw wrongValue('--entrypoint', text, 'a program such as /bin/sh');
+  if (text.trim() === '') throw wrongValue('--entrypoint', text, 'an executable such as /bin/sh');
   return text;
 }
 
 const spaceNote = (program: string): string =>
-  `--entrypoint: ${JSON.stringify(program)} is the name of one program, with its spaces. Write arguments behind --`;
+  `--entrypoint: ${JSON.stringify(program)} is treated as a single executable name, including its spaces. Pass arguments after --`;
 
 /** Reads files first, then flags. A later value of a name replaces the earlier one. */
 function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags): EnvVar[] {
@@ -246,7 +246,7 @@ function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags)
 }
 
 const passwordNote = (name: string): string =>
-  `Skep stores the value of ${name} without encryption, and operators can read it. To make it a secret: skep secret set NAME, then --secret NAME,env=${name}`;
+  `The value of ${name} is stored unencrypted, and operators can read it. To make it a secret, run skep secret set NAME, then use --secret NAME,env=${name}`;
 
 const namedMax = 3;
 

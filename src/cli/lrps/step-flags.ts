@@ -42,7 +42,7 @@ export const withUploadFlag = (command: Command): Command =>
   );
 
 const wrong = (flag: string, wanted: string): SkepError =>
-  new SkepError('InvalidRequest', `${flag} needs ${wanted}`, { field: flag });
+  new SkepError('InvalidRequest', `${flag} requires ${wanted}`, { field: flag });
 
 function parseDownload(text: string): DownloadStep {
   const [, rest = text, algorithm, sum] = /^(.*),(\w+)=([^/]*)$/s.exec(text) ?? [];
@@ -58,9 +58,9 @@ function parseSetup(text: string): RunStep {
   if (path === '') throw wrong('--setup', "a command such as 'pip install -r requirements.txt'");
   const isPlain = /^[\w./-]+( [\w ./:,=@%+-]*)?$/.test(text.trim());
   if (isPlain && ['cd', 'export', 'source', '.', 'umask'].includes(path))
-    throw new SkepError('InvalidRequest', `--setup: ${path} has no effect on the steps after it`, {
+    throw new SkepError('InvalidRequest', `--setup: ${path} has no effect on later steps`, {
       field: '--setup',
-      hint: `join the commands, as in --setup '${path} … && make', or use --workdir or -e`,
+      hint: `combine the commands, as in --setup '${path} … && make', or use --workdir or -e`,
     });
   return isPlain ? { kind: 'run', path, args } : { kind: 'run', path: 'sh', args: ['-c', text] };
 }
@@ -95,9 +95,9 @@ export function changedSetup(
   if (!isPlainSetup(before) && replaced.size < 2)
     throw new SkepError(
       'InvalidRequest',
-      'its set-up is a tree of steps, of which flags cannot change a part',
+      'its setup uses nested steps, which cannot be partially changed with flags',
       {
-        hint: 'change it where it was written, or replace all of it: add --no-download --no-setup',
+        hint: 'edit the original definition, or add --no-download --no-setup to replace the whole setup',
       },
     );
   return mergedSetup(before, given, removed) ?? null;

@@ -85,7 +85,7 @@ async function stopsOf(cli: Cli, names: readonly string[], { plan }: PlanFlag): 
   if (application !== undefined) {
     const lrps = (await servicesOf(cli, application)).filter((lrp) => lrp.instances > 0 || isAsleep(lrp));
     const guids = lrps.map(({ guid }) => guid);
-    if (lrps.length === 0) cli.note(`Nothing of ${application.name} runs. To start it: skep start`);
+    if (lrps.length === 0) cli.note(`${application.name} has no running services. To start it: skep start`);
     else if (plan !== true) await confirm(cli, `Stop ${someOf(guids, 10)}?`);
     return lrps.toReversed().map((lrp) => ({ lrp, leavesEveryCell: lrp.everyCell === true }));
   }
@@ -103,7 +103,7 @@ async function planStop(cli: Cli, { lrp, index, leavesEveryCell }: Stop): Promis
   const { guid } = lrp;
   if (index !== undefined) {
     requireIndex(lrp, index);
-    const summary = `${instanceName(guid, index)} would stop, and a new instance would replace it.`;
+    const summary = `${instanceName(guid, index)} would be stopped and replaced with a new instance.`;
     return await planEnd(cli, guid, summary, [index]);
   }
   await tellLosses(cli, guid);
@@ -131,8 +131,8 @@ async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: W
   const before = Math.max(1, instances, desired.autoscale?.min ?? 0);
   const isSame = leavesEveryCell || before === (await countAtStart(cli, desired).catch(() => undefined));
   const back = isSame ? `skep start ${guid}` : `skep scale ${guid} ${before}`;
-  const ways = isSame ? back : `skep start ${guid}, or with as many instances as before: ${back}`;
-  cli.note(`${guid} keeps its definition. To start it again: ${ways}`);
+  const ways = isSame ? back : `skep start ${guid}, or to restore the previous instance count: ${back}`;
+  cli.note(`The definition of ${guid} is kept. To start it again: ${ways}`);
   if (flags.detach === true) return exitCodes.done;
   return await awaitLrp(cli, { guid, wanted: 0, desired, timeoutMs: flags.timeout, takeBack: back });
 }

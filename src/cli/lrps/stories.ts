@@ -29,7 +29,7 @@ async function withNeighbours(cli: Cli, guids: readonly string[]): Promise<strin
 }
 
 async function storiesOf(cli: Cli, guids: readonly string[], at: number): Promise<Story[]> {
-  if (guids.length > askedMax) cli.warn(`Skep did not look at ${someOf(guids.slice(askedMax), 5)}.`);
+  if (guids.length > askedMax) cli.warn(`Not checked: ${someOf(guids.slice(askedMax), 5)}.`);
   const asked = guids.slice(0, askedMax).map((name) => ifAny(askStory(cli, { name }, at, 'lrp')));
   return (await Promise.all(asked)).filter((story) => story !== undefined);
 }
@@ -44,8 +44,8 @@ export async function printStories(
     kind === 'app' ? await servicesOf(cli, name) : kind === 'route' ? await withNeighbours(cli, lrps) : lrps;
   const stories = await storiesOf(cli, guids, at);
   if (stories.length === 0)
-    throw new SkepError('ResourceNotFound', `the ${kindWord(kind)} ${name} has no service now`, {
-      hint: 'name the service of that time. skep events shows the names that Skep remembers',
+    throw new SkepError('ResourceNotFound', `${kindWord(kind)} ${name} currently has no services`, {
+      hint: 'specify the service that was running at that time. To find its name: skep events',
     });
   if (isData(cli)) return await printData(cli, { kind, subject: name, at, stories });
   if (stories.length === 1 && stories[0] !== undefined) return await printStory(cli, stories[0]);
@@ -57,9 +57,9 @@ export async function printStories(
   const say = (words: string, some: readonly Story[]): void => {
     if (some.length > 0) cli.print(`${words}: ${some.map(({ subject }) => subject).join(', ')}.`);
   };
-  say('In trouble around that time', trouble);
-  say('No trouble is on record around that time', calm);
-  say('The events of that time are gone', unknown);
+  say('Had problems around that time', trouble);
+  say('No problems recorded around that time', calm);
+  say('Events from that time are no longer available', unknown);
 }
 
 /** Below the page of one service, which may have been well itself. */
@@ -68,6 +68,7 @@ export async function printNeighbours(cli: Cli, guid: string, at: number): Promi
   const others = (await withNeighbours(cli, [guid])).slice(1);
   for (const { subject, verdict } of await storiesOf(cli, others, at)) {
     const command = storyCommand({ kind: 'lrp', name: subject, at });
-    if (verdict === 'trouble') cli.print(`${subject} of the same application had trouble then: ${command}`);
+    if (verdict === 'trouble')
+      cli.print(`${subject}, in the same application, had problems at that time: ${command}`);
   }
 }

@@ -41,7 +41,11 @@ export function watchImageOf(flags: WatchFlags, before?: WatchImage): WatchImage
   const hasOptions =
     Boolean(watchImageEvery ?? timeZone ?? flags.rehearseImage) || typeof flags.autoUpdate === 'string';
   if (watchImage === false && hasOptions)
-    throw new SkepError('InvalidRequest', '--no-watch-image takes no options', { field: '--no-watch-image' });
+    throw new SkepError(
+      'InvalidRequest',
+      '--no-watch-image cannot be combined with other image watch options',
+      { field: '--no-watch-image' },
+    );
   if (watchImage === false) return null;
   if (
     watchImage === undefined &&
@@ -53,7 +57,7 @@ export function watchImageOf(flags: WatchFlags, before?: WatchImage): WatchImage
   if (autoUpdate === undefined || autoUpdate === false) {
     if (timeZone === undefined && flags.rehearseImage !== true) return { everyMs };
     const field = timeZone === undefined ? '--rehearse-image' : '--time-zone';
-    throw new SkepError('InvalidRequest', `${field} needs --auto-update`, { field });
+    throw new SkepError('InvalidRequest', `${field} requires --auto-update`, { field });
   }
   const own = before?.autoUpdate === undefined ? new Intl.DateTimeFormat().resolvedOptions() : before;
   const rehearse = flags.rehearseImage ?? before?.rehearse;

@@ -123,14 +123,14 @@ async function printWhy(cli: Cli, { name: guid, index }: Named): Promise<undefin
 
 async function tell(cli: Cli, typed: string, { from, kind, at: time = 'now' }: Flags): Promise<undefined> {
   if (from !== undefined || (typed.includes(':') && (await namedIfAny(cli, typed)) === undefined)) {
-    const hint = 'name the route, or the LRP behind it, such as: skep why web --at 03:12';
-    throw new SkepError('InvalidRequest', '--at cannot follow a connection of the past', { hint });
+    const hint = 'specify the route or its service, such as: skep why web --at 03:12';
+    throw new SkepError('InvalidRequest', '--at cannot be used when tracing a connection', { hint });
   }
   const now = cli.io.clock.now();
   const at = parseTime('--at', time, { now, offsetMinutes: cli.io.offsetMinutes });
   if (at < 0) throw wrongValue('--at', time, 'a time after 1970');
   if (/^\d\d?:\d\d/.test(time) && now - at > 23 * 3_600_000)
-    cli.note(`It is not ${time} yet, so this page is about yesterday.`);
+    cli.note(`It is not ${time} yet today, so this report covers yesterday.`);
   const print = async (target: Target, asked: StoryKind | undefined): Promise<undefined> => {
     const story = await askStory(cli, target, at, asked);
     await printStory(cli, story);
@@ -185,7 +185,8 @@ async function printSteps(cli: Cli, found: { readonly steps: readonly TraceStep[
 
 /** If nothing has the name, it throws the error about the LRP. */
 async function findSubject(cli: Cli, typed: string): Promise<Named> {
-  if (typed === here) return { kind: 'app', name: await requireApplicationHere(cli, 'name an application') };
+  if (typed === here)
+    return { kind: 'app', name: await requireApplicationHere(cli, 'specify an application') };
   try {
     const { name, index } = parseTarget(typed);
     return { kind: 'lrp', name: (await findContainer(cli, name)).view.desired.guid, index };

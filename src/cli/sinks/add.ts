@@ -67,16 +67,16 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   const { isTls, login } = parseSinkUrl(url, { tenant, ca });
   const body = { name, url, tenant, ca, applications, replace };
   const { sink, notes } = await inFlags(cli.client.call('addSink', { body }, { signal: cli.signal }));
-  cli.note(`Sink ${sink.name} (${sink.shown}) gets ${linesText(sink.applications)}.`);
+  cli.note(`Sink ${sink.name} (${sink.shown}) will receive ${linesText(sink.applications)}.`);
   for (const note of notes) cli.warn(`Note: ${note}.`);
-  if (login !== undefined && !isTls) cli.warn('Without TLS, everybody on the way can read the login.');
+  if (login !== undefined && !isTls) cli.warn('Without TLS, the credentials are sent in plaintext.');
   if (sink.kind === 'syslog') {
-    cli.note('After a broken connection it gets the lines of the last 30 s again, so lines may come twice.');
+    cli.note('If the connection drops, the last 30 s of logs are resent, which can produce duplicates.');
   }
   const test = flags.test ? await sendTest(cli, sink.name) : undefined;
   if (isData(cli)) await printData(cli, { ...sink, test });
   if (test === undefined || hasPassed(test)) return 0;
-  cli.warn(`The sink is stored, and the cells keep trying. To test it again: skep sink test ${sink.name}`);
-  cli.warn(`To correct it: skep sink add URL --name ${sink.name} --replace`);
+  cli.warn(`The sink was saved, and hosts will keep retrying. To test it again: skep sink test ${sink.name}`);
+  cli.warn(`To fix it: skep sink add URL --name ${sink.name} --replace`);
   return 1;
 }

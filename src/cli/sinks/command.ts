@@ -49,11 +49,11 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   const { sinks } = await client.call('listSinks', {}, { signal });
   const sink = sinks.find((one) => one.name === name);
   const waiting = sink?.cells.some(({ behindMs = 0 }) => behindMs > 0)
-    ? ', and not send the lines that wait'
+    ? ' without sending its queued logs'
     : '';
   // The server refuses an unknown name.
   if (sink !== undefined) await confirm(cli, `Remove sink ${name} (${sink.shown})${waiting}?`);
   const { revision } = await client.call('removeSink', { params: { name } }, { signal });
   if (isData(cli)) await printData(cli, { name, revision });
-  cli.note(`Sink ${name} is removed.`);
+  cli.note(`Removed sink ${name}.`);
 }

@@ -58,13 +58,13 @@ function notesOf({ name, cells }: SinkView, now: number): string[] {
       const since = Math.min(...group.map(({ failure }) => failure?.since ?? now));
       return `failing on ${cellsText(group)} for ${calmSpan(now - since)}: ${reason}`;
     }),
-    ...lossesOf(cells).map(({ text, at }) => `${text} (last ${calmSpan(now - at)} ago)`),
+    ...lossesOf(cells).map(({ text, at }) => `${text} (most recently ${calmSpan(now - at)} ago)`),
     ...[...Map.groupBy(cells, ({ note }) => note)].flatMap(([note, group]) =>
       note === undefined ? [] : `on ${cellsText(group)}, ${note}`,
     ),
     ...(older.length > 0 ? [`${olderText(older)}: skep upgrade`] : []),
     ...(unknown.length > 0
-      ? [`no report from ${cellsText(unknown)} yet. If that lasts for more than 10 s: skep hosts`]
+      ? [`no report from ${cellsText(unknown)} yet. If this lasts more than 10 s, check: skep hosts`]
       : []),
   ].map((text) => `${name}: ${text}`);
 }
@@ -76,7 +76,7 @@ async function list(cli: Cli): Promise<undefined> {
     return;
   }
   const now = cli.io.clock.now();
-  const none = 'There is no sink. To add one: skep sink add URL';
+  const none = 'No log sinks. To add one: skep sink add URL';
   await printListing(cli, { columns: columnsAt(now), rows: answer.sinks, nameOf: (row) => row.name, none });
   for (const note of answer.sinks.flatMap((sink) => notesOf(sink, now))) cli.warn(note);
 }

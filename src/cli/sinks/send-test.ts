@@ -23,7 +23,7 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
   const { sinks } = await cli.client.call('listSinks', {}, { signal: cli.signal });
   const names = given.length > 0 ? given : sinks.map(({ name }) => name);
   if (names.length === 0)
-    throw new SkepError('ResourceNotFound', 'there is no sink', { hint: 'skep sink add URL' });
+    throw new SkepError('ResourceNotFound', 'no log sinks are configured', { hint: 'skep sink add URL' });
   // All at once, so that a silent sink holds up no other.
   const results = await Promise.all(names.map((name) => sendTest(cli, name)));
   if (isData(cli)) await printData(cli, results);
@@ -35,10 +35,10 @@ export const hasPassed = ({ cells }: TestResult): boolean =>
 
 export async function sendTest(cli: Cli, name: string): Promise<TestResult> {
   const result = await cli.client.call('testSink', { params: { name } }, { signal: cli.signal });
-  if (result.cells.length === 0) cli.warn(`No cell is present, so nobody could test ${name}.`);
+  if (result.cells.length === 0) cli.warn(`Cannot test ${name}, because no hosts are connected.`);
   for (const [failure, cells] of Map.groupBy(result.cells, (cell) => cell.failure)) {
-    if (failure === undefined) cli.note(`${name} accepted the test from ${cellsText(cells)}.`);
-    else cli.warn(`The test of ${name} from ${cellsText(cells)} failed: ${failure}`);
+    if (failure === undefined) cli.note(`${name} accepted the test line from ${cellsText(cells)}.`);
+    else cli.warn(`The test line from ${cellsText(cells)} to ${name} failed: ${failure}`);
   }
   return result;
 }

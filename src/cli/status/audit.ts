@@ -66,7 +66,7 @@ async function audit(cli: Cli, flags: Flags): Promise<undefined> {
   const show = (event: EventRow): void => cli.print(lineOf(cli, event, flags));
   for (const event of meant) show(event);
   if (meant.length === 0 && flags.follow !== true)
-    cli.note(`Nothing matches in the last ${ordered.length} events.`);
+    cli.note(`No matches in the last ${ordered.length} events.`);
   if (flags.follow !== true) return undefined;
   let since = ordered.at(-1)?.id;
   const query = () => (since === undefined ? {} : { since });

@@ -41,19 +41,21 @@ async function state(cli: Cli, path: string | undefined): Promise<undefined> {
   if (path === undefined && io.stdout.isTTY === true) {
     throw new SkepError(
       'InvalidRequest',
-      'the state is long and may hold secrets, so it is not printed on a terminal',
+      'refusing to print the cluster state to a terminal: it is large and may contain secrets',
       {
-        hint: 'name a file: skep debug state cluster.jsonl',
+        hint: 'specify a file: skep debug state cluster.jsonl',
       },
     );
   }
   const read = { records: 0, revision: 0 };
-  await whileAnswering(cli, 'Reading the state', async ({ signal }) => {
+  await whileAnswering(cli, 'Reading the cluster state', async ({ signal }) => {
     const lines = pages(cli, read, signal);
     if (path !== undefined) return await writeNewFile(path, lines);
     for await (const line of lines) if (!io.stdout.write(line)) await drained(io, signal);
   });
-  cli.note(`${read.records} records of revision ${read.revision}, with the environments of LRPs`);
+  cli.note(
+    `Wrote ${read.records} records at revision ${read.revision}, including service environment variables`,
+  );
   return undefined;
 }
 
@@ -64,10 +66,10 @@ async function writeNewFile(path: string, lines: AsyncIterable<string>): Promise
   } catch (error) {
     const errno = error instanceof SkepError ? undefined : errnoOf(error);
     if (errno === undefined) throw error;
-    const reason = errno === 'EEXIST' ? 'this file exists already' : messageOf(error);
+    const reason = errno === 'EEXIST' ? 'file already exists' : messageOf(error);
     throw new SkepError('InvalidRequest', `${path}: ${reason}`, {
       field: 'file',
-      hint: 'name a new file',
+      hint: 'specify a new file',
       cause: error,
     });
   }

@@ -84,7 +84,7 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
   if (flags.follow === true && (format === 'json' || format === 'yaml')) {
     throw new SkepError(
       'InvalidRequest',
-      `-o ${format}: a list that never ends cannot be valid ${format.toUpperCase()}`,
+      `-o ${format}: a continuous stream cannot be written as a single ${format.toUpperCase()} document`,
       {
         hint: 'use -o jsonl',
       },
@@ -93,7 +93,7 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
   const show = (event: Row): void => void (isShown(event) && cli.print(formatEvent(cli, event, flags)));
   for (const event of ordered) show(event);
   if (ordered.length === 0 && flags.request !== undefined)
-    cli.note(`No event that is kept has the request ${flags.request}.`);
+    cli.note(`No events found for request ${flags.request}.`);
   else if (ordered.length === 0 && flags.follow !== true) {
     cli.note(noneText(subject ?? flags.app, flags));
   }
@@ -113,8 +113,8 @@ async function readEvents(
 ): Promise<Row[]> {
   const { client, signal, io } = cli;
   if (flags.follow === true && flags.until !== undefined)
-    throw new SkepError('InvalidRequest', '--follow has no end, but --until names one', {
-      hint: 'leave one of them out',
+    throw new SkepError('InvalidRequest', '--follow and --until cannot be used together', {
+      hint: 'use one or the other',
     });
   const typed = parsePeriod(flags, { now: io.clock.now(), offsetMinutes: io.offsetMinutes });
   // Events are printed with seconds, so `--until 03:30` includes 03:30:59.
@@ -131,7 +131,7 @@ async function readEvents(
   const { rows, oldestAt = 0 } = await client.call('listEvents', { query }, { signal });
   if ((period.since ?? period.until ?? Infinity) < oldestAt) {
     const time = formatTime(oldestAt, flags.utc === true ? undefined : io.offsetMinutes(oldestAt));
-    cli.note(`The oldest event that the cluster has is from ${time}.`);
+    cli.note(`The oldest retained event is from ${time}.`);
   }
   return rows
     .filter(isShown)
@@ -141,9 +141,9 @@ async function readEvents(
 }
 
 function noneText(subject: string | undefined, { since, until, cell }: Flags): string {
-  const about = `${subject === undefined ? '' : ` about ${subject}`}${cell === undefined ? '' : ` on ${cell}`}`;
-  if ((since ?? until) !== undefined) return `There are no events${about} in this period.`;
-  return about === '' ? 'Nothing has happened yet.' : `There are no events${about}. Type the whole name.`;
+  const about = `${subject === undefined ? '' : ` for ${subject}`}${cell === undefined ? '' : ` on ${cell}`}`;
+  if ((since ?? until) !== undefined) return `No events${about} in this period.`;
+  return about === '' ? 'No events yet.' : `No events${about}. Make sure to use the full name.`;
 }
 
 function formatEvent(cli: Cli, event: Row, flags: Flags): Line {

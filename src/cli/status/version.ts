@@ -22,7 +22,8 @@ export function versionCommand(host: Host): Command {
         const server = await cli.client.call('version', {}, { signal: cli.signal });
         if (isData(cli)) await printData(cli, { version: own, server });
         else cli.print(`server  ${server.version} (${server.server}, API ${server.api})`);
-        if (server.version !== own) cli.note('The versions differ. Upgrade the older one soon.');
+        if (server.version !== own)
+          cli.note('The client and server versions differ. Upgrade the older one soon.');
         return undefined;
       }),
     );

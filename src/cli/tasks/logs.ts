@@ -45,14 +45,14 @@ export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Pro
   if (task instanceof SkepError) throw task;
   const follow = flags.follow === true;
   if (task.cellId === undefined && !follow) {
-    throw new SkepError('NotRunning', `${task.guid} has not been started yet`, {
+    throw new SkepError('NotRunning', `${task.guid} has not started yet`, {
       hint: `skep why ${task.guid}`,
     });
   }
   const { guid, attempt: instanceGuid } = task;
   const range = rangeOf(cli, flags);
   const printer = new LogPrinter(cli, { ...(await printerOptionsOf(cli, flags)), until: range.until });
-  const origin = { name: guid, cellId: task.cellId ?? '(no cell yet)', id: guid };
+  const origin = { name: guid, cellId: task.cellId ?? '(no host yet)', id: guid };
   const query = { target: guid, task: true, follow, previous: false };
   const isOpen = task.state === 'PENDING' || task.state === 'RUNNING';
   // The output of a job inside an instance has no place at which the stored lines could be continued.

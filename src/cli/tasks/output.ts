@@ -60,7 +60,8 @@ export class TaskOutput {
     const waitMs = drainMs + (isStopped ? defaults.stopGraceMs : 0);
     this.#isOver = true;
     const { io, signal } = this.#cli;
-    const late = (): Error => new SkepError('Timeout', `its log did not end within ${waitMs / 1_000} s`);
+    const late = (): Error =>
+      new SkepError('Timeout', `timed out after ${waitMs / 1_000} s waiting for the rest of its logs`);
     try {
       await withDeadline(io.clock, waitMs, signal, late, async () => {
         if (this.#isOpen) return await this.#following;
@@ -73,7 +74,7 @@ export class TaskOutput {
       if (signal.aborted) return;
       const reason = messageOf(error);
       this.#cli.warn(
-        `Some output of ${this.#guid} is missing here: ${reason}. To see all: skep task logs ${this.#guid}`,
+        `Some output from ${this.#guid} is missing: ${reason}. To see all of it: skep task logs ${this.#guid}`,
       );
     } finally {
       this.#stop.abort();
@@ -100,7 +101,7 @@ export class TaskOutput {
   #warnOfChange(text: string): void {
     if (this.#isChanged || !replaced.test(text)) return;
     this.#isChanged = true;
-    this.#cli.warn(`The log of ${this.#guid} hides secrets and keeps only text. ${this.#advice}`.trim());
+    this.#cli.warn(`The logs of ${this.#guid} mask secrets and omit binary data. ${this.#advice}`.trim());
   }
 
   async #read(follow: boolean): Promise<void> {

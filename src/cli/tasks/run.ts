@@ -80,7 +80,7 @@ export function taskRunCommand(host: Host): Command {
     .summary('run a one-off task')
     .description('Runs an image as a one-off task, at most once.')
     .usage('[OPTIONS] (NAME IMAGE | [NAME] --like SERVICE) [-- COMMAND ARGUMENTS…]')
-    .argument('[name]', 'schedule name (letters, digits, "_" and "-")')
+    .argument('[name]', 'task name (letters, digits, "_" and "-")')
     .argument('[image]', 'image to run, such as busybox:1.37')
     .argument('[command...]', "override the image's default command")
     .option('--like <service>', 'use the configuration of this service or instance (NAME/INDEX)')
@@ -93,7 +93,7 @@ export function taskRunCommand(host: Host): Command {
       '--callback <url>',
       'POST the final status and result to this URL, then delete the task; implies --detach',
     )
-    .option('--app <app>', 'application whose volumes and services the job uses (default: default)');
+    .option('--app <app>', 'application whose volumes and services the task uses (default: default)');
   withSpecFlags(withUploadFlag(command));
   withPlacementFlags(withReachFlags(command));
   withWaitFlags(command);
@@ -146,7 +146,7 @@ function inputOf(command: Command): Input {
   if (names > 1 || (flags.app ?? flags.mayReach ?? flags.egress) !== undefined) {
     throw new SkepError(
       'InvalidRequest',
-      '--like takes the image and the application from the service, with its network rules',
+      "--like inherits the service's image, application and network rules, so they cannot be specified",
       {
         field: '--like',
         hint: 'skep task run [NAME] --like SERVICE -- COMMAND',
@@ -189,7 +189,7 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
       const { field = '', message, hint } = error;
       if (!['allowSecondCopy', 'allowBypass'].includes(field) || field in allowed) throw error;
       cli.warn(`Warning: ${message}.${field === 'allowBypass' ? ` Instead, ${hint}.` : ''}`);
-      await confirm(cli, 'Run it all the same?');
+      await confirm(cli, 'Run it anyway?');
       return await desire({ ...allowed, [field]: true });
     });
   };
@@ -204,7 +204,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
   // People expect it of --like, because Compose's `run` passes the input on.
   else if (flags.like !== undefined && cli.io.hasPipedInput())
     cli.warn(
-      'Warning: the task does not get your input. To pass it on, add -i. If there is none, add </dev/null.',
+      'Warning: standard input is not passed to the task. Add -i to pass it, or </dev/null to silence this warning.',
     );
   const task = await create(cli, input);
   if (flags.interactive === true) return await joinTask(cli, task, flags.timeout);
@@ -212,19 +212,21 @@ async function run(cli: Cli, input: Input): Promise<number> {
   // The task may be deleted before a client has read its output.
   if (flags.detach !== true && flags.callback === undefined) {
     const showsOutput = flags.resultFile === undefined && cli.format === 'table';
-    const output = showsOutput ? new TaskOutput(cli, task.guid, 'For the exact output, add -i.') : undefined;
+    const output = showsOutput ? new TaskOutput(cli, task.guid, 'For unmodified output, add -i.') : undefined;
     const isLike = flags.like !== undefined;
     const options = { endsUnplaced: true, waitsForHolds: isLike, waitsForEnd: isLike, output };
     const code = await awaitTask(cli, task.guid, flags.timeout, options);
     // Without --like, scripts rely on the status of the command, as older releases gave it.
     if (code !== exitCodes.done || !isLike || output?.isDamaged !== true) return code;
-    cli.warn(`The command succeeded, but its output here is not exact. To keep or pipe a dump, add -i.`);
+    cli.warn(
+      'The command succeeded, but its output was altered or incomplete. To save or pipe a dump, add -i.',
+    );
     return exitCodes.partial;
   }
   if (isData(cli)) await printData(cli, task);
   else if (flags.callback !== undefined)
-    cli.note(`${task.guid} was accepted. To see its end and its callback: skep events -f ${task.guid}`);
-  else cli.note(`${task.guid} was accepted: skep task wait ${task.guid} waits for its end.`);
+    cli.note(`Submitted ${task.guid}. To follow its result and callback: skep events -f ${task.guid}`);
+  else cli.note(`Submitted ${task.guid}. To wait for it to finish: skep task wait ${task.guid}`);
   return exitCodes.done;
 }
 
@@ -250,13 +252,16 @@ export async function awaitTask(
       else options.output?.stop();
       return await tellEnd(cli, end.task, options.output !== undefined);
     case 'unplaced':
-      cli.warn(`${guid} cannot be placed: ${taskReason(end.task)}`);
+      cli.warn(`${guid} cannot be scheduled: ${taskReason(end.task)}`);
       cli.warn(
-        `Skep has accepted it and starts it as soon as there is room: skep why ${guid}. To take it back: skep task cancel ${guid}`,
+        `It will start as soon as there is capacity. For details: skep why ${guid}. To cancel it: skep task cancel ${guid}`,
       );
       return exitCodes.unplaced;
     case 'gone':
-      throw new SkepError('ResourceNotFound', `somebody removed task ${guid}, so its result is gone`);
+      throw new SkepError(
+        'ResourceNotFound',
+        `task ${guid} was removed, so its result is no longer available`,
+      );
     case 'timeout':
       return tellTimeout(cli, change, timeoutMs);
     case 'stopped':
@@ -277,7 +282,7 @@ function printResult({ io: { stdout } }: Cli, result: string): void {
 async function tellEnd(cli: Cli, task: Task, outputWasShown: boolean): Promise<number> {
   if (isData(cli)) await printData(cli, task);
   else if (!outputWasShown) printResult(cli, task.result ?? '');
-  const where = outputWasShown || !hasRun(task) ? '' : `; what it wrote: skep task logs ${task.guid}`;
+  const where = outputWasShown || !hasRun(task) ? '' : `; to view its output: skep task logs ${task.guid}`;
   if (!task.failed) {
     cli.note(`${task.guid} completed${where}`);
     return exitCodes.done;

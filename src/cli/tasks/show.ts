@@ -62,7 +62,7 @@ export function taskRmCommand(host: Host): Command {
       runCli(host, command, async (cli) => {
         const { guid } = await findTask(cli, name);
         requireWholeName(name, guid);
-        await confirm(cli, `Remove the task ${guid} and its result?`);
+        await confirm(cli, `Remove task ${guid} and its result?`);
         await cli.client.call('deleteTask', { params: { guid } }, { signal: cli.signal });
         cli.note(`${guid} was removed.`);
         return undefined;
@@ -85,7 +85,7 @@ export function taskListCommand(host: Host): Command {
     .alias('list')
     .summary('list tasks')
     .description('Lists pending, running and recently finished tasks.')
-    .option('--app <name>', 'only list services in this application')
+    .option('--app <name>', 'only list tasks in this application')
     .option('-w, --watch', 'keep running and show changes as they happen')
     .details(`\n${listManual.trim()}`)
     .action((flags: { watch?: boolean; app?: string }) =>
@@ -101,7 +101,9 @@ export function taskListCommand(host: Host): Command {
           columns,
           rows,
           nameOf,
-          none: flags.app ? 'This application has no task.' : 'There is no task: skep task run NAME IMAGE',
+          none: flags.app
+            ? 'This application has no tasks.'
+            : 'No tasks. To run one: skep task run NAME IMAGE',
         });
         return undefined;
       }),
@@ -149,7 +151,7 @@ function taskLines(task: Task, now: number): string[] {
     ['Exit status', task.exitCode === undefined ? undefined : String(task.exitCode)],
     [
       'Rejections',
-      task.rejectionCount === 0 ? undefined : `${task.rejectionCount}, last: ${task.rejectionReason}`,
+      task.rejectionCount === 0 ? undefined : `${task.rejectionCount}, last error: ${task.rejectionReason}`,
     ],
   ];
   const lines = facts.flatMap(([title, text]) => (text === undefined ? [] : [`${title.padEnd(12)} ${text}`]));

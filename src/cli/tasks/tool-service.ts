@@ -28,18 +28,20 @@ export async function prepareTool(cli: Cli, typed: string): Promise<string> {
   // It is a sidecar. Without a spec, the apply says what is wrong with the files.
   if (spec !== undefined && service === undefined) return typed;
   cli.note(
-    `${name} has a profile. Skep keeps it as a service without instances, and runs the task like that.`,
+    `${name} belongs to a profile. Skep will deploy it with no instances and use its configuration for the task.`,
   );
   for (const { service: needed } of service?.dependsOn ?? [])
     if (!lrps.get(lrpNameOf(application, needed))?.instances)
-      cli.warn(`Warning: ${name} depends on ${needed}, which does not run: skep up ${application} ${needed}`);
+      cli.warn(
+        `Warning: ${name} depends on ${needed}, which is not running. To start it: skep up ${application} ${needed}`,
+      );
   const { bringUp } = await import('../applications/bring-up.ts');
   // Standard output belongs to the task.
   const aside: Cli = { ...cli, format: 'table', print: (line) => cli.note(line) };
   const idle = { ...loaded, ...(spec && service && withIdle(spec, service)) };
-  if ((await bringUp(aside, idle, { message: `for tasks like ${name}` })) === exitCodes.done)
+  if ((await bringUp(aside, idle, { message: `for tasks based on ${name}` })) === exitCodes.done)
     return lrpNameOf(application, name);
-  throw new SkepError('InvalidStateTransition', `${name} was not applied, so no task has started`, {
+  throw new SkepError('InvalidStateTransition', `${name} was not deployed, so the task was not started`, {
     hint: `skep apps ${application}`,
   });
 }

@@ -47,8 +47,8 @@ export async function watchTask(
     const step = task.step === undefined ? '' : `: ${task.step}`;
     const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}${step}`;
     const retried =
-      task.rejectionReason && `${guid} could not start, and is tried again: ${task.rejectionReason}`;
-    const waiting = isHeld(task) ? `${guid} waits: ${taskReason(task)}` : (retried ?? state);
+      task.rejectionReason && `${guid} failed to start and will be retried: ${task.rejectionReason}`;
+    const waiting = isHeld(task) ? `${guid} is waiting: ${taskReason(task)}` : (retried ?? state);
     const text = task.pulling === undefined ? waiting : pullLine(guid, task.cellId ?? '', task.pulling);
     if (isNews(text, told)) cli.note(text);
     told = text;

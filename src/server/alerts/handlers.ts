@@ -33,8 +33,8 @@ import { channelView, firingViews } from './view.ts';
 type NewChannel = HandlerInput<'addAlertChannel'>['body'];
 
 const notFound = (name: string): SkepError =>
-  new SkepError('ResourceNotFound', `there is no channel ${name}`, {
-    hint: '`skep alert ls` lists the channels',
+  new SkepError('ResourceNotFound', `channel "${name}" not found`, {
+    hint: 'to list channels: skep alert ls',
   });
 
 const listAlerts: Handler<'listAlerts'> = async (context, _input, call) => {
@@ -75,7 +75,7 @@ async function twinOf(context: ApiContext, state: ClusterState, body: NewChannel
 /** A command that runs twice must not double every message. */
 function freeName(state: ClusterState, kind: string, twin: string | undefined): string {
   if (twin !== undefined) {
-    throw new SkepError('ResourceExists', `channel ${twin} already has this URL`, {
+    throw new SkepError('ResourceExists', `channel ${twin} already uses this URL`, {
       hint: `to change it, add: --name ${twin} --replace`,
     });
   }
@@ -87,11 +87,13 @@ function freeName(state: ClusterState, kind: string, twin: string | undefined): 
 function checkedAddress(body: NewChannel) {
   const address = parseChannelUrl(body.url, body);
   if (address.kind === 'heartbeat' && (body.applications.length > 0 || body.severity === 'error')) {
-    const hint = 'leave out the applications and the severity';
-    throw new SkepError('InvalidRequest', 'a heartbeat gets no alerts, so it has no filter', { hint });
+    const hint = 'remove --app and --severity';
+    throw new SkepError('InvalidRequest', 'a heartbeat does not receive alerts, so it cannot have filters', {
+      hint,
+    });
   }
   if (body.replace && body.name === undefined) {
-    throw new SkepError('InvalidRequest', 'name the channel to replace', {
+    throw new SkepError('InvalidRequest', 'specify the channel to replace', {
       field: 'name',
       hint: 'add --name NAME',
     });
@@ -116,13 +118,13 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
   const keys = [channelKey(name), alertStateKey, { unique: 'alert channels' }];
   const { revision, result } = await write(context, call, keys, ([record, stateRecord]) => {
     if (record !== undefined && !body.replace) {
-      throw new SkepError('ResourceExists', `channel ${name} exists`, {
+      throw new SkepError('ResourceExists', `channel ${name} already exists`, {
         hint: 'to change it, add --replace',
       });
     }
     if (record === undefined && context.replica.state.alertChannels.size >= channelsMax) {
       const hint = 'remove one: skep alert rm NAME';
-      throw new SkepError('InvalidRequest', `a cluster has at most ${channelsMax} channels`, { hint });
+      throw new SkepError('InvalidRequest', `a cluster can have at most ${channelsMax} channels`, { hint });
     }
     const id = decodeRecord('alertChannel', record)?.id ?? randomName(context.rng);
     const added = { addedAt: context.clock.now(), addedBy: call.actor };
@@ -138,9 +140,10 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
     };
   });
   const notes = applications.flatMap((one) =>
-    isApplication(state, one) ? [] : `there is no application ${one} yet`,
+    isApplication(state, one) ? [] : `application ${one} does not exist yet`,
   );
-  if (twin !== undefined) notes.push(`channel ${twin} has the same URL, so a message may come twice`);
+  if (twin !== undefined)
+    notes.push(`channel ${twin} has the same URL, so you may receive duplicate messages`);
   return { revision, channel: result, ...(signingKey !== keptKey && signingKey && { signingKey }), notes };
 };
 
@@ -149,7 +152,7 @@ const testAlertChannel: Handler<'testAlertChannel'> = async (context, { params: 
   const channel = (await latestState(context, call.signal)).alertChannels.get(name);
   if (channel === undefined) throw notFound(name);
   if (alertSender === undefined) throw new SkepError('Unavailable', `server ${server} cannot send alerts`);
-  const text = `${call.actor} has tested the channel ${name}. Nothing is wrong.`;
+  const text = `This is a test of channel ${name}, sent by ${call.actor}. No action is needed.`;
   const message = ownMessage({ ...context, now: clock.now() }, randomName(context.rng), text);
   const began = clock.monotonic();
   let failure: string | undefined;

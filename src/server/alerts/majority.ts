@@ -28,7 +28,7 @@ const askDeadlineMs = 2_000;
 const saveDeadlineMs = 2_000;
 const refreshDeadlineMs = 20_000;
 
-const late = (): SkepError => new SkepError('Timeout', 'no answer in time');
+const late = (): SkepError => new SkepError('Timeout', 'request timed out');
 
 /** Resolves when the signal has aborted, and the last write of the file has ended. */
 export async function watchMajority(context: ApiContext, file: CopyFile, signal: AbortSignal): Promise<void> {
@@ -150,7 +150,7 @@ async function fullStore({ context, copy, signal }: Watch): Promise<Incident[] |
     key: code,
     code,
     title: short,
-    text: `${text}, and no other alert is sent`,
+    text: `${text}, and no other alerts can be sent`,
     hint,
     afterMs: policyOf(code, severity).afterMs,
   }));
@@ -170,18 +170,18 @@ async function lostMajority({ context, copy, signal }: Watch): Promise<Incident[
   const silent = all.flatMap((one) => (statuses?.has(one.memberId) === false ? one.server : []));
   const reason =
     silent.length > 0
-      ? `etcd does not answer on ${someOf(silent, 7)} (${silent.length} of ${all.length} servers)`
-      : `the store does not answer server ${server}`;
+      ? `etcd is not responding on ${someOf(silent, 7)} (${silent.length} of ${all.length} servers)`
+      : `server ${server} is getting no response from etcd`;
   const incident: Incident = {
     ...ofCluster,
     key: 'quorum.lost',
     code: 'quorum.lost',
-    title: `server ${server} reaches no majority of the servers`,
-    text: `${reason}. Containers continue. Without a majority nothing is changed or replaced, and no other alert is sent`,
+    title: `server ${server} has lost quorum`,
+    text: `${reason}. Containers keep running, but without quorum nothing can be changed or replaced, and no other alerts can be sent`,
     hint:
       ask === undefined
-        ? 'look at your etcd'
-        : 'on each silent server: systemctl start skep. If a majority is gone for good: skep server recover',
+        ? 'check your etcd cluster'
+        : 'on each unresponsive server: systemctl start skep. If most servers are permanently gone: skep server recover',
     afterMs: lostAfterMs,
   };
   return [incident];

@@ -58,8 +58,8 @@ const muteAlerts: Handler<'muteAlerts'> = async (context, { body: { forMs, ...gi
   const { revision } = await write(context, call, [mutesKey], ([record]) => {
     const others = mutesIn(context, record).filter((one) => one.target !== target);
     if (others.length >= mutesMax) {
-      const hint = 'mute a whole application or the code of a problem instead';
-      throw new SkepError('InvalidRequest', `a cluster has at most ${mutesMax} mutes`, { hint });
+      const hint = 'mute a whole application or a problem code instead';
+      throw new SkepError('InvalidRequest', `a cluster can have at most ${mutesMax} mutes`, { hint });
     }
     const message = `muted alerts until ${new Date(mute.until).toISOString()}${reason ? `: ${reason}` : ''}`;
     const events = auditEvents(context, call, target ?? 'alerts', message);
@@ -69,7 +69,9 @@ const muteAlerts: Handler<'muteAlerts'> = async (context, { body: { forMs, ...gi
   return {
     revision,
     mute,
-    notes: isTypo ? [`no application, LRP, host, volume or problem is called ${target} now`] : [],
+    notes: isTypo
+      ? [`${target} does not currently match any application, service, host, volume or problem code`]
+      : [],
   };
 };
 
@@ -78,8 +80,8 @@ const unmuteAlerts: Handler<'unmuteAlerts'> = async (context, { query: { target 
     const all = mutesIn(context, record);
     const ended = all.filter((one) => target === undefined || one.target === target);
     if (ended.length === 0) {
-      const message = target === undefined ? 'nothing is muted' : `there is no mute of ${target}`;
-      throw new SkepError('ResourceNotFound', message, { hint: '`skep alert ls` lists the mutes' });
+      const message = target === undefined ? 'nothing is muted' : `no mute found for ${target}`;
+      throw new SkepError('ResourceNotFound', message, { hint: 'to list mutes: skep alert ls' });
     }
     const left = put(mutesKey, { v: 1, mutes: all.filter((one) => !ended.includes(one)) });
     return {

@@ -137,7 +137,7 @@ export class Outbox {
     const { clock, log, rng } = this.#options;
     // The text of any other error could hold the URL.
     const isSafe = error instanceof SendError || error instanceof SkepError;
-    const reason = isSafe ? error.message : 'an error of Skep';
+    const reason = isSafe ? error.message : 'internal error';
     const askedMs = error instanceof SendError ? (error.retryAfterMs ?? 0) : 0;
     lane.failures += 1;
     lane.failedId = id;

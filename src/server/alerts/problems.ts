@@ -17,8 +17,8 @@ export function alertProblems(state: ClusterState): FoundProblem[] {
     return problem('alert.channel', {
       subject: name,
       since: failure.since,
-      short: `alert channel ${name} fails`,
-      text: `the alert channel ${name} (${shown}) fails: ${failure.reason}`,
+      short: `alert channel ${name} is failing`,
+      text: `alert channel ${name} (${shown}) is failing: ${failure.reason}`,
       ...(isClosed(alerts, id)
         ? { hint: `skep alert add URL --name ${name} --replace` }
         : justRun('test it', 'alert', 'test', name)),
@@ -26,10 +26,10 @@ export function alertProblems(state: ClusterState): FoundProblem[] {
   });
   const older = channels.length === 0 ? undefined : olderServer(state, capabilities.alerts);
   if (older === undefined) return failing;
-  const text = `server ${older} runs an older release, so no alert is sent while it leads`;
+  const text = `server ${older} is running an older release, so no alerts are sent while it is the leader`;
   const draft = {
     subject: older,
-    short: `server ${older} sends no alerts`,
+    short: `server ${older} cannot send alerts`,
     text,
     ...justRun('upgrade the hosts', 'upgrade'),
   };

@@ -45,11 +45,11 @@ export async function openTarget(
   signal: AbortSignal,
 ): Promise<AlertTarget> {
   if (record === undefined || vault === undefined)
-    throw new SendError(`${closedText}: it is missing in the store`);
+    throw new SendError(`${closedText}: it is missing from the cluster state`);
   try {
     return JSON.parse(new TextDecoder().decode(await vault.open(record.key, record.value, { signal })));
   } catch (error) {
     signal.throwIfAborted();
-    throw new SendError(`${closedText}: ${error instanceof SkepError ? error.message : 'it is damaged'}`);
+    throw new SendError(`${closedText}: ${error instanceof SkepError ? error.message : 'it is corrupt'}`);
   }
 }

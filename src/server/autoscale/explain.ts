@@ -17,11 +17,11 @@ export function explainAutoscale(context: ApiContext, guid: ProcessGuid): string
   if (seen === undefined) return stoppedText(lrp);
   if (!isAsleep(lrp)) return [...awakeText(seen)].join('; ');
   const { routes, silentEdges } = seen;
-  if (routes.length === 0) return 'it wakes in a moment, because its last route is gone';
+  if (routes.length === 0) return 'it will wake shortly, because its last route was removed';
   const deaf =
     silentEdges.length === 0
       ? ''
-      : `, but not at edge host ${silentEdges.join(', ')}, which reports no requests`;
+      : `, except through edge host ${silentEdges.join(', ')}, which is not reporting requests`;
   return `a request to ${routes.join(' or ')} wakes it${deaf}; to wake it now: skep scale ${guid} 1`;
 }
 
@@ -31,24 +31,24 @@ function* awakeText(seen: Situation): Generator<string> {
   const notFewer = whyNotFewer(seen);
   const isPartial = seen.unmeasured + seen.silentEdges.length > 0;
   const metrics = loadText(policy, load);
-  yield `it follows the load with ${policy.min}..${policy.max} instances`;
-  if (metrics !== '') yield `now ${isPartial ? 'at least ' : ''}${metrics}`;
-  if (load.open > 0) yield `open requests: ${load.open}`;
+  yield `it autoscales between ${policy.min} and ${policy.max} instances`;
+  if (metrics !== '') yield `currently ${isPartial ? 'at least ' : ''}${metrics}`;
+  if (load.open > 0) yield `active requests: ${load.open}`;
   if (instancesFor(policy, load) > instances * upAbove) {
-    if (unplaced > 0) yield `it needs more, but ${unplaced} already found no place`;
-    else if (instances >= policy.max) yield 'it needs more than its maximum';
+    if (unplaced > 0) yield `it needs more instances, but ${unplaced} already cannot be scheduled`;
+    else if (instances >= policy.max) yield 'it needs more instances than its maximum allows';
   } else if (notFewer !== undefined && policy.max > fewest) {
-    yield instances > fewest ? `no instance stops, because ${notFewer}` : notFewer;
-  } else if (instances > fewest) yield `some stop after ${waitText(policy.downAfterMs)} with little load`;
+    yield instances > fewest ? `it is not scaling down, because ${notFewer}` : notFewer;
+  } else if (instances > fewest) yield `it scales down after ${waitText(policy.downAfterMs)} of low load`;
   if (policy.min > 0) return;
   const awake = whyAwake(seen);
   yield awake === undefined
-    ? `it sleeps after ${waitText(policy.sleepAfterMs)} without a request`
+    ? `it scales to zero after ${waitText(policy.sleepAfterMs)} without requests`
     : `it stays awake, because ${awake}`;
 }
 
 const stoppedText = ({ guid, autoscale }: DesiredLrp): string =>
-  `autoscaling does not start a stopped LRP. To start it: skep scale ${guid} ${autoscale?.min || 1}`;
+  `autoscaling does not start a stopped service. To start it: skep scale ${guid} ${autoscale?.min || 1}`;
 
 /**
  * What may surprise whoever makes this change.
@@ -64,9 +64,9 @@ export function* autoscaleNotes(
   const isNew = autoscaleText(before?.autoscale) !== autoscaleText(autoscale);
   if (instances === 0 && !isAsleep(next)) yield stoppedText(next);
   else if (before !== undefined && isAsleep(before) && next.generation !== before.generation) {
-    yield `${guid} sleeps. Skep wakes it to see whether the new definition works`;
+    yield `${guid} is asleep. Skep will wake it to verify the new definition`;
   } else if (!isNew && before?.instances !== instances) {
-    yield `${guid} follows the load, so Skep may change this number again. To keep it: skep update ${guid} --no-autoscale`;
+    yield `${guid} uses autoscaling, so this number may change again. To keep it fixed: skep update ${guid} --no-autoscale`;
   }
   if (!isNew) return;
   const sleeps = autoscale.min === 0;
@@ -74,7 +74,7 @@ export function* autoscaleNotes(
     yield noRouteNote(next);
   }
   if (sleeps && service?.publish !== undefined) {
-    yield `only requests through a route keep ${guid} awake. Its published ports do not answer while it sleeps`;
+    yield `only requests through a route keep ${guid} awake. Its published ports are unavailable while it is asleep`;
   }
 }
 

@@ -16,11 +16,18 @@ export function admitCallback(state: ClusterState, task: TaskSpec): void {
     ({ ref }) => ref !== undefined && url.includes(`\${${ref}}`),
   );
   if (!hasReference && (!URL.canParse(url) || url.includes('${')))
-    refuse('the callback is no valid URL', 'for a secret in it, write ${KEY} and add --secret NAME,ref=KEY');
-  if (task.interactive === true) refuse('an interactive task has no callback', 'its client gets its end');
+    refuse('invalid callback URL', 'to include a secret, use ${KEY} and add --secret NAME,ref=KEY');
+  if (task.interactive === true)
+    refuse('an interactive task cannot have a callback', 'its result is returned to the attached client');
   if (task.networkMode === 'none')
-    refuse('a callback reaches only what its task may reach, and this task has no network', 'give it one');
+    refuse(
+      'a callback has the same network access as its task, and this task has no network',
+      'enable networking for the task',
+    );
   const cells = [...state.cells.values()];
   if (cells.length > 0 && !cells.some(({ value }) => cellKnows(value, capabilities.stepTools)))
-    refuse('no cell has the static busybox that a callback needs', 'apt-get install busybox-static');
+    refuse(
+      'callbacks require a static busybox, which is not installed on any host',
+      'apt-get install busybox-static',
+    );
 }

@@ -90,7 +90,7 @@ async function round(context: ApiContext, task: Task, term: Call): Promise<void>
     const at = clock.now();
     const failed: Task = { ...now, state: 'COMPLETED', updatedAt: at, callbackError: clipReason(text) };
     if (next === 'again') return { puts: [put(key, failed)] };
-    const message = `its callback was given up: ${failed.callbackError}`;
+    const message = `gave up delivering its callback: ${failed.callbackError}`;
     const event = putEvent(context, call, { type: 'task.callback', ...about, message });
     return { puts: [put(key, { ...failed, callbackGaveUpAt: at }), event] };
   });
@@ -102,7 +102,7 @@ async function send(
   cells: readonly CellId[],
   signal: AbortSignal,
 ): Promise<{ readonly end: RoundEnd; readonly cellId?: CellId }> {
-  let reason = 'no cell that may send it is there';
+  let reason = 'no eligible host is available to send it';
   for (const cellId of cells) {
     try {
       const question = {
@@ -113,7 +113,7 @@ async function send(
       return { end: await askCell(context, cellId, 'callback', question, signal, cellDeadlineMs), cellId };
     } catch (error) {
       signal.throwIfAborted();
-      reason = `cell ${cellId} could not send it: ${messageOf(error)}`;
+      reason = `host ${cellId} could not send it: ${messageOf(error)}`;
     }
   }
   return { end: { kind: 'unsent', reason } };

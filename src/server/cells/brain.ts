@@ -40,15 +40,15 @@ const updateSettings: Handler<'updateSettings'> = async (context, { body }, call
 
 /** All addresses would change, and programs remember them. */
 function refuseOtherRange(state: ClusterState, range: string): void {
-  refuseOlderHosts(state, capabilities.definitions, 'another range of addresses');
+  refuseOlderHosts(state, capabilities.definitions, 'a custom address range');
   const [first] = state.services.keys();
   if (first === undefined) return;
   const others = state.services.size - 1;
   const who = others === 0 ? `${first} has an address` : `${first} and ${others} more have addresses`;
-  const message = `the range stays ${range}, because ${who} in it`;
+  const message = `cannot change the range ${range}, because ${who} in it`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'serviceRange',
-    hint: 'it can change only while no LRP has ports',
+    hint: 'the range can only be changed while no service has ports',
   });
 }
 
@@ -71,8 +71,8 @@ const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
   const { revision } = await write(context, call, [rebalanceKey], ([record]) => {
     const before = decodeRecord('rebalance', record);
     if (before !== undefined) {
-      const message = `a rebalance is under way: ${before.moves.length} of ${before.asked} moves are left`;
-      const hint = '`skep status` shows how far it is, `skep rebalance --cancel` ends it';
+      const message = `a rebalance is already in progress: ${before.moves.length} of ${before.asked} moves left`;
+      const hint = 'check its progress with `skep status`, or cancel it with `skep rebalance --cancel`';
       throw new SkepError('ResourceConflict', message, { hint });
     }
     const next = requestRebalance(
@@ -100,7 +100,7 @@ const stopRebalance: Handler<'stopRebalance'> = async (context, _input, call) =>
     const before = decodeRecord('rebalance', record);
     if (before === undefined) return { result: { left: 0, asked: 0 } };
     const left = before.moves.length;
-    const message = `the rebalance is stopped: ${left} of ${before.asked} moves were left`;
+    const message = `rebalance cancelled with ${left} of ${before.asked} moves left`;
     const line = putEvent(context, call, { type: 'brain.rebalance', subject: 'brain', message });
     return { puts: [line], deletes: [rebalanceKey], result: { left, asked: before.asked } };
   });

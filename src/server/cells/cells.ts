@@ -29,17 +29,17 @@ import { decodeRecord, put, putEvent, write } from '../write.ts';
 const forgetCell: Handler<'forgetCell'> = async (context, { params: { id } }, call) => {
   const state = await currentState(context, call.signal);
   if (state.cells.has(id)) {
-    throw new SkepError('InvalidStateTransition', `cell ${id} is present, so it cannot be forgotten`, {
-      hint: `skep host drain ${id} takes it out of service; stop its agent then`,
+    throw new SkepError('InvalidStateTransition', `cannot forget host ${id} while it is connected`, {
+      hint: `run skep host drain ${id}, then stop its agent`,
     });
   }
   const held = movableWork(state, id) - keptForVolumes(state, id);
   if (held > 0) {
     throw new SkepError(
       'InvalidStateTransition',
-      `not all instances and tasks of cell ${id} are replaced yet: ${held} left`,
+      `some instances or tasks on host ${id} have not been replaced yet: ${held} left`,
       {
-        hint: 'see why: skep status. If many cells were lost at once, confirm the loss: skep brain confirm-loss',
+        hint: 'for details: skep status. If many hosts went down at once, confirm the loss: skep brain confirm-loss',
       },
     );
   }
@@ -55,7 +55,7 @@ const forgetCell: Handler<'forgetCell'> = async (context, { params: { id } }, ca
         putEvent(context, call, {
           type: 'cell.forgotten',
           subject: id,
-          message: 'was removed from the list of lost cells',
+          message: 'was removed from the list of lost hosts',
           cellId: id,
         }),
       ],
@@ -99,12 +99,12 @@ const cordonCell: Handler<'cordonCell'> = async (context, { params, body }, call
 const uncordonCell: Handler<'uncordonCell'> = async (context, { params }, call) =>
   changeSpec(context, call, params.id, ({ cordon, ...spec }) => {
     if (spec.drain !== undefined) {
-      const message = `cell ${params.id} is drained, so nothing is placed there`;
-      const hint = `to end the drain: skep host undrain ${params.id}`;
+      const message = `host ${params.id} is drained, so nothing can be scheduled there`;
+      const hint = `to return it to service: skep host undrain ${params.id}`;
       throw new SkepError('InvalidStateTransition', message, { hint });
     }
     if (cordon === undefined) return undefined;
-    return { spec, type: 'cell.uncordoned', message: 'is open for new work again' };
+    return { spec, type: 'cell.uncordoned', message: 'is schedulable again' };
   });
 
 /** If a drain is in progress already, this changes its reason, deadline, speed and force. */
@@ -125,7 +125,7 @@ const drainCell: Handler<'drainCell'> = async (context, { params, body }, call) 
       ...(body.maxParallel === undefined ? {} : { maxParallel: body.maxParallel }),
       ...(body.deadlineMs === null ? {} : { deadlineAt: now + body.deadlineMs }),
     };
-    const how = body.force ? 'is being drained by force' : 'is being drained';
+    const how = body.force ? 'is being forcibly drained' : 'is being drained';
     return { spec: { ...spec, drain }, type: 'cell.draining', message: how + because(body.reason) };
   });
 };
@@ -135,7 +135,11 @@ const undrainCell: Handler<'undrainCell'> = async (context, { params }, call) =>
   changeSpec(context, call, params.id, ({ drain, ...spec }) =>
     drain === undefined
       ? undefined
-      : { spec, type: 'cell.undrained', message: 'is no longer drained; what has moved stays where it is' },
+      : {
+          spec,
+          type: 'cell.undrained',
+          message: 'is no longer drained; instances that already moved will not move back',
+        },
   );
 
 const labelsMax = 64;
@@ -143,7 +147,7 @@ const labelsMax = 64;
 /** Changes nothing when the cell has these labels already. */
 const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'labels that operators set on cells');
+  refuseOlderHosts(state, capabilities.definitions, 'setting host labels');
   let labels: Record<string, string> = {};
   const { revision } = await changeSpec(context, call, id, ({ labels: before = {}, ...spec }) => {
     const missing = body.remove.find((name) => !Object.hasOwn(before, name));
@@ -154,13 +158,13 @@ const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }
     if (words.length > labelsMax)
       throw new SkepError(
         'InvalidRequest',
-        `cell ${id} would have ${words.length} labels, but at most ${labelsMax} are allowed`,
+        `host ${id} would have ${words.length} labels, but the maximum is ${labelsMax}`,
       );
     if (JSON.stringify(labels) === JSON.stringify(before)) return undefined;
     const message =
       words.length === 0
-        ? 'has only the labels of its settings'
-        : clipReason(`has the labels ${words.join(' ')}`);
+        ? 'has no labels other than those in its configuration'
+        : clipReason(`now has the labels ${words.join(' ')}`);
     return { spec: { ...spec, ...(words.length > 0 && { labels }) }, type: 'cell.labelled', message };
   });
   return { revision, labels };
@@ -168,11 +172,11 @@ const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }
 
 function noSuchLabel({ cells }: ClusterState, id: CellId, name: string): SkepError {
   if (!Object.hasOwn(cells.get(id)?.value.labels ?? {}, name))
-    return new SkepError('ResourceNotFound', `cell ${id} has no label "${name}"`, {
+    return new SkepError('ResourceNotFound', `host ${id} has no label "${name}"`, {
       hint: `to see its labels: skep host show ${id}`,
     });
-  return new SkepError('InvalidRequest', `the label "${name}" comes from the settings of cell ${id}`, {
-    hint: 'remove it from cell.labels there, and restart its agent',
+  return new SkepError('InvalidRequest', `label "${name}" is set in the configuration of host ${id}`, {
+    hint: 'remove it from cell.labels on that host, then restart the agent',
   });
 }
 
@@ -238,19 +242,21 @@ async function mustFit(
   const named = unplacedTexts(unplaced.slice(0, namedMax));
   const rest = unplaced.length > namedMax ? `;${andMore(unplaced.length - namedMax)}` : '';
   const count = plural(unplaced.length, 'instance');
-  const message = `${count} of ${asked.join(', ')} would find no place elsewhere: ${named.join('; ')}${rest}`;
+  const message = `${count} on ${asked.join(', ')} cannot be scheduled elsewhere: ${named.join('; ')}${rest}`;
   const stuck = unplaced.filter((one) => !isHelped(one));
   const remedies = new Set(stuck.slice(0, namedMax).map(({ guid }) => remedyFor(state, guid, asked)));
   if (stuck.length < unplaced.length)
-    remedies.add(`${stuck.length > 0 ? 'for the others, ' : ''}--move-volumes moves their volumes first`);
+    remedies.add(
+      `${stuck.length > 0 ? 'for the others, ' : ''}use --move-volumes to move their volumes first`,
+    );
   throw new SkepError('InsufficientResources', message, {
-    hint: `${[...remedies].join('; ')}; --anyway moves the others and lets these run until the deadline, --force stops everything`,
+    hint: `${[...remedies].join('; ')}; use --anyway to move the rest and leave these running until the deadline, or --force to stop everything`,
   });
 }
 
 function remedyFor(state: ClusterState, guid: ProcessGuid, drained: readonly CellId[]): string {
   const cellId = drained.find((id) => hasDirectoryOn(state, guid, id));
-  return cellId === undefined ? 'make room or add a cell' : directoryAdvice(state, guid, cellId);
+  return cellId === undefined ? 'free up capacity or add a host' : directoryAdvice(state, guid, cellId);
 }
 
 /** Instances with the same reason are named together, because the reason is long. */

@@ -40,8 +40,8 @@ export class DiskTrends {
         subject: cellId,
         since: filling.since,
         short: `${cellId} disk full ${when}`,
-        text: `${cellId}: the disk with its ${disk} is ${Math.round(filling.percent)}% full, and at this rate it will be full ${when}`,
-        hint: 'see what grows, on that host: df -h; docker system df',
+        text: `${cellId}: the disk that stores its ${disk} is ${Math.round(filling.percent)}% full, and at this rate will be full ${when}`,
+        hint: 'check disk usage on that host: df -h; docker system df',
       });
     });
   }

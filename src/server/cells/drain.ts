@@ -87,7 +87,7 @@ function progressOf(mine: ActualLrp, other: ActualLrp | undefined): Pick<DrainRo
     case 'CLAIMED':
       return { state: 'starting', ...to };
     case 'CRASHED':
-      return { state: 'crashed', why: other?.crashReason ?? 'no reason is known' };
+      return { state: 'crashed', why: other?.crashReason ?? 'unknown reason' };
     case 'COMPLETED':
       return { state: 'healthy' };
     case 'RUNNING':
@@ -103,7 +103,7 @@ function progressOf(mine: ActualLrp, other: ActualLrp | undefined): Pick<DrainRo
 function preparationText({ preparation }: ActualLrp): string | undefined {
   if (preparation?.failure !== undefined)
     return `${preparation.cellId} cannot start it: ${preparation.failure}`;
-  return preparation && `${preparation.cellId} gets its images first`;
+  return preparation && `${preparation.cellId} is fetching its images first`;
 }
 
 export const drainHandlers = { getDrain };

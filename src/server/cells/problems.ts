@@ -24,19 +24,19 @@ export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {
     .filter(({ lost }) => !haveTimeToReturn(state, lost, now))
     .map(({ zone, lost, ofCells }) => {
       const command = ['brain', 'confirm-loss'];
-      const hint = wayText({ text: 'If they are gone for good', command });
+      const hint = wayText({ text: 'If they are permanently gone', command });
       return problem('zone.lost', {
         subject: zone,
         since: Math.min(...lost.flatMap((cellId) => roster?.cells[cellId]?.lostAt ?? [])),
-        short: `Skep waits for zone ${zone} and replaces nothing`,
-        text: `${lost.length} of ${ofCells} cells of zone ${zone} were lost at once (${someNames(lost)}): Skep waits for them and replaces nothing`,
+        short: `rescheduling paused for zone ${zone}`,
+        text: `${lost.length} of ${ofCells} hosts in zone ${zone} went down at once (${someNames(lost)}): rescheduling is paused while Skep waits for them`,
         hint,
         ways: [
-          { text: 'start those hosts, or mend their network' },
+          { text: 'power them on, or check their network' },
           {
-            text: 'replace their instances, if they are gone for good',
+            text: 'replace their instances if they are permanently gone',
             command,
-            loses: 'the containers that may still run there',
+            loses: 'any containers still running there',
           },
         ],
         tail: `. ${hint}`,
@@ -50,7 +50,7 @@ interface Lost {
   readonly lostAt?: AwayCell['lostAt'];
 }
 
-const startIt = 'start that host, or mend its network';
+const startIt = 'power it on, or check its network';
 
 /** A lost cell is one problem until it is back. Only the sentence follows what happens to its work. */
 export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem[] {
@@ -68,14 +68,14 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
   };
   const sorted = [...lost.values()].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
   const { replacing = [], awaited = [], waiting = [], missed = [] } = Object.groupBy(sorted, phaseOf);
-  const about = ({ cellId, lostAt }: Lost) => ({ subject: cellId, since: lostAt, short: `${cellId} lost` });
+  const about = ({ cellId, lostAt }: Lost) => ({ subject: cellId, since: lostAt, short: `${cellId} down` });
   return [
     ...sharingLine('cell.lost', replacing, about, (some) => replacingText(state, some)),
     ...sharingLine('cell.lost', awaited, about, (some) => ({
-      text: `not connected since the restore or recovery: ${namesOf(some)}. Skep places nothing there, and ${
+      text: `not connected since the restore or recovery: ${namesOf(some)}. Nothing is scheduled there, and ${
         some.some(({ cellId }) => inStorm.has(cellId))
-          ? 'so many are away that it replaces what ran there only after: skep brain confirm-loss'
-          : 'waits two minutes before it replaces what ran there'
+          ? 'so many hosts are down that their workloads are only replaced after you run: skep brain confirm-loss'
+          : 'existing workloads are replaced after two minutes'
       }`,
       hint: startIt,
       tail: '',
@@ -83,13 +83,13 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
     ...sharingLine('cell.lost', waiting, about, (some) => ({ text: awayText(some, now), hint: startIt })),
     ...sharingLine('cell.lost', missed, about, (some, { cellId }) => {
       const command = ['host', 'forget', cellId];
-      const forget = wayText({ text: `If ${cellId} is gone for good`, command });
+      const forget = wayText({ text: `If ${cellId} is permanently gone`, command });
       const ways = [
         { text: startIt },
         {
-          text: 'forget it, if it is gone for good',
+          text: 'forget it if it is permanently gone',
           command,
-          loses: 'its labels, and its row among the hosts',
+          loses: 'its labels and host list entry',
         },
       ];
       return { text: awayText(some, now), hint: `${startIt}. ${forget}`, ways, tail: `. ${forget}` };
@@ -109,11 +109,11 @@ function toReplace({ counts, everyCellLrps, claimsByCell }: ClusterState, cellId
 
 function replacingText(state: ClusterState, cells: readonly Lost[]): Sentence {
   const count = cells.reduce((sum, { cellId }) => sum + toReplace(state, cellId), 0);
-  const what = `${plural(count, 'instance')} on lost ${cells.length === 1 ? 'cell' : 'cells'} ${namesOf(cells)}`;
-  const text = `${what}: ${count === 1 ? 'its replacement does' : 'their replacements do'} not run yet`;
+  const what = `${plural(count, 'instance')} on lost ${cells.length === 1 ? 'host' : 'hosts'} ${namesOf(cells)}`;
+  const text = `${what}: ${count === 1 ? 'its replacement is' : 'their replacements are'} not running yet`;
   return {
     text,
-    hint: `${startIt}. To see what a replacement waits for: skep why NAME`,
+    hint: `${startIt}. To see why a replacement is waiting: skep why NAME`,
     ways: [{ text: startIt }],
     tail: '',
   };
@@ -123,7 +123,7 @@ function awayText(cells: readonly Lost[], now: Millis): string {
   const named = cells.map(({ cellId, lostAt }) =>
     lostAt === undefined ? cellId : `${cellId} for ${spanOf(now - lostAt)}`,
   );
-  return `${cells.length === 1 ? 'a cell is' : `${cells.length} cells are`} away: ${someNames(named)}`;
+  return `${cells.length === 1 ? '1 host is' : `${cells.length} hosts are`} down: ${someNames(named)}`;
 }
 
 /** @param unreached for each host, the neighbours that get no answer. Undefined: all hosts avoid it */
@@ -135,13 +135,13 @@ export function reachProblems(
   return present
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([cellId, askers]) => {
-      const hint = `look at the network and the firewall of ${cellId}, and run there: skep doctor`;
+      const hint = `check the network and firewall on ${cellId}, and run on that host: skep doctor`;
       if (askers === undefined) {
-        const text = `the other hosts get no answer from ${cellId}, so they send no connections to its instances`;
-        const short = `${cellId} cannot be reached`;
+        const text = `other hosts cannot reach ${cellId}, so they are not sending traffic to its instances`;
+        const short = `${cellId} is unreachable`;
         return problem('host.unreachable', { subject: cellId, severity: 'error', short, text, hint });
       }
-      const short = `${cellId} does not answer ${someNames(askers.toSorted())}`;
+      const short = `${cellId} is unreachable from ${someNames(askers.toSorted())}`;
       const text = `${short}, so connections from there to its instances may fail`;
       return problem('host.unreachable', { subject: cellId, severity: 'warning', short, text, hint });
     });

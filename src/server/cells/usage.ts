@@ -58,12 +58,12 @@ async function wantedBy(
   call: Call,
 ): Promise<Wanted> {
   const refuse = (message: string, field: string): never => {
-    const hint = 'such as guid=web, guid=web&index=0, task=backup or cell=host-a';
+    const hint = 'for example: guid=web, guid=web&index=0, task=backup or cell=host-a';
     throw new SkepError('InvalidRequest', message, { field, hint });
   };
   const asked = [guid, task, cell].filter((name) => name !== undefined).length;
-  if (asked !== 1) refuse('guid, task or cell is needed, and only one of them', 'guid');
-  if (index !== undefined && guid === undefined) refuse('index is only for an LRP', 'index');
+  if (asked !== 1) refuse('exactly one of guid, task or cell is required', 'guid');
+  if (index !== undefined && guid === undefined) refuse('index requires guid', 'index');
   if (guid !== undefined) return await ofLrp(context, state, guid as ProcessGuid, index, call);
   return task === undefined ? ofCell(state, cell as CellId) : ofTask(state, task as TaskGuid);
 }

@@ -20,19 +20,19 @@ export async function* cellAnswer(
   request: StreamRequest,
   signal: AbortSignal,
 ): AsyncGenerator<LogMessage> {
-  const late = () => new SkepError('Timeout', `the cell did not answer within ${openDeadlineMs / 1_000} s`);
+  const late = () => new SkepError('Timeout', `the host did not respond within ${openDeadlineMs / 1_000} s`);
   const socket = await withDeadline(clock, openDeadlineMs, signal, late, (within) =>
     dispatcher.openStream(cellId, request, { signal: within }),
   );
-  const close = (): void => socket.close(1000, 'nobody waits any more');
+  const close = (): void => socket.close(1000, 'request cancelled');
   if (signal.aborted) close();
   signal.addEventListener('abort', close, { once: true });
-  const frames = incoming(socket, 'the cell', clock, silenceMs);
+  const frames = incoming(socket, 'the host', clock, silenceMs);
   const decoder = new TextDecoder();
   try {
     for (let rest = ''; rest.length <= messageMaxChars; ) {
       const data = await frames.next();
-      if (data === undefined) throw new SkepError('Unavailable', 'the connection to the cell broke');
+      if (data === undefined) throw new SkepError('Unavailable', 'the connection to the host was lost');
       const frame = typeof data === 'string' ? undefined : unpackFrame(data);
       if (frame?.channel === 'control') throwRefusal(frames.text(frame.payload));
       if (frame?.channel !== 'stdout') continue;
@@ -53,7 +53,7 @@ export async function* cellAnswer(
 }
 
 const unreadable = (): SkepError =>
-  new SkepError('Unavailable', 'this release cannot read the answer of the cell');
+  new SkepError('Unavailable', "this release cannot parse the host's response");
 
 function throwRefusal(text: string): void {
   const control = controlSchema.safeParse(parsed(text)).data;

@@ -16,8 +16,8 @@ export interface CellsToAsk {
   mayHaveLines(cellId: CellId): boolean;
 }
 
-const awayText = 'the host is away, and has them on its disk';
-const removedText = 'the host was removed from the cluster, and has them on its disk';
+const awayText = 'the host that stores them is down';
+const removedText = 'the host that stores them was removed from the cluster';
 
 export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   const { since: from, until: to } = query;
@@ -30,7 +30,8 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   const missing: MissingLogs[] = [];
   for (const [cellId, { value }] of state.cells) {
     if (!isWanted(cellId)) continue;
-    const text = 'it runs an older release, which keeps no logs of earlier containers: skep upgrade';
+    const text =
+      'it is running an older release that does not keep logs from earlier containers: skep upgrade';
     if (cellKnows(value, capabilities.logSearch)) asked.push({ cellId, present: present.get(cellId) ?? [] });
     else if (mayHaveLines(cellId)) missing.push({ reason: 'older', cellId, from, to, text });
   }

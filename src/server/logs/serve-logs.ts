@@ -22,6 +22,6 @@ export function prepareLogs(
     } catch (error) {
       if (!gone.signal.aborted) throw error;
     }
-    socket.close(1000, 'the search has ended');
+    socket.close(1000, 'search finished');
   };
 }

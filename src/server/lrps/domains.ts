@@ -36,7 +36,8 @@ const upsertDomain: Handler<'upsertDomain'> = async (context, { params, body }, 
     const puts = [put(domainKey(name), domain, leaseId)];
     // Clients call this every few seconds, which must not fill the event log.
     if (before?.ttlSeconds !== ttlSeconds) {
-      const message = ttlSeconds === 0 ? 'fresh for ever' : `fresh for ${ttlSeconds} s at a time`;
+      const message =
+        ttlSeconds === 0 ? 'marked fresh with no expiry' : `marked fresh with a TTL of ${ttlSeconds} s`;
       puts.push(putEvent(context, call, { type: 'domain.changed', subject: name, message }));
     }
     return { puts, result: undefined };

@@ -122,7 +122,7 @@ function decideRetire(
       ...(lrp.cellId === undefined ? {} : { cellId: lrp.cellId }),
     });
   if ((lrp.state !== 'CLAIMED' && lrp.state !== 'RUNNING') || cellIsGone) {
-    const why = cellIsGone ? `its cell ${lrp.cellId} is not present` : `it was ${lrp.state}`;
+    const why = cellIsGone ? `its host ${lrp.cellId} is not connected` : `it was ${lrp.state}`;
     return {
       deletes: [key],
       puts: [told(`stopped on request: ${why}, so its record was deleted`)],
@@ -133,7 +133,7 @@ function decideRetire(
   if (!move.ok) throw new SkepError(move.refusal, `${subject} is ${lrp.state} and cannot be stopped`);
   if (!move.changed) return { result: undefined };
   return {
-    puts: [put(key, move.next), told(`is being stopped on request on cell ${lrp.cellId}`)],
+    puts: [put(key, move.next), told(`is being stopped on host ${lrp.cellId}, as requested`)],
     result: undefined,
   };
 }

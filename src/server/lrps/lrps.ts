@@ -92,7 +92,7 @@ export async function createLrp(
   if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
   if (logLimitOf(body)) refuseOlderHosts(context.replica.state, capabilities.logLimits);
   if (body.entrypoint !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
+    refuseOlderHosts(context.replica.state, capabilities.definitions, 'custom entrypoints');
   if (hasSteps(body)) refuseOlderHosts(context.replica.state, capabilities.steps);
   if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
   refuseWatch(context.replica.state, body);
@@ -100,7 +100,7 @@ export async function createLrp(
   const notes = await admitService(context, body, undefined, call.signal);
   const key = desiredKey(body.guid);
   const { state } = context.replica;
-  if (body.pull !== undefined) refuseOlderHosts(state, capabilities.definitions, 'a pull policy');
+  if (body.pull !== undefined) refuseOlderHosts(state, capabilities.definitions, 'pull policies');
   const imageDigest = state.desired.has(body.guid) ? undefined : await pin();
   const uniques = [...uniquesOf(body), ...storageUniques(state, body)];
   const written = await write(context, call, [key, ...uniques], ([record]) => {
@@ -114,8 +114,8 @@ export async function createLrp(
     const desired = imageDigest === undefined ? fresh : { ...fresh, imageDigest };
     refuseAutoscale(desired);
     const wanted =
-      body.everyCell === true ? 'one instance on every cell that fits' : instancesOf(desired.instances);
-    const message = `wants ${wanted} of ${desired.image}`;
+      body.everyCell === true ? 'one instance per eligible host' : instancesOf(desired.instances);
+    const message = `requested ${wanted} with image ${desired.image}`;
     const event = putEvent(context, call, { type: 'lrp.desired', subject: body.guid, message });
     return { puts: [put(key, desired), event], result: desired };
   });
@@ -137,23 +137,23 @@ async function allowEveryCell(
   refuseOlderHosts(
     await currentState(context, signal),
     capabilities.definitions,
-    'LRPs with one instance on every cell',
+    'services with one instance per host',
   );
   // The default is 1.
   if (instances === 1) return;
   throw new SkepError(
     'InvalidRequest',
-    `one instance runs on every cell that fits, so nobody can choose their number (${instances})`,
-    { field: 'instances', hint: 'leave the number out' },
+    `cannot set an instance count (${instances}) for a service that runs on every eligible host`,
+    { field: 'instances', hint: 'omit the instance count' },
   );
 }
 
 function refuseExisting(guid: string, record: StoredRecord | undefined): void {
   if (record === undefined) return;
   const removing = decodeRecord('desired', record)?.removedAt !== undefined;
-  const message = removing ? `LRP "${guid}" is still being removed` : `LRP "${guid}" exists already`;
+  const message = removing ? `service "${guid}" is still being removed` : `service "${guid}" already exists`;
   const hint = removing
-    ? 'its instances are being stopped: try again when `skep ps` no longer shows it'
+    ? 'its instances are stopping: try again when `skep ps` no longer shows it'
     : `choose another name, change it with \`skep update ${guid}\`, or remove it first: \`skep rm ${guid}\``;
   throw new SkepError('ResourceExists', message, { field: 'guid', hint });
 }
@@ -191,8 +191,11 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
 /** Whoever decided saw another number of instances, so they decided about something else. */
 function refuseOther({ guid, instances }: DesiredLrp, shown: number | undefined): void {
   if (shown === undefined || shown === instances) return;
-  const message = `${guid} is to have ${instancesOf(instances)} now, and not ${shown}: nothing was changed`;
-  throw new SkepError('ResourceConflict', message, { field: 'ifInstances', hint: 'look at it again' });
+  const message = `${guid} is now scaled to ${instancesOf(instances)}, not ${shown}: nothing was changed`;
+  throw new SkepError('ResourceConflict', message, {
+    field: 'ifInstances',
+    hint: 'check its current state and try again',
+  });
 }
 
 /** Throws `ResourceNotFound` when there is no such LRP, or when it is being removed. */
@@ -212,8 +215,8 @@ export function refuseRemoved(
 ): DesiredLrp {
   if (desired === undefined) throw noSuchLrp(state, guid);
   if (desired.removedAt === undefined) return desired;
-  throw new SkepError('ResourceNotFound', `LRP "${guid}" is being removed`, {
-    hint: 'its instances are being stopped. After that you can create it again',
+  throw new SkepError('ResourceNotFound', `service "${guid}" is being removed`, {
+    hint: 'you can create it again once its instances have stopped',
   });
 }
 
@@ -243,7 +246,7 @@ export const removeLrp: Handler<'removeLrp'> = async (context, { params: { guid 
     if (desired === undefined && strays === 0) throw noSuchLrp(state, guid);
     if (desired?.removedAt !== undefined) return { result: undefined };
     if (desired !== undefined) refuseOther(desired, query.ifInstances);
-    const message = `removed; ${instancesOf((desired?.instances ?? 0) + strays)} to stop`;
+    const message = `removed; stopping ${instancesOf((desired?.instances ?? 0) + strays)}`;
     const event = putEvent(context, call, { type: 'lrp.removed', subject: guid, message });
     const removed = desired === undefined ? [] : [put(key, markRemoved(desired, now))];
     return { puts: [...removed, ...strayEnd, event], result: undefined };

@@ -84,14 +84,14 @@ const keepRestored = ({ guid }: DesiredLrp) => ({
 });
 
 const otherMount = (lrp: DesiredLrp, used: WrittenPlace): MissedStart => ({
-  text: `the store was restored, but ${lrp.guid} has written to ${used.volume === undefined ? 'host directory' : 'volume'} ${used.source} at ${pathIn(used)} since that backup. So it does not start without that data`,
-  ...advice({ text: 'repeat the skep up or skep update that gave it this mount' }, keepRestored(lrp)),
+  text: `the cluster state was restored, but ${lrp.guid} wrote to ${used.volume === undefined ? 'host directory' : 'volume'} ${used.source} at ${pathIn(used)} after that backup, so it will not start without that data`,
+  ...advice({ text: 'repeat the skep up or skep update that added this mount' }, keepRestored(lrp)),
 });
 
 function olderImage(lrp: DesiredLrp, used: WrittenPlace): MissedStart {
   const [name, image] = [withSidecarName(lrp.guid, used.sidecar), withoutDigest(used.image)];
   return {
-    text: `the store was restored, but ${name} has written to ${used.source} with ${image} since that backup. So its earlier image does not start on this data`,
+    text: `the cluster state was restored, but ${name} wrote to ${used.source} with ${image} after that backup, so its older image will not be started on this data`,
     ...advice({ text: 'repeat the update', command: ['update', name, '--image', image] }, keepRestored(lrp)),
   };
 }
@@ -116,7 +116,7 @@ export async function refuseMissedStart(
     (one) => one.instanceGuid === instanceGuid,
   );
   const lrp = actual && lrpOf(state, actual);
-  if (lrp === undefined) throw new SkepError('ResourceConflict', 'the instance is not assigned to this cell');
+  if (lrp === undefined) throw new SkepError('ResourceConflict', 'the instance is not assigned to this host');
   const missed = missedStart(state, lrp, now);
   if (missed !== undefined) throw new SkepError('ResourceConflict', `${missed.text}; ${missed.hint}`);
   const isGathering = Object.values(state.roster?.value.cells ?? {}).some(
@@ -125,7 +125,7 @@ export async function refuseMissedStart(
   if (isGathering && hasMounts(lrp))
     throw new SkepError(
       'ResourceConflict',
-      'the store was just restored, and some cells have not connected yet',
+      'the cluster state was just restored, and some hosts have not connected yet',
     );
 }
 

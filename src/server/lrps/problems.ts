@@ -28,8 +28,12 @@ export function lrpProblems(state: ClusterState, now: Millis): FoundProblem[] {
   let crashes: ReturnType<typeof crashTimes> | undefined;
   const explain = (found: FoundProblem) =>
     explained(state, found, now, () => (crashes ??= crashTimes(state)));
-  const isDown = (guid: ProcessGuid) => withCommand(`${guid} is down, no instance is ready`, 'why', guid);
-  const several = withCommand(`${down.count} LRPs are down (${someNames(downs, down.count)})`, 'why', 'NAME');
+  const isDown = (guid: ProcessGuid) => withCommand(`${guid} is down (no ready instances)`, 'why', guid);
+  const several = withCommand(
+    `${down.count} services are down (${someNames(downs, down.count)})`,
+    'why',
+    'NAME',
+  );
   const weak = shakens.map((guid) => explain(shakenProblem(state, guid)));
   return [
     ...downs.map((guid) => {
@@ -41,7 +45,7 @@ export function lrpProblems(state: ClusterState, now: Millis): FoundProblem[] {
     ...withFewLines(
       weak.filter(({ lines }) => lines.length > 0),
       3,
-      () => 'more LRPs have too few ready instances: skep ps',
+      () => 'more services have too few ready instances: skep ps',
     ),
     ...weak.filter(({ lines }) => lines.length === 0),
     ...unlisted('lrp.unhealthy', 'warning', shaken.count - shakens.length),
@@ -77,10 +81,10 @@ function shakenProblem(state: ClusterState, guid: ProcessGuid): FoundProblem {
   const [wanted, missing] = [wantedOf(state, guid), state.lrpWatch.missing(guid)];
   const about = { subject: guid, severity: 'warning' } as const;
   if (missing === 0) {
-    const text = `${guid} is ready, but an instance has crashed lately or does not run as it should`;
+    const text = `${guid} is ready, but an instance crashed recently or is unhealthy`;
     return problem(
       'lrp.unhealthy',
-      { ...about, short: `${guid} needs a look`, text, ...lookAt('why', guid) },
+      { ...about, short: `${guid} needs attention`, text, ...lookAt('why', guid) },
       [],
     );
   }
@@ -117,7 +121,7 @@ export function memoryProblems(state: ClusterState, metrics: LiveMetrics | undef
     if (guid !== undefined) full.add(guid);
   }
   const listed = firstFew(full).map((guid) => {
-    const text = `an instance of ${guid} uses nearly all the memory that it may`;
+    const text = `an instance of ${guid} is close to its memory limit`;
     const short = `${guid} is nearly out of memory`;
     return problem('lrp.memory', { subject: guid, short, text, ...lookAt('top', guid, '--once') }, []);
   });
@@ -157,21 +161,21 @@ export function placementProblems(state: ClusterState): FoundProblem[] {
   ];
   const say = (some: typeof waiting) =>
     withCommand(
-      `${some.map(({ what }) => what).join(' and ')} cannot be placed, such as ${some[0]?.example}`,
+      `${some.map(({ what }) => what).join(' and ')} cannot be scheduled, including ${some[0]?.example}`,
       'why',
       some[0]?.guid ?? '',
     );
   const lines = [lineOf(say(waiting))];
   return [
     ...instances.map((one) =>
-      problem('instances.unplaced', { short: `${one.what} without a place`, ...say([one]) }, lines),
+      problem('instances.unplaced', { short: `${one.what} unschedulable`, ...say([one]) }, lines),
     ),
     ...tasks.map((task) => {
       const { guid } = task;
-      const sentence = withCommand(`${exampleOf(task)} cannot be placed`, 'why', guid);
+      const sentence = withCommand(`${exampleOf(task)} cannot be scheduled`, 'why', guid);
       return problem(
         'task.unplaced',
-        { subject: guid, short: `task ${guid} has no place`, ...sentence },
+        { subject: guid, short: `task ${guid} is unschedulable`, ...sentence },
         lines,
       );
     }),
@@ -187,7 +191,11 @@ export function instanceProblems(state: ClusterState): FoundProblem[] {
   const lines = [lineOf(say(someNames(names, stuck.size)))];
   const problems = records.map(({ guid, index, retire }) => {
     const name = instanceName(guid, index);
-    const about = { subject: `${guid}:${index}`, since: retire?.overdueAt, short: `${name} does not stop` };
+    const about = {
+      subject: `${guid}:${index}`,
+      since: retire?.overdueAt,
+      short: `${name} is stuck stopping`,
+    };
     return problem('instance.stuck', { ...about, ...say(name), ...lookAt('why', name) }, lines);
   });
   problems.push(...unlisted('instance.stuck', 'warning', stuck.size - records.length));
@@ -235,12 +243,12 @@ export function callbackProblems({ counts, tasks }: ClusterState, now: Millis): 
     ({ guid, callbackGaveUpAt: since }) => ({
       subject: guid,
       since,
-      short: `the callback of task ${guid} was given up`,
+      short: `callback for task ${guid} failed`,
     }),
     (some, { guid }) =>
       some.length === 1
-        ? withCommand(`the callback of task ${guid} was given up`, 'task', 'show', guid)
-        : withCommand(`the callbacks of ${some.length} tasks were given up`, 'task', 'ls'),
+        ? withCommand(`the callback for task ${guid} could not be delivered`, 'task', 'show', guid)
+        : withCommand(`the callbacks for ${some.length} tasks could not be delivered`, 'task', 'ls'),
   );
 }
 

@@ -53,7 +53,7 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
   if (desired.rehearsal !== undefined)
     throw new SkepError(
       'InvalidRequest',
-      `${service} belongs to a rehearsal, and a task could reach beyond it`,
+      `${service} is part of a rehearsal, and a task could escape its isolation`,
       {
         hint: `run the command inside it: skep exec ${service}`,
       },
@@ -67,7 +67,7 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
   const lrp = (isRunning && lrpOf(state, instance)) || lrpToStart(state, desired, index, instance);
   refuseOlderTask(state, lrp, now);
   const lastCell = cellId ?? cellOfIndex(desired, index) ?? (instance && lastCellOf(instance));
-  const hint = `run it inside an instance: skep exec ${service}, or a schedule with --in ${service}`;
+  const hint = `run the command inside an instance with skep exec ${service}, or schedule it with --in ${service}`;
   // During an update that adds a VPN, the instance may not have it yet.
   if (like.allowBypass !== true)
     for (const one of [lrp, desired]) refuseBypass('the task', one, { hint, field: 'allowBypass' });
@@ -86,13 +86,15 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
     directoriesAt(instance ?? {}, place),
   );
   const empty = unmounted(folders, task).join(' and ');
-  const noData = `the task does not get the data of ${service} in ${empty}, which is in no volume. Use skep exec, or a schedule with --in`;
+  const noData = `the task cannot access the data that ${service} keeps in ${empty}, because it is not in a volume. Use skep exec, or a schedule with --in`;
   return {
     // JSON drops the fields that are undefined.
     spec: validate(taskSpecSchema, JSON.parse(JSON.stringify({ ...task, guid })), 'body'),
     notes: [
       ...ofCell,
-      ...(lacksDevices ? [`the task gets no GPU or device, because ${service} uses them`] : []),
+      ...(lacksDevices
+        ? [`the task has no access to GPUs or devices, because ${service} is using them`]
+        : []),
       ...(empty === '' ? [] : [noData]),
       ...sidecarsLeftOut('the task', lrp),
     ],
@@ -107,8 +109,8 @@ function checkCellOfData(state: ClusterState, lrp: DesiredLrp, task: UnnamedTask
   const isMounted = ({ source }: DataPlace) => localPlaces(state, task).some((one) => one.source === source);
   const place = localPlaces(state, lrp).find(isMounted);
   if (place === undefined || onlyCell(state, task) !== undefined) return [];
-  const message = `${lrp.guid} does not run, so Skep does not know which cell has its data in ${placeText(place)}`;
-  const hint = "name the cell: --constraint 'node.id == CELL'";
+  const message = `${lrp.guid} is not running, so Skep cannot tell which host has its data in ${placeText(place)}`;
+  const hint = "specify the host: --constraint 'node.id == HOST'";
   if (lrp.placement.sticky) throw new SkepError('InvalidStateTransition', message, { hint });
   return [`${message}. If that matters, ${hint}`];
 }
@@ -157,7 +159,7 @@ function refuseSecondWriter(
   if (shared === undefined) return;
   throw new SkepError(
     'ResourceConflict',
-    `${service} runs or may start, and a second copy of its program could damage ${placeText(shared)}`,
-    { hint: 'give the job a command of its own', ...(isTyped && { field: 'allowSecondCopy' }) },
+    `${service} is running or may start, and a second copy of its process could corrupt ${placeText(shared)}`,
+    { hint: 'specify a different command for the job', ...(isTyped && { field: 'allowSecondCopy' }) },
   );
 }

@@ -57,10 +57,10 @@ function refuseInputToSteps({ interactive, main }: TaskSpec): void {
   if (interactive !== true || main === undefined) return;
   throw new SkepError(
     'InvalidRequest',
-    'an interactive task has no main steps or uploads, because steps get no input',
+    'an interactive task cannot have main steps or uploads, because steps cannot read standard input',
     {
       field: 'main',
-      hint: 'run it without -i, or give it only a command',
+      hint: 'run it without -i, or specify only a command',
     },
   );
 }
@@ -73,7 +73,7 @@ export async function admitTask(context: ApiContext, body: TaskSpec, signal: Abo
   if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
   if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
   if (body.entrypoint !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
+    refuseOlderHosts(context.replica.state, capabilities.definitions, 'custom entrypoints');
   if (hasSteps(body)) refuseOlderHosts(context.replica.state, capabilities.steps);
   if (body.timeLimitMs !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.schedules, 'time limits');
@@ -82,7 +82,7 @@ export async function admitTask(context: ApiContext, body: TaskSpec, signal: Abo
   refuseSignals(body);
   refuseLostResult(body);
   if (body.pull !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.definitions, 'a pull policy');
+    refuseOlderHosts(context.replica.state, capabilities.definitions, 'pull policies');
   await admitNewVolumes(context, body, undefined, signal);
   const image = imageToRun({
     ...body,
@@ -116,7 +116,7 @@ async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?
     const event = putEvent(context, call, {
       type: 'task.desired',
       subject: body.guid,
-      message: `wants one run of ${body.image}${like ? `, like ${like}` : ''}${moved ? `; the one that failed before is now ${aside}` : ''}`,
+      message: `submitted with image ${body.image}${like ? `, based on ${like}` : ''}${moved ? `; the earlier failed task was renamed to ${aside}` : ''}`,
     });
     return { puts: [put(key, task), event, ...(moved ? [moved] : [])], result: task };
   });
@@ -134,9 +134,9 @@ const desireTaskLike: Handler<'desireTaskLike'> = async (context, { params, body
 };
 
 const taskExists = (guid: string): SkepError =>
-  new SkepError('ResourceExists', `task "${guid}" exists already`, {
+  new SkepError('ResourceExists', `task "${guid}" already exists`, {
     field: 'guid',
-    hint: `choose another name; a task gives up its name ${defaults.taskKeptMs / 60_000} minutes after its end`,
+    hint: `choose another name; a task's name can be reused ${defaults.taskKeptMs / 60_000} minutes after it finishes`,
   });
 
 /**
@@ -170,7 +170,7 @@ const cancelTask: Handler<'cancelTask'> = async (context, { params }, call) => {
     const move = failTask(task, cancelReason, context.clock.now(), { code: 'asked', by: call.actor });
     if (!move.ok) {
       throw new SkepError(move.refusal, `task "${params.guid}" is ${task.state}: ${move.message}`, {
-        hint: 'it has ended already: there is nothing to cancel',
+        hint: 'it has already finished, so there is nothing to cancel',
       });
     }
     const event = putEvent(context, call, {
@@ -193,7 +193,7 @@ const deleteTask: Handler<'deleteTask'> = async (context, { params }, call) => {
     const move = resolveTask(task, context.clock.now());
     if (!move.ok && task.state !== 'RESOLVING') {
       throw new SkepError(move.refusal, `task "${params.guid}" is ${task.state}: ${move.message}`, {
-        hint: `wait until it has ended (\`skep task wait ${params.guid}\`), or cancel it: \`skep task cancel ${params.guid}\``,
+        hint: `wait for it to finish (\`skep task wait ${params.guid}\`), or cancel it: \`skep task cancel ${params.guid}\``,
       });
     }
     const event = putEvent(context, call, {
@@ -210,7 +210,7 @@ const deleteTask: Handler<'deleteTask'> = async (context, { params }, call) => {
 function refuseLostResult({ resultFile, tmpfs }: TaskSpec): void {
   const mount = tmpfs?.find(({ path }) => resultFile?.startsWith(`${path}/`));
   if (mount === undefined) return;
-  const message = `the result file ${resultFile} would be lost: the tmpfs ${mount.path} ends with the task`;
+  const message = `the result file ${resultFile} would be lost, because tmpfs ${mount.path} is discarded when the task exits`;
   throw new SkepError('InvalidRequest', message, {
     field: 'resultFile',
     hint: 'write it to another directory',

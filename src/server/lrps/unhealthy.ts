@@ -49,7 +49,7 @@ export function unhealthyInstances(state: ClusterState, guid: ProcessGuid, now: 
 /** Without the output of the container, which may quote a variable. */
 export function crashWords(record: Parameters<typeof lastCrash>[0]): string {
   const cause = lastCrash(record);
-  if (cause === undefined) return 'no reason is known';
+  if (cause === undefined) return 'unknown reason';
   const { said: _said, line: _line, ...brief } = cause;
   return crashText(brief);
 }
@@ -60,14 +60,15 @@ export function reasonOf(guid: ProcessGuid, instance: UnhealthyInstance): string
   const name = instanceName(guid, index);
   if (ordinary !== undefined && (isLooping || trouble === 'crashed')) {
     const isGivenUp = ordinary.state === 'CRASHED' && nextStartOf(ordinary) === undefined;
-    const end = isGivenUp ? ', and Skep does not start it again' : '';
-    return `${name} has crashed ${times(ordinary.crashCount)} (last: ${crashWords(ordinary)})${end}`;
+    const end = isGivenUp ? ', and will not be restarted' : '';
+    return `${name} has crashed ${times(ordinary.crashCount)} (last error: ${crashWords(ordinary)})${end}`;
   }
   if (ordinary?.placementError !== undefined)
-    return `${name} has no place (${ordinary.placementError.message})`;
-  if (suspect !== undefined) return `${name} was on ${suspect.cellId}, which is lost`;
+    return `${name} cannot be scheduled (${ordinary.placementError.message})`;
+  if (suspect !== undefined) return `${name} was on ${suspect.cellId}, which is down`;
   if (ordinary?.retire !== undefined) return `${name} is stopping`;
-  if (trouble === 'unready') return `${name} runs on ${ordinary?.cellId}, but its readiness check fails`;
+  if (trouble === 'unready')
+    return `${name} is running on ${ordinary?.cellId}, but its readiness check is failing`;
   return `${name} has not started yet${ordinary?.cellId === undefined ? '' : ` on ${ordinary.cellId}`}`;
 }
 

@@ -19,7 +19,7 @@ export function refuseBypass(
 ): void {
   const tunnel = tunnelOf(lrp);
   if (tunnel === undefined) return;
-  const message = `${what} would run without sidecar ${tunnel} of ${lrp.guid}. If that is a VPN or a firewall, its traffic would bypass it`;
+  const message = `${what} would run without sidecar ${tunnel} of ${lrp.guid}. If that sidecar is a VPN or firewall, traffic would bypass it`;
   throw new SkepError('ResourceConflict', message, wayOut);
 }
 
@@ -29,7 +29,7 @@ export function sidecarsLeftOut(
 ): string[] {
   const names = sidecars?.map(({ name }) => name).join(', ');
   return names
-    ? [`${what} runs without the sidecars of ${guid} (${names}), so it does not reach them at 127.0.0.1`]
+    ? [`${what} runs without the sidecars of ${guid} (${names}), so it cannot reach them on 127.0.0.1`]
     : [];
 }
 
@@ -39,7 +39,7 @@ export function refusedScheduleNotes({ schedules }: ClusterState, guid: string, 
   if (tunnel === undefined) return [];
   return [...schedules.values()].flatMap(({ value: { name, job } }) =>
     job.kind === 'like' && job.service === guid
-      ? `each run of schedule ${name} will fail, because a new container would bypass sidecar ${tunnel}. Let it run inside the instance: --in ${guid}`
+      ? `every run of schedule ${name} will fail, because a new container would bypass sidecar ${tunnel}. Run it inside the instance instead: --in ${guid}`
       : [],
   );
 }

@@ -45,10 +45,10 @@ export async function metricHistory(
   if (points > pointsMax) {
     throw new SkepError(
       'InvalidRequest',
-      `the period has ${points} steps, but at most ${pointsMax} are possible`,
+      `the query would return ${points} data points, but the maximum is ${pointsMax}`,
       {
         field: 'stepMinutes',
-        hint: 'choose longer steps or a shorter period',
+        hint: 'use a longer interval or a shorter period',
       },
     );
   }
@@ -66,7 +66,7 @@ export async function metricHistory(
     ...silent.map(({ cellId: cell, why }) => ({
       cell,
       code: 'silent',
-      text: `the metrics of ${cell} are missing: ${why}`,
+      text: `metrics from ${cell} are missing: ${why}`,
     })),
     ...answers.flatMap(({ cellId, answer, at }) =>
       'series' in answer ? missingOn(cellId, answer, at) : older(cellId),
@@ -99,7 +99,7 @@ function periodOf({ since, until, minutes = 60, points = 60, stepMinutes }: Quer
       `since is ${until === undefined ? 'in the future' : 'after until'}`,
       {
         field: 'since',
-        hint: 'give an earlier time',
+        hint: 'specify an earlier time',
       },
     );
   }
@@ -122,7 +122,7 @@ function cellsOf(state: ClusterState, { kind, name, cell }: Query): { present: C
     .map(({ cellId, lostAt }) => ({
       cell: cellId,
       code: 'away',
-      text: `${cellId} is away ${sinceText(lostAt)}, and its metrics with it`,
+      text: `${cellId} has been down ${sinceText(lostAt)}, so its metrics are unavailable`,
     }));
   if (only !== undefined && present.length + away.length === 0) throw noSuchCell(state, only);
   return { present, away };
@@ -137,7 +137,7 @@ function lossesIn({ events }: ClusterState, cells: readonly CellId[], { since, u
     const from = type === 'cell.joined' ? lostAt.get(cell) : undefined;
     if (from === undefined) continue;
     lostAt.delete(cell);
-    const text = `${cell} was lost ${atText(from)} and came back ${atText(at)}: it may have no metrics of that time`;
+    const text = `${cell} went down ${atText(from)} and came back ${atText(at)}: metrics for that period may be missing`;
     if (from - minuteMs < until && at > since) losses.push({ cell, code: 'lost', text });
   }
   return losses.slice(-5);
@@ -152,18 +152,18 @@ const forgottenSince = ({ events, cells }: ClusterState, { since }: Period): Mis
     .map(({ subject: cell, at }) => ({
       cell,
       code: 'lost',
-      text: `${cell} was forgotten ${atText(at)}, and its metrics are gone`,
+      text: `${cell} was removed from the host list ${atText(at)}, so its metrics are unavailable`,
     }));
 
 const older = (cell: CellId): Missing => ({
   cell,
   code: 'older',
-  text: `${cell} runs an older release, which keeps no metrics: skep upgrade`,
+  text: `${cell} is running an older release that does not store metrics: skep upgrade`,
 });
 
 function missingOn(cell: CellId, { gaps, now }: CellHistory, answeredAt: Millis): Missing[] {
   const skew = `${spanOf(Math.abs(now - answeredAt))} ${now > answeredAt ? 'ahead' : 'behind'}`;
-  const clock = { cell, code: 'clock', text: `the clock of ${cell} is ${skew}, and so are its metrics` };
+  const clock = { cell, code: 'clock', text: `the clock on ${cell} is ${skew}, which shifts its metrics` };
   return [
     ...(Math.abs(now - answeredAt) > skewMaxMs ? [clock] : []),
     ...gaps.map((gap) => ({ cell, code: 'gap', text: `${cell}: ${gap}` })),
@@ -194,10 +194,10 @@ const getMetricHistory: Handler<'getMetricHistory'> = async (context, { query },
   if (kind === 'cell') return { ...(await ask({ kind: 'host' })), isHost: true };
   if (kind === 'schedule') return await ask({ name: name.replace(/(-\*)?$/, '-*') });
   if (kind !== undefined || found.missing.length > 0) return found;
-  const message = `Skep knows no LRP, task, schedule or cell "${name}", and has no metrics of that name in this period`;
+  const message = `service, task, schedule or host "${name}" not found, and no metrics match that name in this period`;
   const hint =
     didYouMean(name, [...state.desired.keys(), ...state.cells.keys()]) ??
-    '`skep top --all --since 24h` lists the names';
+    'to list names: skep top --all --since 24h';
   throw new SkepError('ResourceNotFound', message, { field: 'name', hint });
 };
 

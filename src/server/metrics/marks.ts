@@ -71,7 +71,7 @@ function fromEvents(
     if (type === 'instance.crashed' && (isOwn() || (host !== undefined && cellId === host)))
       marks.push({ at, kind: 'crash', text: `${subject} crashed` });
     if ((type === 'cell.lost' && wasOn(subject, at)) || (type === 'instance.suspect' && isOwn()))
-      marks.push({ at, kind: 'lost', text: `${cellId ?? subject} was lost` });
+      marks.push({ at, kind: 'lost', text: `${cellId ?? subject} went down` });
   }
   return marks;
 }

@@ -24,7 +24,7 @@ type NewSink = HandlerInput<'addSink'>['body'];
 const testDeadlineMs = 15_000;
 
 const notFound = (name: string): SkepError =>
-  new SkepError('ResourceNotFound', `there is no sink ${name}`, { hint: '`skep sink ls` lists the sinks' });
+  new SkepError('ResourceNotFound', `sink "${name}" not found`, { hint: 'to list sinks: skep sink ls' });
 
 /** None while an older server runs, because it would report the event as a record that cannot be read. */
 const auditEvents = (context: ApiContext, call: Call, subject: string, message: string) =>
@@ -47,7 +47,7 @@ async function refuseTwin(context: ApiContext, state: ClusterState, body: NewSin
   for (const { name, applications } of sinksOf(state).filter((one) => one.name !== body.name)) {
     const { url, tenant } = (await knownTarget(context, name, signal)) ?? {};
     if (isDeepStrictEqual([url, tenant, applications], [body.url, body.tenant, body.applications])) {
-      throw new SkepError('ResourceExists', `sink ${name} already sends these lines to this URL`, {
+      throw new SkepError('ResourceExists', `sink ${name} already sends these logs to this URL`, {
         hint: `to change it, add: --name ${name} --replace`,
       });
     }
@@ -56,13 +56,15 @@ async function refuseTwin(context: ApiContext, state: ClusterState, body: NewSin
 
 function nameOf({ sinks }: ClusterState, { name, replace }: NewSink, kind: string): string {
   if (name === undefined && replace) {
-    throw new SkepError('InvalidRequest', 'name the sink to replace', {
+    throw new SkepError('InvalidRequest', 'specify the sink to replace', {
       field: 'name',
       hint: 'add --name NAME',
     });
   }
   if (name !== undefined && !replace && sinks.has(name)) {
-    throw new SkepError('ResourceExists', `sink ${name} exists`, { hint: 'to change it, add --replace' });
+    throw new SkepError('ResourceExists', `sink ${name} already exists`, {
+      hint: 'to change it, add --replace',
+    });
   }
   let free = kind;
   for (let number = 2; sinks.has(free); number++) free = `${kind}-${number}`;
@@ -77,7 +79,7 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   // An older cell only sends nothing, and the answer names it.
   const older = olderServer(state, capabilities.sinks);
   if (older !== undefined) {
-    const message = `server ${older} runs an older release, which does not know sinks`;
+    const message = `server ${older} is running an older release that does not support log sinks`;
     throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: `skep upgrade`' });
   }
   const name = nameOf(state, body, kind);
@@ -90,21 +92,21 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   const sealed = await sealedPut(context, targetKey(name), text, call.signal);
   const { revision } = await write(context, call, [sinkKey(name), { unique: 'sinks' }], ([record]) => {
     if (!isDeepStrictEqual(decodeRecord('sink', record), before)) {
-      const hint = 'look at it with `skep sink ls`, and try again';
-      throw new SkepError('ResourceConflict', `somebody else has just changed sink ${name}`, { hint });
+      const hint = 'check it with `skep sink ls`, then try again';
+      throw new SkepError('ResourceConflict', `sink ${name} was just changed by someone else`, { hint });
     }
     if (before === undefined && context.replica.state.sinks.size >= sinksMax) {
       const hint = 'remove one: skep sink rm NAME';
-      throw new SkepError('InvalidRequest', `a cluster has at most ${sinksMax} sinks`, { hint });
+      throw new SkepError('InvalidRequest', `a cluster can have at most ${sinksMax} sinks`, { hint });
     }
     const message = `${before ? 'replaced' : 'added'} the sink ${shown} for ${linesText(applications)}`;
     const events = auditEvents(context, call, name, message);
     return { puts: [put(sinkKey(name), sink), sealed, ...events], result: undefined };
   });
   const notes = applications.flatMap((one) =>
-    isApplication(state, one) ? [] : `there is no application ${one} yet`,
+    isApplication(state, one) ? [] : `application ${one} does not exist yet`,
   );
-  if (olderCells(state).length > 0) notes.push(`${olderText(olderCells(state))} until \`skep upgrade\``);
+  if (olderCells(state).length > 0) notes.push(`${olderText(olderCells(state))}; run \`skep upgrade\``);
   return { revision, sink: shownSink(sink), notes };
 };
 
@@ -115,15 +117,18 @@ const testSink: Handler<'testSink'> = async (context, { params: { name } }, call
   const target = await targetOf(context, sink, call.signal);
   const older = new Set(olderCells(state).map(({ cellId }) => cellId));
   const asked = [...state.cells.keys()].filter((cellId) => !older.has(cellId));
-  const questions = toEach(asked, { target, text: `${call.actor} has tested the sink ${name}` });
+  const questions = toEach(asked, { target, text: `test of sink ${name}, sent by ${call.actor}` });
   const { answers, silent } = await askCells(context, 'sinkTest', questions, call.signal, testDeadlineMs);
   const cells = [
     ...answers.map(({ cellId, answer }) => ({ cellId, ...answer })),
-    ...silent.map(({ cellId, why }) => ({ cellId, failure: `the cell gave no result: ${why}` })),
-    ...[...older].map((cellId) => ({ cellId, failure: 'the cell runs an older release: skep upgrade' })),
+    ...silent.map(({ cellId, why }) => ({ cellId, failure: `no result from the host: ${why}` })),
+    ...[...older].map((cellId) => ({
+      cellId,
+      failure: 'the host is running an older release: skep upgrade',
+    })),
   ].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
   const arrived = cells.filter(({ failure }) => failure === undefined).length;
-  const message = `tested the sink: it works on ${arrived} of ${cells.length} cells`;
+  const message = `tested the sink: succeeded on ${arrived} of ${cells.length} hosts`;
   await write(context, call, [], () => ({
     puts: auditEvents(context, call, name, message),
     result: undefined,

@@ -23,11 +23,13 @@ export async function askWhatCellsDo(
   for (const { cellId, instanceGuid, isStarting, answer } of answers) {
     if ('phase' in answer) told.set(instanceGuid, { doing: answer });
     else if (isStarting)
-      told.set(instanceGuid, { silence: `cell ${cellId} has an older release and cannot say more` });
+      told.set(instanceGuid, {
+        silence: `host ${cellId} is running an older release that cannot report details`,
+      });
   }
   for (const { cellId, instanceGuid, crashed, why } of silent) {
     if (crashed === undefined)
-      told.set(instanceGuid, { silence: `cell ${cellId} did not say what it is doing: ${why}` });
+      told.set(instanceGuid, { silence: `could not get details from host ${cellId}: ${why}` });
   }
   return told;
 }

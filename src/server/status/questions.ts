@@ -92,8 +92,8 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
     (hiddenWords(change).length > 0 ? 'commands and checks' : undefined) ??
     (change.sidecars?.some(hasValues) ? 'sidecars' : undefined);
   if (what !== undefined) {
-    const message = `a viewer may not plan a change of ${what}, because the plan would give their values away`;
-    throw new SkepError('Unauthorized', message, { hint: `leave the ${what} out, or ask an operator` });
+    const message = `viewers cannot plan changes to ${what}, because the plan would reveal their values`;
+    throw new SkepError('Unauthorized', message, { hint: `omit the ${what}, or ask an operator` });
   }
   const planned = await planUpdate(context, state, body, call);
   return { ...planned, differences: planned.differences?.map(hiddenDifference) };
@@ -132,7 +132,7 @@ async function planUpdate(
   if (isDone && next !== desired) {
     return { ...(await planOf(context, state, { kind: 'reshape', next }, call)), ...known };
   }
-  if (isDone) return { ...emptyPlan(`nothing would change: ${guid} runs this already`), ...known };
+  if (isDone) return { ...emptyPlan(`nothing would change: ${guid} is already up to date`), ...known };
 
   unfinishedTask(state, running, request.before !== undefined);
   const before =
@@ -171,9 +171,9 @@ async function planUpdate(
 const emptyPlan = (summary: string): Plan => ({ summary, moves: [], stops: [], unplaced: [], tasks: 0 });
 
 function settingsSummary(networking: readonly Difference[], imageWatch: readonly Difference[]): string {
-  const setting = imageWatch.length === 0 ? 'autoscaling changes' : 'the watch of the image changes';
+  const setting = imageWatch.length === 0 ? 'autoscaling changes' : 'image watch settings change';
   const what = networking.length === 0 ? setting : 'names and published ports change';
-  return `no instance would be replaced: ${what} at once`;
+  return `no instances would be replaced: ${what} immediately`;
 }
 
 /** What differs beside the definition: how many instances there are. */
@@ -193,12 +193,12 @@ function historyWarnings(state: ClusterState, next: DesiredLrp, running: Rollout
   const failed = state.definitions.get(guid)?.get(generation)?.value.failed;
   const how =
     watchEndOf(running) === undefined
-      ? 'in progress, and this one replaces it'
-      : 'still watched, and this one ends that';
+      ? 'in progress, and this one would replace it'
+      : 'still in its monitoring period, which this one would cut short';
   const took = running && `the ${running.kind} by ${running.by} is ${how}`;
   return [
     ...(took === undefined ? [] : [took]),
-    ...(failed === undefined ? [] : [`definition ${generation} has failed before: ${failed.text}`]),
+    ...(failed === undefined ? [] : [`definition ${generation} failed previously: ${failed.text}`]),
   ];
 }
 
@@ -210,8 +210,8 @@ export async function planOf(
   { signal }: Pick<Call, 'signal'>,
 ): Promise<Plan> {
   if (planner !== undefined) return planner.plan(state, question, clock, signal);
-  throw new SkepError('Unavailable', `server ${server} has no planner`, {
-    hint: 'ask another server with --server HOST:PORT',
+  throw new SkepError('Unavailable', `planning is not available on server ${server}`, {
+    hint: 'try another server with --server HOST:PORT',
   });
 }
 

@@ -27,12 +27,12 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   const state = await currentState(context, signal);
   const now = context.clock.now();
   if (query.at > now + aheadMaxMs) {
-    const hint = `give an earlier time; the server's clock says ${new Date(now).toISOString()}`;
+    const hint = `specify an earlier time; the server time is ${new Date(now).toISOString()}`;
     throw new SkepError('InvalidRequest', 'that time is in the future', { field: 'at', hint });
   }
   const { index, kind: asked = index === undefined ? undefined : 'lrp' } = query;
   if (index !== undefined && asked !== 'lrp') {
-    const hint = 'leave the index out';
+    const hint = 'omit the index';
     throw new SkepError('InvalidRequest', `a ${asked} has no instances`, { field: 'index', hint });
   }
   const kind = kindOf(state, name, asked && [asked]);
@@ -56,8 +56,8 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
       ...state.schedules.keys(),
       ...state.cells.keys(),
     ];
-    const hint = didYouMean(name, names) ?? '`skep events` shows the names that Skep remembers';
-    const message = `Skep remembers no ${asked ?? 'LRP, task, schedule or cell'} "${name}"`;
+    const hint = didYouMean(name, names) ?? 'to find past names: skep events';
+    const message = `no record of ${asked ?? 'service, task, schedule or host'} "${name}"`;
     throw new SkepError('ResourceNotFound', message, { field: 'name', hint });
   }
   return composeStory(state, storyContext, { ...lines, ...metrics }, seesValues(caller));
@@ -86,7 +86,7 @@ async function linesOf(
     until: focusAt + (hasEnded ? skewMs : 0),
     tail: storyLinesMax,
   };
-  const late = () => new SkepError('Timeout', `no answer within ${linesDeadlineMs / 1_000} s`);
+  const late = () => new SkepError('Timeout', `no response within ${linesDeadlineMs / 1_000} s`);
   try {
     const { lines, missing } = await withDeadline(context.clock, linesDeadlineMs, signal, late, (within) =>
       storedLines(context, query, within),
@@ -123,7 +123,7 @@ async function metricsOf(
       return series;
     } catch (error) {
       if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-      missingMetrics.push(`the metrics of ${query.cell}: the host is no longer in the cluster`);
+      missingMetrics.push(`metrics from ${query.cell}: the host is no longer in the cluster`);
       return [];
     }
   };

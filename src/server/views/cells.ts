@@ -72,8 +72,9 @@ function reasonOf({ presence, spec, claims, tasks }: Known): string {
   const reasons: string[] = [];
   if (presence === undefined) {
     const holds = claims + tasks === 0 ? '' : `, with ${claims} instances and ${tasks} tasks`;
-    reasons.push(`its agent is away${holds}`);
-  } else if (!presence.engine.ok) reasons.push(presence.engine.reason ?? 'the engine does not answer');
+    reasons.push(`its agent is down${holds}`);
+  } else if (!presence.engine.ok)
+    reasons.push(presence.engine.reason ?? 'the container engine is not responding');
   const fullDisk = noNewContainers(presence?.troubles);
   if (fullDisk !== undefined) reasons.push(fullDisk);
   const told = spec?.drain ?? spec?.cordon;

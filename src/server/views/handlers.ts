@@ -17,7 +17,7 @@ const view: Handler<'view'> = (context, { query: { q } }, call) =>
 /** The rows of a query, once they are sorted. */
 export async function rowsOf(context: ApiContext, query: CheckedQuery, call: Call): Promise<RowsMessage> {
   const { views, clock, replica } = context;
-  if (views === undefined) throw new SkepError('Unavailable', 'this server has no views');
+  if (views === undefined) throw new SkepError('Unavailable', 'views are not available on this server');
   await currentState(context, call.signal);
   const leave = views.enter();
   try {
@@ -25,8 +25,8 @@ export async function rowsOf(context: ApiContext, query: CheckedQuery, call: Cal
     const lease = views.acquire(query, () => bell.ring());
     try {
       const late = (): SkepError =>
-        new SkepError('Timeout', `the rows were not sorted within ${deadlineMs / 1_000} s`, {
-          hint: 'ask for less: add a scope, or leave out the sorting',
+        new SkepError('Timeout', `sorting timed out after ${deadlineMs / 1_000} s`, {
+          hint: 'narrow the query with a scope, or remove the sort order',
         });
       await withDeadline(clock, deadlineMs, call.signal, late, async (signal) => {
         while (!signal.aborted && lease.population.progress(lease.order) !== undefined) {
@@ -46,9 +46,9 @@ function parse(q: string): unknown {
   try {
     return JSON.parse(q) as unknown;
   } catch (error) {
-    throw new SkepError('InvalidRequest', `q is not JSON: ${messageOf(error)}`, {
+    throw new SkepError('InvalidRequest', `q is not valid JSON: ${messageOf(error)}`, {
       field: 'q',
-      hint: 'such as q={"kind":"lrps","window":{"start":0,"count":100}}, percent-encoded',
+      hint: 'for example: q={"kind":"lrps","window":{"start":0,"count":100}}, percent-encoded',
       cause: error,
     });
   }

@@ -64,12 +64,12 @@ const programMax = 300;
 export function compileRegex(source: string): (text: string) => boolean {
   if (source.length > sourceMaxChars) {
     throw tooLarge(
-      `the regular expression has ${source.length} characters, at most ${sourceMaxChars} are read`,
+      `the regular expression has ${source.length} characters, but the maximum is ${sourceMaxChars}`,
     );
   }
   const program = compile(source);
   if (program.programSize() > programMax) {
-    throw tooLarge('the regular expression is too large: repeat less in it');
+    throw tooLarge('the regular expression is too large: use smaller repeat counts');
   }
   return (text) => program.test(text);
 }
@@ -85,7 +85,7 @@ function compile(source: string): RE2JS {
     const reason = messageOf(error)
       .replace(/^error parsing regexp: /, '')
       .replace(/: `[^`]*`$/s, '');
-    throw new SkepError('InvalidRequest', `this is not a regular expression: ${reason}`, { cause: error });
+    throw new SkepError('InvalidRequest', `invalid regular expression: ${reason}`, { cause: error });
   }
 }
 
@@ -162,13 +162,9 @@ export class ViewHub {
   /** Reserves a place for one view. Returns a function that frees it. Throws `Busy` when there is none. */
   enter(): () => void {
     if (this.#views >= viewsMax) {
-      throw new SkepError(
-        'Busy',
-        `this server already has ${viewsMax} open views, and more are not possible`,
-        {
-          hint: 'close a terminal that is not needed, or use another server: --server HOST:PORT',
-        },
-      );
+      throw new SkepError('Busy', `this server has reached its limit of ${viewsMax} open views`, {
+        hint: 'close an unused terminal, or use another server: --server HOST:PORT',
+      });
     }
     this.#views += 1;
     return () => {
@@ -249,9 +245,9 @@ export class ViewHub {
       if (held.listeners.size === 0) this.#drop(held);
     }
     if (!isFull()) return;
-    const message = `this server keeps ${this.#held.size} sorted lists of ${this.#rows()} rows for other terminals, and has no room for one more`;
+    const message = `this server is at capacity, with ${this.#held.size} sorted lists (${this.#rows()} rows) open for other terminals`;
     throw new SkepError('Busy', message, {
-      hint: 'take off the filter or the sorting, close other views, or use another server: --server',
+      hint: 'clear the filter or sort order, close other views, or use another server: --server',
     });
   }
 

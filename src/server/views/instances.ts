@@ -45,12 +45,13 @@ function healthOf(state: ClusterState, key: string, context: SourceContext): Row
 
 function reasonOf(actual: ActualLrp): string {
   if (actual.retire !== undefined) {
-    const overdue = actual.retire.overdueAt === undefined ? '' : '; the cell did not stop it in time';
+    const overdue = actual.retire.overdueAt === undefined ? '' : '; the host did not stop it in time';
     return actual.retire.reason + overdue;
   }
-  if (actual.presence === 'SUSPECT' && isBound(actual)) return `its cell ${actual.cellId} is away`;
-  if (actual.presence === 'SUSPECT') return `cell ${actual.cellId} is lost; its replacement does not run yet`;
-  if (actual.presence === 'EVACUATING') return 'it runs until its replacement is ready';
+  if (actual.presence === 'SUSPECT' && isBound(actual)) return `its host ${actual.cellId} is down`;
+  if (actual.presence === 'SUSPECT')
+    return `host ${actual.cellId} is down; the replacement is not running yet`;
+  if (actual.presence === 'EVACUATING') return 'running until its replacement is ready';
   if (actual.state === 'UNCLAIMED' && actual.placementError !== undefined) {
     return explainRefusal(actual.placementError).summary;
   }

@@ -209,13 +209,15 @@ function parseRequest(text: string): unknown {
   if (text.length > requestMaxChars) {
     throw new SkepError(
       'InvalidRequest',
-      `the request has ${text.length} characters, at most ${requestMaxChars} are read`,
+      `the request has ${text.length} characters, but the maximum is ${requestMaxChars}`,
     );
   }
   try {
     return JSON.parse(text) as unknown;
   } catch (error) {
-    throw new SkepError('InvalidRequest', `the request is not JSON: ${messageOf(error)}`, { cause: error });
+    throw new SkepError('InvalidRequest', `the request is not valid JSON: ${messageOf(error)}`, {
+      cause: error,
+    });
   }
 }
 

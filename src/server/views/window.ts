@@ -28,7 +28,7 @@ export function orderSpecOf(query: CheckedQuery, source: ViewSource, filter: Vie
   const { kind, faults, sort } = query;
   checkScope(kind, query.scope, source);
   if (faults && Object.keys(stateSeverity[kind]).length === 0) {
-    throw new SkepError('InvalidRequest', `${kind} have no states, so none of them is at fault`, {
+    throw new SkepError('InvalidRequest', `${kind} have no state, so they cannot be filtered by problems`, {
       field: 'faults',
     });
   }
@@ -39,9 +39,9 @@ export function orderSpecOf(query: CheckedQuery, source: ViewSource, filter: Vie
 function checkScope(kind: ViewKind, scope: Scope, { scopes }: ViewSource): void {
   for (const [name, value] of Object.entries(scope)) {
     if (value === undefined || scopes.some((each) => each === name)) continue;
-    throw new SkepError('InvalidRequest', `${kind} cannot be narrowed by ${name}`, {
+    throw new SkepError('InvalidRequest', `${kind} cannot be filtered by ${name}`, {
       field: `scope.${name}`,
-      hint: `${kind} can be narrowed by ${scopes.join(', ')}`,
+      hint: `${kind} can be filtered by ${scopes.join(', ')}`,
     });
   }
 }
@@ -90,7 +90,7 @@ export function windowOf(lease: Lease, query: CheckedQuery, seq: number, replica
 }
 
 export const staleOf = (replica: Replica): string =>
-  replica.staleReason ?? 'this server has not read the state of the cluster yet';
+  replica.staleReason ?? 'this server has not loaded the cluster state yet';
 
 // Lets one loop wait for a signal. A signal that comes before the wait counts too.
 

@@ -15,7 +15,7 @@ export interface Keeper {
 /** Ends what was cut off, then all that `painter.enter` and a console may have switched on. */
 const restore =
   '\\030\\033[m\\017\\033[?1000l\\033[?1002l\\033[?1003l\\033[?1006l\\033[?2004l\\033[?1l\\033>\\033[r\\033[?1049l\\033[?25h\\n';
-const words = 'skep was killed; the terminal is as it was before. Press Enter for the prompt.';
+const words = 'skep was killed; the terminal has been restored. Press Enter for a prompt.';
 
 /**
  * $1 is how the terminal was found. A shell that has its prompt back already has set modes of its own: they are left

@@ -63,7 +63,7 @@ export function processHost({ env, now, keeper }: ProcessHostOptions): TerminalH
       return (
         record(join(stateFolder(env), name), text) ??
         record(join(tmpdir(), `skep-${name}`), text) ??
-        'no file'
+        '(could not be saved)'
       );
     },
     copyToTmux,

@@ -47,16 +47,18 @@ interface TerminalStreams {
 }
 
 const instead =
-  "use the commands: 'skep ps', 'skep hosts', 'skep events', 'skep logs -f'; 'skep --help' lists them all";
+  "use commands such as 'skep ps', 'skep hosts', 'skep events' or 'skep logs -f'; see 'skep --help'";
 
 /** Why the terminal UI cannot run here and what to use instead; undefined when it can. */
 export function refusal(env: Environment, { input, output }: TerminalStreams): string | undefined {
-  if (output.isTTY !== true) return `the terminal UI needs a terminal, and the output is not one: ${instead}`;
-  if (input.isTTY !== true) return `the terminal UI needs a terminal, and the input is not one: ${instead}`;
+  if (output.isTTY !== true)
+    return `cannot start the UI, because standard output is not a terminal: ${instead}`;
+  if (input.isTTY !== true)
+    return `cannot start the UI, because standard input is not a terminal: ${instead}`;
   const term = env['TERM'] ?? '';
-  if (term === '') return `TERM is not set, so skep does not know how to draw: set TERM, or ${instead}`;
+  if (term === '') return `cannot start the UI, because TERM is not set: set TERM, or ${instead}`;
   if (/^(dumb|unknown|emacs)\b/.test(term))
-    return `the terminal (TERM=${escaped(term)}) cannot place its cursor: ${instead}`;
+    return `the terminal (TERM=${escaped(term)}) does not support cursor positioning: ${instead}`;
   return undefined;
 }
 

@@ -309,7 +309,9 @@ class OperatorTerminal implements Terminal {
   #crash(error: unknown): void {
     const { host } = this.#parts;
     this.#close();
-    host.say(`skep: the terminal UI failed; please report it with the record in ${host.recordCrash(error)}`);
+    host.say(
+      `skep: the terminal UI crashed; please report it and attach the crash log: ${host.recordCrash(error)}`,
+    );
     host.exit(crashExit);
   }
 

@@ -63,7 +63,7 @@ export function keymapOf(changes: KeyChanges = {}): { keymap: Keymap; problems: 
   for (const [id, wanted] of Object.entries(changes)) {
     const action = actionIds.find((each) => each === id);
     if (action === undefined) {
-      problems.push(`${id}: there is no such action; ":help" lists them`);
+      problems.push(`${id}: unknown action; see ":help"`);
       continue;
     }
     const before = keys.get(action) ?? [];
@@ -79,7 +79,7 @@ export function keymapOf(changes: KeyChanges = {}): { keymap: Keymap; problems: 
 /** The first key of `panes` is the prefix of the panes. It must be a key that can lead out of a console. */
 function prefixProblem(action: ActionId, [first]: readonly string[]): string | undefined {
   if (action !== 'panes' || (first !== undefined && controlByteOf(first) !== undefined)) return undefined;
-  return `panes: its first key is the prefix in consoles, and must be one with Ctrl such as ctrl-^, not ${first ?? 'none'}`;
+  return `panes: the first key is the console prefix, so it must be a Ctrl key such as ctrl-^, not ${first ?? 'none'}`;
 }
 
 /**
@@ -99,7 +99,7 @@ function clashOf(keys: ReadonlyMap<ActionId, readonly string[]>, action: ActionI
         (each) => each === undefined || acts(other, each),
       );
       if (page !== undefined || rank(action) === 1)
-        return `${action}: ${key} is the key of ${other}${page === undefined ? '' : ` on the page ${page}`}`;
+        return `${action}: ${key} is already bound to ${other}${page === undefined ? '' : ` on the ${page} page`}`;
     }
   }
   return undefined;

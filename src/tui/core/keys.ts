@@ -30,4 +30,4 @@ export const runs =
   (...args: readonly string[]) =>
   (): readonly Effect[] => [commandInPane(args)];
 
-export const takesOneRow = 'this key takes one row: U clears the marks';
+export const takesOneRow = 'this action works on a single row: press U to clear marks';

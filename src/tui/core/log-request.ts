@@ -16,7 +16,7 @@ export function instanceStateNote(instance: ActualLrp): string {
     placementError?.message ?? (lastCrash(instance) === undefined ? undefined : lastCrashText(instance));
   const why = reason === undefined ? '' : `: ${reason}`;
   const name = instanceName(guid, index);
-  const more = reason === undefined || mayHaveWritten(instance) ? '' : `; ":why ${name}" tells what to do`;
+  const more = reason === undefined || mayHaveWritten(instance) ? '' : `; see ":why ${name}"`;
   return `-- ${name} has no container: ${stateName(state)}${crashes}${why}${more} --`;
 }
 

@@ -231,10 +231,10 @@ function draw(spec: TextSpec, state: State, canvas: Canvas, context: DrawContext
 /** Says that the filter hides everything. Otherwise, an empty page looks like a cluster that does not answer. */
 const emptyText = (spec: TextSpec, { facts, filter, hides }: State, context: PageContext): string =>
   hides && filter !== ''
-    ? 'no line matches'
+    ? 'no matching lines'
     : spec.wants.length > Object.keys(facts.answers).length
-      ? waitingText(context, `the page "${spec.title}"`)
-      : 'nothing is known about it';
+      ? waitingText(context, `"${spec.title}"`)
+      : 'no information available';
 
 function highlight(
   canvas: Canvas,

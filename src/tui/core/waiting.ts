@@ -9,7 +9,7 @@ import type { PageContext } from './page.ts';
 export function waitingText({ connection, settings }: PageContext, what: string, problem = ''): string {
   const { server = 'the cluster', state, since = 0, reason = '' } = connection ?? {};
   if (state === 'lost')
-    return `waiting for ${what}: no server has answered since ${formatClock(since, settings.times)}`;
+    return `waiting for ${what}: no server has responded since ${formatClock(since, settings.times)}`;
   const why = problem || reason;
-  return why === '' ? `asking ${server} for ${what}` : `waiting for ${what} from ${server}: ${why}`;
+  return why === '' ? `loading ${what} from ${server}` : `waiting for ${what} from ${server}: ${why}`;
 }

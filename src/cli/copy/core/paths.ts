@@ -42,7 +42,7 @@ export function placeCopy(source: Side, target: Side): Placement {
   const refuse = (message: string, hint?: string): never => {
     throw new SkepError('InvalidRequest', message, { hint });
   };
-  if (source.kind === 'file' && meansDirectory(source.typed)) refuse(`${source.typed} is no directory`);
+  if (source.kind === 'file' && meansDirectory(source.typed)) refuse(`${source.typed} is not a directory`);
   if (target.kind === 'directory') {
     const name = meansContents(source.typed) ? '' : (partsOf(source.typed).at(-1) ?? '');
     return { directory: target.path, name };
@@ -50,12 +50,12 @@ export function placeCopy(source: Side, target: Side): Placement {
   if (target.kind === 'file' && source.kind === 'directory')
     refuse(
       `cannot copy a directory to the file ${target.typed}`,
-      'name a directory, or a path that does not exist',
+      'specify a directory, or a path that does not exist yet',
     );
   if (source.kind === 'file' && meansDirectory(target.typed))
     refuse(
-      `there is no directory ${target.typed}`,
-      'create it first, or leave out the last slash to name a file',
+      `directory ${target.typed} does not exist`,
+      'create it first, or remove the trailing slash to copy to a file',
     );
   const parts = partsOf(target.path);
   return { directory: `/${parts.slice(0, -1).join('/')}`, name: parts.at(-1) ?? '' };

@@ -122,7 +122,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
     title: isLoop
       ? `${subject} keeps crashing`
       : code === 'cell.lost'
-        ? `host ${subject} is lost`
+        ? `host ${subject} is down`
         : root.short,
     ...sentenceOf(root, effects),
     affected: affectedBy(state, root, effects, moved),
@@ -140,7 +140,7 @@ function sentenceOf({ code, text, hint }: FoundProblem, effects: readonly FoundP
   const volume = effects.find((one) => one.code === 'volume.home' && one.severity === 'error');
   if (code !== 'cell.lost' || volume === undefined) return { text, hint };
   return {
-    text: `${text}. No replacement starts without the data of volume ${volume.subject}, which is on that host`,
+    text: `${text}. A replacement cannot start without volume ${volume.subject}, which is on that host`,
     hint: `for volume ${volume.subject}: ${volume.hint}`,
   };
 }
@@ -176,10 +176,10 @@ function affectedBy(
     );
   const lines = [
     ...new Set(named),
-    ...[...routes].map((name) => `route ${name} has no instance`),
+    ...[...routes].map((name) => `route ${name} has no instances`),
     ...moved.map(
       (guid) =>
-        `${guid} ran there, and ${state.lrpWatch.missing(guid) === 0 ? 'is ready again' : 'is not ready yet'}`,
+        `${guid} was running there, and ${state.lrpWatch.missing(guid) === 0 ? 'is ready again' : 'is not ready yet'}`,
     ),
   ];
   if (lines.length <= affectedMax) return lines;

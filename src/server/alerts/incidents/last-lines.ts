@@ -38,11 +38,11 @@ async function readLog(
 ): Promise<string[]> {
   const cell = cellId && replica.state.cells.get(cellId)?.value;
   if (cell === undefined) return [];
-  const late = () => new SkepError('Timeout', `cell ${cellId} did not send the log in time`);
+  const late = () => new SkepError('Timeout', `timed out waiting for logs from host ${cellId}`);
   return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
     const logs = { kind: 'logs', follow: false, tail: traceLinesMax, ...request } as const;
     const socket = await dispatcher.openStream(cell.cellId, logs, { signal: within });
-    const stop = (): void => socket.close(1000, 'nobody waits any more');
+    const stop = (): void => socket.close(1000, 'request cancelled');
     if (within.aborted) stop();
     within.addEventListener('abort', stop, { once: true });
     try {

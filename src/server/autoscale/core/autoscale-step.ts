@@ -99,7 +99,9 @@ function watched(seen: Situation, { of, low, idleSince, ...before }: Watch, now:
 const replacing = 'its instances are being replaced';
 
 const silence = ({ silentEdges }: Situation): string | undefined =>
-  silentEdges.length === 0 ? undefined : `the requests at edge host ${silentEdges.join(', ')} are not known`;
+  silentEdges.length === 0
+    ? undefined
+    : `request counts from edge host ${silentEdges.join(', ')} are unavailable`;
 
 /** Why it would not sleep even without requests. */
 export function whyAwake(seen: Situation): string | undefined {
@@ -121,19 +123,19 @@ export function whyNotFewer(seen: Situation): string | undefined {
     return `instance ${readyBelow} is not ready`;
   }
   if (policy.cpuPercent !== undefined && unmeasured > 0) {
-    return `the CPU of ${unmeasured} of them is not known yet`;
+    return `CPU usage is not available yet for ${unmeasured} of its instances`;
   }
   return policy.requests === undefined ? undefined : silence(seen);
 }
 
 function wake({ routes, usedRoute }: Situation): Step | undefined {
-  if (usedRoute !== undefined) return { to: 1, text: `wakes for a request to ${usedRoute}` };
-  return routes.length === 0 ? { to: 1, text: 'wakes, because its last route is gone' } : undefined;
+  if (usedRoute !== undefined) return { to: 1, text: `woken by a request to ${usedRoute}` };
+  return routes.length === 0 ? { to: 1, text: 'woken because its last route was removed' } : undefined;
 }
 
 function sleep({ policy }: Situation, { at, idleSince = at }: Watch): Step | undefined {
   if (policy.min > 0 || at - idleSince < policy.sleepAfterMs) return undefined;
-  return { to: 0, text: `sleeps after ${waitText(policy.sleepAfterMs)} without a request` };
+  return { to: 0, text: `scaled to zero after ${waitText(policy.sleepAfterMs)} without requests` };
 }
 
 function up({ policy, instances, unplaced }: Situation, { looks }: Watch): Step | undefined {
@@ -143,8 +145,11 @@ function up({ policy, instances, unplaced }: Situation, { looks }: Watch): Step 
   if (share <= instances * upAbove) return undefined;
   const needed = Math.ceil(share);
   const to = withinRange(policy, needed);
-  const limit = to < needed ? `, but ${to} is the maximum` : '';
-  return { to, text: `instances ${instances} → ${to}: ${loadText(policy, mean)} need ${needed}${limit}` };
+  const limit = to < needed ? `, but the maximum is ${to}` : '';
+  return {
+    to,
+    text: `instances ${instances} → ${to}: a load of ${loadText(policy, mean)} requires ${needed}${limit}`,
+  };
 }
 
 /** At most half of the instances stop at a time. */

@@ -20,7 +20,7 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'backup.after': 'has an unfinished backup',
   'files.open': 'has too many open files',
   'memory.low': 'is low on memory',
-  'network.off': 'has no service addresses',
+  'network.off': 'has no service networking',
   'network.names': network,
   'network.port': network,
   'network.route-port': network,
@@ -30,7 +30,7 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'network.address': 'has lost its address',
   'network.old-address': network,
   'network.firewall-rules': network,
-  'host.other': 'needs a look',
+  'host.other': 'needs attention',
 };
 
 /** What tells two problems of one host and code apart. It must not change while the problem lasts. */
@@ -83,11 +83,11 @@ export function diskProblems(
         short: `${cellId} disk ${Math.round(percent)}%`,
         text: `${cellId}: a disk is ${Math.round(percent)}% full`,
         ...advice(
-          { text: 'see which one, on that host: df -h' },
+          { text: 'check disk usage on that host: df -h' },
           {
             text: 'delete unused images',
             command: ['image', 'prune', '--cell', cellId],
-            loses: 'images that nothing uses',
+            loses: 'unused images',
           },
         ),
       } as const;

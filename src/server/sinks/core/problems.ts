@@ -19,10 +19,10 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   const broken = cells.filter(({ failure }) => failure?.isLasting);
   const [first] = broken.flatMap(({ failure }) => failure ?? []).sort((a, b) => a.since - b.since);
   if (first !== undefined) {
-    const text = `the sink ${name} (${shown}) fails on ${cellsText(broken)}: ${first.reason}`;
+    const text = `sink ${name} (${shown}) is failing on ${cellsText(broken)}: ${first.reason}`;
     const draft = {
       since: first.since,
-      short: `sink ${name} fails`,
+      short: `sink ${name} is failing`,
       text,
       ...justRun('test it', 'sink', 'test', name),
     };
@@ -31,11 +31,11 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   const late = cells.filter(({ behindMs = 0 }) => behindMs >= behindMaxMs);
   if (late.length === 0) return [];
   const span = spanOf(Math.max(...late.map(({ behindMs = 0 }) => behindMs)));
-  const text = `the sink ${name} (${shown}) is up to ${span} behind on ${cellsText(late)}`;
+  const text = `sink ${name} (${shown}) is up to ${span} behind on ${cellsText(late)}`;
   return [
     problem('sink.failing', {
       subject: name,
-      short: `sink ${name} is behind`,
+      short: `sink ${name} is lagging`,
       text,
       ...lookAt('sink', 'ls'),
     }),
@@ -45,19 +45,19 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
 function losses({ name, cells }: SinkView, now: Millis): FoundProblem[] {
   const recent = lossesOf(cells).filter(({ at }) => now - at < lossShownMs);
   if (recent.length === 0) return [];
-  const short = `sink ${name} misses lines`;
-  const text = `the ${short}: ${recent.map((loss) => loss.text).join('; ')}`;
+  const short = `sink ${name} is missing log lines`;
+  const text = `${short}: ${recent.map((loss) => loss.text).join('; ')}`;
   return [problem('sink.missed', { subject: name, short, text, ...lookAt('sink', 'ls') })];
 }
 
 function older({ name, cells }: SinkView): FoundProblem[] {
   const old = cells.filter(({ state }) => state === 'older');
   if (old.length === 0) return [];
-  const text = `${olderText(old)} to the sink ${name}`;
+  const text = `${olderText(old)} to sink ${name}`;
   return [
     problem('sink.older', {
       subject: name,
-      short: `sink ${name} lacks cells`,
+      short: `sink ${name} is missing hosts`,
       text,
       ...justRun('upgrade the hosts', 'upgrade'),
     }),

@@ -20,15 +20,17 @@ export interface CalmFacts {
 export function calmTexts(facts: CalmFacts): string[] {
   const { wanted, known, starting, asleep, cells, survives } = facts;
   if (known === 0 && facts.tasks === 0)
-    return [`${cells === 1 ? '1 host is ready' : `${cells} hosts are ready`}; nothing runs yet`];
-  if (wanted === 0 && asleep > 0) return [`${plural(known, 'LRP')}, ${asleep} asleep`];
-  if (wanted === 0) return [known === 0 ? 'no LRP runs' : `${plural(known, 'LRP')}, all stopped`];
+    return [`${cells === 1 ? '1 host is ready' : `${cells} hosts are ready`}; no services yet`];
+  if (wanted === 0 && asleep > 0) return [`${plural(known, 'service')}, ${asleep} asleep`];
+  if (wanted === 0) return [known === 0 ? 'no services running' : `${plural(known, 'service')}, all stopped`];
   const [one, several] = facts.hasCompleted
-    ? ['runs or has completed', 'run or have completed']
+    ? ['running or completed', 'run or have completed']
     : ['runs', 'run'];
-  const run = wanted === 1 ? `1 LRP ${one}` : `all ${wanted} LRPs ${several}`;
+  const run = wanted === 1 ? `1 service ${one}` : `all ${wanted} services ${several}`;
   const text =
-    starting === 0 ? run : `${wanted - starting} of ${plural(wanted, 'LRP')} run, ${starting} on the way`;
+    starting === 0
+      ? run
+      : `${wanted - starting} of ${plural(wanted, 'service')} running, ${starting} starting`;
   const hurting = survives && hurtText(survives);
   return hurting === undefined ? [text] : [text, hurting];
 }
@@ -40,7 +42,7 @@ function hurtText({ cellCount, worstCells }: Survives): string | undefined {
   const [worst] = worstCells.toSorted((a, b) => (b.stopCount ?? 0) - (a.stopCount ?? 0));
   if (worst === undefined) return undefined;
   const { name, unplaced, stops = [], stopCount = 0 } = worst;
-  if (stops.length === 0) return `losing ${name} would leave ${plural(unplaced, 'instance')} without a place`;
+  if (stops.length === 0) return `losing ${name} would leave ${plural(unplaced, 'instance')} unschedulable`;
   const more = stopCount - stops.length;
   const names = more > 0 ? [...stops, `${more} more`] : stops;
   return `losing ${name} would stop ${names.length === 1 ? names[0] : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`}`;

@@ -23,7 +23,7 @@ interface UnknownContainer {
 
 export function notesOf({ drainedOff, restoredAt, strays }: Calm): string[] {
   const notes = drainedOff.map(
-    ({ cellId, by, reason }) => `${cellId} is off, drained by ${by}${reason === '' ? '' : `: ${reason}`}`,
+    ({ cellId, by, reason }) => `${cellId} is offline, drained by ${by}${reason === '' ? '' : `: ${reason}`}`,
   );
   if (restoredAt === undefined || strays.length === 0) return notes;
   const names = strays
@@ -40,9 +40,9 @@ function endsOf(strays: readonly UnknownContainer[]): string[] {
   const names = guids.length > namedMax ? 'NAME' : guids.join(' ');
   const whose = unwanted.length === strays.length ? 'them' : `${unwanted.length} of them`;
   return [
-    ...(guids.length === 0 ? [] : [`skep rm ${names} ends ${whose}`]),
+    ...(guids.length === 0 ? [] : [`run skep rm ${names} to stop ${whose}`]),
     ...(strays.some(({ isWanted }) => isWanted)
-      ? ['those of existing LRPs stop once they are replaced']
+      ? ['those belonging to existing services will stop once replaced']
       : []),
   ];
 }

@@ -21,7 +21,7 @@ const laterMax = 3;
 const byHandMs = 5 * 60_000;
 /** A definition and its event are written together, but read the clock apart. */
 const togetherMs = 1_000;
-const notKept = `Skep keeps the last ${definitionsKept} definitions, and none of a removed LRP`;
+const notKept = `Skep keeps only the last ${definitionsKept} definitions, and none for removed services`;
 
 const plain = ({ at, actor: by, message: text }: ClusterEvent): Change => ({
   at,
@@ -78,9 +78,7 @@ function ofLrp(
   const existed = context.states.length > 0 || past.length > 0;
   return {
     change: last && plain(last),
-    missing: existed
-      ? [`the diff of the last update before that time: its event is gone, and ${notKept}`]
-      : [],
+    missing: existed ? [`the diff of the preceding update: its event has expired, and ${notKept}`] : [],
   };
 }
 
@@ -107,7 +105,7 @@ function told(event: ClusterEvent, kept: readonly Definition[], seesValues: bool
   const { previous, definition, differences = [], moreDifferences = 0 } = eventFacts(event);
   if (previous === undefined || definition === undefined)
     return {
-      change: { ...plain(event), text: `created: it ${event.message}` },
+      change: { ...plain(event), text: `created: ${event.message}` },
       missing: [],
     };
   const [before, after] = [previous, definition].map((one) => kept.find(({ number }) => number === one));
@@ -128,7 +126,7 @@ function told(event: ClusterEvent, kept: readonly Definition[], seesValues: bool
       differences,
       moreDifferences,
     },
-    missing: lacksValues ? [`the values of variables and commands in the diff: ${notKept}`] : [],
+    missing: lacksValues ? [`variable values and commands in the diff: ${notKept}`] : [],
   };
 }
 

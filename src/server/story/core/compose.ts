@@ -99,18 +99,18 @@ function missingEvents(context: StoryContext): string[] {
   const isCut =
     oldestAt !== undefined &&
     (isBeforeEvents(context) || (context.areEventsCut && lacksState && !hasBeginning));
-  const why = context.areEventsCut ? ', because it drops the oldest ones' : '';
+  const why = context.areEventsCut ? ', because the oldest are dropped' : '';
   return [
-    ...(isCut ? [`earlier events: the cluster has events only ${sinceText(oldestAt)}${why}`] : []),
+    ...(isCut ? [`earlier events: the cluster only has events ${sinceText(oldestAt)}${why}`] : []),
     ...(gap && isRestore(gap)
       ? [
-          `events ${sinceText(eventFacts(gap).since ?? gap.at)}: a restore ${atText(gap.at)} went back to that time`,
+          `events ${sinceText(eventFacts(gap).since ?? gap.at)}: a restore ${atText(gap.at)} reverted the cluster to that time`,
         ]
       : []),
     ...(gap === undefined || isRestore(gap)
       ? []
       : [
-          `most of the repeated events of ${name} ${sinceText(eventFacts(gap).since ?? gap.at)}, the last ${atText(gap.at)}: Skep dropped them to keep room for others`,
+          `most repeated events for ${name} ${sinceText(eventFacts(gap).since ?? gap.at)}, the last one ${atText(gap.at)}: they were dropped to save space`,
         ]),
   ];
 }
@@ -128,7 +128,7 @@ function missingLeader(context: StoryContext, { usage, hostUsage }: Evidence): s
   );
   if (elected === undefined || (elected.at > endOf(context) && (usage ?? hostUsage) !== undefined)) return [];
   return [
-    `perhaps events ${sinceText(last.at)}: a server took the lead ${atText(elected.at)}, and none may have run before. So the state may be wrong`,
+    `possibly events ${sinceText(last.at)}: a leader was elected ${atText(elected.at)}, and all servers may have been down until then, so the state shown may be wrong`,
   ];
 }
 
@@ -138,12 +138,9 @@ function missingLines({ workload }: StoryContext, { lines, missingLines: missing
   const firstAt = lines.length < storyLinesMax ? -Infinity : (lines[0]?.at ?? 0);
   const texts = missing
     .filter(({ to = Infinity }) => to >= firstAt)
-    .map(
-      ({ reason, cellId, text }) =>
-        `${reason === 'clock' ? 'the order of lines' : 'lines'} on ${cellId}: ${text}`,
-    );
+    .map(({ reason, cellId, text }) => `${reason === 'clock' ? 'log order' : 'logs'} on ${cellId}: ${text}`);
   if (texts.length > 0 || lines.length > 0) return [...someLines([...new Set(texts)], 3)];
-  return [`lines of ${workload.name}: the hosts have none from before that time`];
+  return [`logs for ${workload.name}: no host has any from before that time`];
 }
 
 function missingUsage({ kind, workload, incident, subject }: StoryContext, evidence: Evidence): string[] {
@@ -154,13 +151,13 @@ function missingUsage({ kind, workload, incident, subject }: StoryContext, evide
   if (memoryBytes === undefined) {
     const name = kind === 'cell' ? subject : workload?.name;
     return name
-      ? [`CPU and memory of ${name}: no host has a reading from the ${storyMinutes} minutes before`]
+      ? [`CPU and memory usage of ${name}: no host has samples from the preceding ${storyMinutes} minutes`]
       : [];
   }
   const isUnseen =
     kind !== 'cell' && incident?.cause?.code === 'out-of-memory' && memoryBytes < 0.9 * memoryLimitBytes;
   return isUnseen
-    ? ['a reading at the limit: Skep reads memory every 15 s at most, and misses a faster rise']
+    ? ['a sample at the memory limit: memory is sampled at most every 15 s, so faster spikes are missed']
     : [];
 }
 

@@ -21,7 +21,7 @@ export function recordedEvents(state: ClusterState, kind: StoryKind, name: strin
     case 'schedule':
       return (state.schedules.get(name)?.value.runs ?? []).flatMap((run) => ofRun(name, run));
     case 'cell': {
-      const draft = { subject: name, cellId: name, message: 'by the record of the cell' };
+      const draft = { subject: name, cellId: name, message: 'according to the host record' };
       const present = state.cells.get(name as CellId)?.value;
       return present === undefined
         ? happened('cell.lost', state.roster?.value.cells[name as CellId]?.lostAt, draft)
@@ -33,7 +33,7 @@ export function recordedEvents(state: ClusterState, kind: StoryKind, name: strin
 function ofInstances({ actual }: ClusterState, guid: ProcessGuid): ClusterEvent[] {
   return [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => {
     if (ordinary === undefined) return [];
-    const { index, state, since, cellId, crashReason = 'it ended', crashCause, crashes } = ordinary.value;
+    const { index, state, since, cellId, crashReason = 'it exited', crashCause, crashes } = ordinary.value;
     const subject = instanceName(guid, index);
     if (state === 'RUNNING')
       return happened('instance.running', since, { subject, cellId, message: 'running' });
@@ -50,9 +50,9 @@ function ofInstances({ actual }: ClusterState, guid: ProcessGuid): ClusterEvent[
 
 function ofTask(task: Task | undefined): ClusterEvent[] {
   if (task === undefined) return [];
-  const { guid: subject, cellId, failed, failureReason = 'no reason was given' } = task;
+  const { guid: subject, cellId, failed, failureReason = 'no reason given' } = task;
   return [
-    ...happened('task.desired', task.createdAt, { subject, message: `wants one run of ${task.image}` }),
+    ...happened('task.desired', task.createdAt, { subject, message: `submitted with image ${task.image}` }),
     ...happened('task.started', task.startedAt, { subject, cellId, message: `started on ${cellId}` }),
     ...happened('task.completed', task.firstCompletedAt, {
       subject,
@@ -66,7 +66,7 @@ function ofRun(
   name: string,
   { at, task: subject, cellId, startedAt, endedAt, result, reason }: Run,
 ): ClusterEvent[] {
-  const message = result === 'succeeded' ? taskSucceeded : `${result}: ${reason ?? 'no reason was given'}`;
+  const message = result === 'succeeded' ? taskSucceeded : `${result}: ${reason ?? 'no reason given'}`;
   if (subject === undefined) return happened('schedule.failed', endedAt ?? at, { subject: name, message });
   return [
     ...happened('task.started', startedAt, { subject, cellId, message: `started on ${cellId}` }),

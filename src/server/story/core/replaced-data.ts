@@ -36,7 +36,7 @@ export function replacedDataTexts(
     .filter((one) => (own.includes(one.subject) && one.at <= endOf(context)) || isInOutage(one))
     .map(
       ({ actor = 'Somebody', subject, at, message }) =>
-        `${personOf(actor)} replaced the data of volume ${subject} ${atText(at)}: ${message}`,
+        `${personOf(actor)} replaced the data in volume ${subject} ${atText(at)}: ${message}`,
     );
 }
 

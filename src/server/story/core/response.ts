@@ -27,7 +27,7 @@ export function responseText(
   const before = unaided.filter(({ at }) => at < (back?.at ?? Infinity) || back === incident);
   const did = [
     incident.type === 'cell.lost' ? undefined : restartText(context, incident, before),
-    back && `began a rollback to definition ${eventFacts(back).returnsTo} ${atText(back.at)}`,
+    back && `started a rollback to definition ${eventFacts(back).returnsTo} ${atText(back.at)}`,
     alert && `sent an alert to ${alert.subject} ${atText(alert.at)}`,
   ].filter((text) => text !== undefined);
   if (did.length === 0) return undefined;
@@ -39,7 +39,7 @@ function restartText(
   incident: ClusterEvent,
   events: readonly ClusterEvent[],
 ): string | undefined {
-  if (eventFacts(incident).isFinal) return 'did not start it again, as its restart policy says';
+  if (eventFacts(incident).isFinal) return 'did not restart it, because of its restart policy';
   const own = events.filter((event) => isAbout(event, incident.subject));
   if (incident.type === 'instance.suspect') {
     const isGone = own.some((event) => event !== incident && originOf(context.own, event) === incident);
@@ -47,8 +47,8 @@ function restartText(
       ({ type }) => type === 'instance.running' || (type === 'instance.recovered' && !isGone),
     );
     if (first === undefined) return undefined;
-    if (first.type === 'instance.recovered') return 'kept it until its host was back';
-    if (first.cellId === incident.cellId) return 'started it again when the host came back';
+    if (first.type === 'instance.recovered') return 'kept it until its host came back';
+    if (first.cellId === incident.cellId) return 'restarted it when the host came back';
     return `started a replacement on ${first.cellId}`;
   }
   if (incident.type !== 'instance.crashed') return undefined;
@@ -61,7 +61,7 @@ function restartText(
   );
   return restarts.length === 0
     ? undefined
-    : `started it again${restarts.length > 1 ? ` ${times(restarts.length)}` : ''}`;
+    : `restarted it${restarts.length > 1 ? ` ${times(restarts.length)}` : ''}`;
 }
 
 export function dataText(
@@ -73,7 +73,7 @@ export function dataText(
   const volumes = volumesKept(state, name as ProcessGuid).map(volumeText);
   return volumes.length === 0
     ? undefined
-    : `The data in ${someOf(volumes, 3)} did not return with the definition`;
+    : `The data in ${someOf(volumes, 3)} was not rolled back with the definition`;
 }
 
 export function unplacedText(incident: ClusterEvent, sequel: readonly ClusterEvent[]): string | undefined {
@@ -91,7 +91,7 @@ export function unplacedText(incident: ClusterEvent, sequel: readonly ClusterEve
       cellId === undefined &&
       !cause?.code.endsWith('start-limit'),
   );
-  return event && `Skep found no host ${atText(event.at)}: ${event.subject} ${clipped(event.message, 300)}`;
+  return event && `Scheduling failed ${atText(event.at)}: ${event.subject} ${clipped(event.message, 300)}`;
 }
 
 /** `1 min 33 s`: the two largest units. */
@@ -102,7 +102,7 @@ function lengthText(ms: number): string {
 }
 
 const backText = (name: string, since: number, at: number): string =>
-  `${name} was back after ${lengthText(at - since)}, ${atText(at)}`;
+  `${name} recovered after ${lengthText(at - since)}, ${atText(at)}`;
 
 const outages = ['instance.crashed', 'instance.suspect', 'instance.unready'];
 
@@ -146,7 +146,7 @@ export function outageTexts(
       if (end === 'removed')
         return { end: Number.MAX_VALUE, text: `${name} stayed down until it was removed` };
       return end === 'never' && isDown(state, name)
-        ? { end: Number.MAX_VALUE, text: `${name} has not been back since` }
+        ? { end: Number.MAX_VALUE, text: `${name} has not recovered since` }
         : [];
     });
   });

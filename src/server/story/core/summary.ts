@@ -49,7 +49,7 @@ export function summaryOf(
           restoreText(context),
           drainText(context),
           context.old &&
-            `That was a replacement: the old ${context.old.name} still ran on ${context.old.cellId}`,
+            `That was a replacement: the old ${context.old.name} was still running on ${context.old.cellId}`,
           changeText(incident, change),
           repeatsText(context),
           unplacedText(incident, sequel),
@@ -66,8 +66,9 @@ export function summaryOf(
 
 function calmText(context: StoryContext): string {
   if (conclusionOf(context) === 'unknown')
-    return 'Skep cannot say whether something was wrong: it lacks events of that time';
-  const what = context.kind === 'lrp' || context.kind === 'cell' ? 'no crash and no lost host' : 'no failure';
+    return 'Skep cannot tell whether anything was wrong, because events from that time are missing';
+  const what =
+    context.kind === 'lrp' || context.kind === 'cell' ? 'no crashes or host failures' : 'no failures';
   const passedMs = Math.min(afterMs, context.now - context.at);
   const after = passedMs < 60_000 ? '' : `, or in the ${spanOf(passedMs)} after it`;
   return `Skep recorded ${what} in the ${spanOf(beforeMs)} before that time${after}`;
@@ -79,52 +80,52 @@ function incidentText(event: ClusterEvent): string {
   const text = clipped(eventText(event), 300);
   const { reason, sidecar, title = text } = eventFacts(event);
   if (type === 'alert.sent')
-    return `Skep sent an alert to ${subject} ${atText(at)}: ${title}${reason ? `. Its reason: ${reason.replace(/\.$/, '')}` : ''}`;
+    return `Skep sent an alert to ${subject} ${atText(at)}: ${title}${reason ? `. Reason: ${reason.replace(/\.$/, '')}` : ''}`;
   if (type === 'instance.unready') return `${subject} stopped being ready ${when}: ${reason ?? text}`;
   if (isForcedOut(event) && cause !== undefined)
     return `Skep stopped ${count ? `${count} instances of ` : ''}${subject} ${when}: ${moveText(cause as MoveCause)}`;
-  if (type === 'cell.lost') return `${subject} was lost ${atText(at)}: ${text}`;
+  if (type === 'cell.lost') return `${subject} went down ${atText(at)}: ${text}`;
   if (type === 'instance.suspect')
     return `${count ? `${count} instances of ${subject} lost their` : `${subject} lost its`} host ${cellId} ${atText(at)}`;
   if (isFailedTask(event)) return `${subject} failed ${when}: ${text.replace(/^failed: /, '')}`;
   if (type !== 'instance.crashed') return `${subject} ${when}: ${text}`;
-  if (!hasStarted(cause?.code)) return `${subject} could not start ${when}: ${text}`;
+  if (!hasStarted(cause?.code)) return `${subject} failed to start ${when}: ${text}`;
   if (cause?.code !== 'out-of-memory') return `${subject} crashed ${when}: ${text}`;
   // Only a child may have been killed. Then the text goes on with how the main process ended.
   const who = sidecar === undefined ? subject : `Sidecar ${sidecar} of ${subject}`;
-  return `${who} was killed for memory ${when}${text.includes(',') ? `: ${text}` : ''}`;
+  return `${who} was OOM-killed ${when}${text.includes(',') ? `: ${text}` : ''}`;
 }
 
 function lateText(incident: ClusterEvent): string | undefined {
   const { noticedAt } = eventFacts(incident);
   if (noticedAt === undefined) return undefined;
-  return `Skep learned of it only ${atText(noticedAt)}, because a server or the agent was away`;
+  return `Skep only detected this ${atText(noticedAt)}, because a server or the agent was down`;
 }
 
 function restoreText({ own, at, focusAt }: StoryContext): string | undefined {
   const gap = gapIn(own.filter(isRestore), Math.min(at, focusAt) - beforeMs, Math.max(at, focusAt));
   return (
     gap &&
-    `The cluster was restored ${atText(gap.at)}, and the events ${sinceText(eventFacts(gap).since ?? gap.at)} are lost`
+    `The cluster was restored ${atText(gap.at)}, and events ${sinceText(eventFacts(gap).since ?? gap.at)} were lost`
   );
 }
 
 function lostAgainText(context: StoryContext): string | undefined {
   const again = context.incident?.type === 'cell.lost' ? nextLoss(context) : undefined;
-  return again && `${context.subject} was lost again ${atText(again.at)}`;
+  return again && `${context.subject} went down again ${atText(again.at)}`;
 }
 
 function timingText({ at }: StoryContext, incident: ClusterEvent): string | undefined {
   const apartMs = Math.abs(at - incident.at);
   if (apartMs < 2 * 60_000) return undefined;
-  return `This page is about that time, ${spanOf(apartMs)} ${incident.at < at ? 'before' : 'after'} the one that you asked for`;
+  return `This report covers that incident, ${spanOf(apartMs)} ${incident.at < at ? 'before' : 'after'} the time you specified`;
 }
 
 function changeText(incident: ClusterEvent, change: Change | undefined): string | undefined {
   if (change?.definition === undefined || !incident.type.endsWith('.crashed')) return undefined;
   const { definition: ran = change.definition } = eventFacts(incident);
   if (ran !== change.definition && incident.at - change.at > beforeMs) return undefined;
-  const other = ran === change.definition ? '' : `, but it ran definition ${ran}`;
+  const other = ran === change.definition ? '' : `, but it was running definition ${ran}`;
   return `That was ${spanOf(incident.at - change.at)} after the change to definition ${change.definition}${byText(change.by)}${other}`;
 }
 
@@ -139,7 +140,7 @@ function repeatsText(context: StoryContext): string | undefined {
   if (first === undefined || last === undefined || first === last) return undefined;
   const count = `${gapIn(own, since, until) ? 'at least ' : ''}${times(crashes.length)}`;
   const goesOn = troubles.findLast(({ type, at }) => type === 'instance.crashed' && at > until);
-  const later = goesOn ? `. It crashed later too, most recently ${atText(goesOn.at)}` : '';
+  const later = goesOn ? `. It also crashed later, most recently ${atText(goesOn.at)}` : '';
   const who = kind === 'cell' ? `Instances on ${subject}` : subject;
   if (last.at - first.at < 1_000) return `${who} crashed ${count} within a second${later}`;
   return `${who} crashed ${count}, first ${atText(first.at)} and last ${atText(last.at)}${later}`;
@@ -167,23 +168,23 @@ function drainText({ kind, allEvents, incident, cellId, at }: StoryContext): str
       ['cell.draining', 'cell.undrained', 'cell.uncordoned'].includes(one.type),
   );
   if (last?.type !== 'cell.draining') return undefined;
-  return `${personOf(last.actor ?? 'somebody')} began the drain ${atText(last.at)}: ${cellId} ${clipped(last.message, 200)}`;
+  return `${personOf(last.actor ?? 'somebody')} started the drain ${atText(last.at)}: ${cellId} ${clipped(last.message, 200)}`;
 }
 
 const byText = (actor: string | undefined): string => (actor ? ` by ${personOf(actor)}` : '');
 
 const phrases: Readonly<Record<string, (where: string, when: number) => string>> = {
   running: (where, when) => `ran${where} ${sinceText(when)}`,
-  unready: (where, when) => `ran${where}, but was not ready ${sinceText(when)}`,
+  unready: (where, when) => `was running${where}, but had not been ready ${sinceText(when)}`,
   stopped: (where, when) => `had been stopped${where} ${atText(when)}`,
   starting: (where) => `was starting${where}`,
-  waiting: (_, when) => `waited for a place ${sinceText(when)}`,
-  crashed: (_, when) => `was down after its crash ${atText(when)}`,
-  lost: (where, when) => `was lost${where} ${sinceText(when)}`,
+  waiting: (_, when) => `had been waiting to be scheduled ${sinceText(when)}`,
+  crashed: (_, when) => `was down after crashing ${atText(when)}`,
+  lost: (where, when) => `had been unreachable${where} ${sinceText(when)}`,
   completed: (where, when) => `had completed${where} ${atText(when)}`,
   failed: (where, when) => `had failed${where} ${atText(when)}`,
   cancelled: (_, when) => `had been cancelled ${atText(when)}`,
-  present: (_, when) => `was present ${sinceText(when)}`,
+  present: (_, when) => `had been connected ${sinceText(when)}`,
 };
 
 function standingText({ name, state, since, cellId }: StateWithEvent): string {
@@ -192,14 +193,14 @@ function standingText({ name, state, since, cellId }: StateWithEvent): string {
 
 function stateText(state: ClusterState, context: StoryContext): string {
   const { states, at } = context;
-  const then = `The state ${atText(at)}`;
+  const then = `State ${atText(at)}`;
   if (states.length === 0) return `${then}${absenceText(state, context)}`;
   const sorted = states.toSorted((a, b) => (naturalKey(a.name) < naturalKey(b.name) ? -1 : 1));
   const running = sorted.filter((one) => one.state === 'running');
   const cells = [...new Set(running.flatMap(({ cellId }) => cellId ?? []))].sort();
   const texts = [
     ...(running.length > 1
-      ? [`${running.length} instances ran on ${someOf(cells, 4)}`]
+      ? [`${running.length} instances were running on ${someOf(cells, 4)}`]
       : running.map(standingText)),
     ...sorted.filter((one) => one.state !== 'running').map(standingText),
   ];
@@ -208,14 +209,14 @@ function stateText(state: ClusterState, context: StoryContext): string {
 
 function absenceText(state: ClusterState, context: StoryContext): string {
   const { own, at, kind, name, subject } = context;
-  const unknown = ' is not known';
+  const unknown = ': unknown';
   if (conclusionOf({ ...context, incident: undefined }) === 'unknown') return unknown;
   const isMade = ({ type }: ClusterEvent): boolean => type === 'lrp.desired' || type === 'task.desired';
   const last = own.findLast(
     (one) => one.at < at + 1_000 && (isMade(one) || ['lrp.removed', 'events.dropped'].includes(one.type)),
   );
   if (last?.type === 'lrp.removed') return ': it did not exist';
-  if (last?.type === 'lrp.desired') return `: no instance of ${subject} ran`;
+  if (last?.type === 'lrp.desired') return `: no instances of ${subject} were running`;
   if (last !== undefined) return unknown;
   const createdAt = kind === 'lrp' ? state.desired.get(name as ProcessGuid)?.value.createdAt : undefined;
   const madeAt = own[0] === undefined ? createdAt : isMade(own[0]) ? own[0].at : undefined;
@@ -230,24 +231,24 @@ export const otherProblem = ({ troubles, at }: StoryContext): ClusterEvent | und
 
 function otherProblemText(context: StoryContext): string | undefined {
   const other = otherProblem(context);
-  return other && `The nearest trouble on record: ${incidentText(other)}`;
+  return other && `Closest recorded incident: ${incidentText(other)}`;
 }
 
 function nowText(state: ClusterState, { kind, name, own }: StoryContext): string | undefined {
-  if (kind === 'cell') return `Now it is ${state.cells.has(name as CellId) ? 'present' : 'away'}`;
+  if (kind === 'cell') return `It is now ${state.cells.has(name as CellId) ? 'connected' : 'down'}`;
   if (kind !== 'lrp') return undefined;
   const desired = state.desired.get(name as ProcessGuid)?.value;
   if (desired === undefined || desired.removedAt !== undefined) {
     const removal = own.findLast(({ type }) => type === 'lrp.removed');
-    return `Now ${name} does not exist${removal ? `: it was removed ${atText(removal.at)}${byText(removal.actor)}` : ''}`;
+    return `${name} no longer exists${removal ? `: it was removed ${atText(removal.at)}${byText(removal.actor)}` : ''}`;
   }
   const end = own.findLast(({ type }) => type === 'lrp.removed');
   if (end !== undefined && end.at <= desired.createdAt)
-    return `That ${name} was removed ${atText(end.at)}${byText(end.actor)}. The present one was created ${atText(desired.createdAt)}`;
+    return `The earlier ${name} was removed ${atText(end.at)}${byText(end.actor)}. The current one was created ${atText(desired.createdAt)}`;
   const slots = [...(state.actual.get(desired.guid)?.values() ?? [])];
   const ready = slots.filter((one) =>
     serves({ ordinary: one.ordinary?.value, evacuating: one.evacuating?.value }),
   );
   const isDone = ready.length > 0 && ready.every((one) => one.ordinary?.value.state === 'COMPLETED');
-  return `Now ${name} has definition ${desired.generation}, and ${ready.length} of ${plural(wantedInstances(desired), 'instance')} ${isDone ? 'completed' : 'ready'}`;
+  return `${name} is now on definition ${desired.generation}, with ${ready.length} of ${plural(wantedInstances(desired), 'instance')} ${isDone ? 'completed' : 'ready'}`;
 }

@@ -35,12 +35,12 @@ function verdictOf(cell: CellSituation): readonly [RowHealth['health'], string] 
     return ['bad', ran.length === 0 ? noAnswer : `${noAnswer}; ran ${ranText(ran, work)}`];
   if (state === 'engine down') {
     const { name = 'the engine', reason } = presence?.engine ?? {};
-    return ['bad', `${name} does not answer${reason === undefined ? '' : `: ${reason}`}`];
+    return ['bad', `${name} is not responding${reason === undefined ? '' : `: ${reason}`}`];
   }
   const full = noNewContainers(presence?.troubles);
   if (disk >= diskBadPercent) return ['bad', `disk ${Math.round(disk)}% full`];
   if (full !== undefined) return ['bad', full];
-  if (state === 'draining') return ['warn', `is being drained; ${work} left`];
+  if (state === 'draining') return ['warn', `draining; ${work} left`];
   if (disk >= diskWarnPercent) return ['warn', `disk ${Math.round(disk)}% full`];
   const [trouble] = presence?.troubles ?? [];
   if (trouble !== undefined) return ['warn', hostProblemText(trouble).what];

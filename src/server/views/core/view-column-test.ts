@@ -60,7 +60,7 @@ function textTest(
     const wanted = expression.slice(1).trim().toLowerCase();
     return (value) => String(value ?? '').toLowerCase() === wanted;
   }
-  if (/^[<>]/.test(expression)) return 'is compared with a number, but the column holds text';
+  if (/^[<>]/.test(expression)) return 'cannot compare a text column with a number';
   const isInverse = expression.startsWith('!');
   const matches = pattern(isInverse ? expression.slice(1).trim() : expression);
   return (value) => matches(String(value ?? '')) !== isInverse;
@@ -70,7 +70,7 @@ function yesNoTest(expression: string): ColumnTest | string {
   const word = expression.replace(/^=/, '').trim().toLowerCase();
   if (['y', 'yes', 'true'].includes(word)) return (value) => value === true;
   if (['n', 'no', 'false'].includes(word)) return (value) => value === false;
-  return 'the column is yes or no';
+  return 'expected yes or no';
 }
 
 interface Amount {

@@ -52,8 +52,7 @@ interface Term {
 }
 
 const termsMax = 16;
-const grammarHint =
-  'text, !text, -f fuzzy, -l label=value, column:text, column:>3; several are joined by " & "';
+const grammarHint = 'text, !text, -f fuzzy, -l label=value, column:text, column:>3; combine terms with " & "';
 
 /** Used only in this file, to leave the parser with a refusal. */
 class Refused extends Error {}
@@ -67,7 +66,7 @@ export function parseFilter(
   | { readonly ok: false; readonly refusal: FilterRefusal } {
   const parts = text.trim() === '' ? [] : text.split(' & ');
   if (parts.length > termsMax)
-    return refused(`the filter has ${parts.length} terms, at most ${termsMax} are read`);
+    return refused(`the filter has ${parts.length} terms, but the maximum is ${termsMax}`);
   const terms: Term[] = [];
   let at = 1;
   for (const part of parts) {
@@ -94,7 +93,7 @@ export function parseFilter(
 const refused = (message: string) => ({ ok: false, refusal: { message, hint: grammarHint } }) as const;
 
 function parseTerm(kind: ViewKind, term: string, compile: CompileRegex): Term {
-  if (term === '') throw new Refused('there is nothing between two "&"');
+  if (term === '') throw new Refused('empty term next to "&"');
   if (/^-f(\s|$)/.test(term)) return { test: fuzzyTest(kind, term.slice(2).trim()) };
   if (/^-l(\s|$)/.test(term)) return { test: labelTest(kind, term.slice(2).trim()) };
   if (term.startsWith('!')) {
@@ -110,7 +109,7 @@ function parseTerm(kind: ViewKind, term: string, compile: CompileRegex): Term {
 
 function unknownColumn(kind: ViewKind, name: string): string {
   const ids = viewColumns[kind].map(({ title }) => title.toLowerCase());
-  return `there is no column "${name}" (${didYouMean(name, ids) ?? `columns: ${ids.join(', ')}`})`;
+  return `unknown column "${name}" (${didYouMean(name, ids) ?? `columns: ${ids.join(', ')}`})`;
 }
 
 /** The column with this id or title, or the first one that begins with it. */
@@ -126,7 +125,7 @@ export function columnNamed(kind: ViewKind, name: string): ViewColumn | undefine
 }
 
 function regex(source: string, compile: CompileRegex): (text: string) => boolean {
-  if (source === '') throw new Refused('there is nothing to look for');
+  if (source === '') throw new Refused('missing search text');
   // Text without special characters is searched as it is, which is much faster.
   if (!/[\\^$.*+?()[\]{}|]/.test(source)) {
     const wanted = source.toLowerCase();
@@ -156,7 +155,7 @@ function textTest(kind: ViewKind, matches: (text: string) => boolean): (row: Fil
 }
 
 function fuzzyTest(kind: ViewKind, wanted: string): Test {
-  if (wanted === '') throw new Refused('there is nothing to look for: -f text');
+  if (wanted === '') throw new Refused('missing search text: use -f text');
   const letters = wanted
     .toLowerCase()
     .split('')
@@ -175,13 +174,13 @@ function labelTest(kind: ViewKind, selector: string): Test {
   if (kind === 'events') throw new Refused('events have no labels');
   // A comma in brackets separates values, not labels.
   const wanted = selector.split(/,(?![^(]*\))/).map((each) => each.trim());
-  if (wanted.includes('')) throw new Refused('a label is missing: -l name=value,name!=value,name');
+  if (wanted.includes('')) throw new Refused('missing label: use -l name=value,name!=value,name');
   const tests = wanted.map((each): ((labels: FilterRow['labels']) => boolean) => {
     const set = /^(\S+)\s+(in|notin)\b(.*)$/i.exec(each);
     if (set !== null) return setTest(set[1] ?? '', set[2]?.toLowerCase() === 'in', (set[3] ?? '').trim());
     const [, name = '', operator, value] = /^([^=!]+)(!=|==|=)?\s*(.*)$/s.exec(each) ?? [];
     if (name === '' || (operator === undefined && /\s/.test(name)))
-      throw new Refused(`"${each}" is no label: write name=value, name!=value or name`);
+      throw new Refused(`invalid label "${each}": expected name=value, name!=value or name`);
     const own = (labels: FilterRow['labels']): string | undefined => labelOf(labels, name.trim());
     if (operator === undefined) return (labels) => own(labels) !== undefined;
     if (operator === '!=') return (labels) => own(labels) !== value;
@@ -200,7 +199,7 @@ function setTest(name: string, isIn: boolean, list: string): (labels: FilterRow[
     .exec(list)?.[1]
     ?.split(',')
     .map((value) => value.trim());
-  if (values === undefined) throw new Refused(`values stand in brackets: -l ${name} in (a,b)`);
+  if (values === undefined) throw new Refused(`put the values in parentheses: -l ${name} in (a,b)`);
   return (labels) => {
     const value = labelOf(labels, name);
     return (value !== undefined && values.includes(value)) === isIn;

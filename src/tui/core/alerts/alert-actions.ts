@@ -3,6 +3,6 @@ import { change } from '../action.ts';
 
 export const alertActions = {
   testChannel: change(['X'], 'test', 'Send a test message to the channel', ['alerts']),
-  muteAlerts: change(['Q'], 'mute', 'Send no new alerts about something, for a time', ['alerts', 'problems']),
+  muteAlerts: change(['Q'], 'mute', 'Mute new alerts temporarily', ['alerts', 'problems']),
   newChannel: change(['+'], 'new', 'Add a channel', ['alerts']),
 } as const;

@@ -16,9 +16,9 @@ export function testDialog(name: string): Page {
     route: 'testAlertChannel',
     input: { params: { name } },
     answered({ server, failure }) {
-      const page = refusalPage(title, `The test from ${server} failed: ${failure}`);
+      const page = refusalPage(title, `The test message from ${server} failed: ${failure}`);
       if (failure !== undefined) return { page };
-      const text = `${name} accepted the test from ${server}`;
+      const text = `${name} accepted the test message from ${server}`;
       return { page, effects: [{ do: 'close' }, { do: 'flash', level: 'info', text }] };
     },
   });
@@ -32,12 +32,12 @@ export function removeDialog({ name, shown, kind }: ChannelView, all: readonly C
     danger: true,
     fields: [],
     parts: () => ({
-      changes: say(`Skep sends nothing to ${shown} any more`, isLast ? `Then ${noChannelText}` : ''),
-      undo: say('skep alert add URL; Skep does not keep the URL'),
+      changes: say(`Nothing more will be sent to ${shown}`, isLast ? `After this, ${noChannelText}` : ''),
+      undo: say('skep alert add URL; you will need to enter the URL again'),
     }),
     act: () => [call('remove', 'removeAlertChannel', { params: { name } }, true)],
     command: () => `skep alert rm ${name}`,
-    done: () => `channel ${name} is removed`,
+    done: () => `removed channel ${name}`,
   });
 }
 
@@ -55,21 +55,21 @@ export const muteDialog = (initial: string): Page =>
         id: 'time',
         label: 'for',
         initial: '1h',
-        problem: (text) => (deadlineOf(text) ? undefined : 'such as 30m, 2h or 7d; at most 30d'),
+        problem: (text) => (deadlineOf(text) ? undefined : 'use 30m, 2h, 7d or similar, up to 30d'),
       },
       {
         id: 'target',
         label: 'about',
         initial,
-        problem: (text) => (/\s/.test(text) ? 'one word' : undefined),
+        problem: (text) => (/\s/.test(text) ? 'must be a single word' : undefined),
       },
     ],
     parts: ({ target }) => ({
       changes: say(
         target
-          ? `Skep sends no new alerts about ${target}`
-          : 'Skep sends no new alerts at all. To mute less, name an application, LRP, host or volume',
-        'A problem that still lasts when the mute ends is sent then',
+          ? `New alerts for ${target} will be muted`
+          : 'All new alerts will be muted. To narrow this, enter an application, service, host or volume',
+        'Unresolved problems are reported when the mute expires',
       ),
       undo: say(words('unmute', target)),
     }),
@@ -87,12 +87,12 @@ export const muteDialog = (initial: string): Page =>
 
 export const unmuteDialog = ({ target }: Mute): Page =>
   actionDialog({
-    title: target === undefined ? 'End all mutes' : `End the mute of ${target}`,
+    title: target === undefined ? 'Remove all mutes' : `Unmute ${target}`,
     verb: 'Unmute',
     danger: false,
     fields: [],
-    parts: () => ({ changes: say(`Skep sends ${mutedText({ target })} again`) }),
+    parts: () => ({ changes: say(`Skep will resume sending ${mutedText({ target })}`) }),
     act: () => [call('unmute', 'unmuteAlerts', { query: { target } }, true)],
     command: () => words('unmute', target),
-    done: () => `Skep sends ${mutedText({ target })} again`,
+    done: () => `unmuted ${mutedText({ target })}`,
   });

@@ -49,7 +49,7 @@ function alertRow(alert: AlertView, context: PageContext): Row {
       linesOf(
         withLocalTimes(text, context),
         hint && `Next: ${hint}`,
-        `Message: ${deliveryText(alert)}`,
+        `Delivery: ${deliveryText(alert)}`,
         affected.length > 0 ? `Affected: ${affected.join('; ')}` : '',
       ),
     keys: {
@@ -68,7 +68,7 @@ function channelRow(channel: ChannelView, all: readonly ChannelView[], { now }: 
     values: { name, kind, at: channel.addedAt, state },
     severity: health === 'failing' ? 'bad' : undefined,
     details: () =>
-      linesOf(`${shown} gets ${filterText(channel)}`, state, `Added by ${personOf(channel.addedBy)}`),
+      linesOf(`${shown} receives ${filterText(channel)}`, state, `Added by ${personOf(channel.addedBy)}`),
     keys: {
       testChannel: asks(() => testDialog(name)),
       delete: asks(() => removeDialog(channel, all)),
@@ -79,7 +79,7 @@ function channelRow(channel: ChannelView, all: readonly ChannelView[], { now }: 
 
 function muteRow(mute: Mute, { now }: PageContext): Row {
   const { target, reason } = mute;
-  const state = `ends in ${calmSpan(mute.until - now)}${reason ? `: ${reason}` : ''}`;
+  const state = `expires in ${calmSpan(mute.until - now)}${reason ? `: ${reason}` : ''}`;
   return {
     key: `mute ${target ?? ''}`,
     values: { name: target ?? '(all)', kind: 'mute', at: mute.at, state },
@@ -96,7 +96,7 @@ const keys: Keys = {
   newChannel: () => [{ do: 'prompt', text: 'alert add ' }],
 };
 
-const advice = `Note: ${noChannelText}. To add one, press + and Enter. Skep then asks for its URL.`;
+const advice = `Note: ${noChannelText}. To add one, press + and Enter, then enter its URL.`;
 
 export const alertsPage = (filter: string): Page =>
   rowsPage<RouteOutput<'listAlerts'>>(
@@ -130,6 +130,6 @@ export const alertsPage = (filter: string): Page =>
 export const alertsCommand: Command = {
   names: ['alerts', 'alert ls'],
   takes: '[/filter]',
-  help: 'Alerts that fire, their channels, and mutes',
+  help: 'Firing alerts, channels and mutes',
   run: ({ filter = '' }) => [{ do: 'open', page: alertsPage(filter) }],
 };

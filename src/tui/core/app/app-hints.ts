@@ -105,8 +105,8 @@ function drawFlash({ level, text, hint }: Message, canvas: Canvas, theme: Theme)
 }
 
 const filterHelp = '!not  -f fuzzy  -l label=value  column:>3';
-const timeHelp = '15m  03:12  2026-11-21T03:12  nothing: now';
-const commandHelp = 'Tab completes  Up earlier lines';
+const timeHelp = '15m  03:12  2026-11-21T03:12  empty: now';
+const commandHelp = 'Tab complete  Up history';
 /** The typed text has at least this many cells. */
 const leastTyped = 24;
 

@@ -181,14 +181,14 @@ export const stackMax = 50;
 /** The dialog or page that gets the keys. */
 export function topOf(model: AppModel): Entry {
   const entry = model.dialogs.at(-1) ?? model.stack.at(-1);
-  if (entry === undefined) throw new Error('the stack of pages is empty');
+  if (entry === undefined) throw new Error('the page stack is empty');
   return entry;
 }
 
 /** The visible page, without the dialogs over it. */
 export function pageOf(model: AppModel): Entry {
   const entry = model.stack.at(-1);
-  if (entry === undefined) throw new Error('the stack of pages is empty');
+  if (entry === undefined) throw new Error('the page stack is empty');
   return entry;
 }
 

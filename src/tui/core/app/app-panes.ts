@@ -18,7 +18,7 @@ import { startPrompt } from './app-prompt.ts';
 
 export function enterPanes(model: AppModel): AppModel {
   if (model.workspace.panes.length > 0) return { ...model, inPanes: true };
-  return flashed(model, 'info', 'no console is open', '":shell" opens one for the selected row');
+  return flashed(model, 'info', 'no open consoles', 'use ":shell" to open one for the selected row');
 }
 
 export function openConsole(
@@ -44,7 +44,7 @@ export function commandAnswer(
   const screen = screens(pane);
   const hasEnded = screen?.state === 'ended';
   if (!hasEnded && paneOf(workspace, pane) !== undefined) return undefined;
-  const message = hasEnded ? screen.failure : 'the command did not run to its end';
+  const message = hasEnded ? screen.failure : 'the command did not finish';
   return message === undefined
     ? { kind: 'answer', page, id, value: undefined }
     : { kind: 'failed', page, id, error: { code: 'InvalidRequest', message } };

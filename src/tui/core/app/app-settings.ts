@@ -14,7 +14,7 @@ export function switchTimes(model: AppModel): AppModel {
 
 export function switchReadOnly(model: AppModel): AppModel {
   const readOnly = !model.settings.readOnly;
-  const text = readOnly ? 'read-only: nothing can be changed from here' : 'read-only mode is off';
+  const text = readOnly ? 'read-only mode is on: changes are disabled' : 'read-only mode is off';
   return flashed({ ...model, settings: { ...model.settings, readOnly } }, 'info', text);
 }
 
@@ -22,6 +22,6 @@ export function switchReadOnly(model: AppModel): AppModel {
 export function switchMouse(model: AppModel): AppModel {
   const mouse = model.settings.mouse !== true;
   const next = { ...model, settings: { ...model.settings, mouse } };
-  if (!mouse) return flashed(next, 'info', 'the mouse is off');
-  return flashed(next, 'info', 'the mouse selects, scrolls and drags', 'hold Shift to select text');
+  if (!mouse) return flashed(next, 'info', 'mouse disabled');
+  return flashed(next, 'info', 'mouse enabled', 'hold Shift to select text');
 }

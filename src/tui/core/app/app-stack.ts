@@ -84,7 +84,7 @@ export function pushed(model: AppModel, page: Page): AppModel {
 
 export function gone(model: AppModel): AppModel {
   if (model.stack.length === 1)
-    return flashed(model, 'info', 'this is the first page', 'Ctrl-C or ":quit" leaves');
+    return flashed(model, 'info', 'already on the first page', 'use Ctrl-C or ":quit" to exit');
   return {
     ...model,
     stack: model.stack.slice(0, -1),
@@ -95,6 +95,6 @@ export function gone(model: AppModel): AppModel {
 
 export function forwarded(model: AppModel): AppModel {
   const entry = model.forward.at(-1);
-  if (entry === undefined) return flashed(model, 'warn', 'there is no page to go forward to');
+  if (entry === undefined) return flashed(model, 'warn', 'no next page in the history');
   return { ...model, stack: [...model.stack, entry], forward: model.forward.slice(0, -1), dialogs: [] };
 }

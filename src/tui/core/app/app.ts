@@ -208,7 +208,7 @@ function pageAction(model: AppModel, action: ActionId, parts: AppParts): AppStep
   switch (action) {
     case 'filter':
       if (page.noFilter !== undefined)
-        return only(flashed(model, 'info', 'this page has no filter', page.noFilter));
+        return only(flashed(model, 'info', 'this page cannot be filtered', page.noFilter));
       return only(startPrompt(model, action));
     case 'command':
       return only(startPrompt(model, action));
@@ -218,7 +218,7 @@ function pageAction(model: AppModel, action: ActionId, parts: AppParts): AppStep
       const menu = parts.menuPage(model);
       return menu
         ? shown(pushed(model, menu), parts)
-        : only(flashed(model, 'warn', 'nothing here has actions', '? lists the keys'));
+        : only(flashed(model, 'warn', 'no actions available here', 'press ? for help'));
     }
     case 'problems':
       return runEffects(model, pageOf(model).key, parts.runCommand('problems', model), parts);
@@ -266,7 +266,7 @@ function toTab(model: AppModel, { crumb }: Tab, parts: AppParts): AppStep {
 function copyCommand(model: AppModel): AppStep {
   const { key, page } = topOf(model);
   const text = page.command(contextOf(model));
-  if (text === '') return { model: flashed(model, 'warn', 'no command does this'), effects: [] };
+  if (text === '') return { model: flashed(model, 'warn', 'no equivalent command'), effects: [] };
   return { model, effects: [{ page: key, effect: { do: 'copy', text, what: text } }] };
 }
 

@@ -41,13 +41,10 @@ const themes: readonly string[] = themeNames;
 const times = ['age', 'local', 'utc'] as const;
 
 function setTheme(name: string | undefined, { theme }: Settings): readonly Effect[] {
-  if (name === undefined) return inform(`theme ${theme}`, `there are ${themes.join(', ')}`);
+  if (name === undefined) return inform(`theme ${theme}`, `available: ${themes.join(', ')}`);
   if (themes.includes(name)) return set({ theme: name });
   const near = nearest(name, themes);
-  return warn(
-    `there is no theme "${name}"`,
-    near === undefined ? themes.join(', ') : `did you mean ${near}?`,
-  );
+  return warn(`unknown theme "${name}"`, near === undefined ? themes.join(', ') : `did you mean ${near}?`);
 }
 
 const onOff = (word: string | undefined): boolean | undefined =>
@@ -65,27 +62,27 @@ function setSetting({ words: [name, value], model: { settings } }: CommandInput)
       return setTheme(value, settings);
     case 'times': {
       const found = times.find((each) => each === value);
-      return found === undefined ? warn(`times are ${times.join(', ')}`) : set({ times: found });
+      return found === undefined ? warn(`times must be one of ${times.join(', ')}`) : set({ times: found });
     }
     case 'wide':
-      return isOn === undefined ? warn('wide is on or off') : set({ wide: isOn });
+      return isOn === undefined ? warn('wide must be on or off') : set({ wide: isOn });
     case 'readonly':
-      return isOn === undefined ? warn('readonly is on or off') : set({ readOnly: isOn });
+      return isOn === undefined ? warn('readonly must be on or off') : set({ readOnly: isOn });
     default:
-      return warn(`there is no setting "${name}"`, 'theme, times, wide, readonly');
+      return warn(`unknown setting "${name}"`, 'theme, times, wide, readonly');
   }
 }
 
 function setTime({ words, model, shell }: CommandInput): readonly Effect[] {
   const text = words.join('T') || 'now';
-  if (text === 'now') return [...set({ at: undefined }), ...inform('this is the present')];
+  if (text === 'now') return [...set({ at: undefined }), ...inform('showing live data')];
   const now = Math.round(model.now + model.skewMs);
   const offsetMinutes = (at: number): number =>
     model.settings.times === 'utc' ? 0 : new Date(at).getTimezoneOffset();
   try {
     const at = Math.round(shell.parseTime('at', text, { now, offsetMinutes }));
     if (at < 0 || at > now) return warn(`${text} is not between 1970 and now`);
-    return [...set({ at }), ...inform('nothing can be changed in the past', '@ and Enter return to now')];
+    return [...set({ at }), ...inform('the past is read-only', 'press @ and Enter for live data')];
   } catch (error) {
     return warn(messageOf(error));
   }
@@ -95,14 +92,14 @@ export const settingCommands: readonly Command[] = [
   {
     names: ['at'],
     takes: '[DAY] [TIME]',
-    help: 'Show logs, charts and reasons of a time such as 15m or 03:12; without one, of now',
+    help: 'View logs, charts and diagnostics at a time such as 15m or 03:12; omit it for live data',
     choices: () => [],
     run: setTime,
   },
   {
     names: ['theme', 'skin'],
     takes: '[NAME]',
-    help: 'Change the colours',
+    help: 'Change the colour theme',
     choices: () => themes,
     run: ({ words: [name], model }) => setTheme(name, model.settings),
   },
@@ -116,7 +113,7 @@ export const settingCommands: readonly Command[] = [
   {
     names: ['ctx', 'context'],
     takes: '[NAME]',
-    help: 'Show this cluster and the others; with NAME go to that one',
+    help: 'List contexts, or switch to NAME',
     choices: ({ contexts }) => contexts,
     run: goToContext,
   },
@@ -126,11 +123,13 @@ function goToContext({ words: [name], model }: CommandInput): readonly Effect[] 
   const { context, contexts, connection, workspace } = model;
   const others = contexts.filter((each) => each !== context);
   const hint =
-    others.length === 0 ? '`skep ctx add FILE` adds another' : `":ctx NAME" goes to ${others.join(', ')}`;
-  if (name === undefined) return inform(`cluster ${context}, by server ${connection.server}`, hint);
-  if (name === context) return inform(`this is ${context}`, hint);
+    others.length === 0
+      ? 'add another with `skep ctx add FILE`'
+      : `use ":ctx NAME" to switch to ${others.join(', ')}`;
+  if (name === undefined) return inform(`cluster ${context}, via server ${connection.server}`, hint);
+  if (name === context) return inform(`already using ${context}`, hint);
   if (!contexts.includes(name))
-    return warn(`there is no context "${name}"`, didYouMean(name, contexts) ?? hint);
+    return warn(`context "${name}" not found`, didYouMean(name, contexts) ?? hint);
   const consoles = workspace.panes.length;
   if (consoles === 0) return [{ do: 'context', name }];
   return [{ do: 'dialog', dialog: contextDialog({ name, from: context, consoles }) }];

@@ -66,7 +66,7 @@ function listCommand(
   return {
     names,
     takes: `${scopeWord === 'domain' ? '[APP]' : '[NAME]'} ${hasCell ? '[cell=ID] ' : ''}[domain=NAME] [/filter]`,
-    help: `The list of ${kind === 'lrps' ? 'LRPs' : kind}`,
+    help: `List ${kind === 'lrps' ? 'LRPs' : kind}`,
     run: ({ words, filter, model, pages }) => {
       const scope: Partial<Record<'guid' | 'cell' | 'domain', string>> = {};
       let cursor: string | undefined;
@@ -75,7 +75,7 @@ function listCommand(
         if ((name === 'domain' || name === 'cell') && value !== undefined) scope[name] = value;
         else if (scopeWord === '' && cursor === undefined) cursor = word;
         else if (scopeWord !== '' && scope[scopeWord] === undefined) scope[scopeWord] = word;
-        else return warn(`":${names[0]}" does not take "${word}"`, 'a filter begins with /');
+        else return warn(`":${names[0]}" does not accept "${word}"`, 'filters start with /');
       }
       const { guid, ...rest } = scope;
       if (hasCell && guid !== undefined)
@@ -90,7 +90,7 @@ const pageCommands: readonly Command[] = [
     names: ['ps'],
     takes: '[NAME | NAME/INDEX]',
     flags: ['-w', '--watch'],
-    help: 'The list of LRPs, or the instances of one',
+    help: 'List services, or the instances of one service',
     run: ({ words, model, pages }) => {
       const name = words.find((word) => !word.startsWith('-'));
       if (name === undefined) return open(pages.list({ kind: 'lrps' }));
@@ -101,7 +101,7 @@ const pageCommands: readonly Command[] = [
     names: ['top'],
     takes: '[cells | NAME]',
     choices: ({ stack }) => ['cells', ...stack.toReversed().flatMap(({ page }) => page.names?.() ?? [])],
-    help: 'What uses most CPU: instances, those of an LRP or a cell, or cells',
+    help: 'List instances or hosts by CPU usage',
     run: ({ words: [name], model, pages }) => {
       const isCells = name === 'cells';
       const sort = { column: isCells ? 'hostCpuPercent' : 'cpu', descending: true };
@@ -125,20 +125,20 @@ const pageCommands: readonly Command[] = [
   {
     names: ['images', 'image ls'],
     takes: '[CELL]',
-    help: 'The images of each cell',
+    help: 'Images on each host',
     run: ({ words: [cell], pages }) => open(pages.images(cell)),
   },
   {
     names: ['consoles', 'sessions', 'console ls'],
     takes: '[NAME]',
-    help: 'The consoles that cells keep',
+    help: 'Open console sessions',
     run: ({ words: [name], model, pages }) =>
       name === undefined ? open(pages.consoles()) : aboutSubject(name, model, pages.consoles),
   },
   {
     names: ['cell', 'cell show', 'host show'],
     takes: 'ID',
-    help: 'The page of a cell',
+    help: 'Show a host',
     run: ({ words: [id], pages }) =>
       id === undefined ? open(pages.list({ kind: 'cells' })) : open(pages.cell(id.replace(/^cell:/, ''))),
   },
@@ -157,7 +157,7 @@ const pageCommands: readonly Command[] = [
     names: ['events', 'e'],
     takes: '[NAME] [/filter]',
     flags: ['-f', '--follow'],
-    help: 'What happened, newest first',
+    help: 'Events, newest first',
     run: ({ words, filter, pages }) => {
       const name = words.find((word) => !word.startsWith('-'));
       const request = { kind: 'events', ...(filter === undefined ? {} : { filter }) } as const;
@@ -187,7 +187,7 @@ export const commands: readonly Command[] = [
     help: 'Routes with requests, errors and certificates',
     run: ({ words, filter, pages }) => open(pages.routes(words, filter)),
   },
-  { ...listCommand('routes', ['route-data'], 'guid'), help: 'What LRPs say for other routers' },
+  { ...listCommand('routes', ['route-data'], 'guid'), help: 'Service route data for external routers' },
   listCommand('services', ['services', 'svc'], 'domain'),
   ...pageCommands,
   ...thingCommands,

@@ -82,7 +82,7 @@ function runCommand(
 ): readonly Effect[] {
   const { words, filter } = parseLine(text);
   const [typed = ''] = words;
-  if (typed === '') return filter === undefined ? [] : warn('a filter alone is typed after /');
+  if (typed === '') return filter === undefined ? [] : warn('press / to filter this page');
   const meaning = meaningOf(words, shell);
   switch (meaning.kind) {
     case 'ui': {
@@ -99,10 +99,11 @@ function runCommand(
       const { names } = meaning;
       if (model.stack.some(({ page }) => page.names?.().includes(text.trim())))
         return runCommand(`open ${text}`, model, pages, shell);
-      if (names.length > 0) return warn(`"${typed}" may be ${names.join(', ')}`, 'type one letter more');
+      if (names.length > 0)
+        return warn(`"${typed}" is ambiguous: ${names.join(', ')}`, 'type more of the name');
       const known = [...commands.flatMap((command) => command.names), ...shell.verbs.map(({ name }) => name)];
-      const hint = didYouMean(typed, known) ?? '":help" lists the keys, Tab the commands';
-      return warn(`there is no command "${typed}"`, hint);
+      const hint = didYouMean(typed, known) ?? 'use ":help" for keys, or Tab for commands';
+      return warn(`unknown command "${typed}"`, hint);
     }
   }
 }
@@ -132,9 +133,9 @@ function inShell(
 ): readonly Effect[] {
   const name = verb.join(' ');
   const words = wordsOf(text.trim().replace(/^:/, ''));
-  if (words === undefined) return warn('a quote is not closed', text.trim());
+  if (words === undefined) return warn('unterminated quote', text.trim());
   if (shell.verbs.some((each) => each.name === verb[0] && each.isProgram === true))
-    return warn(`":${name}" does not run inside the UI`, `type "skep ${name}" in a shell`);
+    return warn(`":${name}" is not available in the UI`, `run "skep ${name}" in a shell`);
   const lock = isReading(shell, verb) ? undefined : lockOf(settings);
   if (lock) return warn(lock.message, lock.hint);
   const args = [...verb, ...words.slice(length)];
@@ -150,10 +151,11 @@ function surplus(
 ): readonly Effect[] | undefined {
   const { takes, flags = [] } = command;
   const name = nameOf(command);
-  const usage = takes === '' ? 'it takes nothing' : `:${name} ${takes}`;
+  const usage = takes === '' ? 'it takes no arguments' : `:${name} ${takes}`;
   const flag = words.find((word) => word.startsWith('-') && !flags.includes(word));
-  if (flag !== undefined) return warn(`":${name}" does not take "${flag}"`, usage);
-  if (filter !== undefined && !takes.includes('/filter')) return warn(`":${name}" takes no filter`, usage);
+  if (flag !== undefined) return warn(`":${name}" does not accept "${flag}"`, usage);
+  if (filter !== undefined && !takes.includes('/filter'))
+    return warn(`":${name}" does not accept a filter`, usage);
   if (takes.includes('…')) return undefined;
   // Counts `[NAME | NAME/INDEX] [-p]` as two words.
   const most = takes
@@ -161,7 +163,7 @@ function surplus(
     .split(' ')
     .filter((each) => each !== '' && each !== '[/filter]').length;
   const over = words[most];
-  return over === undefined ? undefined : warn(`":${name}" does not take "${over}"`, usage);
+  return over === undefined ? undefined : warn(`":${name}" does not accept "${over}"`, usage);
 }
 
 /** Completes a line. First come commands, flags and names, then lines that were typed before. */

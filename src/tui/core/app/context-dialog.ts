@@ -13,8 +13,8 @@ export interface ContextQuestion {
 export function contextDialog({ name, from, consoles }: ContextQuestion): Page {
   const what = consoles === 1 ? 'Your console stays' : `Your ${consoles} consoles stay`;
   return choiceDialog({
-    title: `Go to the cluster ${name}`,
-    text: `${what} open on ${from} for ten minutes. To come back, type :consoles there.`,
+    title: `Switch to cluster ${name}`,
+    text: `${what} open on ${from} for ten minutes. To reattach, switch back and run :consoles.`,
     verb: 'Switch',
     danger: false,
     command: `skep --context ${name} ui`,

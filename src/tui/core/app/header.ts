@@ -22,8 +22,8 @@ const gap = 3;
 
 /** The end matters most: without it, the lists would pass for the past. */
 function pastText(time: string, columns: number): string {
-  const whole = ` PAST ${time} in logs, charts and reasons. Lists show now.`;
-  return widthOf(whole) <= columns ? whole : ` PAST ${time}, but lists show now.`;
+  const whole = ` PAST ${time} in logs, charts and diagnostics. Lists are live.`;
+  return widthOf(whole) <= columns ? whole : ` PAST ${time}, but lists are live.`;
 }
 
 export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf: AppParts['keysOf']): void {

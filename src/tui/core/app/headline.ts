@@ -16,12 +16,12 @@ export const headlineOf = (status: Status): Headline => sentLine(status) ?? coun
 function counted({ lrps, cells, leader, problems }: Status): Headline {
   const lost = cells.lost ?? 0;
   const troubles: readonly (readonly [count: number, level: Level, text: string])[] = [
-    [leader === undefined ? 1 : 0, 'bad', 'no server leads'],
-    [lost, 'bad', `${plural(lost, 'cell')} lost`],
+    [leader === undefined ? 1 : 0, 'bad', 'no leader'],
+    [lost, 'bad', `${plural(lost, 'host')} down`],
     [cells.engineDown, 'bad', `${plural(cells.engineDown, 'engine')} down`],
     [lrps.crashed, 'bad', `${plural(lrps.crashed, 'instance')} crashed`],
-    [lrps.unplaced, 'bad', `${plural(lrps.unplaced, 'instance')} without a place`],
-    [lrps.suspect, 'warn', `${plural(lrps.suspect, 'instance')} on lost cells`],
+    [lrps.unplaced, 'bad', `${plural(lrps.unplaced, 'instance')} unschedulable`],
+    [lrps.suspect, 'warn', `${plural(lrps.suspect, 'instance')} on lost hosts`],
   ];
   const items = troubles.flatMap(([count, level, text]): Item[] => (count === 0 ? [] : [{ level, text }]));
   if (items.length === 0) items.push(calm(lrps, problems.length));
@@ -39,7 +39,7 @@ function counted({ lrps, cells, leader, problems }: Status): Headline {
 
 function calm({ instancesRunning, instancesDesired }: Status['lrps'], problems: number): Item {
   if (problems > 0) return { level: 'warn', text: `${plural(problems, 'problem')}; see :brain` };
-  if (instancesDesired === 0) return { level: 'ok', text: 'nothing runs yet' };
-  const text = `${grouped(instancesRunning)} of ${grouped(instancesDesired)} instances run`;
+  if (instancesDesired === 0) return { level: 'ok', text: 'nothing running yet' };
+  const text = `${grouped(instancesRunning)} of ${grouped(instancesDesired)} instances running`;
   return { level: instancesRunning < instancesDesired ? 'warn' : 'ok', text };
 }

@@ -51,10 +51,10 @@ function actionRow(id: ActionId, page: Page, { keysOf, obstacleOf }: Offers): Ro
 }
 
 const pageList = {
-  apps: 'Applications, with everything that they have',
-  problems: 'Problems by cause, with their ways out',
-  volumes: 'Volumes, their copies and their backups',
-  routes: 'Routes, their requests and their certificates',
+  apps: 'Applications and their resources',
+  problems: 'Problems by cause, with suggested fixes',
+  volumes: 'Volumes, copies and backups',
+  routes: 'Routes, traffic and certificates',
   schedules: 'Schedules and their runs',
   alerts: 'Alerts, channels and mutes',
   secrets: 'Secrets and files',
@@ -62,13 +62,13 @@ const pageList = {
   lrps: 'Services and other long-running processes',
   instances: 'All instances',
   tasks: 'Tasks',
-  services: 'Names, addresses and ports of services',
-  images: 'The images of each host',
-  events: 'What happened, newest first',
+  services: 'Service names, addresses and ports',
+  images: 'Images on each host',
+  events: 'Events, newest first',
   updates: 'The update in progress',
-  consoles: 'Shells that are still open',
-  forwards: 'Ports that this UI forwards',
-  paths: 'The paths of the mesh',
+  consoles: 'Open console sessions',
+  forwards: 'Active port forwards',
+  paths: 'Mesh network paths',
   brain: 'Servers, leader and settings',
   pulses: 'The cluster at a glance',
 };
@@ -120,7 +120,7 @@ export function menuPage(page: Page, offers: Offers): Page | undefined {
         ? `${thing.kind} ${thing.name}`
         : 'the selected row';
   return listOf('menu', 'actions', {
-    above: [{ text: `Actions of ${about}`, role: 'title' }],
+    above: [{ text: `Actions for ${about}`, role: 'title' }],
     columns: menuColumns,
     rows: ids
       .map((id) => actionRow(id, page, offers))
@@ -132,7 +132,7 @@ export function menuPage(page: Page, offers: Offers): Page | undefined {
 export const pagesCommand: Command = {
   names: ['pages'],
   takes: '',
-  help: 'The list of all pages',
+  help: 'List all pages',
   run: opens(() =>
     listOf('pages', 'pages', {
       columns: [localColumn('keys', 'PAGE', 1, [10, 12]), localColumn('help', 'SHOWS', 1, [20, 200])],

@@ -22,7 +22,7 @@ export const messagesPage = (messages: readonly Message[]): Page =>
     title: 'messages',
     command: '',
     pane: { rows: 3 },
-    content: () => ({ columns, rows: messages.map(rowOf).reverse(), none: 'There was no message yet.' }),
+    content: () => ({ columns, rows: messages.map(rowOf).reverse(), none: 'No messages yet.' }),
   });
 
 function rowOf({ at, level, text: message, hint }: Message, place: number): Row {

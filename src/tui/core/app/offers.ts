@@ -81,12 +81,11 @@ export function refuseKey(model: AppModel, key: string, { keysOf }: AppParts): A
   const action = actionIds.find((id) => keysOf(id).includes(key) && kindsWith(id).length > 0);
   return action
     ? refuseAction(model, action)
-    : flashed(model, 'warn', `${keyName(key)} does nothing on this page`, '? lists its keys');
+    : flashed(model, 'warn', `${keyName(key)} does nothing on this page`, 'press ? for help');
 }
 
 export function refuseAction(model: AppModel, action: ActionId): AppModel {
   const { thing, outline } = topOf(model).page;
-  if (outline?.rows && outline.row === undefined)
-    return flashed(model, 'warn', 'the row is still on its way');
-  return flashed(model, 'warn', notFor(action, thing), thing ? '. lists its actions' : '? lists the keys');
+  if (outline?.rows && outline.row === undefined) return flashed(model, 'warn', 'this row is still loading');
+  return flashed(model, 'warn', notFor(action, thing), thing ? 'press . for actions' : 'press ? for help');
 }

@@ -18,14 +18,14 @@ export function lockOf({ readOnly, at }: Settings): Refusal | undefined {
   if (readOnly)
     return {
       message: 'read-only mode: nothing was changed',
-      hint: '":ro" switches it off',
-      brief: 'not in read-only mode',
+      hint: 'use ":ro" to turn it off',
+      brief: 'disabled in read-only mode',
     };
   if (at === undefined) return undefined;
   return {
-    message: 'this is the past: nothing was changed',
-    hint: '@ and Enter return to now',
-    brief: 'not in the past',
+    message: 'viewing the past: nothing was changed',
+    hint: 'press @ and Enter for live data',
+    brief: 'disabled while viewing the past',
   };
 }
 
@@ -34,8 +34,8 @@ export function refusalOf({ settings, roles }: AppModel, action: ActionId): Refu
   const { changes, right = changes && 'change' } = actions[action];
   if (right === undefined) return undefined;
   if (roles === undefined || mayDo(roles, right)) return changes && lockOf(settings);
-  const hint = `it needs the role ${right === 'console' ? 'console' : 'operator'}`;
-  return { message: `your user (${roles.join('+')}) may not do this`, hint, brief: hint };
+  const hint = `requires the ${right === 'console' ? 'console' : 'operator'} role`;
+  return { message: `permission denied for your role (${roles.join('+')})`, hint, brief: hint };
 }
 
 /** The step, or a refusal if it opens, feeds or ends a console that is not known only to read. */
@@ -67,7 +67,7 @@ export function guardConsoles(before: AppModel, step: AppStep, { isReading }: Ap
     model: flashed(
       model,
       'warn',
-      `${settings.readOnly ? 'read-only mode' : 'the past'} allows no shell`,
+      `shells are disabled ${settings.readOnly ? 'in read-only mode' : 'while viewing the past'}`,
       lock.hint,
     ),
     effects: [],

@@ -108,7 +108,7 @@ const logs: Command = {
   names: ['logs', 'log'],
   takes: '[NAME…] [-p]',
   flags: ['-p', '--previous', '-f', '--follow'],
-  help: 'Show its output; of several in the order of time; -p: that of the container that crashed',
+  help: 'Show logs, merged by time; use -p for the crashed container',
   run(input) {
     const previous = input.words.some((word) => word === '-p' || word === '--previous');
     const words = input.words.filter((word) => !word.startsWith('-'));

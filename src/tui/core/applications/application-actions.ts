@@ -4,23 +4,23 @@ import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';
 
 export const applicationActions = {
-  openApps: { hint: 'applications', help: 'To the applications', keys: ['5'] },
+  openApps: { hint: 'applications', help: 'Go to applications', keys: ['5'] },
   editApp: {
     hint: 'edit',
-    help: 'Change its Compose file in your editor; shows the plan first',
+    help: 'Edit its Compose file; shows the plan first',
     keys: ['e'],
     pages: ofRows,
     changes: true,
   },
   drawApp: {
     hint: 'drawing',
-    help: 'Draw its services, connections and cells',
+    help: 'Show a diagram of its services, connections and hosts',
     keys: ['x'],
     pages: ofRows,
   },
   appDown: {
     hint: 'down',
-    help: 'Remove its services and routes; volumes, secrets and history stay',
+    help: 'Remove its services and routes; keep volumes, secrets and history',
     keys: ['ctrl-d'],
     pages: ofRows,
     changes: true,

@@ -33,12 +33,12 @@ const losesData = ({ deletes, startsWithout }: ApplicationPlan['services'][numbe
   deletes.length > 0 || startsWithout !== undefined;
 
 function planLines(plan: ApplicationPlan): Line[] {
-  if (!plan.hasChanges) return [warn(`${plan.name} runs this already: there is nothing to do`)];
+  if (!plan.hasChanges) return [warn(`${plan.name} is already up to date`)];
   return [
     ...plan.services.flatMap(({ name, deletes }): Line[] =>
       deletes.length === 0
         ? []
-        : [{ text: `This deletes the data of ${name} in ${deletes.join(', ')}`, role: 'bad' }],
+        : [{ text: `This deletes the data that ${name} stores in ${deletes.join(', ')}`, role: 'bad' }],
     ),
     ...planEntries(plan).entries.flatMap(([sign, title, ...details]): Line[] => [
       { text: `${sign} ${title}`, role: roles[sign] ?? 'strong' },
@@ -77,12 +77,12 @@ function planning(
         danger: plan.services.some((one) => one.action === 'remove' || losesData(one)),
         fields: [],
         typed: () => (plan.services.some(losesData) ? name : undefined),
-        ready: () => (plan.hasChanges ? '' : 'this changes nothing'),
+        ready: () => (plan.hasChanges ? '' : 'no changes'),
         parts: () => ({
           changes: [...notes(plan), ...planLines(plan)],
           keeps: say(planEntries(plan).unchanged),
           undo: say(
-            'a service that fails returns to its old version',
+            'a failed service rolls back automatically',
             `later: skep rollback --app ${name} ${plan.revision ?? ''}`,
           ),
         }),
@@ -90,7 +90,7 @@ function planning(
           call('apply', 'applyApplication', { params, body: { ...request, basis: plan.basis } }, true),
         ],
         command: () => command,
-        done: () => `the change of ${name} has begun`,
+        done: () => `deploying ${name}`,
         after: () => [{ do: 'open', page: pages.application(name) }],
         ...(back && { back }),
       }),
@@ -137,8 +137,8 @@ export function editApplicationDialog(name: string, pages: PageFactories): Page 
 
 export function revisionDialog(name: string, { number, text }: RevisionFacts, pages: PageFactories): Page {
   const notes = (): Line[] => [
-    ...say(`${name} rolls back to revision ${number}. Its volumes keep their data`),
-    ...(text === undefined ? [] : [warn(`It failed before: ${text}`)]),
+    ...say(`${name} rolls back to revision ${number}. Volume data is not changed`),
+    ...(text === undefined ? [] : [warn(`It failed previously: ${text}`)]),
   ];
   const title = `Roll back to revision ${number} of ${name}`;
   return askFirst(
@@ -160,8 +160,8 @@ export const downDialog = ({ name, versions, wanted, addresses, revision }: Appl
     parts: (_, seen) => ({
       changes: [
         ...say(
-          addresses.length === 0 ? '' : `no longer reached at ${addresses.join(', ')}`,
-          `its services are removed, with ${plural(wanted, 'instance')}: ${versions.map(({ service }) => service).join(', ')}`,
+          addresses.length === 0 ? '' : `no longer reachable at ${addresses.join(', ')}`,
+          `removes its services (${plural(wanted, 'instance')}): ${versions.map(({ service }) => service).join(', ')}`,
         ),
         ...lostLoginLines(
           seen,
@@ -173,12 +173,12 @@ export const downDialog = ({ name, versions, wanted, addresses, revision }: Appl
     }),
     act: () => [call('down', 'removeApplication', { params: { name }, query: {} }, true)],
     command: () => `skep down ${name}`,
-    done: () => `${name} goes down`,
+    done: () => `taking ${name} down`,
   });
 
 const wholeChanges = {
-  stop: { verb: 'Stop', does: 'All its services stop', undo: 'start' },
-  start: { verb: 'Start', does: 'Its stopped services start', undo: 'stop' },
+  stop: { verb: 'Stop', does: 'Stops all its services', undo: 'start' },
+  start: { verb: 'Start', does: 'Starts its stopped services', undo: 'stop' },
 } as const;
 
 /** The real command does it, because that knows the order of the services. */
@@ -189,7 +189,7 @@ export function wholeDialog(word: keyof typeof wholeChanges, { name, versions }:
     verb,
     ...(word === 'stop' && { danger: true }),
     parts: {
-      changes: say(does, `It has ${versions.map(({ service }) => service).join(', ')}`),
+      changes: say(does, `Services: ${versions.map(({ service }) => service).join(', ')}`),
       keeps: say('its definitions, routes and volumes'),
       undo: say(`skep ${undo} ${name}`),
     },
@@ -209,7 +209,7 @@ export function restartAllDialog(name: string): Page {
       return {
         page:
           targets.length === 0
-            ? refusalPage(title, `No service of ${name} runs.`)
+            ? refusalPage(title, `${name} has no running services.`)
             : restartDialog(targets, `application ${name}`),
       };
     },

@@ -19,8 +19,8 @@ export function headLines(row: ApplicationRow, context: PageContext): TextLine[]
   const stands = {
     up: 'is up',
     changing: 'changes',
-    failed: 'had a change that failed',
-    stopping: 'goes down',
+    failed: 'failed to deploy',
+    stopping: 'is stopping',
     down: 'is down',
   }[state];
   return [
@@ -29,7 +29,7 @@ export function headLines(row: ApplicationRow, context: PageContext): TextLine[]
       role: state === 'failed' ? 'warn' : 'strong',
     },
     ...gitLines(row),
-    ...(addresses.length === 0 ? [] : [{ text: `reached at ${addresses.join(', ')}` }]),
+    ...(addresses.length === 0 ? [] : [{ text: `reachable at ${addresses.join(', ')}` }]),
   ];
 }
 
@@ -45,7 +45,7 @@ export function stepLines({ state, apply: { steps } }: ApplicationView, context:
     const text = `  ${step.name}: ${stepWord(step)}${step.text ? `, ${withLocalTimes(step.text, context)}` : ''}`;
     return { text, role: step.state === 'failed' ? 'bad' : 'text' };
   });
-  return [{ text: `${steps.length - open.length} of ${steps.length} steps are done` }, ...lines];
+  return [{ text: `${steps.length - open.length} of ${steps.length} steps done` }, ...lines];
 }
 
 const reasonsShown = 2;

@@ -34,7 +34,7 @@ export const applicationsPage = (filter: string): Page =>
       content: ({ rows }, context) => ({
         columns: treeColumns(context),
         rows: clusterTree(rows, context),
-        none: 'There is no application. To run a Compose file: skep up -f docker-compose.yml',
+        none: 'No applications. To deploy a Compose file: skep up -f docker-compose.yml',
       }),
       command: 'skep apps',
     },
@@ -53,7 +53,7 @@ const pageAbout = (
     want: poll('app', 'getApplication', { params: { name } }, everyMs),
     content: (view, context) => ({
       ...content(view, context),
-      none: `${name} has no service now. Its history has the revisions that ran.`,
+      none: `${name} has no services. See its history for earlier revisions.`,
       thing: applicationThing(view),
     }),
   });
@@ -80,9 +80,9 @@ export const drawingPage = (name: string): Page =>
     name,
     {
       crumb: `drawing(${name})`,
-      title: `drawing of ${name}`,
+      title: `diagram of ${name}`,
       isDrawing: true,
-      noFilter: 'the lines would lose their ends',
+      noFilter: 'hiding rows would break the diagram',
       pane: { rows: 3 },
       command: `skep apps ${name}`,
     },
@@ -99,14 +99,16 @@ const revisionColumns = [
 
 function revisionRows({ name, history, state, revision }: ApplicationView, pages: PageFactories): Row[] {
   return history.map((facts) => {
-    const { number, at, by, message, from, outcome = 'being applied', text } = facts;
+    const { number, at, by, message, from, outcome = 'deploying', text } = facts;
     const word =
-      outcome !== 'done' ? outcome : number !== revision ? '' : state === 'up' ? 'runs now' : 'down';
-    const changes = [message, from === undefined ? '' : `back to ${from}`, ...facts.changes].filter(Boolean);
+      outcome !== 'done' ? outcome : number !== revision ? '' : state === 'up' ? 'current' : 'down';
+    const changes = [message, from === undefined ? '' : `rollback to ${from}`, ...facts.changes].filter(
+      Boolean,
+    );
     return {
       key: String(number),
       values: { number, at, by: personOf(by), state: word, changes: changes.join('; ') },
-      severity: word === 'failed' ? 'bad' : word === 'runs now' ? 'ok' : undefined,
+      severity: word === 'failed' ? 'bad' : word === 'current' ? 'ok' : undefined,
       details: () => [
         ...(text ? [{ text, role: 'bad' as const }] : []),
         ...changes.map((one) => ({ text: one })),
@@ -122,7 +124,7 @@ export const revisionsPage = (name: string, pages: PageFactories): Page =>
     {
       crumb: `revisions(${name})`,
       title: `history of ${name}`,
-      hintWords: { rollback: 'back to this one' },
+      hintWords: { rollback: 'roll back' },
       pane: { rows: 6 },
       command: `skep history --app ${name}`,
     },
@@ -132,7 +134,7 @@ export const revisionsPage = (name: string, pages: PageFactories): Page =>
 export const applicationsCommand: Command = {
   names: ['apps', 'applications', 'app ls', 'app show'],
   takes: '[NAME] [/filter]',
-  help: 'Applications with their services, volumes, routes and schedules, or one of them',
+  help: 'List applications and their resources, or show one application',
   run: ({ words: [name], filter = '', pages }) => [
     { do: 'open', page: name === undefined ? applicationsPage(filter) : pages.application(name) },
   ],

@@ -79,7 +79,7 @@ function details(view: ApplicationView, service: ApplicationServiceView): TextLi
       String,
     ),
   ].map(([cell, { length }]) => (length === 1 ? cell : `${cell} (${length})`));
-  const volumes = volumesOf(view, service).map((one) => `${one.name} on ${one.home ?? 'no cell'}`);
+  const volumes = volumesOf(view, service).map((one) => `${one.name} on ${one.home ?? 'no host'}`);
   const parts = {
     uses: usesText(view, name),
     'used by': users.join(', '),
@@ -142,11 +142,9 @@ export function drawing(view: ApplicationView, { size, glyphs }: RowsContext): O
     title === cells[0] ? [] : `${title}=${cells.length > 1 ? 'others' : cells[0]}`,
   );
   const above = [
-    `o: uses the service at the end of this line   ${glyphs.severity.ok}: an instance   #: a volume`,
-    numbers.length === 0 ? '' : `cells: ${numbers.join(' ')}`,
-    wires.hidden === 0
-      ? ''
-      : `${wires.hidden} lines have no room. The text below the list names all connections.`,
+    `o: uses the service at the end of the line   ${glyphs.severity.ok}: instance   #: volume`,
+    numbers.length === 0 ? '' : `hosts: ${numbers.join(' ')}`,
+    wires.hidden === 0 ? '' : `${wires.hidden} connections do not fit. All connections are listed below.`,
   ];
   return { above: above.filter(Boolean).map((text) => ({ text, role: 'dim' })), columns, rows };
 }

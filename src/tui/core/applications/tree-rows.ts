@@ -65,7 +65,7 @@ function hostsText(cells: readonly string[], context: PageContext): string {
 
 function trafficText(traffic: ApplicationRow['traffic']): string {
   if (traffic === undefined) return '';
-  return `${formatCount(Math.ceil(traffic.rate))}/s${traffic.errorRate > 0 ? `, ${Math.ceil(traffic.errorRate)} fail` : ''}`;
+  return `${formatCount(Math.ceil(traffic.rate))}/s${traffic.errorRate > 0 ? `, ${Math.ceil(traffic.errorRate)} failing` : ''}`;
 }
 
 type Member = ReturnType<typeof membersOf>[number];
@@ -210,7 +210,7 @@ export function clusterTree(applications: readonly ApplicationRow[], context: Ro
   );
   const more: Row = {
     key: 'all LRPs',
-    values: { ...blank, name: 'and more', why: 'Enter lists all LRPs' },
+    values: { ...blank, name: 'and more', why: 'Enter lists all services' },
     keys: { enter: () => [{ do: 'action', action: 'openLrps' }] },
   };
   const isCut = lrps.size >= lrpsMax || (lrps.size > 0 && (context.status?.lrps.desired ?? 0) > lrpsMax);

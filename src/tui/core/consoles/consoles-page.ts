@@ -36,12 +36,12 @@ export const consolesPage = (subject?: Subject): Page =>
     command: (row) => (row ? `skep console --session ${row.key}` : commandOf(subject)),
     content: ({ consoles, silent, own }) => ({
       above: silent.slice(0, 1).map(({ cell, reason }) => ({
-        text: `no answer from ${cell}${andMore(silent.length - 1)}: ${reason}`,
+        text: `no response from ${cell}${andMore(silent.length - 1)}: ${reason}`,
         role: 'warn',
       })),
       columns,
       rows: consoles.map((info) => rowOf(info, own)),
-      none: 'No console is open. Press $ on an instance to open one. It runs on for ten minutes after you leave it.',
+      none: 'No open consoles. Press $ on an instance to open one. It stays open for ten minutes after you detach.',
     }),
   });
 

@@ -112,9 +112,9 @@ function drawTitle(
   if (pane.request.host === true) put('host', theme.attr('badgeDanger'));
   put(pane.request.target, tab.focus === pane.id ? theme.attr('title') : border);
   if (tab.typeToAll.includes(pane.id)) put('TYPE-TO-ALL', theme.attr('badgeDanger'));
-  if (isReadOnly(pane)) put('read only', theme.attr('warn'));
+  if (isReadOnly(pane)) put('read-only', theme.attr('warn'));
   if (screen === undefined || screen.state !== 'open') put(screen?.state ?? 'connecting', theme.attr('bad'));
-  if (hidden > 0) put(`${hidden} hidden: ${tab.zoomed ? 'zoomed' : 'no room'}`, theme.attr('warn'));
+  if (hidden > 0) put(`${hidden} hidden: ${tab.zoomed ? 'zoomed' : 'no space'}`, theme.attr('warn'));
   put(screen?.cell ?? '', theme.attr('dim'));
   put(screen?.title ?? '', theme.attr('dim'));
 }
@@ -126,7 +126,7 @@ function drawMessage(workspace: Workspace, screen: PaneScreen, canvas: Canvas, t
   const prefix = prefixName(workspace);
   const isPaused = state === 'open' && screen.isInputPaused === true;
   const resume = isPaused ? `Check what arrived, then press ${prefix} r to resume` : '';
-  const keys = state === 'ended' ? `Enter: close, ${prefix} r: start again` : resume;
+  const keys = state === 'ended' ? `Enter: close, ${prefix} r: restart` : resume;
   const role: Role = (state === 'open' && !isPaused) || state === 'ended' ? 'badge' : 'badgeDanger';
   const room = Math.max(1, canvas.columns - 1);
   const lines = [...wrap(message, room), ...wrap(keys, room)].slice(0, canvas.rows);
@@ -162,13 +162,13 @@ function drawFoot(workspace: Workspace, canvas: Canvas, parts: WorkspaceParts): 
       return say(mode.text, 'flashWarn');
     case 'prefix':
       return say(
-        `${prefixName(workspace)}  q pages  d detach  x end  | - split  z zoom  [ scroll  ? all keys`,
+        `${prefixName(workspace)}  q pages  d detach  x close  | - split  z zoom  [ scroll  ? all keys`,
         'key',
       );
     case 'resize':
-      return say('H J K L move the border; any other key continues', 'key');
+      return say('H J K L to resize; any other key to finish', 'key');
     case 'help':
-      return say('up and down; any other key closes', 'key');
+      return say('Up and Down to scroll; any other key to close', 'key');
     case 'scroll':
       if (parts.flash === undefined) return say(scrollLine(workspace, mode.top, parts.screens), 'key');
       break;
@@ -183,7 +183,7 @@ function scrollLine(workspace: Workspace, top: number, screens: PaneScreens): st
   const screen = screens(tabOf(workspace)?.focus ?? '');
   const back = screen === undefined ? 0 : Math.max(0, screen.topLine - Math.max(top, screen.firstLine));
   const all = screen === undefined ? 0 : screen.topLine - screen.firstLine;
-  return `SCROLL ${back} of ${all} lines back  / ? search  n N next  g G ends  q leaves`;
+  return `SCROLL ${back} of ${all} lines back  / ? search  n N next  g G top/end  q quit`;
 }
 
 function drawTabs(workspace: Workspace, canvas: Canvas, y: number, theme: Theme, screens: PaneScreens): void {
@@ -216,9 +216,9 @@ function drawHelp(workspace: Workspace, from: number, canvas: Canvas, theme: The
       .filter(({ keys }) => !/^[2-9]$/.test(keys[0] ?? ''))
       .map(
         ({ keys, help }) =>
-          [keys[0] === '1' ? '1-9' : keys.join(' '), keys[0] === '1' ? 'that tab' : help] as const,
+          [keys[0] === '1' ? '1-9' : keys.join(' '), keys[0] === '1' ? 'go to that tab' : help] as const,
       ),
-    [name, `send ${name} to the program`] as const,
+    [name, `send a literal ${name}`] as const,
   ];
   const columns = Math.min(canvas.columns, 72);
   const rows = Math.min(canvas.rows - 1, lines.length + 2);
@@ -231,7 +231,7 @@ function drawHelp(workspace: Workspace, from: number, canvas: Canvas, theme: The
   const box = canvas.within(area);
   box.fill({ x: 0, y: 0, columns, rows }, ' ', theme.attr('text'));
   drawFrame(box, { x: 0, y: 0, columns, rows }, theme, theme.attr('borderFocused'));
-  box.text(2, 0, ` ${name} and then `, theme.attr('title'));
+  box.text(2, 0, ` ${name} followed by `, theme.attr('title'));
   const start = Math.max(0, Math.min(from, lines.length - (rows - 2)));
   for (const [at, [key, help]] of lines.slice(start, start + rows - 2).entries()) {
     box.text(2, at + 1, clip(key, 8), theme.attr('key'));

@@ -42,25 +42,25 @@ const splitMin = { columns: 24, rows: 8 } as const;
 export const paneCommands: readonly PaneCommand[] = [
   {
     keys: ['q'],
-    help: 'back to the pages; the panes stay',
+    help: 'return to the pages, leaving panes open',
     run: (workspace) => ({ ...only(workspace), leave: true }),
   },
   {
     keys: [':'],
-    help: 'type a command; without a name it is about what is open here',
+    help: "enter a command; defaults to this pane's target",
     run: (workspace) => ({ ...only(workspace), asks: true }),
   },
-  { keys: ['d'], help: 'detach: close the pane; the console runs on for 10 minutes', run: detach },
-  { keys: ['x'], help: 'end the console and close the pane; asks first', run: askToEnd },
+  { keys: ['d'], help: 'detach; the console stays open for 10 minutes', run: detach },
+  { keys: ['x'], help: 'close the console and its pane; asks first', run: askToEnd },
   {
     keys: ['|'],
-    help: 'split: another shell of the same to the right',
+    help: 'split: open another shell to the right',
     run: (w, p, s) => split(w, p, s, 'right'),
   },
-  { keys: ['-'], help: 'split: another shell of the same below', run: (w, p, s) => split(w, p, s, 'below') },
+  { keys: ['-'], help: 'split: open another shell below', run: (w, p, s) => split(w, p, s, 'below') },
   {
     keys: ['c'],
-    help: 'another shell of the same in a new tab',
+    help: 'open another shell in a new tab',
     run: (w, p) => only(openTab(w, fresh(p.request))),
   },
   { keys: ['o', 'tab'], help: 'next pane', run: (w) => only(nextPane(w)) },
@@ -72,7 +72,7 @@ export const paneCommands: readonly PaneCommand[] = [
     }),
   ),
   { keys: ['n'], help: 'next tab', run: (w) => only(toTab(w, w.tab + 1)) },
-  { keys: ['p'], help: 'tab before', run: (w) => only(toTab(w, w.tab - 1)) },
+  { keys: ['p'], help: 'previous tab', run: (w) => only(toTab(w, w.tab - 1)) },
   ...Array.from(
     '123456789',
     (digit): PaneCommand => ({
@@ -80,28 +80,28 @@ export const paneCommands: readonly PaneCommand[] = [
       help: `tab ${digit}`,
       run: (w) =>
         Number(digit) > w.tabs.length
-          ? flashTurn(w, `there is no tab ${digit}`)
+          ? flashTurn(w, `tab ${digit} does not exist`)
           : only(toTab(w, Number(digit) - 1)),
     }),
   ),
-  { keys: ['z'], help: 'zoom: only this pane, and back', run: zoom },
+  { keys: ['z'], help: 'toggle zoom for this pane', run: zoom },
   resize('H', 'left'),
   resize('L', 'right'),
   resize('K', 'up'),
   resize('J', 'down'),
-  { keys: ['['], help: 'scroll and search: / n N; q leaves', run: scroll },
-  { keys: ['='], help: 'type to all panes of the tab; asks; again: off', run: typeToAll },
+  { keys: ['['], help: 'scroll and search: / n N; q to quit', run: scroll },
+  { keys: ['='], help: 'toggle input to all panes in the tab; asks first', run: typeToAll },
   {
     keys: ['r'],
-    help: 'reconnect, resume paused input, or restart an ended console',
+    help: 'reconnect, resume paused input, or restart a closed console',
     run: (w, p) => ({ workspace: w, effects: [{ do: 'reconnect', pane: p.id }] }),
   },
   {
     keys: ['s'],
-    help: 'save what the pane showed to a file',
+    help: "save the pane's output to a file",
     run: (w, p) => ({ workspace: w, effects: [{ do: 'savePane', pane: p.id }] }),
   },
-  { keys: ['?'], help: 'these keys', run: (w) => only(withMode(w, { kind: 'help', from: 0 })) },
+  { keys: ['?'], help: 'show this help', run: (w) => only(withMode(w, { kind: 'help', from: 0 })) },
 ];
 
 function sideWord(side: Side): string {
@@ -124,8 +124,8 @@ function detach(workspace: Workspace, pane: Pane, screens: PaneScreens): Workspa
   const { target } = pane.request;
   const stays = !isReadOnly(pane) && pane.request.kind !== 'command' && screens(pane.id)?.state !== 'ended';
   const text = stays
-    ? `${target} runs on for 10 minutes; to come back: :consoles`
-    : `${target} is closed here`;
+    ? `${target} stays open for 10 minutes; to reattach: :consoles`
+    : `closed the pane for ${target}`;
   return flashTurn(next, text, 'info');
 }
 
@@ -134,7 +134,7 @@ function askToEnd(workspace: Workspace, pane: Pane, screens: PaneScreens): Works
   if (state === 'ended' || isReadOnly(pane)) return only(closePane(workspace, pane.id));
   const { target, kind } = pane.request;
   const text =
-    kind === 'command' ? `End "${target}"?` : `End the console of ${target} and the program in it?`;
+    kind === 'command' ? `Stop "${target}"?` : `Close the console for ${target} and stop its process?`;
   return only(withMode(workspace, { kind: 'ask', question: 'end', text }));
 }
 
@@ -148,7 +148,7 @@ function split(
   const room = direction === 'right' ? size?.columns : size?.rows;
   const least = direction === 'right' ? splitMin.columns : splitMin.rows;
   if (room !== undefined && room < least - 2)
-    return flashTurn(workspace, 'this pane is too small to be divided: c opens a tab instead');
+    return flashTurn(workspace, 'this pane is too small to split: use c to open a tab');
   return only(openBeside(workspace, fresh(pane.request), direction));
 }
 
@@ -173,7 +173,7 @@ function toTab(workspace: Workspace, tab: number): Workspace {
 function zoom(workspace: Workspace): WorkspaceTurn {
   const tab = tabOf(workspace);
   if (tab === undefined || panesOf(tab.layout).length < 2)
-    return flashTurn(workspace, 'there is only this pane', 'info');
+    return flashTurn(workspace, 'no other panes', 'info');
   return only(withTab(workspace, { zoomed: !tab.zoomed }));
 }
 
@@ -181,7 +181,7 @@ function resize(key: string, side: Side): PaneCommand {
   return {
     keys: [key],
     repeats: true,
-    help: `move the border ${{ left: 'left', right: 'right', up: 'up', down: 'down' }[side]}; again without the prefix`,
+    help: `move the border ${{ left: 'left', right: 'right', up: 'up', down: 'down' }[side]}; repeat without the prefix`,
     run(workspace, pane) {
       const tab = tabOf(workspace);
       if (tab === undefined) return only(workspace);
@@ -207,10 +207,10 @@ export function writablePanes(workspace: Workspace, screens: PaneScreens): reado
 
 function typeToAll(workspace: Workspace, _pane: Pane, screens: PaneScreens): WorkspaceTurn {
   if ((tabOf(workspace)?.typeToAll.length ?? 0) > 0)
-    return flashTurn(withTab(workspace, { typeToAll: [] }), 'what you type goes to one pane again', 'info');
+    return flashTurn(withTab(workspace, { typeToAll: [] }), 'sending input to this pane only', 'info');
   const count = writablePanes(workspace, screens).length;
-  if (count < 2) return flashTurn(workspace, 'this tab has no second open console to type to');
-  const text = `Send everything you type to all ${count} open panes of this tab?`;
+  if (count < 2) return flashTurn(workspace, 'no other open consoles in this tab');
+  const text = `Send your input to all ${count} open panes in this tab?`;
   return only(withMode(workspace, { kind: 'ask', question: 'typeToAll', text }));
 }
 
@@ -223,7 +223,7 @@ export function commandKey(workspace: Workspace, key: string, screens: PaneScree
   if (command === undefined)
     return flashTurn(
       next,
-      `${prefixName(workspace)} ${key} does nothing: ${prefixName(workspace)} ? shows the keys`,
+      `${prefixName(workspace)} ${key} does nothing: press ${prefixName(workspace)} ? for help`,
     );
   return command.run(next, pane, screens);
 }

@@ -86,7 +86,7 @@ function added(
 }
 
 function full(workspace: Workspace): Workspace {
-  const text = `${panesMax} consoles are open, and more are not allowed: close one first`;
+  const text = `limit of ${panesMax} open consoles reached: close one first`;
   return { ...workspace, mode: { kind: 'notice', text } };
 }
 

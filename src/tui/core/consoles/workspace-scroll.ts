@@ -80,11 +80,11 @@ function found(workspace: Workspace, mode: ScrollMode, screen: PaneScreen, step:
   const line =
     next ??
     screen.find(mode.search, step === 1 ? screen.firstLine : screen.topLine + screen.size.rows - 1, step);
-  if (line === undefined) return flashTurn(workspace, `"${mode.search}" was not found`, 'info');
+  if (line === undefined) return flashTurn(workspace, `"${mode.search}" not found`, 'info');
   const top = Math.max(screen.firstLine, Math.min(screen.topLine, line));
   const turn = only(workspace, { ...mode, top });
   return next === undefined
-    ? { ...turn, effects: [{ do: 'flash', level: 'info', text: 'the search continued from the other end' }] }
+    ? { ...turn, effects: [{ do: 'flash', level: 'info', text: 'search wrapped around' }] }
     : turn;
 }
 

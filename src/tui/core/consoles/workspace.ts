@@ -103,7 +103,7 @@ function typed(workspace: Workspace, key: Key, screens: PaneScreens): WorkspaceT
     return { workspace, effects: [{ do: 'input', panes: [pane.id], bytes: key.bytes }] };
   }
   const { target } = pane.request;
-  if (isReadOnly(pane)) return flashTurn(workspace, `${target} is read-only here: it gets no keys`);
+  if (isReadOnly(pane)) return flashTurn(workspace, `${target} is read-only: input is ignored`);
   if (key.bytes === '') return only(workspace);
   return { workspace, effects: [{ do: 'input', panes: receivers(workspace), bytes: key.bytes }] };
 }
@@ -136,8 +136,8 @@ function answered(
   if (key.name !== 'y') return only(workspace);
   if (question === 'end') return { workspace: next, effects: [{ do: 'end', pane }] };
   const all = writablePanes(workspace, screens);
-  if (all.length < 2) return flashTurn(next, 'there is no second open console any more');
-  return flashTurn(withTab(next, { typeToAll: all }), `what you type goes to ${all.length} panes`);
+  if (all.length < 2) return flashTurn(next, 'no other consoles are still open');
+  return flashTurn(withTab(next, { typeToAll: all }), `sending input to ${all.length} panes`);
 }
 
 function helpKey(workspace: Workspace, from: number, key: Key): WorkspaceTurn {
@@ -160,7 +160,7 @@ export function workspacePaste(workspace: Workspace, text: string): WorkspaceTur
   if (mode.kind !== 'type' && mode.kind !== 'resize')
     return flashTurn(workspace, 'nothing was pasted: finish this first, or press Escape');
   if (isReadOnly(pane))
-    return flashTurn(workspace, `${pane.request.target} is read-only here: nothing was pasted`);
+    return flashTurn(workspace, `${pane.request.target} is read-only: nothing was pasted`);
   return {
     workspace: withMode(workspace, typing),
     effects: [{ do: 'paste', panes: receivers(workspace), text }],

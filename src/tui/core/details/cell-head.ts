@@ -62,7 +62,7 @@ function drawFacts(facts: Facts, canvas: Canvas, context: DrawContext): void {
   const [problem] = problemLines(facts);
   const second = problem?.text ?? (cell ? reasonOf(cell, stats, now + skewMs) : '');
   canvas.text(0, 1, clip(second, canvas.columns, theme.glyphs.more), theme.attr(problem ? 'bad' : 'warn'));
-  if (cell === undefined) return drawPieces([[waitingText(context, 'the cell'), 'dim']], canvas, 0, theme);
+  if (cell === undefined) return drawPieces([[waitingText(context, 'the host'), 'dim']], canvas, 0, theme);
   const state = cellState(cell);
   const severity = stateSeverity.cells[state] ?? 'bad';
   const pieces = factsOf(cell, stats).map((text): Piece => [text, 'text']);
@@ -92,7 +92,7 @@ function reasonOf(
 ): string {
   const order = spec?.drain ?? spec?.cordon;
   const parts = [
-    !engine.ok && `the engine does not answer: ${engine.reason ?? 'no reason known'}`,
+    !engine.ok && `the engine is not responding: ${engine.reason ?? 'unknown reason'}`,
     order && `${order.reason || 'no reason given'}, ${order.by} ${roughSpan(now - order.at)} ago`,
     stats?.problem,
   ];

@@ -41,7 +41,7 @@ export function cellPage(id: string, pages: PageFactories): Page {
   const list = rowsPage({
     kind: 'cell',
     crumb: `cell(${id})`,
-    title: `cell ${id}`,
+    title: `host ${id}`,
     command: `skep host show ${id}`,
     hintWords: { enter: 'open' },
     others: (facts) => [
@@ -65,9 +65,9 @@ function contentOf(id: string, context: RowsContext, pages: PageFactories): Cont
     saved: () => hostLines(id, facts),
     columns: columns.filter((column) => column.id !== hidden),
     rows: [...instanceRows(facts, pages), ...cutRows(facts, 'rows', columns)],
-    none: 'rows' in facts.answers ? 'no instance is here' : waitingText(context, 'its instances'),
+    none: 'rows' in facts.answers ? 'no instances' : waitingText(context, 'its instances'),
     thing: thingOf({ kind: 'cell', id }, { state: cellState(cell), hostShell }),
-    keys: { enter: 'no instance is selected', cellOf: `this is the page of ${id}` },
+    keys: { enter: 'no instance is selected', cellOf: `already viewing ${id}` },
   };
 }
 
@@ -109,7 +109,7 @@ function hostLines(id: string, facts: Facts): readonly string[] {
   const drain = answerOf(facts, 'drain', 'getDrain');
   const host = samplesOf(facts, 'stats').at(-1)?.host;
   return [
-    `cell ${id}: ${cellState(answerOf(facts, 'cell', 'getCell'))}`,
+    `host ${id}: ${cellState(answerOf(facts, 'cell', 'getCell'))}`,
     ...(drain === undefined ? [] : [`drain: ${progressText(drain)}`]),
     ...(host === undefined
       ? []

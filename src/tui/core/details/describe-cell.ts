@@ -38,13 +38,10 @@ export function cellLines(cell: CellView, context: PageContext): readonly TextLi
     { key: 'platform', text: `${presence.os}/${presence.arch}, ${presence.engine.name}` },
     ...optional('runtimes', presence.runtimes.join(' ')),
     { key: 'address', text: outerOf(presence) },
-    ...optional(
-      'mesh',
-      presence.outerAddress ? `${presence.address}; its paths: ":paths ${presence.cellId}"` : '',
-    ),
+    ...optional('mesh', presence.outerAddress ? `${presence.address}; see ":paths ${presence.cellId}"` : ''),
     {
       key: 'agent',
-      text: `version ${presence.version}, here since ${timeText(presence.registeredAt, context)}`,
+      text: `version ${presence.version}, connected ${timeText(presence.registeredAt, context)}`,
     },
   ];
 }
@@ -58,12 +55,12 @@ export function cannotLandLines(
   const obstacles = obstacleLines(cell, context);
   const tags = requiredTagsOf(cell.presence);
   const { rootless } = cell.presence;
-  const takes = rootless === undefined ? 'Skep may place anything here that fits.' : rootlessText(rootless);
+  const takes = rootless === undefined ? 'Schedulable for any workload that fits.' : rootlessText(rootless);
   return [
     ...(obstacles.length === 0 ? [{ text: takes, role: 'ok' as const }] : obstacles),
     ...(tags.length === 0
       ? []
-      : [{ text: `Only for work that asks for the tags ${tags.join(' ')}.`, role: 'warn' as const }]),
+      : [{ text: `Reserved for workloads with the tags ${tags.join(' ')}.`, role: 'warn' as const }]),
     gap,
     heading('Room'),
     ...roomLines(cell),
@@ -80,7 +77,7 @@ function obstacleLines({ presence, spec }: CellView, context: PageContext): read
   const { engine } = presence;
   if (!engine.ok)
     lines.push({
-      text: `Skep places nothing here: the engine does not answer: ${engine.reason ?? 'no reason known'}`,
+      text: `Unschedulable: the engine is not responding: ${engine.reason ?? 'unknown reason'}`,
       role: 'bad',
     });
   const drained = spec?.drain?.doneAt === undefined ? 'being drained' : 'drained';
@@ -90,13 +87,13 @@ function obstacleLines({ presence, spec }: CellView, context: PageContext): read
   ] as const) {
     if (order === undefined) continue;
     const reason = order.reason === '' ? '' : `: ${order.reason}`;
-    const when = `asked for ${timeText(order.at, context)} by ${order.by}`;
-    lines.push({ text: `Skep places nothing here: ${what}, ${when}${reason}`, role: 'warn' });
+    const when = `requested ${timeText(order.at, context)} by ${order.by}`;
+    lines.push({ text: `Unschedulable: ${what}, ${when}${reason}`, role: 'warn' });
   }
   const deadlineAt = spec?.drain?.doneAt === undefined ? spec?.drain?.deadlineAt : undefined;
   if (deadlineAt !== undefined)
     lines.push({
-      text: `In ${roughSpan(deadlineAt - context.now)} Skep stops what is still here.`,
+      text: `Remaining workloads will be stopped in ${roughSpan(deadlineAt - context.now)}.`,
       role: 'warn',
     });
   return lines;
@@ -107,7 +104,7 @@ function roomLines(cell: CellView): readonly TextLine[] {
   const { capacity, overheadMemoryMb = 0 } = presence;
   const room = (key: string, has: number, taken: number, say: (amount: number) => string): TextLine => ({
     key,
-    text: `${say(Math.max(0, has - taken))} free of ${say(has)}${taken > has ? `, ${say(taken - has)} too much is reserved` : ''}`,
+    text: `${say(Math.max(0, has - taken))} of ${say(has)} unreserved${taken > has ? `, overcommitted by ${say(taken - has)}` : ''}`,
     role: taken >= has ? 'bad' : 'text',
   });
   return [
@@ -116,7 +113,7 @@ function roomLines(cell: CellView): readonly TextLine[] {
     room('containers', capacity.containers, used.containers, grouped),
     ...(overheadMemoryMb === 0
       ? []
-      : [{ key: 'overhead', text: `${formatMb(overheadMemoryMb)} of memory for each container` }]),
+      : [{ key: 'overhead', text: `${formatMb(overheadMemoryMb)} of memory per container` }]),
     ...offerFacts(cell),
   ];
 }
@@ -136,10 +133,10 @@ function tooLargeLines({ presence, used }: CellView, largest: readonly ViewRow[]
   if (large.length === 0) return [];
   return [
     gap,
-    heading('Too large for the memory that is free'),
+    heading('Too large for the unreserved memory'),
     ...large.map(({ key, values }) => ({
       key,
-      text: `${formatMb(Number(values['memoryMb'] ?? 0))} an instance`,
+      text: `${formatMb(Number(values['memoryMb'] ?? 0))} per instance`,
     })),
   ];
 }

@@ -48,7 +48,7 @@ function describedLines(facts: Facts, context: PageContext): readonly TextLine[]
       ...crashLines(record, [], context),
       gap,
     ]),
-    ...(lrp === undefined ? [] : [heading(`LRP ${lrp.desired.guid}`), ...lrpLines(lrp, context)]),
+    ...(lrp === undefined ? [] : [heading(`Service ${lrp.desired.guid}`), ...lrpLines(lrp, context)]),
   ];
 }
 

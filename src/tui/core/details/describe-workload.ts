@@ -40,18 +40,18 @@ export function lrpLines({ desired, counts }: LrpView, context: PageContext): re
       key: 'instances',
       text:
         wanted <= 0 && instances > 0
-          ? 'all have completed'
-          : `${grouped(counts.ready)} of ${grouped(wanted)} ready${everyCell === true ? ', one on every cell that fits' : ''}`,
+          ? 'all completed'
+          : `${grouped(counts.ready)} of ${grouped(wanted)} ready${everyCell === true ? ', one per eligible host' : ''}`,
       role: isWhole ? 'ok' : 'bad',
     },
     countsLine(counts),
     fact('state', isAsleep(desired) ? asleepWords : undefined),
     fact('autoscale', desired.autoscale && autoscaleText(desired.autoscale)),
-    fact('last step', desired.autoscaled?.text),
+    fact('last scaled', desired.autoscaled?.text),
     fact('watch image', desired.watchImage && watchText(desired.watchImage)),
     ...workloadLines(desired),
     fact('sidecars', sidecarsText(desired)),
-    { key: 'all together', text: `${amount(memoryMb && reservedMb(desired) * instances)} of memory` },
+    { key: 'total', text: `${amount(memoryMb && reservedMb(desired) * instances)} of memory` },
     ...lrpOnlyLines(desired),
     { key: 'domain', text: domain },
     { key: 'generation', text: String(generation) },
@@ -91,14 +91,14 @@ export function taskLines(task: TaskView, context: PageContext): readonly TextLi
       ? undefined
       : {
           key: 'rejected',
-          text: `${task.rejectionCount} times, last: ${task.rejectionReason ?? 'no reason known'}`,
+          text: `${task.rejectionCount} times, last error: ${task.rejectionReason ?? 'unknown reason'}`,
           role: 'warn',
         },
-    { key: 'asked for', text: timeText(createdAt, context) },
+    { key: 'submitted', text: timeText(createdAt, context) },
     startedAt === undefined ? undefined : { key: 'started', text: timeText(startedAt, context) },
     ended ? { key: 'ended', text: timeText(firstCompletedAt, context) } : undefined,
     fact(
-      ended ? 'ran for' : 'runs for',
+      ended ? 'ran for' : 'running for',
       ran === undefined ? undefined : ended ? spanOf(ran) : roughSpan(ran),
     ),
     ...workloadLines(task),
@@ -117,12 +117,12 @@ function countsLine(counts: LrpView['counts']): TextLine | undefined {
     running: 'running',
     ready: '',
     claimed: 'starting',
-    unclaimed: 'without a place',
+    unclaimed: 'unscheduled',
     crashed: 'crashed',
-    crashing: 'running, but keep crashing',
+    crashing: 'running but crash-looping',
     completed: 'completed',
     suspect: 'suspect',
-    evacuating: 'leaving a drained cell',
+    evacuating: 'leaving a drained host',
     stopping: 'stopping',
   };
   const keys = Object.keys(words) as (keyof LrpView['counts'])[];
@@ -130,7 +130,7 @@ function countsLine(counts: LrpView['counts']): TextLine | undefined {
     const count = counts[key] ?? 0;
     return words[key] === '' || count === 0 ? [] : [`${grouped(count)} ${words[key]}`];
   });
-  return fact('of them', parts.join(', '));
+  return fact('including', parts.join(', '));
 }
 
 function workloadLines(
@@ -144,7 +144,7 @@ function workloadLines(
     fact('entrypoint', work.entrypoint && (work.entrypoint.map(shellWord).join(' ') || 'none')),
     {
       key: 'command',
-      text: action.args.map(shellWord).join(' ') || (work.entrypoint?.length ? 'none' : "the image's own"),
+      text: action.args.map(shellWord).join(' ') || (work.entrypoint?.length ? 'none' : 'image default'),
     },
     fact('set-up', work.setup && stepsText(work.setup)),
     fact('steps', work.main && stepsText(work.main)),
@@ -155,7 +155,7 @@ function workloadLines(
     { key: 'CPU', text: `weight ${cpuWeight}, ${cores}` },
     { key: 'processes', text: maxPids === 0 ? 'no limit' : `at most ${grouped(maxPids)}` },
     work.privileged
-      ? { key: 'privileged', text: 'yes: it can do what root on the cell can', role: 'warn' }
+      ? { key: 'privileged', text: 'yes: it has root access to the host', role: 'warn' }
       : undefined,
     ...optionFacts(work).map(([name, text]) => fact(name, text)),
   ];
@@ -177,7 +177,7 @@ function lrpOnlyLines(desired: DesiredLrp): readonly (TextLine | undefined)[] {
     fact('health checks', checks.map(checkText).join('; ')),
     fact('healthcheck', desired.healthcheck && healthcheckText(desired.healthcheck)),
     fact('readiness checks', readinessChecks.map(checkText).join('; ')),
-    { key: 'start within', text: startTimeoutMs === 0 ? 'no limit' : spanOf(startTimeoutMs) },
+    { key: 'start timeout', text: startTimeoutMs === 0 ? 'no limit' : spanOf(startTimeoutMs) },
     { key: 'stop', text: `SIGKILL ${spanOf(stopGraceMs)} after ${desired.stopSignal ?? 'SIGTERM'}` },
     fact('log limit', logLimitText(desired)),
     fact('placement', placementText(desired.placement)),
@@ -192,7 +192,7 @@ function checkText(check: Check): string {
       : check.kind === 'tcp'
         ? `TCP port ${check.port}`
         : `GET port ${check.port} ${check.path}`;
-  return `${what} every ${spanOf(check.intervalMs)}, answered within ${spanOf(check.timeoutMs)}`;
+  return `${what} every ${spanOf(check.intervalMs)}, timeout ${spanOf(check.timeoutMs)}`;
 }
 
 function placementText(rules: PlacementRules): string {
@@ -203,11 +203,11 @@ function placementText(rules: PlacementRules): string {
     runtime === undefined ? '' : `runtime ${runtime}`,
     volumeDrivers.length === 0 ? '' : `volume drivers ${volumeDrivers.join(' ')}`,
     ...(rules.constraints ?? []),
-    sticky ? 'back to the cell it ran on' : '',
+    sticky ? 'returns to its previous host' : '',
     spreadBy === undefined ? '' : `spread by ${spreadBy}`,
-    sameCellAs === undefined ? '' : `where ${sameCellAs} runs`,
-    notWith.length === 0 ? '' : `never beside ${notWith.join(', ')}`,
-    maxPerCell === undefined ? '' : `at most ${maxPerCell} on a cell`,
+    sameCellAs === undefined ? '' : `on the same host as ${sameCellAs}`,
+    notWith.length === 0 ? '' : `never with ${notWith.join(', ')}`,
+    maxPerCell === undefined ? '' : `at most ${maxPerCell} per host`,
   ];
   return parts.filter((part) => part !== '').join(', ');
 }

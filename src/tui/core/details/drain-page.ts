@@ -59,15 +59,15 @@ export function progressOf({ left, instances, done }: DrainView): {
 /** The text beside the bar: `22 of 31 have left, about 4 min more`. */
 export function progressText(view: DrainView): string {
   const { gone, of } = progressOf(view);
-  if (view.done) return 'drained: you can switch the host off';
-  const more = view.remainingMs === undefined ? '' : `, about ${roughSpan(view.remainingMs)} more`;
-  return `${grouped(gone)} of ${grouped(of)} have left${more}`;
+  if (view.done) return 'drained: you can power off the host';
+  const more = view.remainingMs === undefined ? '' : `, about ${roughSpan(view.remainingMs)} to go`;
+  return `${grouped(gone)} of ${grouped(of)} drained${more}`;
 }
 
 function drainLines(view: DrainView, context: PageContext): readonly TextLine[] {
   const { left, spec, rows, present, done } = view;
   const drain = spec?.drain;
-  if (drain === undefined) return [{ text: 'this cell is not being drained', role: 'ok' }];
+  if (drain === undefined) return [{ text: 'this host is not being drained', role: 'ok' }];
   const full = Math.floor(progressOf(view).part * barColumns);
   const waiting = left.ordinary + left.evacuating + left.suspect;
   return [
@@ -77,9 +77,9 @@ function drainLines(view: DrainView, context: PageContext): readonly TextLine[] 
     },
     ...(present
       ? []
-      : [{ text: 'the cell is away, so Skep does not know what runs there', role: 'bad' as const }]),
+      : [{ text: 'the host is down, so the state of its workloads is unknown', role: 'bad' as const }]),
     gap,
-    { key: 'asked for', text: `${timeText(drain.at, context)} by ${drain.by}` },
+    { key: 'requested', text: `${timeText(drain.at, context)} by ${drain.by}` },
     ...(drain.reason === '' ? [] : [{ key: 'reason', text: drain.reason }]),
     ...(done ? [] : [{ key: 'deadline', text: deadlineText(drain, context.now) }]),
     ...(drain.maxParallel === undefined
@@ -87,7 +87,7 @@ function drainLines(view: DrainView, context: PageContext): readonly TextLine[] 
       : [{ key: 'at a time', text: `${drain.maxParallel} instances` }]),
     ...(left.tasks === 0
       ? []
-      : [{ key: 'tasks', text: `${left.tasks} run to their end`, role: 'warn' as const }]),
+      : [{ key: 'tasks', text: `${left.tasks} still running`, role: 'warn' as const }]),
     ...(rows.length === 0 ? [] : [gap, ...rowLines(rows)]),
     ...(waiting > rows.length && rows.length > 0
       ? [{ text: `and ${grouped(waiting - rows.length)} more`, role: 'dim' as const }]
@@ -99,10 +99,10 @@ function deadlineText(
   { deadlineAt, force }: { readonly deadlineAt?: number | undefined; readonly force: boolean },
   now: number,
 ): string {
-  if (force) return 'none: Skep stops everything at once';
-  if (deadlineAt === undefined) return 'none: it waits as long as it takes';
-  if (deadlineAt <= now) return `passed ${roughSpan(now - deadlineAt)} ago: Skep is stopping what is left`;
-  return `in ${roughSpan(deadlineAt - now)}; then Skep stops what is left`;
+  if (force) return 'none: everything stops immediately';
+  if (deadlineAt === undefined) return 'none: waits indefinitely';
+  if (deadlineAt <= now) return `passed ${roughSpan(now - deadlineAt)} ago: stopping remaining workloads`;
+  return `in ${roughSpan(deadlineAt - now)}; remaining workloads are then stopped`;
 }
 
 /** First the states that somebody must look at, then the others by progress. */

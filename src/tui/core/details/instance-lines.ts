@@ -29,7 +29,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
       'definition',
       updateOf(context.status, record.guid) === undefined ? '' : String(record.definition ?? 1),
     ),
-    fact('check said', record.checkOutput, 'warn'),
+    fact('check output', record.checkOutput, 'warn'),
     fact('sidecars', endedSidecarsText(record)),
     fact('cell', record.cellId),
     fact('ports', ports?.join(', ')),
@@ -38,10 +38,10 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
       ? undefined
       : {
           key: 'stopping',
-          text: `since ${timeText(retire.since, context)}: ${retire.reason}${retire.overdueAt === undefined ? '' : '; the cell did not stop it in time'}`,
+          text: `since ${timeText(retire.since, context)}: ${retire.reason}${retire.overdueAt === undefined ? '' : '; the host did not stop it in time'}`,
           role: 'warn',
         },
-    fact('no place', record.placementError?.message, 'bad'),
+    fact('unschedulable', record.placementError?.message, 'bad'),
     fact('container', record.containerId?.slice(0, 12)),
     fact('guid', record.instanceGuid),
   ]);
@@ -53,7 +53,7 @@ function healthLine({ state, routable }: ActualLrp): TextLine | undefined {
   if (state !== 'RUNNING') return undefined;
   return routable
     ? { key: 'health', text: 'healthy and ready', role: 'ok' }
-    : { key: 'health', text: 'healthy, but not ready: it gets no traffic', role: 'warn' };
+    : { key: 'health', text: 'healthy, but not ready: it receives no traffic', role: 'warn' };
 }
 
 /** Empty for an instance without sidecars. */
@@ -65,9 +65,9 @@ export function containerLines(containers: readonly ContainerSample[] = []): rea
     heading('Containers'),
     ...containers.map(({ name, cpuPercent, memoryBytes }) => ({
       key: name.split(':')[1] ?? 'main',
-      text: `runs; CPU ${Math.round(cpuPercent)}%, memory ${formatBytes(memoryBytes)}`,
+      text: `running; CPU ${Math.round(cpuPercent)}%, memory ${formatBytes(memoryBytes)}`,
     })),
-    { text: `For one of them: ":logs ${example}", ":shell ${example}"`, role: 'dim' },
+    { text: `To select one: ":logs ${example}", ":shell ${example}"`, role: 'dim' },
   ];
 }
 
@@ -78,13 +78,13 @@ export function crashLines(
   context: PageContext,
 ): readonly TextLine[] {
   if (record === undefined || record.crashCount === 0) return [];
-  const { crashCount, crashReason = 'no reason known', crashes = [] } = record;
+  const { crashCount, crashReason = 'unknown reason', crashes = [] } = record;
   const last = lastLines.map(({ text }): TextLine => ({ text: `  ${text}`, role: 'dim' }));
   return [
     gap,
     heading('Crashes'),
     { key: 'last', text: crashReason, role: 'bad' },
-    { key: 'in a row', text: String(crashCount) },
+    { key: 'consecutive', text: String(crashCount) },
     ...[...crashes]
       .sort((a, b) => b.at - a.at)
       .slice(0, 5)
@@ -92,6 +92,6 @@ export function crashLines(
         key: place === 0 ? 'lately' : '',
         text: `on ${cellId} ${timeText(at, context)}`,
       })),
-    ...(last.length === 0 ? [] : [{ text: 'Its last lines:', role: 'text' as const }, ...last]),
+    ...(last.length === 0 ? [] : [{ text: 'Last log lines:', role: 'text' as const }, ...last]),
   ];
 }

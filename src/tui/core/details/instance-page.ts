@@ -33,7 +33,7 @@ export function instancePage(subject: InstanceSubject): Page {
     wants: [poll('instance', 'listInstances', { query }, statsIntervalMs), eventsWant(subject)],
     moreWants: (facts) => moreWants(subject, facts),
     thing: (facts) => thingOf(subject, { cell: recordOf(facts)?.cellId ?? '' }),
-    more: { enter: () => warn(`this is the page of ${name}`) },
+    more: { enter: () => warn(`already viewing ${name}`) },
     lines: (facts, context) => instanceLines(name, facts, context),
     command: () => `skep why ${name}`,
   });
@@ -69,7 +69,7 @@ function instanceLines(name: string, facts: Facts, context: PageContext): readon
   return [
     ...problemLines(facts),
     ...(why === undefined ? [] : [...whyLines({ ...why, standing: undefined, events: [] }, context), gap]),
-    ...(records?.length === 0 ? [{ text: `there is no instance ${name} now`, role: 'warn' as const }] : []),
+    ...(records?.length === 0 ? [{ text: `instance ${name} not found`, role: 'warn' as const }] : []),
     ...(records ?? []).flatMap((record, at) => [...(at === 0 ? [] : [gap]), ...factLines(record, context)]),
     ...containerLines(samplesOf(facts, statsId(facts)).at(-1)?.containers),
     ...crashLines(recordOf(facts), logLines(facts, lastId(facts)).slice(-lastLinesMax), context),

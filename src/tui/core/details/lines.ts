@@ -136,16 +136,16 @@ function shortfallLines({ shortfall, instances, task }: Why, { now }: PageContex
   const { name, memoryMb, cells, more } = shortfall;
   const since = instances.find(isRefused)?.actual.since ?? task?.task.createdAt ?? now;
   const isShort = cells.every(({ missingMemoryMb }) => missingMemoryMb !== 0);
-  const needs = `It needs ${formatMb(memoryMb)} memory${isShort ? ', and no cell has that much free' : ''}.`;
+  const needs = `It needs ${formatMb(memoryMb)} of memory${isShort ? ', and no host has that much free' : ''}.`;
   const helps = helpLines(shortfall);
   const width = Math.max(...helps.map(([change]) => widthOf(change)));
   return [
-    { text: `${name} has had no place for ${roughSpan(now - since)}. ${needs}` },
+    { text: `${name} has been unschedulable for ${roughSpan(now - since)}. ${needs}` },
     gap,
     ...tableLines(shortfallColumns(now), cells),
     ...(more === 0 ? [] : [{ text: `${grouped(more)} more` }]),
     gap,
-    heading('ANY OF THESE HELPS'),
+    heading('POSSIBLE FIXES'),
     ...helps.map(([change, effect]) => ({ text: `${fit(change, width)}  ${effect}` })),
   ];
 }
@@ -165,14 +165,14 @@ function refusalLines({ counts, cells }: Refusal): readonly TextLine[] {
   const all = Object.entries(counts).sort(([, a], [, b]) => b - a);
   const width = String(cells).length;
   return all.map(([filter, count]) => ({
-    text: `  ${String(count).padStart(width)} of ${cells} cells: ${filter}`,
+    text: `  ${String(count).padStart(width)} of ${cells} hosts: ${filter}`,
   }));
 }
 
 function taskLines({ task, summary }: Why): readonly TextLine[] {
   if (task === undefined) return [];
   const lines: TextLine[] =
-    task.summary === summary ? [] : [gap, { text: `The task of this name ${task.summary}` }];
+    task.summary === summary ? [] : [gap, { text: `The task with the same name ${task.summary}` }];
   if (task.hint !== undefined) lines.push({ text: `  ${task.hint}`, role: 'hint' });
   return [
     ...lines,
@@ -189,7 +189,7 @@ export function scoreLines({ standing }: Pick<Why, 'standing'>): readonly TextLi
   );
   return [
     gap,
-    heading('Why it is there'),
+    heading('Why this host was chosen'),
     ...scoreSentences(standing).map((text) => ({ text })),
     ...table.map((line) => ({ ...line, text: `  ${line.text}` })),
   ];

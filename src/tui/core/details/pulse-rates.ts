@@ -15,7 +15,7 @@ export const rates: readonly {
   readonly role: Role;
 }[] = [
   { rate: 'crashed', text: 'crashed', type: 'instance.crashed', role: 'bad' },
-  { rate: 'unplaced', text: 'no place', type: 'instance.unplaced', role: 'warn' },
+  { rate: 'unplaced', text: 'unplaced', type: 'instance.unplaced', role: 'warn' },
   { rate: 'rejected', text: 'rejected', type: 'task.rejected', role: 'warn' },
   { rate: 'placed', text: 'placed', type: 'instance.placed', role: 'chart1' },
   { rate: 'started', text: 'started', type: 'instance.running', role: 'chart2' },

@@ -77,11 +77,11 @@ function calmText(state: PulsesState, context: DrawContext): readonly [string, R
     const known = viewOf(state.facts, kind);
     return known !== undefined && partsOf(kind, known).some(({ severity }) => severity === 'bad');
   });
-  if (isBad) return ['the cluster itself is well, but some things on it are not', 'warn'];
+  if (isBad) return ['the cluster is healthy, but some workloads are not', 'warn'];
   // Some problems are only in the first line.
   const [problem] = status.problemList ?? [];
-  if (problem !== undefined) return [`${problem.short}: ! says more`, 'warn'];
-  return [`${theme.glyphs.severity.ok} nothing is wrong`, 'ok'];
+  if (problem !== undefined) return [`${problem.short}: press ! for details`, 'warn'];
+  return [`${theme.glyphs.severity.ok} no problems`, 'ok'];
 }
 
 interface Said {
@@ -104,7 +104,7 @@ function drawTotals({ facts, focus }: PulsesState, canvas: Canvas, from: number,
     const row = canvas.within({ x: 0, y: from + at, columns: canvas.columns, rows: 1 });
     row.text(0, 0, fit(kind, labelColumns - 1), theme.attr(kind === focus ? 'cursorRow' : 'strong'));
     const known = viewOf(facts, kind);
-    if (known === undefined) row.text(labelColumns, 0, 'not known yet', theme.attr('dim'));
+    if (known === undefined) row.text(labelColumns, 0, 'no data yet', theme.attr('dim'));
     else drawKind(row, kind, known, { theme, bar });
   }
   return from + pulseKinds.length;
@@ -175,13 +175,13 @@ function drawSafety(canvas: Canvas, y: number, { status, theme, now, skewMs }: D
   ).length;
   const lead =
     leader === undefined
-      ? 'no leader: Skep places nothing, and nothing can be changed'
-      : `${leader.server} has led for ${roughSpan(now + skewMs - leader.since)}`;
-  const quorum = `${healthy} of ${servers.length} servers answer`;
+      ? 'no leader: scheduling and changes are blocked'
+      : `${leader.server} has been leader for ${roughSpan(now + skewMs - leader.since)}`;
+  const quorum = `${healthy} of ${servers.length} servers responding`;
   const isGood = leader !== undefined && healthy === servers.length && stale === '';
   const said = [lead, quorum, ...(stale === '' ? [] : [stale])].join(', ');
   drawLabelled(canvas, y, 'brain', said, theme, isGood ? 'ok' : 'bad');
-  const text = survives === undefined ? 'not known yet' : survivesText(survives, servers);
+  const text = survives === undefined ? 'no data yet' : survivesText(survives, servers);
   const role = survives === undefined ? 'dim' : survives.cell ? 'ok' : 'warn';
   drawLabelled(canvas, y + 1, 'survives', text, theme, role);
   return y + 2;

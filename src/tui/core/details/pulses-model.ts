@@ -32,7 +32,7 @@ export function problemsOf({ facts }: PulsesState, { status }: PageContext): rea
   // The problems of an older server do not name them.
   const items = status?.problemList === undefined ? (status?.verdict?.items ?? []) : [];
   const down = items.filter(({ level, list }) => level === 'bad' && list === 'lrps');
-  return [...broken, ...down.map(({ text }) => `${text}; :lrps says why`), ...(status?.problems ?? [])];
+  return [...broken, ...down.map(({ text }) => `${text}; see :lrps`), ...(status?.problems ?? [])];
 }
 
 const order: readonly Severity[] = ['bad', 'warn', 'ok', 'idle'];

@@ -23,9 +23,9 @@ function pageOf(state: PulsesState): Page {
     crumb: 'pulses',
     title: 'pulses',
     filter: '',
-    noFilter: 'press Enter to open the list, which has one',
+    noFilter: 'press Enter to open a list that can',
     typing: false,
-    ownKeys: [['!', 'problems with ways out']],
+    ownKeys: [['!', 'problems and fixes']],
     wants: [...pulseKinds.map((kind) => viewWant(kind, { kind }, 1)), { kind: 'events', id: 'events' }],
     actions: () => ['up', 'down', 'left', 'right'],
     keys: {
@@ -55,12 +55,14 @@ function linesOf(state: PulsesState, context: PageContext): readonly string[] {
     ...problemsOf(state, context).map((text) => `problem: ${text}`),
     ...pulseKinds.map((kind) => {
       const totals = viewOf(state.facts, kind);
-      if (totals === undefined) return `${kind}: not known yet`;
+      if (totals === undefined) return `${kind}: no data yet`;
       const parts = partsOf(kind, totals).map(({ count, state: name }) => `${count} ${name}`);
       return `${kind}: ${totals.total}${parts.length === 0 ? '' : ` (${parts.join(', ')})`}`;
     }),
     ...(status === undefined ? [] : [`leader: ${status.leader?.server ?? 'none'}`]),
-    ...(status?.survives === undefined ? [] : [`survives ${survivesText(status.survives, status.servers)}`]),
+    ...(status?.survives === undefined
+      ? []
+      : [`tolerance: ${survivesText(status.survives, status.servers)}`]),
     ...eventsOf(state.facts)
       .toReversed()
       .map(({ type, subject, message }) => `${type} ${subject}: ${message}`),

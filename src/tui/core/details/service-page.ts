@@ -30,7 +30,7 @@ export function servicePage({ guid, to, from }: Connection): Page {
       const { steps, service } = trace;
       return [
         ...problemLines(facts),
-        heading(`A connection from application ${from} to ${to}`),
+        heading(`Connection from application ${from} to ${to}`),
         ...steps.flatMap(stepLines),
         ...(service === undefined ? [] : instanceLines(service.guid, service.instances)),
       ];

@@ -48,5 +48,5 @@ const outputMax = 8;
 function outputLines({ answers }: Facts): readonly TextLine[] {
   const lines = ((answers['output'] ?? []) as readonly LogLine[]).slice(-outputMax);
   if (lines.length === 0) return [];
-  return [heading('Its last lines'), ...lines.map(({ text }) => ({ text: `  ${plainText(text)}` })), gap];
+  return [heading('Last log lines'), ...lines.map(({ text }) => ({ text: `  ${plainText(text)}` })), gap];
 }

@@ -28,7 +28,7 @@ export function treePage(subject: Subject | undefined): Page {
     return rowsPage({
       kind: 'tree',
       crumb: 'tree(all)',
-      title: 'tree of all LRPs',
+      title: 'tree of all services',
       command: 'skep ps',
       want: viewWant('rows', { kind: 'lrps' }),
       filtered: 'rows',
@@ -56,7 +56,7 @@ export function treePage(subject: Subject | undefined): Page {
 const contentOf = (facts: Facts, rows: readonly Row[]) => ({
   columns,
   rows: [...rows, ...cutRows(facts, 'rows', columns)],
-  none: 'nothing is here',
+  none: 'nothing to show',
 });
 
 const instanceRow = (row: ViewRow, parent: string): Row => {

@@ -135,7 +135,7 @@ function turnOf(spec: ActionSpec, before: ActionState, event: PageEvent, context
 function counted(state: ActionState, guid: string, data: Data, { now }: PageContext): ActionState {
   // Somebody has removed the LRP, or the command named one that never existed.
   if (data.kind === 'broken' && data.error.code === 'ResourceNotFound')
-    return { ...state, gone: `there is no LRP "${guid}" now` };
+    return { ...state, gone: `service "${guid}" no longer exists` };
   if (data.kind !== 'answer') return state;
   const { counts, rollouts } = state.seen;
   // The client does not check answers. routes.ts says what `getLrp` returns.
@@ -148,7 +148,7 @@ function counted(state: ActionState, guid: string, data: Data, { now }: PageCont
     rollouts: { ...rollouts, [guid]: rollout },
   };
   if (was === undefined || was === count) return { ...state, seen };
-  return { ...state, seen, news: { text: `somebody changed ${guid} from ${was} to ${count}`, at: now } };
+  return { ...state, seen, news: { text: `someone scaled ${guid} from ${was} to ${count}`, at: now } };
 }
 
 /** Asks for a plan for the current fields, unless this plan is there or on its way. */
@@ -195,10 +195,10 @@ function answered(
     planned(spec, { ...over, planProblem, seen: { ...state.seen, plan: undefined } }, context);
   if (event.kind === 'failed') return without(problemText(event.error));
   const read = planSchema.safeParse(event.value);
-  if (!read.success) return without('the server answered with no plan');
+  if (!read.success) return without('the server returned no plan');
   const { plan: before } = state.seen;
   const isNews = before !== undefined && outcomeOf(before) !== outcomeOf(read.data);
-  const news = { text: 'the cluster has changed: this is the new plan', at: context.now };
+  const news = { text: 'the cluster changed, so the plan was updated', at: context.now };
   const next = { ...over, planProblem: '', seen: { ...state.seen, plan: read.data } };
   const wider = spec.becomes?.(read.data);
   if (wider !== undefined) return planned(wider, withLastField(wider, next), context);

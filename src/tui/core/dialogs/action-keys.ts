@@ -103,7 +103,7 @@ function leave({ back }: ActionSpec, state: ActionState): KeyTurn {
     effects.push({
       do: 'flash',
       level: 'warn',
-      text: 'what was started continues; the rest stays as it is',
+      text: 'actions already started will continue; the rest were skipped',
     });
   return { state, effects };
 }

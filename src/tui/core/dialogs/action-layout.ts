@@ -86,7 +86,7 @@ const rowsOf = ({ text, role }: Line, width: number): readonly PlanRow[] =>
 function stateRows(spec: ActionSpec, state: ActionState, width: number): readonly PlanRow[] {
   const lines = [...workLines(state)];
   if (spec.plan !== undefined && state.work === undefined && state.seen.plan === undefined) {
-    if (state.asking) lines.push({ text: 'making the plan', role: 'dim' });
+    if (state.asking) lines.push({ text: 'planning', role: 'dim' });
     else if (state.planProblem !== '') lines.push({ text: `no plan: ${state.planProblem}`, role: 'warn' });
   }
   return lines.flatMap((line) => rowsOf(line, width));

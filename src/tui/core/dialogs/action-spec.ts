@@ -146,8 +146,8 @@ export function obstacle(spec: ActionSpec, state: ActionState): string {
   }
   const unready = spec.ready?.(values, state.seen) ?? '';
   const isTyping = spec.isPlannedLate === true && state.focus < spec.fields.length;
-  if (unready !== '' && state.planProblem !== '') return 'there is no plan, for the reason above';
-  if (unready !== '') return isTyping ? 'Enter shows the plan' : unready;
+  if (unready !== '' && state.planProblem !== '') return 'planning failed: see above';
+  if (unready !== '') return isTyping ? 'press Enter to see the plan' : unready;
   const name = wantedName(spec, state);
   return name !== undefined && state.typed.text.trim() !== name ? `type ${name} to confirm` : '';
 }
@@ -159,9 +159,9 @@ export function workLines({ work }: ActionState): readonly Line[] {
   if (work === undefined) return [];
   const { calls, ended, failures } = work;
   const running = ended < calls.length;
-  const waiting = calls[0]?.do === 'console' ? 'the command runs in a pane' : 'waiting for the server';
+  const waiting = calls[0]?.do === 'console' ? 'the command is running in a pane' : 'waiting for the server';
   const head: Line = running
-    ? { text: calls.length === 1 ? waiting : `${ended} of ${calls.length} are done`, role: 'warn' }
+    ? { text: calls.length === 1 ? waiting : `${ended} of ${calls.length} done`, role: 'warn' }
     : { text: `${failures.length} of ${calls.length} failed`, role: 'bad' };
   return [head, ...failureLines(failures)];
 }

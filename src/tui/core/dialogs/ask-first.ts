@@ -28,7 +28,7 @@ export function notePage(
     draw: (canvas, context) => {
       const { theme } = context;
       const shown =
-        lines === waiting ? [{ text: waitingText(context, 'its answer'), role: 'dim' as const }] : lines;
+        lines === waiting ? [{ text: waitingText(context, 'details'), role: 'dim' as const }] : lines;
       const width = Math.min(80, canvas.columns - 6);
       const rows = shown.flatMap(({ text, role }) => wrap(text, width).map((line) => ({ line, role })));
       const box = drawBox(canvas, theme, { title, rows: rows.length, danger: false });
@@ -63,7 +63,7 @@ export interface Asking<N extends RouteName> {
 export const askFirst = <N extends RouteName>(asking: Asking<N>): Page =>
   notePage(asking.title, waiting, () => askNow(asking));
 
-export const waiting: readonly Line[] = [{ text: 'asking the cluster', role: 'dim' }];
+export const waiting: readonly Line[] = [{ text: 'querying the cluster', role: 'dim' }];
 
 export function askNow<N extends RouteName>({
   title,

@@ -19,7 +19,7 @@ export function cordonDialog(targets: readonly Target[]): Page {
     danger: false,
     fields: [reasonField],
     parts: (_, { status }) => ({
-      changes: [...targetLines(targets), ...say('Skep places nothing new there')],
+      changes: [...targetLines(targets), ...say('nothing new will be scheduled there')],
       keeps: say(runningText(targets)),
       survives: survivesLines(status, true),
       undo: say(`skep host uncordon ${cells.join(' ')}`),
@@ -28,16 +28,16 @@ export function cordonDialog(targets: readonly Target[]): Page {
       cells.map((id) => call('cordon', 'cordonCell', { params: { id }, body: { reason } }, true)),
     command: ({ reason }) =>
       `skep host cordon ${cells.join(' ')}${reason ? ` --reason ${shellWord(reason)}` : ''}`,
-    done: () => `${title}: Skep places nothing new there`,
+    done: () => `${title}: cordoned`,
   });
 }
 
 /** How much runs on the cells, taken from their rows. */
 function runningText(targets: readonly Target[]): string {
   const counts = targets.map((target) => countOf(target, 'instances'));
-  if (counts.includes(undefined)) return 'what runs there stays';
+  if (counts.includes(undefined)) return 'existing workloads';
   const total = counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
-  return total === 1 ? 'the instance that runs there' : `the ${grouped(total)} instances that run there`;
+  return total === 1 ? 'the instance running there' : `the ${grouped(total)} instances running there`;
 }
 
 export function uncordonDialog(targets: readonly Target[]): Page {
@@ -55,12 +55,12 @@ export function uncordonDialog(targets: readonly Target[]): Page {
     parts: (_, { status }) => ({
       changes: [
         ...targetLines(targets),
-        ...say(isOpen ? 'nothing: new work may go there already' : 'Skep may place new work there again'),
+        ...say(isOpen ? 'nothing: already schedulable' : 'new workloads can be scheduled there again'),
         ...(draining === 0
           ? []
-          : [{ text: 'the drain ends; what is still there stays', role: 'warn' as const }]),
+          : [{ text: 'cancels the drain; remaining workloads stay', role: 'warn' as const }]),
       ],
-      keeps: say('what has moved stays where it is now; skep rebalance spreads it evenly again'),
+      keeps: say('moved instances stay where they are; use skep rebalance to spread them out'),
       survives: survivesLines(status),
       undo: say(`skep host ${draining === 0 ? 'cordon' : 'drain'} ${cells.join(' ')}`),
     }),
@@ -75,6 +75,6 @@ export function uncordonDialog(targets: readonly Target[]): Page {
       targets
         .map((target, at) => `skep host ${isDrained(target) ? 'undrain' : 'uncordon'} ${cells[at] ?? ''}`)
         .join(' && '),
-    done: () => `${title}: takes new work again`,
+    done: () => `${title}: schedulable again`,
   });
 }

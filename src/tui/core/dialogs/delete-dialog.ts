@@ -35,7 +35,7 @@ function lrpSpec(targets: readonly Target[]): ActionSpec {
     parts: (_, seen) => ({
       changes: [
         ...targetLines(targets),
-        ...say('all instances stop, and the definition is removed'),
+        ...say('stops all instances and removes the definition'),
         ...lostLoginLines(seen, namesOf(targets)),
         ...(seen.plan === undefined ? [] : planLines(seen.plan)),
       ],
@@ -65,11 +65,11 @@ function instanceSpec(targets: readonly Target[]): ActionSpec {
     danger: false,
     fields: [],
     parts: (_, { status }) => ({
-      changes: [...targetLines(targets), ...say(isOne ? 'it stops at once' : 'they stop at once')],
+      changes: [...targetLines(targets), ...say(isOne ? 'it stops immediately' : 'they stop immediately')],
       replaces: say(
         isOne
-          ? 'a new instance with the same number follows, maybe on another cell'
-          : 'new instances with the same numbers follow, maybe on other cells',
+          ? 'a new instance starts with the same index, possibly on another host'
+          : 'new instances start with the same indexes, possibly on other hosts',
       ),
       keeps: say('the other instances'),
       survives: survivesLines(status),
@@ -84,7 +84,7 @@ function instanceSpec(targets: readonly Target[]): ActionSpec {
       namesOf(targets)
         .map((name) => `skep stop ${name}`)
         .join(' && '),
-    done: () => `${title}: stopping; a new instance follows`,
+    done: () => `${title}: stopping; a replacement will start`,
   };
 }
 
@@ -101,11 +101,11 @@ function taskSpec(targets: readonly Target[]): ActionSpec {
     parts: () => ({
       changes: [
         ...targetLines(targets),
-        ...say(running === 0 ? 'its record, its result and its log are deleted' : 'what runs of it stops'),
+        ...say(running === 0 ? 'deletes its record, result and logs' : 'stops the task if it is running'),
       ],
       undo: [
         { text: 'This cannot be undone.', role: running === 0 ? 'text' : 'bad' },
-        ...say(running === 0 ? '' : 'A task runs at most once, so it does not start again.'),
+        ...say(running === 0 ? '' : 'A task runs at most once, so it will not be restarted.'),
       ],
     }),
     act: () =>
@@ -119,6 +119,6 @@ function taskSpec(targets: readonly Target[]): ActionSpec {
       targets
         .map((target, at) => `skep task ${isOver(target) ? 'rm' : 'cancel'} ${namesOf(targets)[at] ?? ''}`)
         .join(' && '),
-    done: () => `${title}: ${running === 0 ? 'deleted' : 'being cancelled'}`,
+    done: () => `${title}: ${running === 0 ? 'deleted' : 'cancelling'}`,
   };
 }

@@ -27,29 +27,31 @@ export function drainDialog(targets: readonly Target[]): Page {
         id: 'deadline',
         label: 'deadline',
         initial: '1h',
-        problem: (text) => (deadlineOf(text) === undefined ? 'such as 90s, 15m, 2h, or none' : undefined),
+        problem: (text) =>
+          deadlineOf(text) === undefined ? 'use a duration such as 90s or 2h, or none' : undefined,
       },
       {
         id: 'parallel',
         label: 'at a time',
         initial: 'all',
-        problem: (text) => (parallelOf(text) === undefined ? 'all, or a number from 1 to 10000' : undefined),
+        problem: (text) =>
+          parallelOf(text) === undefined ? 'use all, or a number from 1 to 10000' : undefined,
       },
     ],
     typed: () => (cells.length > 1 ? typedFor(targets) : undefined),
     parts: ({ deadline = '', volumes = '' }, { plan, status }) => ({
       changes: [
         ...targetLines(targets),
-        ...say('Skep places nothing new there'),
+        ...say('nothing new will be scheduled there'),
         ...volumeLines(plan, isMoved({ volumes })),
       ],
       replaces: plan === undefined ? [] : [{ text: plan.summary, role: roleOf(plan) }, ...planLines(plan)],
       keeps: say(
-        'an old instance stops when its replacement is healthy',
-        deadline === 'none' ? '' : `after ${deadline} Skep stops what is still there`,
+        'each old instance, until its replacement is healthy',
+        deadline === 'none' ? '' : `remaining workloads are stopped after ${deadline}`,
       ),
       survives: survivesLines(status, true),
-      undo: say(`skep host undrain ${cells.join(' ')}; what has moved stays where it is`),
+      undo: say(`skep host undrain ${cells.join(' ')}; instances do not move back`),
     }),
     plan: () => call('plan', 'plan', { body: { kind: 'drain', cells: [...cells] } }),
     act: (values, { plan }) =>
@@ -65,7 +67,7 @@ export function drainDialog(targets: readonly Target[]): Page {
         ),
       ),
     command: (values, { plan }) => commandOf(cells, values, plan),
-    done: () => `${title}: the drain has begun; press R to see its progress`,
+    done: () => `${title}: drain started; press R to see its progress`,
   };
   return actionDialog({
     ...spec,
@@ -82,20 +84,21 @@ function afterMoves(plan: Plan): Plan {
   return {
     ...plan,
     unplaced,
-    summary: unplaced.length === 0 ? 'every instance finds a place' : 'not every instance finds a place',
+    summary:
+      unplaced.length === 0 ? 'all instances can be rescheduled' : 'some instances cannot be rescheduled',
   };
 }
 
 /** The same drain, with the offer to move the volumes first. */
 function withMoves(spec: ActionSpec, first: Plan): ActionSpec {
-  const problem = (text: string) => (text === 'move' || text === 'stay' ? undefined : 'move, or stay');
+  const problem = (text: string) => (text === 'move' || text === 'stay' ? undefined : 'enter move or stay');
   const seenWith = (values: Values, seen: Seen): Seen =>
     isMoved(values) && seen.plan ? { ...seen, plan: afterMoves(seen.plan) } : seen;
   return {
     ...spec,
     verbAnyway: afterMoves(first).unplaced.length === 0 ? spec.verb : spec.verbAnyway,
     fields: [...spec.fields, { id: 'volumes', label: 'volumes (move, stay)', initial: 'move', problem }],
-    ready: (_, { plan }) => (plan === undefined ? 'the plan is not there yet' : ''),
+    ready: (_, { plan }) => (plan === undefined ? 'waiting for the plan' : ''),
     parts: (values, seen) => spec.parts(values, seenWith(values, seen)),
     act: (values, seen) => (isMoved(values) ? [] : spec.act(values, seen)),
     command: (values, seen) =>

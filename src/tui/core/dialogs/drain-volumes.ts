@@ -20,12 +20,12 @@ export const movable = (plan: Plan | undefined) =>
 export function volumeLines(plan: Plan | undefined, isMoved: boolean): readonly Line[] {
   const lines = (plan?.volumes ?? []).map(({ volume, from, to, bytes }): Line => {
     const name = `volume ${volume}${bytes === undefined ? '' : ` (${sizeText(bytes)})`}`;
-    if (to === undefined) return { text: `${name} stays on ${from}: no other cell fits`, role: 'bad' };
+    if (to === undefined) return { text: `${name} stays on ${from}: no other suitable host`, role: 'bad' };
     return isMoved
       ? { text: `${name} moves to ${to} first`, role: 'text' }
       : { text: `${name} stays on ${from}`, role: 'bad' };
   });
-  return [...lines, ...say(isMoved ? 'Their instances are away while the last changes are copied' : '')];
+  return [...lines, ...say(isMoved ? 'Their instances will be down while the final changes are copied' : '')];
 }
 
 export interface MovesFirst {
@@ -57,8 +57,8 @@ function standing({ rows, jobs }: State, volume: string) {
 
 function pageOf(state: State): Page {
   const lines: Line[] = [
-    ...say('The drain begins when these volumes have moved. Keep this box open until then.'),
-    ...(state.problem ? [{ text: `this may be old: ${state.problem}`, role: 'bad' as const }] : []),
+    ...say('The drain starts once these volumes have moved. Keep this dialog open until then.'),
+    ...(state.problem ? [{ text: `may be stale: ${state.problem}`, role: 'bad' as const }] : []),
     ...state.moves.flatMap(({ volume, to }) => {
       const { job, end } = standing(state, volume);
       return say(`${volume} to ${to}: ${end?.outcome ?? (job ? progressText(job) : 'beginning')}`);
@@ -71,7 +71,9 @@ function pageOf(state: State): Page {
 function turnOf(state: State, event: PageEvent): Turn {
   const { open, moves, jobs, isDraining } = state;
   if (isEscape(event)) {
-    const text = isDraining ? 'the drain may have begun' : 'the moves continue, but the drain has not begun';
+    const text = isDraining
+      ? 'the drain may have started'
+      : 'the volume moves continue, but the drain was not started';
     return { page: pageOf(state), effects: [{ do: 'close' }, { do: 'flash', level: 'warn', text }] };
   }
   if (open === undefined) {
@@ -110,7 +112,7 @@ const asked = (state: State, calls: readonly CallEffect[]): Turn => ({
 const failed = ({ title, isDraining }: State, reason: string): Turn => ({
   page: refusalPage(
     title,
-    `${isDraining ? 'The volumes have moved, but a drain failed' : 'The drain has not begun, and other moves continue'}: ${reason}`,
+    `${isDraining ? 'The volumes were moved, but a drain failed' : 'The drain was not started, and other volume moves continue'}: ${reason}`,
   ),
 });
 
@@ -122,7 +124,7 @@ function next(state: State): Turn {
   if (isDraining) return { page, effects: finished };
   const ends = moves.map(({ volume }) => ({ volume, end: standing(state, volume).end }));
   const bad = ends.find(({ end }) => end !== undefined && end.outcome !== 'done');
-  if (bad !== undefined) return failed(state, `the move of ${bad.volume} did not end well: ${bad.end?.text}`);
+  if (bad !== undefined) return failed(state, `could not move ${bad.volume}: ${bad.end?.text}`);
   if (ends.some(({ end }) => end === undefined)) return { page };
   return asked(
     { ...state, isDraining: true },

@@ -36,7 +36,7 @@ export function changeSpec(
   return {
     ...spec,
     // Without a new definition there is no update to watch.
-    ...(replacesNone && { done: () => `${guid} was changed`, after: () => [] }),
+    ...(replacesNone && { done: () => `updated ${guid}`, after: () => [] }),
     parts: (values, seen) => {
       const parts = spec.parts(values, seen);
       const back = `skep update ${guid} ${switched.everyCell ? `--no-every-cell -n ${desired.instances}` : '--every-cell'}`;
@@ -83,7 +83,7 @@ function lightSpec(desired: DesiredLrp, light: DesiredLrpUpdate): ActionSpec {
     // Routes and the annotation have no command of their own.
     command: () =>
       instances === undefined || Object.keys(light).length > 1 ? '' : `skep scale ${guid} ${instances}`,
-    done: () => `${guid} was changed`,
+    done: () => `updated ${guid}`,
   };
 }
 

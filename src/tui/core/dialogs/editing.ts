@@ -45,7 +45,7 @@ function pageOf(state: State): Page {
       const box = drawBox(canvas, theme, { title, rows: lines.length + 2, danger: false });
       for (const [at, line] of lines.entries())
         box.text(0, at, line, theme.attr(said === '' ? 'dim' : 'text'));
-      if (said !== '') drawButtons(box, box.rows - 1, ['Enter: edit again', 'Esc: give up'], 0, theme);
+      if (said !== '') drawButtons(box, box.rows - 1, ['Enter: edit again', 'Esc: discard'], 0, theme);
     },
     command: () => editing.command,
     lines: () => [text],
@@ -80,7 +80,7 @@ function editorEnded(state: State, event: Extract<PageEvent, { kind: 'answer' | 
 
 const closed = (text: string): readonly Effect[] => [{ do: 'close' }, { do: 'flash', level: 'info', text }];
 
-const stillHere = 'Nothing was changed. Your text is still here';
+const stillHere = 'Nothing was changed. Your edits have been kept';
 
 /** The operator left the editor without saving (`:cq`). An earlier edit is dropped only after a question. */
 const left = (state: State, message: string): Turn =>
@@ -103,7 +103,7 @@ function builtIn(state: State, reason: string): Turn {
     saved: (next) => edited(state, next),
     left: () => left(state, 'nothing was changed'),
   });
-  const hint = 'Ctrl-S shows the plan, Esc leaves';
+  const hint = 'Ctrl-S to see the plan, Esc to cancel';
   return { page, effects: [{ do: 'flash', level: 'warn', text: reason, hint }] };
 }
 

@@ -39,9 +39,9 @@ export function planLines(plan: Plan): readonly Line[] {
   return [
     ...refusedLines(plan),
     ...(plan.warnings ?? []).map((text): Line => ({ text, role: 'warn' })),
-    ...groupLines('stops on', plan.stops, (stop) => stop.from ?? 'no cell'),
+    ...groupLines('stops on', plan.stops, (stop) => stop.from ?? 'no host'),
     ...groupLines('starts on', plan.moves, (move) => move.to),
-    ...(plan.tasks === 0 ? [] : [{ text: `tasks on these cells: ${plan.tasks}`, role: 'warn' as const }]),
+    ...(plan.tasks === 0 ? [] : [{ text: `tasks on these hosts: ${plan.tasks}`, role: 'warn' as const }]),
   ];
 }
 
@@ -50,9 +50,9 @@ function refusedLines({ unplaced }: Plan): readonly Line[] {
     const nearest =
       refusal.nearest === undefined
         ? ''
-        : `; nearest ${refusal.nearest.cellId} lacks ${refusal.nearest.lacks}`;
+        : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
     const line: Line = {
-      text: `no place for ${instanceName(guid, index)}: ${refusal.message}${nearest}`,
+      text: `cannot schedule ${instanceName(guid, index)}: ${refusal.message}${nearest}`,
       role: 'bad',
     };
     return refusal.change === undefined
@@ -60,7 +60,7 @@ function refusedLines({ unplaced }: Plan): readonly Line[] {
       : [line, { text: `  to make it fit: ${refusal.change}`, role: 'hint' }];
   });
   const more = unplaced.length - refusedMax;
-  return more > 0 ? [...lines, { text: `and ${more} more find no place`, role: 'bad' }] : lines;
+  return more > 0 ? [...lines, { text: `and ${more} more cannot be scheduled`, role: 'bad' }] : lines;
 }
 
 interface Named {
@@ -96,7 +96,7 @@ function namesOf(rows: readonly Named[]): string {
 export function survivesLines(status: Status | undefined, needsRoom = false): readonly Line[] {
   if (status?.survives === undefined) return [];
   const loss = lossText(status.survives);
-  return say(needsRoom ? `now ${loss}` : `${loss}, as now`);
+  return say(needsRoom ? `currently ${loss}` : `${loss} (unchanged)`);
 }
 
 const lossesMax = 3;
@@ -104,9 +104,9 @@ const lossesMax = 3;
 /** `the loss of any cell but host-e`. */
 function lossText({ cell, cellCount, worstCells, zone, worstZones }: Survives): string {
   const [worstZone] = worstZones;
-  const zones = zone ? ', or of any zone' : worstZone === undefined ? '' : `, not of zone ${worstZone.name}`;
-  if (cell) return `the loss of any one cell${zones}`;
-  if (worstCells.length === 0 || worstCells.length >= cellCount) return 'not the loss of a cell';
+  const zones = zone ? ' or zone' : worstZone === undefined ? '' : `, but not of zone ${worstZone.name}`;
+  if (cell) return `the loss of any one host${zones}`;
+  if (worstCells.length === 0 || worstCells.length >= cellCount) return 'no host failure';
   const names = worstCells.map(({ name }) => name);
-  return `the loss of any cell but ${someOf(names, lossesMax)}`;
+  return `the loss of any host except ${someOf(names, lossesMax)}`;
 }

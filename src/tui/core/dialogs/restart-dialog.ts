@@ -26,15 +26,16 @@ export function restartDialog(targets: readonly Target[], name?: string): Page {
         id: 'parallel',
         label: 'at a time',
         initial: '1',
-        problem: (text) => (parallelOf(text) === undefined ? `a number from 1 to ${atOnceMax}` : undefined),
+        problem: (text) =>
+          parallelOf(text) === undefined ? `enter a number from 1 to ${atOnceMax}` : undefined,
       },
     ],
     parts: (_, { status }) => ({
       changes: targetLines(targets),
       replaces: replacedLines(totalOf(targets)),
-      keeps: say('the definition, and what else runs'),
+      keeps: say('the definition and all other workloads'),
       survives: survivesLines(status),
-      undo: say(`${stop} ends it. What is new by then stays new`),
+      undo: say(`${stop} stops the restart. Replaced instances are kept`),
     }),
     act: (values) =>
       Array.from({ length: Math.ceil(lrps.length / lrpsMax) }, (_, part) => {
@@ -45,7 +46,7 @@ export function restartDialog(targets: readonly Target[], name?: string): Page {
       const atOnce = atOnceOf(values);
       return `skep restart ${namesOf(targets).join(' ')}${atOnce === 1 ? '' : ` --max-parallel ${atOnce}`}`;
     },
-    done: () => `${title}: the restart has begun. To end it: ${stop}`,
+    done: () => `${title}: restarting. To cancel: ${stop}`,
   });
 }
 
@@ -78,13 +79,13 @@ function totalOf(targets: readonly Target[]): number | undefined {
 }
 
 function replacedLines(total: number | undefined): readonly Line[] {
-  if (total === 0) return [{ text: 'there are no instances to restart', role: 'warn' }];
+  if (total === 0) return [{ text: 'no instances to restart', role: 'warn' }];
   const what =
     total === undefined ? 'all instances' : total === 1 ? 'one instance' : `${grouped(total)} instances`;
   return say(
-    `${what}. A new one starts first, if both can run`,
-    'An instance that writes to a volume stops first, and is down meanwhile',
-    'Skep continues when this terminal closes, and stops when a new one does not run',
+    `${what}. Replacements start first where possible`,
+    'An instance that writes to a volume stops first, causing downtime',
+    'The restart continues if you close this terminal, and stops if a new instance fails',
   );
 }
 

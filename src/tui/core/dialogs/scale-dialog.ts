@@ -41,7 +41,7 @@ export function stopDialog(targets: readonly Target[]): Page {
         ...targetLines(targets),
         ...say(
           totalOf(seen) === 0
-            ? 'no instance is to run already'
+            ? 'already scaled to 0'
             : totalOf(seen) === 1
               ? 'one instance stops'
               : `all ${totalOf(seen)} instances stop`,
@@ -138,7 +138,7 @@ function scaleSpec(targets: readonly Target[], amount?: string): ActionSpec {
       targets
         .map((target, at) => `skep scale ${names[at] ?? ''} ${wanted(values, target, seen) ?? 'N'}`)
         .join(' && '),
-    done: (values) => `${titleOf(targets, 'LRPs')}: ${values['amount'] ?? ''} instances wanted`,
+    done: (values) => `${titleOf(targets, 'LRPs')}: scaling to ${values['amount'] ?? ''} instances`,
   };
 }
 
@@ -155,7 +155,7 @@ function changeLine(name: string, before: number | undefined, after: number | un
 
 function keptText({ before, after }: Change = { before: undefined, after: undefined }): string {
   if (before === undefined || after === undefined || before === 0 || after === 0) return '';
-  if (after >= before) return before === 1 ? 'the instance that is there' : `the ${before} that are there`;
+  if (after >= before) return before === 1 ? 'the existing instance' : `the ${before} existing instances`;
   return after === 1 ? 'instance 0' : `instances 0 to ${after - 1}`;
 }
 
@@ -170,9 +170,9 @@ export function amountOf(text: string, now: number | undefined): number | undefi
 }
 
 function amountProblem(text: string, now: readonly (number | undefined)[]): string | undefined {
-  if (!/^[+x-]?\d{1,9}$/.test(text.trim())) return 'a number, or +2, -1, x2';
+  if (!/^[+x-]?\d{1,9}$/.test(text.trim())) return 'enter a number, or +2, -1, x2';
   const results = now.map((each) => amountOf(text, each));
-  if (results.includes(undefined)) return 'the current number is not known yet, so type the new number';
+  if (results.includes(undefined)) return 'the current count is not known yet, so enter an absolute number';
   if (results.some((each) => each !== undefined && each > maxInstances)) return `at most ${maxInstances}`;
   return undefined;
 }

@@ -17,7 +17,7 @@ interface TextAreaSpec {
 }
 
 const ownKeys = [
-  ['^S', 'continue with this text'],
+  ['^S', 'save and continue'],
   ['Esc', 'leave'],
 ] as const;
 
@@ -48,8 +48,8 @@ function turnOf(
   const name = event.kind === 'key' ? event.key.name : event.kind === 'action' ? event.action : '';
   if (name === 'escape') {
     if (isLeaving || textOf(area) === spec.text) return spec.left();
-    const text = 'the text has changed';
-    const hint = 'Esc again drops it, Ctrl-S continues with it';
+    const text = 'you have unsaved changes';
+    const hint = 'Esc again to discard, Ctrl-S to continue';
     return { page: pageOf(spec, area, true), effects: [{ do: 'flash', level: 'warn', text, hint }] };
   }
   if (name === 'ctrl-s') return spec.saved(textOf(area));

@@ -43,18 +43,18 @@ export function updateSpec(words: UpdateWords): ActionSpec {
     plan: (values, seen) => call('plan', 'plan', { body: { kind: 'update', guid, ...bodyOf(values, seen) } }),
     typed: ({ plan }) => ((plan?.deletes ?? plan?.startsWithout ?? []).length > 0 ? guid : undefined),
     ready: (_, { plan }) => {
-      if (plan === undefined) return 'the plan is not there yet';
-      return plan.differences?.length === 0 ? 'this changes nothing' : '';
+      if (plan === undefined) return 'waiting for the plan';
+      return plan.differences?.length === 0 ? 'no changes' : '';
     },
     parts: (_, seen) => ({
       changes: [...takenOver(seen.rollouts?.[guid]), ...differences(seen.plan)],
       replaces: seen.plan === undefined ? [] : replacedLines(seen.plan),
       keeps: keptLines(seen.plan),
       survives: survivalOf(seen),
-      undo: say('by itself, if a new instance fails', `later: skep rollback ${guid}`),
+      undo: say('automatic if a new instance fails', `later: skep rollback ${guid}`),
     }),
     act: (values, seen) => [startCall(guid, { ...bodyOf(values, seen), ...onlyIfShown(seen) })],
-    done: () => `the update of ${guid} has begun`,
+    done: () => `updating ${guid}`,
     after: () => [{ do: 'open', page: pages.update(guid) }],
   };
 }
@@ -69,13 +69,13 @@ const onlyIfShown = ({ plan }: Seen) =>
 function takenOver(rollout: RolloutView | undefined): readonly Line[] {
   if (!isUpdateInProgress(rollout)) return [];
   const { kind, to, by, done, of } = rollout;
-  const text = `the ${kind} to definition ${to} by ${personOf(by)} ends: ${done} of ${of} instances are new. This one continues from there`;
+  const text = `takes over from the ${kind} to definition ${to} by ${personOf(by)}, which has updated ${done} of ${of} instances`;
   return [{ text, role: 'warn' }];
 }
 
 function differences(plan: Plan | undefined): readonly Line[] {
   if (plan?.differences?.length === 0)
-    return [{ text: 'nothing: this definition runs already', role: 'warn' }];
+    return [{ text: 'nothing: this definition is already running', role: 'warn' }];
   return say(...(plan?.differences ?? []).map(differenceText));
 }
 
@@ -84,7 +84,7 @@ function replacedLines(plan: Plan): readonly Line[] {
   return [
     ...say(summary),
     ...deletes.map((folder): Line => {
-      return { text: `deletes the data in ${folder}: it belongs to the old containers`, role: 'bad' };
+      return { text: `deletes the data in ${folder}, which belongs to the old containers`, role: 'bad' };
     }),
     ...stopFirst.map(({ guid, index, reason }): Line => {
       return {
@@ -105,7 +105,7 @@ function placesText({ moves }: Plan): string {
   const counts = [...Map.groupBy(moves, ({ to }) => to)].sort(([, a], [, b]) => b.length - a.length);
   const names = counts.map(([cell, { length }]) => (length === 1 ? cell : `${cell} (${length})`));
   const more = names.length - placesMax;
-  const shown = more > 0 ? [...names.slice(0, placesMax), `${more} more cells`] : names;
+  const shown = more > 0 ? [...names.slice(0, placesMax), `${more} more hosts`] : names;
   if (shown.length < 2) return shown.length === 0 ? '' : `on ${shown[0]}`;
   return `on ${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
 }
@@ -113,7 +113,7 @@ function placesText({ moves }: Plan): string {
 const keptLines = (plan: Plan | undefined): readonly Line[] =>
   plan === undefined || plan.moves.length === 0 || (plan.stopFirst ?? []).length > 0
     ? []
-    : say('each old instance, until its new one is ready');
+    : say('each old instance, until its replacement is ready');
 
 function survivalOf({ plan, status }: Seen): readonly Line[] {
   const survives = plan?.survives;
@@ -165,14 +165,14 @@ export function abortDialog(name: string, rollout: RolloutView): Page {
     danger: false,
     fields: [],
     parts: (_, { status }) => ({
-      changes: say(`the update to definition ${to} ends`),
-      replaces: say(`the instances that are new: ${done} of ${of}`),
-      keeps: say(`the instances that still have definition ${from}`),
+      changes: say(`cancels the update to definition ${to}`),
+      replaces: say(`the updated instances: ${done} of ${of}`),
+      keeps: say(`the instances still on definition ${from}`),
       survives: survivesLines(status, true),
       undo: say(`skep rollback ${guid} ${to}`),
     }),
     act: () => [call('abort', 'steerUpdate', { params: { guid, order: 'abort' } }, true)],
     command: () => `skep cancel ${guid}`,
-    done: () => `${guid} rolls back to definition ${from}`,
+    done: () => `rolling ${guid} back to definition ${from}`,
   });
 }

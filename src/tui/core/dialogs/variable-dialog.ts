@@ -42,7 +42,9 @@ function variableSpec({ desired: { guid, env } }: LrpView, pages: PageFactories)
     },
   });
   const names = env.map(({ name }) => name);
-  const known = say(names.length === 0 ? 'It has no variables yet' : `It has ${someOf(names, namesMax)}`);
+  const known = say(
+    names.length === 0 ? 'No variables are set' : `Current variables: ${someOf(names, namesMax)}`,
+  );
   return {
     ...spec,
     parts(values, seen) {
@@ -61,9 +63,9 @@ function parse(text: string): Typed | undefined {
 
 function problemOf(text: string, env: readonly EnvVar[]): string | undefined {
   const typed = parse(text);
-  if (typed === undefined) return 'NAME=VALUE sets one, and NAME- removes one';
+  if (typed === undefined) return 'use NAME=VALUE to set, or NAME- to remove';
   if (typed.value === undefined)
-    return env.some(({ name }) => name === typed.name) ? undefined : `there is none named "${typed.name}"`;
+    return env.some(({ name }) => name === typed.name) ? undefined : `variable "${typed.name}" is not set`;
   const [issue] = envVarSchema.safeParse(typed).error?.issues ?? [];
   return issue && `the ${issue.path.join('')} ${issue.message}`;
 }

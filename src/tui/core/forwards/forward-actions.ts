@@ -6,15 +6,15 @@ import { ofRows } from '../page-groups.ts';
 export const forwardActions = {
   forward: {
     hint: 'forward',
-    help: 'Forward a port of this machine to it',
+    help: 'Forward a local port to it',
     keys: ['F'],
     pages: ofRows,
     right: 'console',
   },
-  forwards: { hint: 'forwards', help: 'List the forwards of this UI', keys: ['f'], pages: ofRows },
+  forwards: { hint: 'forwards', help: 'List active port forwards', keys: ['f'], pages: ofRows },
   endForward: {
     hint: 'stop',
-    help: 'Stop the forward, and reset its connections',
+    help: 'Stop forwarding and reset open connections',
     keys: ['ctrl-d'],
     pages: ['forwards'],
   },

@@ -71,7 +71,7 @@ export const forwardsPage = (filter = ''): Page =>
       content: (forwards) => ({
         columns,
         rows: forwards.map(rowOf),
-        none: 'No port is forwarded. Press F on an LRP, an instance or a task. A forward ends when you leave the UI.',
+        none: 'No port forwards. Press F on a service, instance or task. Forwarding stops when you quit the UI.',
       }),
     },
     filter,
@@ -106,7 +106,8 @@ export function wholeTarget(
   const [name = ''] = typed.split('/');
   if (lrps.some(({ guid }) => guid === name)) return typed;
   const meant = lrps.flatMap(({ guid, domain }) => (guid === lrpNameOf(domain, name) ? guid : []));
-  if (meant.length > 1) throw new SkepError('InvalidRequest', `"${name}" may mean ${someOf(meant, 3)}`);
+  if (meant.length > 1)
+    throw new SkepError('InvalidRequest', `"${name}" is ambiguous: it matches ${someOf(meant, 3)}`);
   return `${meant[0] ?? name}${typed.slice(name.length)}`;
 }
 
@@ -132,8 +133,8 @@ export function forwardDialog(chosen: Target): Page {
       },
     ],
     parts: () => ({
-      changes: say('Programs on this machine reach the port at 127.0.0.1, until you leave the UI.'),
-      undo: say('f lists the forwards, and Ctrl-D stops one'),
+      changes: say('The port is available locally on 127.0.0.1 until you quit the UI.'),
+      undo: say('press f to list port forwards, then Ctrl-D to stop one'),
     }),
     act: ({ ports = '' }) => [start(to, ports)].filter((effect) => effect.do === 'forward'),
     command: ({ ports }) => `skep forward ${nameOf(to)} ${ports || 'PORT'}`,
@@ -145,13 +146,13 @@ export const forwardCommands: readonly Command[] = [
   {
     names: ['forwards', 'pf', 'portforwards'],
     takes: '[/filter]',
-    help: 'The forwards of this UI',
+    help: 'Active port forwards',
     run: ({ filter }) => [{ do: 'open', page: forwardsPage(filter) }],
   },
   {
     names: ['forward'],
     takes: '[NAME | NAME/INDEX | task:GUID] [[LOCAL:]PORT…]',
-    help: 'Forward ports of this machine to it, until you leave the UI',
+    help: 'Forward local ports to it until you quit the UI',
     run: ({ words: [name, ...ports] }) => {
       if (name === undefined) return [{ do: 'action', action: 'forward' }];
       const to = { target: name.replace(/^task:/, ''), task: name.startsWith('task:') };

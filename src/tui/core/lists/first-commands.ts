@@ -7,13 +7,13 @@ import type { Theme } from '../screen/theme.ts';
 
 const commands = [
   ['run hello nginx:1.27 -n 2 -p 80', 'start two web servers'],
-  ['logs hello', 'read what they write'],
-  ['scale hello 4', 'run four; you see the plan first'],
+  ['logs hello', 'view their logs'],
+  ['scale hello 4', 'scale to four; shows the plan first'],
 ] as const;
 
-const inShell = 'In a shell the same commands begin with skep: skep run hello nginx:1.27';
+const inShell = 'In a shell, prefix these commands with skep: skep run hello nginx:1.27';
 const howToTake =
-  'Enter writes the marked command into the last line, where you can change it. Enter again runs it.';
+  'Press Enter to copy the selected command to the prompt. Edit it if you like, then press Enter to run it.';
 
 /** From this many LRPs on, the commands are not shown. */
 export const tutorialLrpsMax = 3;
@@ -27,7 +27,7 @@ const commandColumns = 3 + Math.max(...commands.map(([command]) => command.lengt
 export function drawFirstCommands(canvas: Canvas, theme: Theme, at?: number): void {
   const say = (y: number, text: string): void =>
     void canvas.text(3, y, clip(text, canvas.columns - 3, theme.glyphs.more), theme.attr('text'));
-  say(1, 'Three commands to begin with:');
+  say(1, 'Three commands to get started:');
   let y = at === undefined ? 2 : 3;
   for (const [place, [command, does]] of commands.entries()) {
     const isMarked = place === at;

@@ -28,7 +28,7 @@ export function sourceWants(source: Source<unknown>, { answers, filter, turned }
     );
 }
 
-export const askingAgain = 'asking again';
+export const askingAgain = 'retrying';
 
 export function answersAfter(source: Source<unknown>, before: Answers, event: PageEvent): Answers {
   const { facts } = before;
@@ -54,7 +54,8 @@ function withData({ want, newIn }: Source<unknown>, facts: Facts, id: string, da
   if (data.kind !== 'broken' || data.error.code !== 'ResourceNotFound') return factsWith(facts, id, data);
   const { [id]: _, ...answers } = facts.answers;
   const older =
-    newIn && `The server has an older release, which does not know ${newIn}. To upgrade it: skep upgrade`;
+    newIn &&
+    `The server is running an older release that does not support ${newIn}. To upgrade: skep upgrade`;
   // A server that lacks one of the other routes has no such things.
   const problem = id === want?.id ? (older ?? problemText(data.error)) : '';
   return { answers, problems: { ...facts.problems, [id]: problem } };

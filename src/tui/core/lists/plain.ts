@@ -58,7 +58,7 @@ export function changeLines(
     return kind === 'events' ? rowLine(kind, row, now) : `new: ${rowLine(kind, row, now)}`;
   });
   if (!isWhole || kind === 'events') return lines;
-  return [...lines, ...[...before.keys()].filter((key) => !after.has(key)).map((key) => `gone: ${key}`)];
+  return [...lines, ...[...before.keys()].filter((key) => !after.has(key)).map((key) => `removed: ${key}`)];
 }
 
 function changeLine(kind: ViewKind, old: ViewRow, row: ViewRow, now: number): readonly string[] {

@@ -239,7 +239,7 @@ function oldSince({ old, list }: ViewState, now: Millis): Millis | undefined {
 function missed({ list, spec: { cursor, title } }: ViewState, data: Data): readonly Effect[] {
   if (data.kind !== 'view' || data.message.type !== 'rows' || list.isFilled) return [];
   if (cursor === undefined || data.message.anchorAt !== -1) return [];
-  return warn(`${cursor} is not among the ${title}`);
+  return warn(`${cursor} not found in ${title}`);
 }
 
 /** Gives the marked rows their newest values. */
@@ -287,7 +287,9 @@ function showAction(state: ViewState, action: ActionId, context: PageContext): V
           {
             do: 'flash',
             level: 'info',
-            text: settings.wide ? 'the columns that fit' : 'all columns: Left and Right scroll',
+            text: settings.wide
+              ? 'showing the columns that fit'
+              : 'showing all columns: scroll with Left and Right',
           },
         ],
       };

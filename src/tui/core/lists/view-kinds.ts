@@ -63,7 +63,7 @@ const listKinds: Readonly<Record<ViewKind, ListKind>> = {
       return {
         why: question
           ? opens(() => pages.story(question))
-          : 'this key takes an event of an LRP, a task, a schedule or a cell',
+          : 'select an event for a service, task, schedule or host',
         copy: copies(String(row.values['subject'])),
       };
     },
@@ -97,9 +97,9 @@ export function viewPage(request: ListRequest, pages: PageFactories): Page {
 function titleOf({ kind, scope = {} }: ListRequest): string {
   const plural = kind === 'lrps' ? 'LRPs' : kind;
   if (scope.guid !== undefined) return `${plural} of ${scope.guid}`;
-  if (scope.cell !== undefined) return kind === 'cells' ? `cell ${scope.cell}` : `${plural} on ${scope.cell}`;
+  if (scope.cell !== undefined) return kind === 'cells' ? `host ${scope.cell}` : `${plural} on ${scope.cell}`;
   if (scope.subject !== undefined) return `${plural} of ${scope.subject}`;
-  return scope.domain === undefined ? plural : `${plural} of application ${scope.domain}`;
+  return scope.domain === undefined ? plural : `${plural} in application ${scope.domain}`;
 }
 
 /** The short form that identifies the page: `instances(web)`. */

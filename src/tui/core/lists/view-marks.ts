@@ -13,7 +13,7 @@ export function markAction(state: ViewState, action: ActionId, visible: number):
     case 'markRange':
       return ranged(state);
     case 'clearMarks':
-      if (state.marks.size === 0) return warned(state, 'no row is marked');
+      if (state.marks.size === 0) return warned(state, 'no rows are marked');
       return { state: { ...state, marks: new Map(), lastMark: undefined }, effects: [] };
     default:
       return undefined;
@@ -50,6 +50,6 @@ function ranged(state: ViewState): ViewStep {
 function marked(state: ViewState, rows: readonly ViewRow[], lastMark: string): ViewStep {
   const marks = new Map([...state.marks, ...rows.map((row) => [row.key, row] as const)]);
   if (marks.size > marksMax)
-    return warned(state, `at most ${marksMax} rows can be marked`, 'U unmarks all of them');
+    return warned(state, `at most ${marksMax} rows can be marked`, 'press U to clear marks');
   return { state: { ...state, marks, lastMark }, effects: [] };
 }

@@ -62,8 +62,8 @@ function pageOf(state: ViewState): Page {
     thing: things[0] && things[0].kind !== here?.kind ? things[0] : here,
     marked: things,
     keys: rowKeys({ ...row?.keys, ...content?.keys, ...row?.keys }, marked),
-    hintWords: isEmpty ? { enter: 'take it' } : spec.hintWords,
-    noFilter: isEmpty ? 'nothing runs yet' : spec.noFilter,
+    hintWords: isEmpty ? { enter: 'use' } : spec.hintWords,
+    noFilter: isEmpty ? 'nothing running yet' : spec.noFilter,
     on: (event, context) => {
       const { state: next, effects } = viewEvent(state, event, context);
       return { page: next === state ? page : pageOf(next), effects };
@@ -173,7 +173,7 @@ function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void 
   if (list.matched === 0) drawNothing(state, canvas, context);
   if (old === undefined || !list.isFilled) return;
   const isFull = above.length + list.matched - list.top + 1 >= canvas.rows;
-  const text = fit(`OLD ROWS, ${oldText(old, context)}`, canvas.columns - 2, 'start', theme.glyphs.more);
+  const text = fit(`STALE DATA, ${oldText(old, context)}`, canvas.columns - 2, 'start', theme.glyphs.more);
   write(canvas, isFull ? above.length : canvas.rows - 1, [{ text, role: 'warn' }], theme);
 }
 
@@ -197,7 +197,7 @@ function nothingText({ list, filter, faults, spec, old, content }: ViewState, co
   const rows = source ? 'rows' : title;
   if (filter !== '' && (list.total > 0 || source?.filtered))
     return `no ${rows} match /${filter}: press Esc to clear the filter`;
-  if (faults && list.total > 0) return `all ${rows} are as they should be: press Ctrl-Z to see them`;
+  if (faults && list.total > 0) return `no ${rows} have problems: press Ctrl-Z to show all`;
   return content?.none ?? `no ${title}`;
 }
 

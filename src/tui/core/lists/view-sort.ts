@@ -29,7 +29,7 @@ export function sortAction(state: ViewState, action: ActionId, context: PageCont
         context,
       );
     case 'sortState':
-      if (state.sort === undefined) return { state, effects: warn('the list has this order already') };
+      if (state.sort === undefined) return { state, effects: warn('already in the default order') };
       return sorted(state, undefined, context);
     case 'sortCpu':
       return sortedBy(state, firstOf(all, ['cpu', 'hostCpuPercent']), context);

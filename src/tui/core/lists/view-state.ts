@@ -181,12 +181,12 @@ export const allColumns = ({ spec: { request }, content }: ViewState): readonly 
 /** The text beside the tabs: a problem with the data or the filter, or else what is marked, filtered and visible. */
 export function placeOf(state: ViewState, context: PageContext): string {
   const { list, filter, faults, marks, old, refusal, building } = state;
-  if (refusal !== '') return `filter not used: ${refusal}`;
+  if (refusal !== '') return `filter ignored: ${refusal}`;
   if (old !== undefined && list.isFilled) return oldText(old, context);
-  if (building !== undefined) return `sorting, ${percentOf(building)} %`;
+  if (building !== undefined) return `sorting, ${percentOf(building)}%`;
   const parts: string[] = [];
   if (marks.size > 0) parts.push(`${marks.size} marked`);
-  if (faults) parts.push('faults only');
+  if (faults) parts.push('problems only');
   const place = list.isFilled ? positionText({ ...list, visible: rowsSeen(state, context) }) : '';
   parts.push([filter === '' ? '' : `/${filter}`, place].filter((text) => text !== '').join(' '));
   return parts.filter((text) => text !== '').join('  ');
@@ -196,7 +196,7 @@ export const oldText = (
   { since, reason }: NonNullable<ViewState['old']>,
   { settings }: PageContext,
 ): string =>
-  `${since === undefined ? 'may be old' : `as of ${formatClock(since, settings.times)}`}: ${reason}`;
+  `${since === undefined ? 'may be stale' : `as of ${formatClock(since, settings.times)}`}: ${reason}`;
 
 const percentOf = ({ done, of }: { done: number; of: number }): number =>
   of === 0 ? 0 : Math.floor((100 * done) / of);

@@ -117,9 +117,9 @@ export function dayText(at: number, { times }: Settings): string {
 }
 
 function emptyText({ stored, buffer, moment, problem }: LogsState): string {
-  if (stored.asked !== undefined) return 'searching the stored lines';
-  if (buffer.chunks.length > 0) return 'no line matches';
+  if (stored.asked !== undefined) return 'searching stored logs';
+  if (buffer.chunks.length > 0) return 'no matching lines';
   return moment === undefined
     ? problem || 'waiting for output'
-    : stored.problem || 'no line is stored from before that time';
+    : stored.problem || 'no stored logs before that time';
 }

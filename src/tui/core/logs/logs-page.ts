@@ -193,7 +193,7 @@ function acted(state: LogsState, action: ActionId, context: PageContext): Turn {
     case 'logClear':
       return to({ ...cleared(state, now), stored: { ...storedPartFrom(now), reach: now, shownReach: now } });
     case 'copy':
-      return to(state, [{ do: 'copy', text: visibleText(state, context), what: 'the lines on the screen' }]);
+      return to(state, [{ do: 'copy', text: visibleText(state, context), what: 'the visible lines' }]);
     default:
       return asked(state, action, context) ?? to(scrolled(state, action, context.size));
   }
@@ -206,7 +206,10 @@ function asked(state: LogsState, action: ActionId, { now }: PageContext): Turn |
   const { since: _, ...asked } = state.request;
   const other = (request: LogRequest): Turn =>
     state.moment !== undefined
-      ? { page: pageOf(state), effects: warn('this key is about the present', '@ and Enter return to it') }
+      ? {
+          page: pageOf(state),
+          effects: warn('this key only works on live logs', 'press @ and Enter for live data'),
+        }
       : {
           page: pageOf({ ...cleared(state, request.since), request, wanted: request }),
         };
@@ -297,7 +300,7 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
     page: pageOf(state),
     effects: [{ do: 'flash', level: 'info', text }],
   });
-  if (pattern === undefined) return say('press / to say what to search for');
+  if (pattern === undefined) return say('press / to search first');
   const window = windowOf(state, size);
   const from = state.top ?? placeOfEnd(window);
   let line = from === undefined ? undefined : selection.from(buffer, from.line + step, step);
@@ -320,8 +323,8 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
   if (step === -1 && state.hides && state.top === undefined && last !== undefined)
     return { page: pageOf(withDay(pausedAt(state, { line: last, row: 0 }), context)) };
   if (step === 1 && until !== undefined)
-    return say('no match in the next lines: G goes to the present, and N searches back');
-  return say(step === 1 ? 'no match further down' : 'no match further up');
+    return say('no match in the next lines: press G for the latest, then N to search back');
+  return say(step === 1 ? 'no more matches below' : 'no more matches above');
 }
 
 /** All sources, then each one alone, then all again. */

@@ -219,7 +219,7 @@ export function withStored(given: LogsState, answer: StoredAnswer, context: Page
       const line = answer.lines.find(({ stream }) => stream !== 'note');
       if (line !== undefined) return around(state, line, context.size);
       const all = withLines(next, unionOf([...linesOf(next.buffer)], notes, 'before'));
-      return withPart(all, { problem: 'no match further up' });
+      return withPart(all, { problem: 'no more matches above' });
     }
     case undefined:
       return given;

@@ -149,9 +149,9 @@ export function logsStatusText(state: LogsState): string {
     (top ?? pattern) === undefined ? '' : search,
     problem,
     solo === undefined ? '' : `only ${solo}`,
-    stderrOnly ? 'only standard error' : '',
-    pattern === undefined ? '' : `/${pattern.text}${hides ? '' : ' marked'}`,
-    pattern?.isLiteral === true ? 'taken as text' : '',
+    stderrOnly ? 'stderr only' : '',
+    pattern === undefined ? '' : `/${pattern.text}${hides ? '' : ' highlighted'}`,
+    pattern?.isLiteral === true ? 'literal match' : '',
     wraps || left === 0 ? '' : `from column ${left + 1}`,
     buffer.dropped > 0 ? `${grouped(buffer.dropped)} older lines dropped` : '',
   ];

@@ -50,9 +50,9 @@ export const pathsPage = (filter = ''): Page =>
     {
       kind: 'paths',
       crumb: 'paths',
-      title: 'paths of the mesh',
+      title: 'mesh paths',
       want: poll('paths', 'listPaths', {}, 5_000),
-      newIn: 'the mesh',
+      newIn: 'mesh networking',
       pane: { rows: 5 },
       command: 'skep mesh paths',
       content: (answer) => ({
@@ -67,6 +67,6 @@ export const pathsPage = (filter = ''): Page =>
 export const pathsCommand: Command = {
   names: ['paths', 'mesh paths'],
   takes: '[HOST]',
-  help: 'How the hosts of the mesh reach each other',
+  help: 'Network paths between mesh hosts',
   run: ({ words: [host] }) => [{ do: 'open', page: pathsPage(host) }],
 };

@@ -6,14 +6,14 @@ import { ofRows } from '../page-groups.ts';
 export const metricActions = {
   metrics: {
     hint: 'metrics',
-    help: 'Show charts of the last hour, day or month',
+    help: 'Show charts for the last hour, day or month',
     keys: ['m'],
     pages: ofRows,
   },
 
   volumeMetrics: {
     hint: 'metrics',
-    help: 'Show its size in the last hour, day or month',
+    help: 'Show its size over the last hour, day or month',
     keys: ['m'],
     pages: ofRows,
   },

@@ -87,13 +87,13 @@ export function chartsOfHistory(history: MetricHistory, subject: MetricSubject):
   const cpu = rate('cpuPercent');
   return [
     {
-      ...chart(isMany ? 'CPU of all instances' : 'CPU', 'chart1', formatPercent, cpu, isHost ? 100 : 10),
+      ...chart(isMany ? 'CPU, all instances' : 'CPU', 'chart1', formatPercent, cpu, isHost ? 100 : 10),
       more: (step) =>
         peaks[step] === undefined ? '' : `(${formatPercent(peaks[step])} in its busiest minute)`,
     },
     {
       ...chart(
-        isMany ? 'memory of the largest' : 'memory',
+        isMany ? 'memory, largest instance' : 'memory',
         'chart2',
         formatBytes,
         each('memoryBytes'),
@@ -102,7 +102,7 @@ export function chartsOfHistory(history: MetricHistory, subject: MetricSubject):
       more: (step) => (limits[step] === undefined ? '' : `of ${formatBytes(limits[step])}`),
     },
     {
-      ...chart('network a second', 'chart3', formatBytes, traffic, 1_024),
+      ...chart('network per second', 'chart3', formatBytes, traffic, 1_024),
       more: (step) => `(${formatBytes(received[step] ?? 0)} in, ${formatBytes(sent[step] ?? 0)} out)`,
     },
     ...(isHost ? [chart('disk', 'chart4', formatPercent, each('diskPercent'), 100)] : []),

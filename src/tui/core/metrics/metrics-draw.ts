@@ -95,7 +95,7 @@ function drawTitle(canvas: Canvas, chart: MetricChart, step: number, theme: Them
   let x = canvas.text(0, 0, `${chart.title} `, theme.attr('strong'));
   x = canvas.text(x, 0, valueText(chart, step), theme.attr(chart.role));
   const highest = Math.max(0, ...chart.values.map((value) => value ?? 0));
-  canvas.text(x + 3, 0, `highest bar ${chart.format(highest)}`, theme.attr('dim'));
+  canvas.text(x + 3, 0, `max ${chart.format(highest)}`, theme.attr('dim'));
 }
 
 /** A step that nobody measured stays empty, and zero is a line. A dotted line stands above each mark. */

@@ -70,11 +70,11 @@ function pageOf(state: State): Page {
     crumb: `metrics(${name})`,
     title: `metrics of ${name}`,
     filter: '',
-    noFilter: 'charts have no filter; Tab shows another period',
+    noFilter: 'press Tab to change the period',
     typing: false,
     wants: [poll(id, 'getMetricHistory', { query }, everyMs)],
     actions: () => ['metricSpan', 'left', 'right', 'pageUp', 'pageDown', 'top', 'bottom', 'escape'],
-    ownKeys: [['Left/Right', 'choose a time']],
+    ownKeys: [['Left/Right', 'select a time']],
     on: (event, context) => turnOf({ ...state, columns: context.size.columns }, event),
     draw: (canvas, context) => draw(state, canvas, context),
     command: () => commandOf(state),
@@ -136,12 +136,12 @@ export function cursorOf({ at, charts }: Pick<State, 'at' | 'charts'>, history: 
 function notesOf({ history, error }: State, context: PageContext): TextLine[] {
   const isOlder = error?.code === 'ResourceNotFound' && error.field === undefined;
   const problem = isOlder
-    ? 'The server has an older release, which keeps no metrics: skep upgrade'
+    ? 'The server is running an older release that does not store metrics: skep upgrade'
     : error && problemText(error);
-  const more = history?.more ? [`${history.more} instances with less CPU are not counted`] : [];
+  const more = history?.more ? [`the ${history.more} instances using the least CPU are not included`] : [];
   const missing = history?.missing.map(({ text }) => withLocalTimes(text, context)) ?? [];
   return [
-    ...(problem ? [{ text: history ? `this may be old: ${problem}` : problem, role: 'bad' as const }] : []),
+    ...(problem ? [{ text: history ? `may be stale: ${problem}` : problem, role: 'bad' as const }] : []),
     ...[...more, ...missing].map((text) => ({ text, role: 'warn' as const })),
   ];
 }
@@ -153,7 +153,7 @@ function emptyLines(state: State, context: PageContext): TextLine[] {
   if (history === undefined)
     return error ? notes : [{ text: waitingText(context, 'the metrics'), role: 'dim' }];
   const what = subject.kind === 'route' ? 'requests' : 'metrics';
-  const none = `No ${what} of ${subject.name} were found in ${state.moment === undefined ? 'the last' : 'that'} ${spanIn(state).name}.`;
+  const none = `No ${what} found for ${subject.name} in ${state.moment === undefined ? 'the last' : 'that'} ${spanIn(state).name}.`;
   return [
     { text: none, role: 'dim' },
     ...notes,

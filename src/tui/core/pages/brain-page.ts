@@ -55,10 +55,10 @@ export function storeFacts({ server, own, problem, members }: StoreMetrics): rea
 
 function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreMetrics['own']>): Omit<Fact, 'key'> {
   if (fsyncP99Ms === undefined && commitP99Ms === undefined)
-    return { text: 'too few so far to say how long they take', role: 'dim' };
+    return { text: 'too few to measure latency yet', role: 'dim' };
   const said = [
-    ...(fsyncP99Ms === undefined ? [] : [`log synced in ${rounded(fsyncP99Ms)}`]),
-    ...(commitP99Ms === undefined ? [] : [`committed in ${rounded(commitP99Ms)}`]),
+    ...(fsyncP99Ms === undefined ? [] : [`fsync ${rounded(fsyncP99Ms)}`]),
+    ...(commitP99Ms === undefined ? [] : [`commit ${rounded(commitP99Ms)}`]),
   ];
   const role = (fsyncP99Ms ?? 0) >= slowSyncMs ? 'warn' : 'text';
   return { text: `99 of 100: ${said.join(', ')}`, role };
@@ -103,7 +103,7 @@ function serverLines({ status, now }: PageContext): readonly TextLine[] {
   const lines = tableLines<Server>(
     [
       { title: '  SERVER', cell: ({ server }) => `  ${server}` },
-      { title: 'ROLE', cell: ({ isBehind, health }) => (isBehind ? 'cut off' : health) },
+      { title: 'ROLE', cell: ({ isBehind, health }) => (isBehind ? 'isolated' : health) },
       {
         title: 'UP',
         align: 'right',
@@ -125,7 +125,7 @@ const fact = (key: string, text: string, role: Role = 'text'): Fact => ({ key, t
 
 /** The most urgent facts come first. */
 function factsOf(facts: Facts, { status, now }: PageContext): readonly Fact[] {
-  if (status === undefined) return [fact('status', 'no server has answered yet', 'warn')];
+  if (status === undefined) return [fact('status', 'no server has responded yet', 'warn')];
   const settings = facts.answers['settings'] as BrainSettings | undefined;
   const problem = facts.problems['store'];
   const store = problem ? { server: '', problem, members: [] } : answerOf(facts, 'store', 'storeFigures');
@@ -150,24 +150,24 @@ function factsOf(facts: Facts, { status, now }: PageContext): readonly Fact[] {
 }
 
 function leaderFacts({ leader, stale, server }: Status, now: Millis): readonly Fact[] {
-  const isOld = stale === '' ? [] : [fact('stale', `what ${server} shows may be old: ${stale}`, 'bad')];
+  const isOld = stale === '' ? [] : [fact('stale', `data from ${server} may be stale: ${stale}`, 'bad')];
   if (leader === undefined)
-    return [fact('leader', 'none: until there is one, Skep places and replaces nothing', 'bad'), ...isOld];
+    return [fact('leader', 'none: nothing is scheduled or replaced until one is elected', 'bad'), ...isOld];
   const since = `for ${roughSpan(now - leader.since)}, Raft term ${leader.raftTerm}`;
   return [fact('leader', `${leader.server} ${since}`), ...isOld];
 }
 
 function survivalFacts({ survives }: Status): readonly Fact[] {
-  if (survives === undefined) return [fact('survives', 'not known yet', 'dim')];
+  if (survives === undefined) return [fact('survives', 'no data yet', 'dim')];
   const { cell, zone, worstCells, worstZones, cellCount, zoneCount } = survives;
   const said = (what: string, count: number, isFine: boolean, worst: typeof worstCells): Fact => {
     const [first] = worst;
     if (isFine)
-      return fact(`lose a ${what}`, `any one of ${count}: everything would find a place again`, 'ok');
+      return fact(`lose a ${what}`, `any one of ${count}: all workloads could be rescheduled`, 'ok');
     if (first === undefined) return fact(`lose a ${what}`, `there is only one ${what}`, 'warn');
     return fact(
       `lose a ${what}`,
-      `without ${first.name} ${first.unplaced} instances would find no place: ${first.reason}`,
+      `losing ${first.name} would leave ${first.unplaced} instances unschedulable: ${first.reason}`,
       'warn',
     );
   };
@@ -195,7 +195,10 @@ function stateFacts(
   if (rebalance !== undefined) {
     const { by, at, asked, left } = rebalance;
     facts.push(
-      fact('rebalance', `${asked - left} of ${asked} moves over, asked by ${by} ${roughSpan(now - at)} ago`),
+      fact(
+        'rebalance',
+        `${asked - left} of ${asked} moves done, started by ${by} ${roughSpan(now - at)} ago`,
+      ),
     );
   }
   facts.push(fact('cluster', `${clusterId}, revision ${revision}, version ${version}`, 'dim'));

@@ -25,12 +25,12 @@ export const imagesPage = (cell: string | undefined, pages: PageFactories): Page
   rowsPage<ImageList>({
     kind: 'images',
     crumb: cell === undefined ? 'images' : `images(${cell})`,
-    title: cell === undefined ? 'images' : `images of ${cell}`,
+    title: cell === undefined ? 'images' : `images on ${cell}`,
     want: poll('images', 'listImages', { query: { cell } }, everyMs),
     isSlow: true,
     hintWords: { enter: 'cell' },
     command: `skep image ls${cell === undefined ? '' : ` --host ${cell}`}`,
-    content: (list) => ({ columns, rows: rowsOf(list, pages), none: 'There is no image yet.' }),
+    content: (list) => ({ columns, rows: rowsOf(list, pages), none: 'No images yet.' }),
   });
 
 const rowsOf = ({ rows, silent }: ImageList, pages: PageFactories): Row[] => [
@@ -38,7 +38,7 @@ const rowsOf = ({ rows, silent }: ImageList, pages: PageFactories): Row[] => [
     key: cellId,
     severity: 'bad' as const,
     keys: { enter: opens(() => pages.cell(cellId)) },
-    values: { cell: cellId, names: `not known: ${reason}`, id: null, size: null, users: null },
+    values: { cell: cellId, names: `unknown: ${reason}`, id: null, size: null, users: null },
   })),
   ...rows.map((row) => ({
     key: `${row.cellId} ${row.id}`,
@@ -65,13 +65,13 @@ function removeDialog(row: ImageRow): Page {
     danger: true,
     fields: [],
     parts: () => ({
-      changes: say(`${cell} deletes ${imageTitle(row)}, unless an LRP or a task needs it`),
-      keeps: say('the images of other hosts'),
-      undo: say('a cell pulls it again when it needs it. Without a registry: skep image push'),
+      changes: say(`deletes ${imageTitle(row)} from ${cell}, unless a service or task needs it`),
+      keeps: say('images on other hosts'),
+      undo: say('the host pulls it again when needed. Without a registry: skep image push'),
     }),
-    ready: () => (isUsed ? `it is used by ${usedBy.join(', ') || 'a container'}` : ''),
+    ready: () => (isUsed ? `in use by ${usedBy.join(', ') || 'a container'}` : ''),
     act: () => [call('remove', 'removeImage', { body: { image: shortImageId(row), cell } }, true)],
     command: () => `skep image rm ${shortImageId(row)} --host ${cell}`,
-    done: () => `${cell} has removed ${imageTitle(row)}`,
+    done: () => `removed ${imageTitle(row)} from ${cell}`,
   });
 }

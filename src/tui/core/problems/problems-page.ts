@@ -30,7 +30,7 @@ import { takeoverDialog } from '../volumes/volume-dialogs.ts';
 import { waitingText } from '../waiting.ts';
 
 const columns = [
-  localColumn('what', 'PROBLEM AND WAYS OUT', 1, [44, 200]),
+  localColumn('what', 'PROBLEMS AND FIXES', 1, [44, 200]),
   localColumn('loses', 'LOSES', 1, [7, 60]),
 ];
 
@@ -61,7 +61,7 @@ function problemRow(problem: Problem, parent: string | undefined, context: PageC
     ],
     keys: {
       ...(subject === undefined && {
-        enter: 'select one of the ways out below it',
+        enter: 'select one of the fixes below it',
         copy: copies(text, 'the problem'),
       }),
       muteAlerts: asks(() => muteDialog(name || code)),
@@ -75,18 +75,18 @@ function planOf({ text, loses }: Way, command: readonly string[]): Page {
   if (noun === 'volume' && verb === 'takeover' && command.length === 3)
     return takeoverDialog(volumeIdOf(name));
   return commandQuestion(command, {
-    title: 'Take this way out',
-    verb: 'Run it',
+    title: 'Apply this fix',
+    verb: 'Apply',
     ...(loses !== undefined && { danger: true }),
     parts: {
-      changes: [...say(text), { text: `It loses ${loses ?? 'nothing'}`, role: loses ? 'bad' : 'text' }],
+      changes: [...say(text), { text: `You lose ${loses ?? 'nothing'}`, role: loses ? 'bad' : 'text' }],
     },
   });
 }
 
 function wayKeys(way: Way): Keys {
   const { command, onlyReads } = way;
-  if (command === undefined) return { enter: 'this way needs your own hands: the pane has the whole advice' };
+  if (command === undefined) return { enter: 'manual step: see below' };
   const line = commandText(command);
   if (onlyReads && command[0] === 'why')
     return { enter: () => [{ do: 'command', line }], copy: copies(line) };
@@ -122,7 +122,7 @@ function groupRows({ cause, effects, severity, ways }: ProblemGroup, context: Pa
         loses: (cause.ways ?? command) ? loses : null,
         command: command ?? null,
       },
-      details: () => say(way.text, way.loses ? `It loses ${loses}.` : '', command ?? ''),
+      details: () => say(way.text, way.loses ? `You lose ${loses}.` : '', command ?? ''),
       keys: wayKeys(way),
     };
   });
@@ -165,7 +165,7 @@ export const problemsPage = (): Page =>
     content: (status, context) => ({
       columns,
       rows: groupsOf(status).flatMap((group) => groupRows(group, context)),
-      none: 'Skep knows of no problem.',
+      none: 'No problems detected.',
     }),
   });
 
@@ -181,7 +181,7 @@ const awayPage = (id: string, refusal: string): Page =>
   rowsPage<Status>({
     ...common,
     crumb: `cell(${id})`,
-    title: `cell ${id}`,
+    title: `host ${id}`,
     want: statusWant,
     others: () => [viewWant('row', { kind: 'cells', scope: { cell: id } }, 1)],
     content(status, context) {
@@ -194,7 +194,7 @@ const awayPage = (id: string, refusal: string): Page =>
         columns,
         rows: groupsOfHost(groupsOf(status), id).flatMap((group) => groupRows(group, context)),
         none: row
-          ? 'It causes no problem now.'
+          ? 'It is not causing any problems.'
           : 'row' in context.facts.answers
             ? refusal
             : waitingText(context, id),

@@ -7,7 +7,7 @@ export const routeActions = {
   addRoute: { hint: 'new', help: 'Add a route', keys: ['+'], pages: ['edge'], changes: true },
   routeTargets: {
     hint: 'weights',
-    help: 'Change the LRPs of a route, or their weights',
+    help: "Change a route's services or their weights",
     keys: ['e'],
     pages: ofRows,
     changes: true,

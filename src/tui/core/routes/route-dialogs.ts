@@ -14,7 +14,7 @@ const targetsField = (initial: string): Field => ({
   label: 'LRPs',
   initial,
   problem: (text) =>
-    text.split(/ +/).every(parseRouteTarget) ? undefined : 'write web, web:8080, or blue=90 green=10',
+    text.split(/ +/).every(parseRouteTarget) ? undefined : 'use web, web:8080, or blue=90 green=10',
 });
 
 const asTyped = ({ targets }: RouteView): string =>
@@ -32,12 +32,12 @@ export const addRouteDialog = (guids: readonly string[]): Page =>
         id: 'name',
         label: 'route',
         initial: '',
-        problem: (text) => (/^\S+$/.test(text) ? undefined : 'write shop.example.com, or :5432 for TCP'),
+        problem: (text) => (/^\S+$/.test(text) ? undefined : 'use shop.example.com, or :5432 for TCP'),
       },
       targetsField(guids.join(' ')),
     ],
     parts: ({ name, to }) => ({
-      changes: say(`everybody who reaches an edge host gets to ${to || 'the LRP'}`),
+      changes: say(`anyone who can reach an edge host can access ${to || 'the service'}`),
       keeps: say('all instances'),
       undo: say(`skep route rm ${typedName(name || 'ROUTE')}`),
     }),
@@ -56,8 +56,8 @@ export function targetsDialog(route: RouteView): Page {
     danger: false,
     fields: [targetsField(asTyped(route))],
     parts: ({ to }) => ({
-      changes: say(`new requests go to ${to}. Now: ${targetsText(route)}`),
-      keeps: say('open connections, and the options of the route'),
+      changes: say(`new requests go to ${to}. Currently: ${targetsText(route)}`),
+      keeps: say("open connections and the route's options"),
       undo: say(`skep route set ${typedName(name)} ${asTyped(route)}`),
     }),
     act: ({ to = '' }) => [call('change', 'changeRoute', { body: { name, targets: targetsOf(to) } }, true)],
@@ -83,6 +83,6 @@ export function removeRouteDialog(route: RouteView): Page {
     }),
     act: () => [call('remove', 'removeRoute', { query: { name } }, true)],
     command: () => `skep route rm ${typedName(name)}`,
-    done: () => `the route ${name} has been removed`,
+    done: () => `removed route ${name}`,
   });
 }

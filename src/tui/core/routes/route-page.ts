@@ -20,7 +20,7 @@ export const routeText = (name: string): TextSpec => ({
     if (trace === undefined) return problemLines(facts);
     return [
       ...problemLines(facts),
-      heading(`A request for ${name}`),
+      heading(`Request for ${name}`),
       ...trace.steps.flatMap(stepLines),
       gap,
       ...tableLines<Part>(partColumns, partsOf(trace.route), ({ traffic }) =>

@@ -40,7 +40,7 @@ export const routesPage = (guids: readonly string[], filter = ''): Page =>
     {
       kind: 'edge',
       crumb: guids.length === 0 ? 'routes' : `routes(${guids.join(',')})`,
-      title: guids.length === 0 ? 'routes' : `routes of ${guids.join(', ')}`,
+      title: guids.length === 0 ? 'routes' : `routes to ${guids.join(', ')}`,
       want: routesWant,
       pane: { rows: 6 },
       command: guids.length === 1 ? `skep routes --lrp ${guids[0]}` : 'skep routes',
@@ -53,7 +53,7 @@ export const routesPage = (guids: readonly string[], filter = ''): Page =>
           .filter(({ targets }) => guids.length === 0 || targets.some(({ guid }) => guids.includes(guid)))
           .map(routeRow)
           .sort(brokenFirst),
-        none: 'There is no route. + adds one. :route-data lists what LRPs say for other routers.',
+        none: 'No routes. Press + to add one. For external routers, see :route-data.',
         keys: { addRoute: asks(() => addRouteDialog(guids)) },
       }),
     },

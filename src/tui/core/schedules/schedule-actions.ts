@@ -3,7 +3,7 @@
 import { change } from '../action.ts';
 
 export const scheduleActions = {
-  runJob: change(['X'], 'run now', 'Start a run of the schedule now; asks first'),
-  pauseJob: change(['Z'], 'pause', 'Start no more runs for now; asks first'),
-  resumeJob: change(['u'], 'resume', 'Continue the paused schedule; asks first'),
+  runJob: change(['X'], 'run now', 'Run the scheduled job now; asks first'),
+  pauseJob: change(['Z'], 'pause', 'Pause the schedule; asks first'),
+  resumeJob: change(['u'], 'resume', 'Resume the schedule; asks first'),
 } as const;

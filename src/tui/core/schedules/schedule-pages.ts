@@ -26,7 +26,7 @@ import { scheduleLines } from './schedule-lines.ts';
 const everyMs = 2_000;
 export const schedulesWant = poll('schedules', 'listSchedules', {}, everyMs);
 const orders = {
-  run: { route: 'runSchedule', verb: 'Run', done: 'has started a run' },
+  run: { route: 'runSchedule', verb: 'Run', done: 'was triggered' },
   pause: { route: 'pauseSchedule', verb: 'Pause', done: 'is paused' },
   resume: { route: 'resumeSchedule', verb: 'Resume', done: 'is active' },
   rm: { route: 'removeSchedule', verb: 'Remove', done: 'was removed' },
@@ -34,12 +34,12 @@ const orders = {
 
 export function scheduleDialog(word: keyof typeof orders, { name, job }: ScheduleView): Page {
   const { route, verb, done } = orders[word];
-  const stays = 'A run that has started continues';
+  const stays = 'Any run in progress continues';
   const changes = {
-    run: `It runs now ${job.kind === 'image' ? 'from ' : ''}${jobText(job)}`,
-    pause: `It starts no more runs. ${stays}`,
-    resume: 'It continues with its next time',
-    rm: `Its results are deleted. ${stays}`,
+    run: `Runs the job now ${job.kind === 'image' ? 'from ' : ''}${jobText(job)}`,
+    pause: `No new runs will start. ${stays}`,
+    resume: 'It resumes at its next scheduled time',
+    rm: `Its run history is deleted. ${stays}`,
   };
   return question({
     title: `${verb} schedule ${name}`,
@@ -100,7 +100,7 @@ export const schedulesPage = (filter: string): Page =>
       content: ({ rows }) => ({
         columns: listColumns,
         rows: rows.map(scheduleRow).sort(brokenFirst),
-        none: "There is no schedule. To add one: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND",
+        none: "No schedules. To add one: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND",
       }),
       command: 'skep schedule ls',
     },
@@ -117,7 +117,7 @@ const runColumns = [
 function runRow(timeZone: string, run: RunView, pages: PageFactories): Row {
   const { at, task, startedAt, endedAt, cellId, hasLog } = run;
   const seconds = startedAt && endedAt && Math.max(1, Math.round((endedAt - startedAt) / 1_000));
-  const log = logOf(hasLog ? task : undefined, pages, 'this run has no log');
+  const log = logOf(hasLog ? task : undefined, pages, 'this run has no logs');
   return {
     key: task ?? `${at}`,
     values: {
@@ -152,7 +152,7 @@ export const runsPage = (name: string, pages: PageFactories): Page =>
 export const schedulesCommand: Command = {
   names: ['schedules', 'cronjobs', 'schedule ls', 'schedule show'],
   takes: '[NAME] [/filter]',
-  help: 'Schedules with their last and next runs, or the runs of one',
+  help: 'List schedules, or the runs of one schedule',
   run: ({ words: [name], filter = '', pages }) => [
     { do: 'open', page: name === undefined ? schedulesPage(filter) : runsPage(name, pages) },
   ],

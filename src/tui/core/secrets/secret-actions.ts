@@ -5,17 +5,22 @@ export const secretActions = {
   newSecret: { hint: 'new', help: 'Create a secret', keys: ['+'], pages: ['secrets'], changes: true },
   setSecret: {
     hint: 'set',
-    help: 'Store a new version, and update the LRPs that use it',
+    help: 'Save a new version and update the services that use it',
     keys: ['e'],
     pages: ['secrets'],
     changes: true,
   },
   returnSecret: {
-    hint: 'back to this one',
-    help: 'Return to the value of the selected version; asks first',
+    hint: 'roll back',
+    help: 'Roll back to the selected version; asks first',
     keys: ['B'],
     pages: ['secrets'],
     changes: true,
   },
-  showFile: { hint: 'show', help: 'Print the file; never a secret', keys: ['d'], pages: ['secrets'] },
+  showFile: {
+    hint: 'show',
+    help: "Show the file's contents; not available for secrets",
+    keys: ['d'],
+    pages: ['secrets'],
+  },
 } as const satisfies Readonly<Record<string, Action>>;

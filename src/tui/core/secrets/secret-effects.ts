@@ -16,11 +16,12 @@ export function secretKeys(secret: SecretView, version: number): Keys {
   return {
     returnSecret:
       version === versions[0].number
-        ? `version ${version} is the newest: select another one`
+        ? `version ${version} is already the latest: select another one`
         : asks(() => returnDialog(secret, version)),
     // At a prompt people would type the value, and the history of commands would keep it.
     setSecret: kind === 'secret' ? runs('secret', 'set', name) : prompts(`file set ${name} --from-file `),
-    showFile: kind === 'file' ? runs('file', 'cat', name, String(version)) : 'Skep never shows a secret',
+    showFile:
+      kind === 'file' ? runs('file', 'cat', name, String(version)) : 'secret values cannot be displayed',
     delete: refusal ? problemText(refusal) : asks(() => removeDialog(secret)),
     copy: copies(name),
   };
@@ -30,16 +31,16 @@ function returnDialog(secret: SecretView, from: number): Page {
   const { kind, name, users, versions } = secret;
   const lrps = users.filter(({ state }) => state !== 'task');
   return actionDialog({
-    title: `Return ${secretText(secret)} to version ${from}`,
+    title: `Roll back ${secretText(secret)} to version ${from}`,
     verb: 'Roll back',
     danger: false,
     fields: [],
     parts: () => ({
       changes: say(
-        `a new version gets the value of version ${from}`,
+        `creates a new version with the value of version ${from}`,
         ...lrps.map(
           ({ guid, state }) =>
-            `${guid} gets ${state === 'signal' ? 'its signal' : 'an update, unless that deletes data'}`,
+            `${guid} is ${state === 'signal' ? 'sent its reload signal' : 'updated, unless that would delete data'}`,
         ),
         ...lrps.flatMap(({ warning }) => warning ?? []),
       ),
@@ -47,7 +48,7 @@ function returnDialog(secret: SecretView, from: number): Page {
     }),
     act: () => [call('set', 'setSecret', { params: { name }, query: { kind }, body: { from } }, true)],
     command: () => `skep ${kind} rollback ${name} ${from}`,
-    done: () => `${secretText(secret)} has the value of version ${from}`,
+    done: () => `rolled back ${secretText(secret)} to version ${from}`,
   });
 }
 
@@ -60,11 +61,14 @@ function removeDialog(secret: SecretView): Page {
     fields: [],
     typed: () => name,
     parts: () => ({
-      changes: say('all its versions are deleted', 'no LRP can return to a definition that names it'),
+      changes: say(
+        'deletes all its versions',
+        'services can no longer roll back to a definition that uses it',
+      ),
       undo: say('not possible'),
     }),
     act: () => [call('remove', 'removeSecret', { params: { name }, query: { kind } }, true)],
     command: () => `skep ${kind} rm ${name}`,
-    done: () => `${secretText(secret)} is removed`,
+    done: () => `removed ${secretText(secret)}`,
   });
 }

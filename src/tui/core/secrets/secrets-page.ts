@@ -30,7 +30,7 @@ const versionColumns = [localColumn('version', 'VERSION', 1, [7, 24]), ...shared
 export const secretsCommand: Command = {
   names: ['secrets', 'files', 'secret ls', 'file ls'],
   takes: '',
-  help: 'Secrets and files: their versions, and who uses them',
+  help: 'Secrets and files, with their versions and usage',
   run: () => [{ do: 'open', page: secretsPage() }],
 };
 
@@ -51,7 +51,7 @@ export const secretsPage = (of?: SecretId): Page =>
         ? rows.filter((one) => secretText(one) === secretText(of)).flatMap(versionRows)
         : rows.map(listRow).sort(brokenFirst),
       none: of
-        ? `Somebody removed ${secretText(of)}.`
+        ? `Someone removed ${secretText(of)}.`
         : 'No secrets or files. To create one: ":secret set NAME"',
       keys: { newSecret: prompts('secret set ') },
     }),
@@ -87,5 +87,5 @@ const versionRows = (secret: SecretView): Row[] =>
       users: usersOfVersion(secret, one.number).join(', '),
     },
     details: () => detailsOf(secret),
-    keys: { ...secretKeys(secret, one.number), delete: 'a single version cannot be removed' },
+    keys: { ...secretKeys(secret, one.number), delete: 'individual versions cannot be removed' },
   }));

@@ -59,7 +59,7 @@ function drawCells(canvas: Canvas, rows: readonly ViewRow[], context: DrawContex
   for (const [at, row] of shown.entries())
     drawCell(canvas.within({ x: 0, y: at + 1, columns: canvas.columns, rows: 1 }), row, widths, context);
   if (shown.length === rows.length) return shown.length + 1;
-  canvas.text(signColumns, room, `${rows.length - shown.length} more: 2 shows all`, theme.attr('dim'));
+  canvas.text(signColumns, room, `${rows.length - shown.length} more: press 2`, theme.attr('dim'));
   return canvas.rows;
 }
 

@@ -20,7 +20,7 @@ export function chartPart(thing: Thing, at: number | undefined): Part | undefine
       const history = answerOf(facts, 'chart', 'getMetricHistory');
       const all = history ? chartsOfHistory(history, subject) : [];
       if (history === undefined || all.length === 0) {
-        const text = history ? 'nothing was measured in this hour' : waitingText(context, 'the metrics');
+        const text = history ? 'no metrics for this hour' : waitingText(context, 'the metrics');
         canvas.text(1, 0, text, context.theme.attr('dim'));
         return 1;
       }

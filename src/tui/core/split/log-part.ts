@@ -33,7 +33,7 @@ interface Which {
 export function logPart(thing: Thing, { definition, at }: Which): Part {
   const about = logRequestOf([thing], at);
   if (about === undefined || (at === undefined && !fitsPane(thing))) {
-    const text = about ? 'It has too many services for this pane. l shows their logs.' : 'It has no logs.';
+    const text = about ? 'Too many services for this pane. Press l to view their logs.' : 'No logs.';
     return textPart({ wants: [], lines: () => [{ text, role: 'dim' }], indent: 1, more: '' });
   }
   const request: LogRequest = {
@@ -54,7 +54,7 @@ export function logPart(thing: Thing, { definition, at }: Which): Part {
     wants: [{ kind: 'storedLogs', id: 'stored', ask: { kind: 'earlier', query, count: tail } }],
     draw(canvas, { answers }, context) {
       const answer = answers['stored'] as StoredAnswer | undefined;
-      const none = answer ? (answer.problem ?? 'no line is stored from before that time') : 'searching';
+      const none = answer ? (answer.problem ?? 'no stored logs before that time') : 'searching';
       const notes = (answer?.missing ?? []).slice(0, 1).map((one): LogLine => {
         const text = `-- ${missingText(one, (time) => secondText(time, context.settings))} --`;
         return { at, source: '', cell: '', stream: 'note', text };

@@ -2,28 +2,28 @@
 import { tables } from '../page-groups.ts';
 
 export const paneActions = {
-  paneNext: { hint: 'next', help: 'Next view of the pane below the list', keys: ['tab'], pages: tables },
+  paneNext: { hint: 'next', help: 'Show the next tab in the detail pane', keys: ['tab'], pages: tables },
   panePrevious: {
     hint: 'previous',
-    help: 'Previous view of the pane below the list',
+    help: 'Show the previous tab in the detail pane',
     keys: ['shift-tab'],
     pages: tables,
   },
   paneHide: {
     hint: 'pane',
-    help: 'Hide the pane below the list, or show it again',
+    help: 'Toggle the detail pane',
     keys: ['_'],
     pages: tables,
   },
   paneUp: {
     hint: 'larger pane',
-    help: 'Move the line above the pane up',
+    help: 'Enlarge the detail pane',
     keys: ['ctrl-up', '{'],
     pages: tables,
   },
   paneDown: {
     hint: 'smaller pane',
-    help: 'Move the line above the pane down',
+    help: 'Shrink the detail pane',
     keys: ['ctrl-down', '}'],
     pages: tables,
   },

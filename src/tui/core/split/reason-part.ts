@@ -26,7 +26,7 @@ export const reasonPart = (target: Target): Part =>
       return [
         title('WHY'),
         ...reasonsOf(why).map((text) => ({ text: withLocalTimes(text, context) })),
-        ...(helps.length === 0 ? [] : [gap, title('WHAT HELPS'), ...helps]),
+        ...(helps.length === 0 ? [] : [gap, title('POSSIBLE FIXES'), ...helps]),
       ];
     },
   });
@@ -49,8 +49,8 @@ function helpsOf(why: Why, { subject, values }: Target, context: DrawContext): r
   if (subject.kind !== 'lrp' || typeof retryAt !== 'number') return hints;
   const at = withLocalTimes(atText(retryAt), context);
   return [
-    ...keyLine('restart', `try again now instead of ${at}`, context),
-    ...keyLine('stop', 'stop it; its definition stays', context),
+    ...keyLine('restart', `retry now instead of ${at}`, context),
+    ...keyLine('stop', 'stop it, keeping its definition', context),
     ...hints,
   ];
 }

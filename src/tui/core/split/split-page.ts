@@ -251,7 +251,7 @@ function paneAction(state: SplitState, action: ActionId, context: PageContext): 
 
 function besideView(state: SplitState, step: 1 | -1): Step {
   const views = viewsIn(state);
-  if (views.length < 2) return { state, effects: warn('the pane has no other view of this row') };
+  if (views.length < 2) return { state, effects: warn('no other tabs for this row') };
   return only({ ...state, view: views.at((views.indexOf(viewOf(state)) + step) % views.length) });
 }
 
@@ -309,7 +309,7 @@ function drawProblem(canvas: Canvas, problem: string, { theme }: DrawContext): v
   canvas.text(
     1,
     y,
-    clip(`this may be old: ${problem}`, canvas.columns - 2, theme.glyphs.more),
+    clip(`may be stale: ${problem}`, canvas.columns - 2, theme.glyphs.more),
     theme.attr('bad'),
   );
 }

@@ -33,7 +33,7 @@ export function textPart(text: TextParts): Part {
       const isWaiting = lines.length === 0 && text.wants.length > 0;
       return drawText(
         canvas,
-        isWaiting ? [{ text: waitingText(context, 'the reason'), role: 'dim' }] : lines,
+        isWaiting ? [{ text: waitingText(context, 'diagnostics'), role: 'dim' }] : lines,
         text,
         context,
       );

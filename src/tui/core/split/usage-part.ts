@@ -75,7 +75,7 @@ function columnsOf(columns: number, rows: readonly UsageRow[], names: readonly s
 function drawUsage(canvas: Canvas, usage: Usage | undefined, subject: Subject, context: DrawContext): number {
   const { theme } = context;
   if (usage === undefined || usage.rows.length === 0) {
-    const text = usage === undefined ? 'asking the cells' : (problemText(usage) ?? 'no metrics yet');
+    const text = usage === undefined ? 'querying hosts' : (problemText(usage) ?? 'no metrics yet');
     canvas.text(1, 0, clip(text, canvas.columns - 2, theme.glyphs.more), theme.attr('dim'));
     return 1;
   }
@@ -96,7 +96,7 @@ function drawUsage(canvas: Canvas, usage: Usage | undefined, subject: Subject, c
 }
 
 const problemText = ({ problems: [first] }: Usage): string | undefined =>
-  first === undefined ? undefined : `${first.cell} does not tell: ${first.reason}`;
+  first === undefined ? undefined : `no metrics from ${first.cell}: ${first.reason}`;
 
 /** `/0` when all rows are instances of one LRP. */
 const shortName = (name: string, { kind }: Subject): string =>

@@ -72,8 +72,8 @@ export const logs = (previous: boolean) =>
       const request = logRequestOf(all, context.settings.at);
       if (request !== undefined) return opens(() => pages.logs({ ...request, previous }));
       return kind === 'schedule'
-        ? `no run of ${name} has a log`
-        : `${name} has no service, so it has no logs`;
+        ? `no logs for any run of ${name}`
+        : `${name} has no services, so there are no logs`;
     };
     // A container always has logs, so its hint needs no request.
     return all.every((one) => 'subject' in one) ? () => perform(find()) : find();
@@ -81,7 +81,7 @@ export const logs = (previous: boolean) =>
 
 export const metrics: ThingEntry<Thing> = (thing, { pages }) => {
   const subject = chartOf(thing);
-  return subject ? opens(() => pages.metrics(subject)) : `Skep keeps no metrics of ${thing.name}`;
+  return subject ? opens(() => pages.metrics(subject)) : `metrics are not collected for ${thing.name}`;
 };
 
 /** A longer filter is refused. */
@@ -90,7 +90,7 @@ const patternMaxLength = 280;
 function filtered(names: readonly string[], list: (pattern: string) => Page): Does {
   const pattern = names.map((name) => name.replace(/[.+*[\]]/g, '\\$&')).join('|');
   return pattern.length > patternMaxLength
-    ? 'too many rows are marked for one list: U clears the marks'
+    ? 'too many rows marked: press U to clear marks'
     : opens(() => list(pattern));
 }
 
@@ -109,7 +109,7 @@ export const routesTo = upTo<Thing>(Infinity, (_, { all, pages }) =>
 
 export const owner = upTo<Thing>(Infinity, ({ name }, { all, pages }) => {
   const guids = [...new Set(all.flatMap(lrpsOf))];
-  if (guids.length === 0) return `${name} belongs to no LRP`;
+  if (guids.length === 0) return `${name} does not belong to a service`;
   if (guids.length === 1) return opens(() => pages.list({ kind: 'lrps', cursor: guids[0] }));
   return filtered(guids, (names) => pages.list({ kind: 'lrps', filter: `lrp:^(${names})$` }));
 });
@@ -123,7 +123,7 @@ function hostOf(thing: Thing): string {
 export const cellOf = upTo<Thing>(Infinity, ({ name }, { all, pages }) => {
   const cells = [...new Set(all.map(hostOf))].filter((one) => one !== '');
   const [cell] = cells;
-  if (cell === undefined) return `${name} is on no cell: press W to see why`;
+  if (cell === undefined) return `${name} is not on any host: press W to see why`;
   if (cells.length === 1) return opens(() => pages.cell(cell));
   return filtered(cells, (names) => pages.list({ kind: 'cells', filter: `cell:^(${names})$` }));
 });
@@ -149,7 +149,7 @@ export const consoleOfService =
   (how: How): ThingEntry<Thing> =>
   (thing) => {
     const [guid, ...others] = lrpsOf(thing);
-    if (guid === undefined) return `${thing.name} has no service`;
+    if (guid === undefined) return `${thing.name} has no services`;
     if (others.length > 0) return `${thing.name} has several services: select one`;
     return asks(() =>
       askFirst({
@@ -163,7 +163,7 @@ export const consoleOfService =
           return {
             page: refusalPage(
               guid,
-              `No instance of ${guid} runs. On its row, W says why and l shows its last lines.`,
+              `${guid} has no running instances. Select it and press W to see why, or l for its logs.`,
             ),
             effects: one && [
               { do: 'close' },

@@ -2,15 +2,15 @@
 import { type Action, change } from '../action.ts';
 
 export const menuActions = {
-  start: change([], 'start', 'Start what was stopped'),
-  approve: change([], 'approve', 'Show the plan of the commit that waits, and apply it'),
-  sync: change([], 'sync', 'Apply the newest commit now'),
-  applyFile: change([], 'up', 'Apply a Compose file of this machine'),
-  rehearse: change([], 'rehearse', 'Try a Compose file or a backup on a copy'),
-  copyFrom: { ...change([], 'copy from', 'Copy a file from it to this machine'), right: 'console' },
-  copyTo: { ...change([], 'copy to', 'Copy a file of this machine into it'), right: 'console' },
-  exportVolume: change([], 'export', 'Write its data to a tar file on this machine'),
-  reboot: change([], 'reboot', 'Move its work away, and reboot the host'),
-  takeWay: change([], 'plan', 'Open the plan of this way out of a problem'),
-  label: change([], 'label', 'Set or remove labels of the host'),
+  start: change([], 'start', 'Start stopped services'),
+  approve: change([], 'approve', 'Review and deploy the pending commit'),
+  sync: change([], 'sync', 'Deploy the latest commit now'),
+  applyFile: change([], 'up', 'Deploy a local Compose file'),
+  rehearse: change([], 'rehearse', 'Test a Compose file or backup on an isolated copy'),
+  copyFrom: { ...change([], 'copy from', 'Copy a file from the container'), right: 'console' },
+  copyTo: { ...change([], 'copy to', 'Copy a local file into the container'), right: 'console' },
+  exportVolume: change([], 'export', 'Export its data to a local tar file'),
+  reboot: change([], 'reboot', 'Drain and reboot the host'),
+  takeWay: change([], 'plan', 'Show the plan for this fix'),
+  label: change([], 'label', 'Set or remove host labels'),
 } as const satisfies Readonly<Record<string, Action>>;

@@ -94,7 +94,11 @@ function pastText(thing: Thing, at: number): TextSpec {
   );
   const rest =
     all.length > names.length
-      ? [{ text: `This shows ${names.length} of ${all.length} services. Select another one for its story.` }]
+      ? [
+          {
+            text: `Showing ${names.length} of ${all.length} services. Select another service to see its report.`,
+          },
+        ]
       : [];
   return {
     ...text,

@@ -86,13 +86,13 @@ const whileUp =
   (entry: ThingEntry<Application>): ThingEntry<Application> =>
   (thing, acting) =>
     thing.application.state === 'down'
-      ? `${thing.name} is down: H lists the revisions that can run again`
+      ? `${thing.name} is down: press H to choose a revision to redeploy`
       : entry(thing, acting);
 
 const ofGit =
   (verb: string): ThingEntry<Application> =>
   ({ name, application }) =>
-    application.follow ? prompts(`app ${verb} ${name}`) : `${name} follows no repository`;
+    application.follow ? prompts(`app ${verb} ${name}`) : `${name} is not linked to a Git repository`;
 
 const application: Entries<Application> = {
   logs: logs(false),
@@ -195,7 +195,7 @@ const hostShell =
   (entry: ThingEntry<Host>): ThingEntry<Host> =>
   (thing, acting) => {
     const { name, values } = thing;
-    if (values['state'] === 'lost') return `${name} is lost: W shows the ways out`;
+    if (values['state'] === 'lost') return `${name} is down: press W to see fixes`;
     return values['hostShell'] === false ? problemText(hostShellIsOff(name)) : entry(thing, acting);
   };
 
@@ -218,7 +218,7 @@ const host: Entries<Host> = {
   drainProgress: page(({ name }, pages) => pages.drainProgress(name)),
   shellFull: hostShell(consoles(onScreen)),
   reboot: ({ name }) => prompts(`host reboot ${name}`),
-  label: ({ name }) => prompts(`cell label ${name} `),
+  label: ({ name }) => prompts(`host label ${name} `),
   ...inspecting,
   tree,
   hostShell: hostShell(consoles(inPane)),
@@ -232,8 +232,8 @@ type Volume = Things['volume'];
 const atHome =
   (does: (volume: VolumeView) => Does): ThingEntry<Volume> =>
   ({ name, volume: one }) => {
-    if (one.home === undefined) return `${name} has no home, so Skep keeps no data of it`;
-    return one.homeState === 'away' ? `its home ${one.home} is away` : does(one);
+    if (one.home === undefined) return `${name} has no home host, so Skep stores no data for it`;
+    return one.homeState === 'away' ? `its home host ${one.home} is down` : does(one);
   };
 
 const noStandby = (one: VolumeView): string => `${one.text} has no standby copy`;
@@ -242,10 +242,11 @@ const volume: Entries<Volume> = {
   takeOver({ volume: one }) {
     if (offersTakeover(one)) return asks(() => takeoverDialog(one));
     if (!standbyCopyOf(one)) return noStandby(one);
-    if (one.homeState === 'away') return 'the cell with the standby copy is away too';
-    return `a takeover is for a lost home, and ${one.home} is there. Move the volume instead`;
+    if (one.homeState === 'away') return 'the standby host is also down';
+    return `cannot fail over while the home host ${one.home} is up. Move the volume instead`;
   },
-  cancelJob: ({ name, volume: one }) => (one.job ? asks(() => cancelDialog(one)) : `no job runs on ${name}`),
+  cancelJob: ({ name, volume: one }) =>
+    one.job ? asks(() => cancelDialog(one)) : `no operation in progress on ${name}`,
   enter: page((one) => volumePage(one.volume)),
   backUp: atHome((one) => asks(() => (one.backup ? backUpDialog(one) : firstBackupDialog(one)))),
   restore: ({ name, volume: one }) =>
@@ -292,7 +293,7 @@ const schedule: Entries<Things['schedule']> = {
   logs: logs(false),
   runJob: dialog((one) => scheduleDialog('run', one.schedule)),
   pauseJob: ({ name, schedule: one }) =>
-    one.paused ? `${name} is paused already` : asks(() => scheduleDialog('pause', one)),
+    one.paused ? `${name} is already paused` : asks(() => scheduleDialog('pause', one)),
   resumeJob: ({ name, schedule: one }) =>
     one.paused ? asks(() => scheduleDialog('resume', one)) : `${name} is not paused`,
   why: reasons,

@@ -27,12 +27,12 @@ export function thingKeys(
       if (all.length === 1 || typeof alone === 'string') return alone;
       return () => [
         ...alone(),
-        { do: 'flash', level: 'info', text: `this key takes one row: ${thing.name}` },
+        { do: 'flash', level: 'info', text: `this action works on a single row: using ${thing.name}` },
       ];
     }
-    if (isMixed) return 'these are of different kinds: choose one kind at a time';
+    if (isMixed) return 'the marked rows must all be of the same type';
     if (all.length <= most) return entry(first, { all, pages, context });
-    return most === 1 ? takesOneRow : `this takes at most ${most} marked rows: Space unmarks one`;
+    return most === 1 ? takesOneRow : `this action works on at most ${most} rows: press Space to unmark one`;
   };
   // Each entry gets only things of its own kind.
   const entries = Object.entries(thingActions[thing.kind]) as [ActionId, ThingEntry<Thing>][];
@@ -55,9 +55,9 @@ const one = (kind: ThingKind): string => `${/^[ai]/.test(kind) ? 'an' : 'a'} ${k
 export function notFor(action: ActionId, thing: Thing | undefined): string {
   const [first, ...more] = kindsWith(action);
   const { hint } = actions[action];
-  if (first === undefined) return `"${hint}" does not work on this page`;
+  if (first === undefined) return `"${hint}" is not available on this page`;
   if (thing === undefined)
-    return `"${hint}" needs the row of ${one(first)}${more.length > 0 ? ' or the like' : ''}`;
+    return `to use "${hint}", select ${one(first)}${more.length > 0 ? ' or similar' : ''}`;
   const kinds = [one(first), ...more.slice(0, 1)].join(' or ');
-  return `"${hint}" is for ${kinds}, not ${one(thing.kind)}`;
+  return `"${hint}" applies to ${kinds}, not ${one(thing.kind)}`;
 }

@@ -34,7 +34,7 @@ export function definitionPage(
       ...(before === undefined ? [] : [gap, heading(`Changed since definition ${before.number}`)]),
       ...differences.map((each): TextLine => ({ text: differenceText(each) })),
       gap,
-      heading('All of it'),
+      heading('Full definition'),
       ...records.map((text): TextLine => ({ text })),
     ],
     command: () =>

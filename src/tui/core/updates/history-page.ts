@@ -32,11 +32,11 @@ export const historyPage = (guid: string, pages: PageFactories): Page =>
     title: `history of ${guid}`,
     want: definitionsWant(guid),
     pane: { rows: 8 },
-    hintWords: { rollback: 'back to this one', enter: 'all of it' },
+    hintWords: { rollback: 'roll back', enter: 'details' },
     command: `skep history ${guid}`,
     content: ({ definitions }, { size }) => ({
       columns,
-      none: `${guid} has no definition.`,
+      none: `${guid} has no definitions.`,
       rows: definitions.map((one): Row => {
         const { number, isWanted, image } = one;
         const [row, before] = [rowOf(one), definitionBefore(definitions, number)];
@@ -48,15 +48,15 @@ export const historyPage = (guid: string, pages: PageFactories): Page =>
           details: () =>
             before === undefined && wanted !== undefined && !isWanted
               ? [
-                  { text: `A rollback to definition ${number} changes this:` },
+                  { text: `Rolling back to definition ${number} would change:` },
                   ...changesOf(wanted, one, size.columns),
                 ]
               : changesOf(before, one, size.columns),
           keys: {
             rollback: isWanted
-              ? `${guid} has definition ${number} now: select another one`
+              ? `${guid} is already on definition ${number}: select another one`
               : asks(() => pages.rollbackDialog(guid, number)),
-            undoData: hasData ? asks(() => undoDialog(guid, number)) : `${guid} has no volume`,
+            undoData: hasData ? asks(() => undoDialog(guid, number)) : `${guid} has no volumes`,
             enter: opens(() => pages.definition(guid, one, before)),
             copy: copies(image),
           },
@@ -69,7 +69,7 @@ function rowOf({ number, at, by, image, message, failed, isWanted, instances }: 
   const state = isWanted
     ? 'runs'
     : instances > 0
-      ? `${instances} run it`
+      ? `${instances} running`
       : failed === undefined
         ? ''
         : 'failed';
@@ -88,10 +88,10 @@ function changesOf(
   after: DefinitionView,
   width: number,
 ): readonly TextLine[] {
-  if (before === undefined) return [{ text: `No definition before ${after.number} is known to have worked` }];
+  if (before === undefined) return [{ text: `No known good definition before ${after.number}` }];
   const differences = differencesOf(before, after);
   if (differences.length === 0)
-    return [{ text: `Definition ${after.number} runs the same as definition ${before.number}` }];
+    return [{ text: `Definition ${after.number} is identical to definition ${before.number}` }];
   const sides = sidesOf(
     width,
     differences.map(({ field }) => field),

@@ -57,11 +57,11 @@ export function changeText({ kind, name, done, of, problem, phase }: RunningChan
   const count = `${done}/${of}`;
   switch (phase) {
     case 'returning':
-      return `${name} rolls back ${count}`;
+      return `${name} rolling back ${count}`;
     case 'paused':
       return `${what} paused ${count}`;
     case 'canary':
-      return `${what} waits ${count}`;
+      return `${what} waiting ${count}`;
     default:
       if (isUpdate({ kind }) && phase === 'ended')
         return `${what} ${problem === undefined ? 'done' : 'rolled back'}`;

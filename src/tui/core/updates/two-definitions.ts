@@ -39,7 +39,7 @@ export function updateNote(kind: ViewKind, { key }: ViewRow, { status }: Known):
   if (update === undefined) return '';
   const { done, of, phase } = update;
   const count = `${done} of ${of}`;
-  if (phase === 'returning') return `rolls back: ${count} have the old definition again`;
-  const waits = phase === 'paused' || phase === 'canary' ? '; the update waits for you' : '';
-  return `${count} have the new definition${waits}`;
+  if (phase === 'returning') return `rolling back: ${count} reverted`;
+  const waits = phase === 'paused' || phase === 'canary' ? '; waiting for you to resume' : '';
+  return `${count} updated${waits}`;
 }

@@ -18,7 +18,7 @@ export const updateCommands: readonly Command[] = [
   {
     names: ['updates'],
     takes: '[NAME]',
-    help: 'The update in progress, or the last one: old and new side by side',
+    help: 'Show the current or last update, with old and new side by side',
     run: ({ words: [name], model, pages }) => {
       const guid = name === undefined ? latestUpdate(model) : guidOf(name);
       if (guid !== undefined) return open(pages.update(guid));
@@ -27,7 +27,7 @@ export const updateCommands: readonly Command[] = [
           do: 'flash',
           level: 'info',
           text: 'no update is in progress',
-          hint: ':history NAME shows earlier ones',
+          hint: 'use :history NAME for earlier updates',
         },
       ];
     },

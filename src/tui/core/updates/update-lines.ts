@@ -40,7 +40,7 @@ function headLines(guid: string, { rollout, after }: UpdateFacts, context: PageC
 }
 
 const countText = ({ done, of, phase }: RolloutView): string =>
-  phase === 'returning' ? `${done} of ${of} are old again` : `${done} of ${of} are new`;
+  phase === 'returning' ? `${done} of ${of} rolled back` : `${done} of ${of} updated`;
 
 /** The server forgets an update some minutes after its end. The UI still knows the result if it saw the end. */
 function lastResult(guid: string, failed: string | undefined, context: PageContext): readonly TextLine[] {
@@ -48,7 +48,7 @@ function lastResult(guid: string, failed: string | undefined, context: PageConte
   const result =
     last === undefined
       ? 'No update is in progress'
-      : `The last update has ended: ${last.done} of ${last.of} instances were replaced`;
+      : `The last update replaced ${last.done} of ${last.of} instances`;
   const problem = failed ?? last?.problem;
   return [
     { text: `${guid}  ${result}`, role: 'title' },
@@ -67,29 +67,29 @@ function stateOf(rollout: RolloutView, { settings }: PageContext): State {
   const why = problem === undefined ? '' : `: ${problem.text}`;
   switch (phase) {
     case 'preparing':
-      return { text: `First, the task ${before} runs. Nothing is replaced until it succeeds`, role: 'text' };
+      return { text: `Running task ${before} first. Nothing is replaced until it succeeds`, role: 'text' };
     case 'canary':
-      return { text: `The update waits for you${why}`, role: 'warn' };
+      return { text: `The update is awaiting your approval${why}`, role: 'warn' };
     case 'paused':
-      return { text: `Paused: nothing more is replaced${why}`, role: 'warn' };
+      return { text: `Paused: no more instances will be replaced${why}`, role: 'warn' };
     case 'watching':
       return {
-        text: `All instances are new. Skep watches them${until === undefined ? '' : ` until ${formatClock(until, settings.times)}`}`,
+        text: `All instances are updated. Monitoring them${until === undefined ? '' : ` until ${formatClock(until, settings.times)}`}`,
         role: 'text',
       };
     case 'returning':
-      return { text: `The LRP rolls back to definition ${from}${why}`, role: 'warn' };
+      return { text: `Rolling back to definition ${from}${why}`, role: 'warn' };
     case 'ended': {
-      const ended = `Ended at ${formatClock(endedAt, settings.times)}`;
+      const ended = `Finished at ${formatClock(endedAt, settings.times)}`;
       if (problem === undefined) return { text: ended, role: 'ok' };
       return {
-        text: to === undefined ? ended + why : `${ended}, back at definition ${from}${why}`,
+        text: to === undefined ? ended + why : `${ended}, rolled back to definition ${from}${why}`,
         role: 'bad',
       };
     }
     default:
       if (to === undefined) return { text: why.slice(2), role: 'bad' };
-      return { text: `If a new instance fails, all roll back to definition ${from}`, role: 'text' };
+      return { text: `If a new instance fails, the service rolls back to definition ${from}`, role: 'text' };
   }
 }
 
@@ -197,7 +197,7 @@ function signOf(row: ViewRow | undefined, at: number): NonNullable<TextLine['sig
 }
 
 function reasonText(row: ViewRow, now: Millis): string {
-  if (isLeaving(row)) return 'serves meanwhile';
+  if (isLeaving(row)) return 'still serving';
   return row.values['state'] === 'UNCLAIMED' ? waitsToStart : reasonOf('instances', row, now);
 }
 

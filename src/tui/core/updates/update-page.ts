@@ -56,7 +56,7 @@ const isHeld = ({ rollout }: UpdateFacts): boolean =>
 
 const hintsOf = (known: UpdateFacts): Page['hintWords'] => ({
   pauseUpdate: isHeld(known) ? 'continue' : 'pause',
-  logs: 'logs of the new',
+  logs: 'new logs',
 });
 
 function steered(guid: string, known: UpdateFacts): readonly Effect[] {
@@ -68,10 +68,11 @@ function steered(guid: string, known: UpdateFacts): readonly Effect[] {
 /** While the update is in progress, it returns. After its end, another update leads back to the old definition. */
 function wentBack(guid: string, { rollout, before }: UpdateFacts, pages: PageFactories): readonly Effect[] {
   if (isUpdateInProgress(rollout)) {
-    if (rollout.phase === 'returning') return inform(`${guid} rolls back already`);
+    if (rollout.phase === 'returning') return inform(`${guid} is already rolling back`);
     return [{ do: 'dialog', dialog: pages.abortDialog(guid, rollout) }];
   }
-  if (before === undefined) return inform(`${guid} has no old definition here`, 'press H for its history');
+  if (before === undefined)
+    return inform(`${guid} has no previous definition here`, 'press H for its history');
   return [{ do: 'dialog', dialog: pages.rollbackDialog(guid, before.number) }];
 }
 

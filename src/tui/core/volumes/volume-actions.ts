@@ -5,18 +5,18 @@ import { change } from '../action.ts';
 export const volumeActions = {
   takeOver: change(
     ['t'],
-    'take over',
-    'Continue with the standby copy, because the home is lost; asks first',
+    'fail over',
+    'Fail over to the standby copy when the home host is down; asks first',
   ),
-  cancelJob: change(['z'], 'cancel', 'End the move, copy, backup or restore in progress'),
-  moveVolume: change(['ctrl-g'], 'move', 'Move the volume and its instances to another cell'),
-  standbyOn: change(['K'], 'standby', 'Keep a standby copy on another cell, or change how often and where'),
-  standbyOff: change([], 'standby off', 'Keep no standby copy, and delete the one that exists'),
-  refreshCopy: change(['X'], 'refresh copy', 'Refresh the standby copy now'),
-  backUp: change(['b'], 'back up', 'Make a backup now'),
+  cancelJob: change(['z'], 'cancel', 'Cancel the move, sync, backup or restore in progress'),
+  moveVolume: change(['ctrl-g'], 'move', 'Move the volume and its instances to another host'),
+  standbyOn: change(['K'], 'standby', 'Keep a standby copy on another host, or change its settings'),
+  standbyOff: change([], 'standby off', 'Disable and delete the standby copy'),
+  refreshCopy: change(['X'], 'sync copy', 'Sync the standby copy now'),
+  backUp: change(['b'], 'back up', 'Create a backup now'),
   restore: change(
     ['B'],
     'restore',
-    'Return to the newest backup, or to the selected backup or older data; asks first',
+    'Restore the latest backup, or the selected backup or old copy; asks first',
   ),
 } as const;

@@ -52,9 +52,9 @@ function withCell(
       const names = cells
         .slice(0, cellsShown)
         .map((cell) => `${cell.presence.cellId} (${formatMb(freeOf(cell))} free)`);
-      const problem = (text: string) => (/^\S+$/.test(text) ? undefined : 'write the name of a cell');
-      const field = { id: 'cell', label: 'to cell', initial: best?.presence.cellId ?? '', problem };
-      const choice = best ? say(`cells: ${names.join(', ')}`) : warnings(['no other cell takes new work']);
+      const problem = (text: string) => (/^\S+$/.test(text) ? undefined : 'enter a host name');
+      const field = { id: 'cell', label: 'to host', initial: best?.presence.cellId ?? '', problem };
+      const choice = best ? say(`hosts: ${names.join(', ')}`) : warnings(['no other host is schedulable']);
       return { page: actionDialog({ title, ...specOf(field, choice) }) };
     },
   };
@@ -86,19 +86,17 @@ function moveQuestion(title: string, volume: VolumeView, left: RouteOutput<'list
       changes: [
         ...warnings(left.map(besideText)),
         ...choice,
-        ...say(
-          'Skep copies the volume while it is in use. Volumes that something mounts together move together',
-        ),
+        ...say('The volume is copied while in use. Volumes that are mounted together move together'),
       ],
       replaces: say(
-        mountedBy.length === 0 ? '' : `${mountedBy.join(', ')}: away while the last changes are copied`,
+        mountedBy.length === 0 ? '' : `${mountedBy.join(', ')}: down while the final changes are copied`,
       ),
       keeps: say(`the old data on ${home} as ${text}@${epoch}, until you remove it`),
-      undo: say(`by itself, if a step fails; later: skep volume move ${text} ${home}`),
+      undo: say(`automatic if a step fails; later: skep volume move ${text} ${home}`),
     }),
     act: ({ cell = '' }) => [call('move', 'moveVolume', { params: idOf(volume), body: { cell } }, true)],
     command: ({ cell }) => `skep volume move ${text} ${cell || 'CELL'}`,
-    done: ({ cell }) => `the move of ${text} to ${cell} has begun`,
+    done: ({ cell }) => `moving ${text} to ${cell}`,
   }));
 }
 
@@ -116,20 +114,20 @@ export function standbyDialog(volume: VolumeView): Page {
         label: 'every',
         initial,
         problem: (typed) =>
-          (deadlineOf(typed) ?? 0) >= 10_000 ? undefined : 'such as 5m or 2h; at least 10s',
+          (deadlineOf(typed) ?? 0) >= 10_000 ? undefined : 'use 5m, 2h or similar, at least 10s',
       },
       {
         id: 'cell',
-        label: 'on cell',
+        label: 'on host',
         initial: chosen,
-        problem: (typed) => (/^\S+$/.test(typed) ? undefined : 'a cell, or any'),
+        problem: (typed) => (/^\S+$/.test(typed) ? undefined : 'enter a host name, or any'),
       },
     ],
     parts: () => ({
       changes: say(
-        'Each refresh pauses the containers of the volume for a moment. The other cell needs room for the volume twice',
+        "Each sync briefly pauses the volume's containers. The standby host needs free space for twice the volume's size",
       ),
-      survives: say('the loss of its home, without the writes since the last refresh'),
+      survives: say('the loss of its home host, except for writes since the last sync'),
       undo: say(`skep volume standby ${text} --off`),
     }),
     act: ({ every = '', cell = '' }) => {
@@ -138,7 +136,7 @@ export function standbyDialog(volume: VolumeView): Page {
     },
     command: ({ every, cell }) =>
       `skep volume standby ${text} --every ${every} ${cell === 'any' ? '--any-cell' : `--host ${cell}`}`,
-    done: () => `Skep keeps a standby copy of ${text}`,
+    done: () => `standby copy enabled for ${text}`,
   });
 }
 
@@ -147,31 +145,31 @@ export function standbyOffDialog(volume: VolumeView): Page {
   const copy = standbyCopyOf(volume);
   const isLast = copy !== undefined && homeState === 'away';
   return question({
-    title: `Keep no standby copy of ${text}`,
-    verb: 'Turn off',
+    title: `Disable the standby copy of ${text}`,
+    verb: 'Disable',
     danger: true,
     typed: () => (isLast ? text : undefined),
     parts: {
       changes: [
-        ...say(copy ? `This deletes the standby copy of ${text} on ${copy.cellId}` : 'Skep makes no copy'),
-        ...warnings(isLast ? [`Its home ${home} is away. This copy may be all that is left`] : []),
+        ...say(copy ? `This deletes the standby copy of ${text} on ${copy.cellId}` : 'No copy will be made'),
+        ...warnings(isLast ? [`Its home host ${home} is down. This may be the only remaining copy`] : []),
       ],
-      undo: say(`for a new copy: skep volume standby ${text}`),
+      undo: say(`to create a new copy: skep volume standby ${text}`),
     },
     call: call('off', 'removeStandby', { params: idOf(volume) }, true),
     command: `skep volume standby ${text} --off`,
-    done: `Skep keeps no standby copy of ${text}`,
+    done: `standby copy disabled for ${text}`,
   });
 }
 
 export const refreshDialog = (volume: VolumeView): Page =>
   question({
-    title: `Refresh the standby copy of ${volume.text}`,
+    title: `Sync the standby copy of ${volume.text}`,
     verb: 'Refresh',
-    parts: { changes: say('The containers of the volume pause for a moment') },
+    parts: { changes: say("Briefly pauses the volume's containers") },
     call: call('refresh', 'setStandby', { params: idOf(volume), body: { now: true } }, true),
     command: `skep volume standby ${volume.text} --now`,
-    done: `the refresh of ${volume.text} has begun`,
+    done: `syncing ${volume.text}`,
   });
 
 export const backUpDialog = (volume: VolumeView): Page =>
@@ -180,13 +178,13 @@ export const backUpDialog = (volume: VolumeView): Page =>
     verb: 'Back up',
     parts: {
       changes: say(
-        `The backup goes to ${volume.backup?.target}`,
-        'The containers are paused for the last pass',
+        `Backup target: ${volume.backup?.target}`,
+        'Containers are paused while the final changes are copied',
       ),
     },
     call: call('backup', 'startVolumeBackup', { params: idOf(volume), body: {} }, true),
     command: `skep volume backup ${volume.text}`,
-    done: `the backup of ${volume.text} has begun`,
+    done: `backing up ${volume.text}`,
   });
 
 /** The real command runs in a pane, because it shows the password of a new repository. */
@@ -201,13 +199,13 @@ export function firstBackupDialog({ text, home }: VolumeView): Page {
         id: 'to',
         label: 'to',
         initial: '',
-        problem: (typed) => (typed === '' ? 'where the backups go' : undefined),
+        problem: (typed) => (typed === '' ? 'enter a backup target' : undefined),
       },
     ],
     parts: () => ({
       changes: say(
-        `It has no backups yet. Name /var/backups/skep/NAME on ${home}, or sftp:USER@HOST:/PATH`,
-        'Another directory must be below one of cell.backupFolders in its agent.yaml',
+        `No backups yet. Enter /var/backups/skep/NAME (on ${home}) or sftp:USER@HOST:/PATH`,
+        "Other directories must be allowed by cell.backupFolders in the host's agent.yaml",
         'For S3 and other targets: skep volume backup --help',
       ),
     }),
@@ -219,11 +217,11 @@ export function firstBackupDialog({ text, home }: VolumeView): Page {
 
 export const cancelDialog = (volume: VolumeView): Page =>
   question({
-    title: `End the job of ${volume.text}`,
-    verb: 'End it',
+    title: `Cancel the operation on ${volume.text}`,
+    verb: 'Cancel it',
     parts: {
-      changes: say(`the ${jobText(volume)} ends`),
-      keeps: say('Its data stays where it was, and its instances run again'),
+      changes: say(`cancels the ${jobText(volume)}`),
+      keeps: say('Its data stays in place, and its instances resume'),
     },
     call: call('cancel', 'cancelVolumeJob', { params: idOf(volume) }, true),
     command: `skep volume cancel ${volume.text}`,
@@ -235,7 +233,7 @@ const clusterNow = ({ status, now }: PageContext): Millis => status?.now ?? now;
 
 export const takeoverDialog = (id: VolumeId): Page =>
   askFirst({
-    title: `Take over ${volumeText(id)}`,
+    title: `Fail over ${volumeText(id)}`,
     route: 'getTakeover',
     input: { params: idOf(id) },
     answered(plan, context) {
@@ -243,13 +241,13 @@ export const takeoverDialog = (id: VolumeId): Page =>
       const timeOf = (at: Millis) => formatTime(at, context.settings.times);
       const body = { copies: plan.copies.map((copy) => copy.id) };
       const page = question({
-        title: `Take over the copy of ${names}`,
-        verb: 'Take over',
+        title: `Fail over to the copy of ${names}`,
+        verb: 'Fail over',
         danger: true,
         parts: { changes: say(...takeoverLines(plan, clusterNow(context), timeOf)) },
         call: call('takeover', 'takeOverVolume', { params: idOf(id), body }, true),
         command: `skep volume takeover ${volumeText(id)}`,
-        done: `${plan.to} is now the home of ${names}`,
+        done: `${plan.to} is now the home host of ${names}`,
       });
       return { page };
     },
@@ -272,14 +270,14 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
     return askFirst({ title, route: 'listVolumeBackups', input: { params, body: {} }, answered });
   return askFirst(
     withCell(title, volume, (field, choice) => ({
-      verb: 'Read the backups',
+      verb: 'List backups',
       danger: false,
       fields: [field],
       parts: () => ({
         changes: [
           ...choice,
           ...say(
-            `Its home ${volume.home} is away, so this cell gets the data. Skep asks again before anything changes`,
+            `Its home host ${volume.home} is down, so the data is restored to this host. You will be asked to confirm first`,
           ),
         ],
       }),
@@ -304,7 +302,7 @@ function restoreQuestion(
 ): Page {
   const { text } = volume;
   const backup = chosenBackup(rows, text, id);
-  const made = `Backup ${backup.id} of ${backup.volume} was made ${timeText(backup.at, context)}. It goes to ${cell}.`;
+  const made = `Backup ${backup.id} of ${backup.volume} was taken ${timeText(backup.at, context)}. It will be restored to ${cell}.`;
   return question({
     title: `Restore ${text}`,
     verb: 'Restore',
@@ -314,11 +312,11 @@ function restoreQuestion(
         ...say(made, withLocalTimes(oldCopyText(volume, backup), context)),
         ...warnings(imageWarnings(backup, writers)),
       ],
-      undo: say(`to return to the data from before: skep volume use ${text}`),
+      undo: say(`to switch back to the previous data: skep volume use ${text}`),
     },
     call: call('restore', 'restoreVolume', { params: idOf(volume), body: { cell, backup: backup.id } }, true),
     command: `skep volume restore ${text} ${backup.id} --host ${cell}`,
-    done: `the restore of ${text} has begun`,
+    done: `restoring ${text}`,
   });
 }
 
@@ -339,7 +337,7 @@ export function removeDialog(volume: VolumeView, now: Millis, set?: DataSet): Pa
     },
     call: call('remove', 'removeVolume', { params: idOf(volume), query }, true),
     command: `skep volume rm ${name}`,
-    done: `${name} is removed`,
+    done: `removed ${name}`,
   });
 }
 
@@ -360,7 +358,7 @@ export function undoDialog(name: string, to: number): Page {
         parts: { changes: say(...undoLines(plan, clusterNow(context))) },
         call: call('undo', 'startUndo', { params, body: { from: plan.from, to, snapshots } }, true),
         command: `skep rollback --data ${name} ${to}`,
-        done: `${name} rolls back with its data; :volumes shows how far it is`,
+        done: `rolling back ${name} and its data; see :volumes for progress`,
       });
       return { page };
     },

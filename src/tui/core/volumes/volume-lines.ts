@@ -29,7 +29,7 @@ export function volumeDetails(volume: VolumeView, context: PageContext): TextLin
       { text, role: severity === 'error' ? 'bad' : 'warn' },
       ...hint.split(/; (?=or )/).map((way) => ({ text: `  ${way}` })),
     ]),
-    ...(hold ? [{ text: `Nothing that mounts it may run: ${hold.text}`, role: 'warn' as const }] : []),
+    ...(hold ? [{ text: `Workloads that mount it are blocked: ${hold.text}`, role: 'warn' as const }] : []),
     { text: [...short, `Mounted by: ${mountedBy.join(', ') || 'nothing'}`].join('   ') },
     ...facts.flatMap(({ long, label, text }) => (long && text ? [{ text: `${label}: ${text}` }] : [])),
     ...endsOf(volume)

@@ -47,7 +47,7 @@ export function volumeRow(volume: VolumeView, context: PageContext): Row {
   const [problem] = problems.toSorted((a, b) => a.severity.localeCompare(b.severity));
   const cells = Object.fromEntries(volumeFacts.map(({ title, cell }) => [title, cell(volume, context.now)]));
   const doing = job && `${jobText(volume)}: ${progressText(job)}`;
-  const copy = offersTakeover(volume) && `its ${cells['COPY']} old copy can be taken over`;
+  const copy = offersTakeover(volume) && `can fail over to a copy from ${cells['COPY']} ago`;
   const [end] = endsOf(volume);
   const hasFailed = end?.outcome === 'failed' && context.now - end.at < failureShownMs;
   const warning = hasFailed ? `the ${end.noun} failed: ${end.text}` : problem?.text;
@@ -81,7 +81,7 @@ export const volumesPage = (filter: string): Page =>
       content: ({ rows }, context) => ({
         columns,
         rows: rows.map((volume) => volumeRow(volume, context)).sort(brokenFirst),
-        none: 'There is no volume. Skep makes one when an LRP mounts it: skep run db postgres:17 -v data:/var/lib/postgresql/data',
+        none: 'No volumes. A volume is created when a service mounts it: skep run db postgres:17 -v data:/var/lib/postgresql/data',
       }),
       command: 'skep volumes',
     },
@@ -104,7 +104,7 @@ function setRow(volume: VolumeView, set: DataSet, context: PageContext): Row {
   };
   const ofCopy: Keys = {
     delete: asks(() => standbyOffDialog(volume)),
-    restore: 'a standby copy becomes active only after a takeover',
+    restore: 'a standby copy only becomes active after a failover',
   };
   return {
     key: set.id,
@@ -123,7 +123,7 @@ const backupRow = (volume: VolumeView, { id, at, bytes, writers }: Backup): Row 
   },
   keys: {
     restore: asks(() => restoreDialog(volume, id)),
-    delete: 'only the rule of retention removes backups',
+    delete: 'backups are only removed by the retention policy',
     copy: copies(id),
   },
 });
@@ -164,7 +164,7 @@ export function volumePage({ domain, name }: VolumeId): Page {
         ],
         none: '',
         thing: volumeThing(volume),
-        keys: { enter: `this is the page of ${text}` },
+        keys: { enter: `already viewing ${text}` },
       };
     },
     command: `skep volume show ${text}`,
@@ -174,7 +174,7 @@ export function volumePage({ domain, name }: VolumeId): Page {
 export const volumesCommand: Command = {
   names: ['volumes', 'vol', 'pv', 'volume ls', 'volume show'],
   takes: '[VOLUME] [/filter]',
-  help: 'Volumes with homes, copies and backups, or one of them',
+  help: 'List volumes with their copies and backups, or show one volume',
   run: ({ words: [name], filter = '' }) => [
     {
       do: 'open',

@@ -52,17 +52,17 @@ export function partsOf(message: AlertMessage, share = 1): Parts {
   const reason = withTimes(cleanText(message.text, room(1_000)), utc).trim();
   const facts = [
     // Not "it lasted": a problem must stay away for a while before it counts as over.
-    since !== undefined && isOver ? `It began ${spanOf(at - since)} ago, and is over.` : '',
-    isOver && reason !== '' && message.code !== 'alert.many' ? `It was: ${reason}` : reason,
+    since !== undefined && isOver ? `Resolved. It started ${spanOf(at - since)} ago.` : '',
+    isOver && reason !== '' && message.code !== 'alert.many' ? `Original problem: ${reason}` : reason,
     clipped(affectedText(message), room(1_000)),
     since !== undefined && !isOver ? `Since ${utc(since)}` : '',
-    more > 0 ? `${plural(more, 'more alert')} came at the same time: skep alert ls` : '',
+    more > 0 ? `${plural(more, 'more alert')} arrived at the same time: skep alert ls` : '',
   ];
   const hint = isOver ? '' : (message.hint ?? '');
-  const sender = `server ${cleanLine(message.server, 64)} of cluster ${cleanLine(message.cluster, 64)}`;
+  const sender = `server ${cleanLine(message.server, 64)} in cluster ${cleanLine(message.cluster, 64)}`;
   const body = [
     { text: facts.filter((fact) => fact !== '').join('\n') },
-    { label: 'Last lines:', text: newestLines(message.lastLines, room(2_400)).join('\n') },
+    { label: 'Last log lines:', text: newestLines(message.lastLines, room(2_400)).join('\n') },
     { label: 'Next:', text: cleanLine(hint, Math.max(200, room(600))) },
     { label: 'What happened:', text: alertStory(message) ?? '' },
     { text: `Skep, ${sender}, ${utc(at)}` },

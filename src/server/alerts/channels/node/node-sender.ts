@@ -10,7 +10,7 @@ import { sendHttp } from './send-http.ts';
 
 export const nodeSender = (clock: Clock): AlertSender => ({
   async send(target, message, outer) {
-    const late = () => new SendError(`no answer within ${sendDeadlineMs / 1_000} s`);
+    const late = () => new SendError(`no response within ${sendDeadlineMs / 1_000} s`);
     const attempt = attemptOf(target, message);
     try {
       await withDeadline(clock, sendDeadlineMs, outer, late, async (signal) => {
@@ -27,7 +27,7 @@ export const nodeSender = (clock: Clock): AlertSender => ({
 
 function attemptOf(target: AlertTarget, message: AlertMessage): Attempt {
   const url = URL.parse(target.url);
-  if (url === null) throw new SendError('the URL of the channel is not valid');
+  if (url === null) throw new SendError('invalid channel URL');
   const login = loginOf(url);
   const { user = '', password = '' } = login ?? {};
   const encoded = [password, `${user}:${password}`, `\0${user}\0${password}`].map((text) =>

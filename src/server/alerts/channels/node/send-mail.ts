@@ -49,7 +49,7 @@ export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<v
       // Viewers read this reason, so it names no address.
       const first = to.findIndex((address) => rejected.includes(address)) + 1;
       throw new SendError(
-        `the mail server refuses ${rejected.length} of ${to.length} recipients, first number ${first} of --to`,
+        `the mail server rejected ${rejected.length} of ${to.length} recipients, starting with --to address number ${first}`,
       );
     }
   } catch (error) {
@@ -64,7 +64,7 @@ const greetingName = (host: string, from: string): string =>
   host.includes('.') ? host : domainToASCII(from.slice(from.lastIndexOf('@') + 1)) || host;
 
 const refused: Readonly<Record<string, string>> = {
-  AUTH: 'the login',
+  AUTH: 'the credentials',
   MAIL: 'the sender (--from)',
   RCPT: 'the recipients (--to)',
 };
@@ -73,8 +73,10 @@ function refusalOf(error: unknown, secrets: readonly string[]): SendError | unde
   const { command = '', response } = error as { command?: string; response?: unknown };
   if (typeof response !== 'string') return undefined;
   if (command === 'STARTTLS') {
-    return new SendError('the mail server refuses STARTTLS, and Skep sends no password or mail without it');
+    return new SendError(
+      'the mail server rejected STARTTLS, which Skep requires before sending credentials or mail',
+    );
   }
-  const what = refused[command.slice(0, 4)] ?? 'the mail';
-  return new SendError(`the mail server refuses ${what}: ${quoted(response, secrets)}`);
+  const what = refused[command.slice(0, 4)] ?? 'the message';
+  return new SendError(`the mail server rejected ${what}: ${quoted(response, secrets)}`);
 }
