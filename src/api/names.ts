@@ -32,7 +32,7 @@ export interface NameQuestion {
 }
 
 export const kindWord = (kind: NameKind): string =>
-  kind === 'lrp' ? 'LRP' : kind === 'app' ? 'application' : kind;
+  kind === 'lrp' ? 'service' : kind === 'app' ? 'application' : kind;
 
 const prefixes = new Map<string, NameKind>([
   ...nameKinds.map((kind) => [kind, kind] as const),
@@ -78,11 +78,15 @@ export function meaningOf(typed: string, known: readonly Named[], question: Name
     });
   }
   const [only] = allowed.length === 1 ? allowed : kinds.length === 1 ? kinds : [];
-  const what = only === undefined ? 'resource' : `${question.noun ?? kindWord(only)}`;
-  throw new SkepError('ResourceNotFound', `${what} ${JSON.stringify(kinds.length === 0 ? typed : name)}`, {
-    field: 'name',
-    hint: nearHint(name, all) ?? 'list names with skep ps, skep task ls or skep hosts',
-  });
+  const what = only === undefined ? 'resource' : (question.noun ?? kindWord(only));
+  throw new SkepError(
+    'ResourceNotFound',
+    `${what} ${JSON.stringify(kinds.length === 0 ? typed : name)} not found`,
+    {
+      field: 'name',
+      hint: nearHint(name, all) ?? 'list names with skep ps, skep task ls or skep hosts',
+    },
+  );
 }
 
 /** Outside the directory of an application, people still type the short names of its services and volumes. */

@@ -233,6 +233,6 @@ export class ConsoleLink implements PaneLink {
 }
 
 function endMessage(code: number | undefined, reason: string | undefined): string {
-  const how = code === undefined ? 'ended' : `exited ${code}`;
+  const how = code === undefined ? 'exited' : `exited ${code}`;
   return reason === undefined || reason === '' ? how : `${how}: ${reason}`;
 }

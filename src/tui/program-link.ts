@@ -72,4 +72,4 @@ export class ProgramLink implements PaneLink {
 }
 
 const endText = (code: number | undefined): string =>
-  code === 0 ? 'done' : code === undefined ? 'ended' : `exited with status ${code}`;
+  code === 0 ? 'done' : code === undefined ? 'exited' : `exited with status ${code}`;

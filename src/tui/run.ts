@@ -1,6 +1,6 @@
 /**
- * Runs the terminal UI: brings keys and data to the model, opens the feeds that pages want, does their effects, and
- * draws. All decisions are in core/.
+ * The terminal UI's event loop. It passes input and cluster data to the model, opens the feeds that pages subscribe
+ * to, runs their effects and draws frames. All decisions are made by the pure code in core/.
  */
 
 import type { Clock, Timer } from '../base/clock.ts';
@@ -21,68 +21,71 @@ import { createForwards } from './forwards.ts';
 import { createFrames, type Frames } from './frames.ts';
 import type { Terminal, TerminalEvent } from './terminal.ts';
 
-/** At most 30 frames a second, half of that over SSH. */
+/** Limits drawing to 30 frames per second, or 15 over SSH. */
 const localFrameMs = 33;
 const remoteFrameMs = 66;
 const tickMs = 1_000;
 
-/** A cluster, and how it is reached. */
-export interface ClusterPlace extends Pick<AppModel, 'roles' | 'isUnnamed'> {
+/** A cluster and the means to connect to it. */
+export interface ClusterTarget extends Pick<AppModel, 'roles' | 'isUnnamed'> {
+  /** The server to try first. */
   readonly first: Client;
   connect(apiAddress: string): Client;
-  /** What the operator calls it. */
+  /** The context name shown to the user. */
   readonly context: string;
-  /** Variables with which `skep` in a shell reaches the same cluster. */
+  /** Environment variables that point `skep` subprocesses at the same cluster. */
   readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
-export interface TuiOptions extends ClusterPlace {
+export interface TuiOptions extends ClusterTarget {
   readonly terminal: Terminal;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly home: Page;
-  /** The clusters that `:ctx` leads to. `open` throws for one that there is not, or that cannot be read. */
-  readonly contexts: { readonly names: readonly string[]; open(name: string): ClusterPlace };
+  /** The contexts available to `:ctx`. `open` throws if a context is missing or unreadable. */
+  readonly contexts: { readonly names: readonly string[]; open(name: string): ClusterTarget };
   readonly settings: Settings;
   readonly commandHistory: readonly string[];
-  /** Told to the operator as soon as the UI is there. */
+  /** Startup errors, shown once the UI is running. */
   readonly problems: readonly string[];
   readonly parts: Omit<AppParts, 'screens'>;
   themeOf(name: string): Theme;
   readonly charts?: Charts | undefined;
   openLogs(
-    ...asked: [...Parameters<FeedsOptions['openLogs']>, timeOf: (at: number) => string]
+    ...args: [...Parameters<FeedsOptions['openLogs']>, timeOf: (at: number) => string]
   ): ReturnType<FeedsOptions['openLogs']>;
-  /** Panes: what runs in them. */
+  /** Creates the manager for the sessions that run in console panes. */
   consoles(options: {
     readonly connection: ClusterConnection;
     onDirty(): void;
     bell(): void;
     send(message: AppMessage): void;
-    readonly env: ClusterPlace['env'];
+    readonly env: ClusterTarget['env'];
   }): Consoles;
   editText(text: string, suffix: string): Promise<string | undefined>;
   saveText(name: string, text: string): Promise<string>;
-  /** What is to be found again the next time; what goes wrong with it is told. */
+  /** Saves settings and history for the next run, and reports failures to `onProblem`. */
   remember(state: Pick<AppModel, 'settings' | 'commandHistory'>, onProblem: (text: string) => void): void;
 }
 
-/** What goes along to another cluster. */
-type Kept = Pick<AppModel, 'settings' | 'commandHistory' | 'messages'>;
+/** The state that survives a context switch. */
+type CarriedState = Pick<AppModel, 'settings' | 'commandHistory' | 'messages'>;
 
-type End =
+type Outcome =
   | { readonly kind: 'exit'; readonly status: number }
-  | { readonly kind: 'goes'; readonly to: ClusterPlace; readonly kept: Kept };
+  | { readonly kind: 'switch'; readonly to: ClusterTarget; readonly carried: CarriedState };
 
-/** Resolves with the exit status when the operator leaves or the line is closed. The terminal is restored by then. */
+/** Runs until the user quits or the terminal hangs up, then restores the terminal and returns the exit status. */
 export async function runTui(options: TuiOptions): Promise<number> {
   try {
     let { problems } = options;
-    let next: TuiOptions & Partial<Kept> = options;
+    let next: TuiOptions & Partial<CarriedState> = options;
+
     for (;;) {
-      const end = await runAt({ ...next, problems });
-      if (end.kind === 'exit') return end.status;
-      next = { ...options, ...end.to, ...end.kept };
+      const outcome = await runSession({ ...next, problems });
+      if (outcome.kind === 'exit') return outcome.status;
+
+      next = { ...options, ...outcome.to, ...outcome.carried };
       problems = [];
     }
   } finally {
@@ -90,11 +93,11 @@ export async function runTui(options: TuiOptions): Promise<number> {
   }
 }
 
-/** One cluster, until it is left; everything of it is closed then. */
-async function runAt(options: TuiOptions & Partial<Kept>): Promise<End> {
+/** Runs the UI for one cluster, and closes its feeds and consoles on exit or context switch. */
+async function runSession(options: TuiOptions & Partial<CarriedState>): Promise<Outcome> {
   const stop = new AbortController();
   try {
-    return await new Promise<End>((resolve, reject) => {
+    return await new Promise<Outcome>((resolve, reject) => {
       try {
         new Tui(options, stop.signal, resolve).start();
       } catch (error) {
@@ -109,7 +112,7 @@ async function runAt(options: TuiOptions & Partial<Kept>): Promise<End> {
 class Tui {
   readonly #options: TuiOptions;
   readonly #signal: AbortSignal;
-  readonly #end: (end: End) => void;
+  readonly #finish: (outcome: Outcome) => void;
   readonly #consoles: Consoles;
   readonly #feeds: Feeds;
   readonly #frames: Frames;
@@ -118,14 +121,20 @@ class Tui {
   #model: AppModel;
   #timer: Timer | undefined;
 
-  /** Begins nothing but the connection, which tells only in later turns. */
-  constructor(options: TuiOptions & Partial<Kept>, signal: AbortSignal, end: (end: End) => void) {
+  /** Starts only the connection. Its callbacks are asynchronous, so they never see a half-built instance. */
+  constructor(
+    options: TuiOptions & Partial<CarriedState>,
+    signal: AbortSignal,
+    finish: (outcome: Outcome) => void,
+  ) {
     const { terminal, clock, rng, openLogs, editText, saveText } = options;
     const send = (message: AppMessage): void => this.#send(message);
+
     this.#options = options;
     this.#signal = signal;
-    this.#end = end;
-    this.#model = startModel(options);
+    this.#finish = finish;
+    this.#model = initialModel(options);
+
     const connection = connect(options, signal, send);
     const consoles = options.consoles({
       connection,
@@ -136,21 +145,24 @@ class Tui {
     });
     this.#consoles = consoles;
     this.#parts = { ...options.parts, screens: consoles.screens };
+
     const forwards = createForwards(connection, clock, signal);
     this.#feeds = createFeeds({
       connection,
       forwards,
       clock,
       rng,
-      openLogs: (...asked) => openLogs(...asked, (at) => timeText(at, this.#model.settings).slice(0, 8)),
+      openLogs: (...args) => openLogs(...args, (at) => timeText(at, this.#model.settings).slice(0, 8)),
       ownConsoles: () => consoles.sessions(),
       deliver: (page, want, data) => send({ kind: 'data', page, want, data }),
     });
+
     this.#frames = createFrames({
       clock,
       everyMs: terminal.features.remote ? remoteFrameMs : localFrameMs,
       draw: () => this.#draw(),
     });
+
     this.#effects = {
       connection,
       forwards,
@@ -162,22 +174,25 @@ class Tui {
       fullConsole: (open) =>
         terminal.handOver((wire) => consoles.handOver(wire, open, this.#model.workspace.prefix)),
       send,
-      switchContext: (name) => this.#goTo(name),
-      quit: () => end({ kind: 'exit', status: 0 }),
+      switchContext: (name) => this.#switchContext(name),
+      quit: () => finish({ kind: 'exit', status: 0 }),
     };
   }
 
   start(): void {
     const { terminal, clock, problems, context } = this.#options;
+
     const tick = (): void => {
       this.#timer = clock.after(tickMs, tick);
       this.#send({ kind: 'tick', now: clock.now() });
     };
     this.#timer = clock.after(tickMs, tick);
     this.#signal.addEventListener('abort', () => this.#stop());
-    terminal.listen((event) => this.#heard(event));
+
+    terminal.listen((event) => this.#handleTerminalEvent(event));
     terminal.title(`skep ${context}`);
     terminal.mouse(this.#model.settings.mouse === true);
+
     for (const text of problems) this.#send({ kind: 'flash', level: 'error', text });
     this.#feeds.sync(wantsOf(this.#model));
     this.#frames.dirty();
@@ -199,27 +214,32 @@ class Tui {
     );
   }
 
+  /** Applies a message to the model, runs the resulting effects and schedules a redraw. */
   #send(message: AppMessage): void {
     if (this.#signal.aborted) return;
-    const before = this.#model;
-    const step = updateApp(before, message, this.#parts);
+
+    const previous = this.#model;
+    const step = updateApp(previous, message, this.#parts);
     this.#model = step.model;
-    if (step.model !== before) this.#sync(before);
-    for (const effect of step.effects) this.#run(effect);
+    if (step.model !== previous) this.#sync(previous);
+
+    for (const effect of step.effects) this.#runEffect(effect);
     this.#frames.dirty();
   }
 
-  #sync(before: AppModel): void {
+  /** Brings feeds, consoles, mouse mode and saved settings in line with the model. */
+  #sync(previous: AppModel): void {
     const model = this.#model;
     this.#feeds.sync(wantsOf(model));
-    if (model.workspace !== before.workspace || model.size !== before.size)
+    if (model.workspace !== previous.workspace || model.size !== previous.size)
       this.#consoles.sync(model.workspace, paneSizes(model.workspace, model.size));
+
     this.#options.terminal.mouse(model.settings.mouse === true);
-    if (model.settings !== before.settings || model.commandHistory !== before.commandHistory)
+    if (model.settings !== previous.settings || model.commandHistory !== previous.commandHistory)
       this.#options.remember(model, (text) => this.#send({ kind: 'flash', level: 'warn', text }));
   }
 
-  #run(effect: ShellEffect): void {
+  #runEffect(effect: ShellEffect): void {
     if ('pane' in effect) {
       if (effect.pane.do === 'flash')
         this.#send({ kind: 'flash', level: effect.pane.level, text: effect.pane.text });
@@ -232,16 +252,16 @@ class Tui {
     }
   }
 
-  #goTo(name: string): void {
+  #switchContext(name: string): void {
     const to = this.#options.contexts.open(name);
     const { settings, commandHistory, messages } = this.#model;
-    this.#end({ kind: 'goes', to, kept: { settings, commandHistory, messages } });
+    this.#finish({ kind: 'switch', to, carried: { settings, commandHistory, messages } });
   }
 
-  #heard(event: TerminalEvent): void {
+  #handleTerminalEvent(event: TerminalEvent): void {
     switch (event.kind) {
       case 'ended':
-        this.#end({ kind: 'exit', status: event.exit });
+        this.#finish({ kind: 'exit', status: event.exit });
         return;
       case 'drained':
         this.#frames.drained();
@@ -256,18 +276,19 @@ class Tui {
   }
 }
 
-const startModel = ({
+const initialModel = ({
   clock,
   terminal,
   first,
   home,
   parts,
   contexts,
-  ...more
-}: TuiOptions & Partial<Kept>) => {
-  const { settings, context, commandHistory, messages = [], roles, isUnnamed } = more;
+  ...rest
+}: TuiOptions & Partial<CarriedState>) => {
+  const { settings, context, commandHistory, messages = [], roles, isUnnamed } = rest;
   const connection = { server: first.address, state: 'connecting', since: clock.now(), reason: '' } as const;
   const start = { now: clock.now(), size: terminal.size, settings, context, commandHistory, messages };
+
   return startApp(
     { ...start, contexts: contexts.names, connection, roles, isUnnamed },
     home,
@@ -276,13 +297,13 @@ const startModel = ({
 };
 
 function connect(
-  { first, connect: clientOf, clock, rng }: TuiOptions,
+  { first, connect: createClient, clock, rng }: TuiOptions,
   signal: AbortSignal,
   send: (message: AppMessage) => void,
 ): ClusterConnection {
   return startConnection({
     first,
-    connect: clientOf,
+    connect: createClient,
     clock,
     rng,
     signal,

@@ -47,7 +47,7 @@ export interface EndContext {
  */
 export function describeEnd(end: LogEnd, { name, cellId, record, now, timeOf }: EndContext): string {
   const { code, ranMs } = end;
-  const how = end.wasStopped === true ? 'stopped' : code === undefined ? 'ended' : `exit ${code}`;
+  const how = end.wasStopped === true ? 'stopped' : code === undefined ? 'exited' : `exit ${code}`;
   const reason = end.reason ?? reasonBeside(code, record);
   const why = reason === undefined || reason === '' ? '' : ` (${reason})`;
   const after = ranMs === undefined ? '' : ` after ${lifeText(ranMs)}`;

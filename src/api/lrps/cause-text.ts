@@ -40,7 +40,9 @@ export type LostWith = (tags: readonly string[]) => readonly CellId[];
 
 /** `needs 14G memory; most free is 12G, on host-d`. */
 export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith: LostWith): string {
-  const { code, wanted = [], cellId, count, said } = refusal.cause ?? { code: '' };
+  const { code, wanted = [], cellId, count, said: stored } = refusal.cause ?? { code: '' };
+  // The scheduler compares this stored value, so it is only reworded for display.
+  const said = stored === 'is away' ? 'is down' : stored;
   const known = code as RefusalCode;
   if (known === 'volume-home' && count) return `${cellId} is down: skep volume takeover ${wanted[0]}`;
   if (isOfMounts(known)) return refusal.message;

@@ -21,7 +21,7 @@ const wordsOf = ({ said = '', line }: CrashCause): string => line ?? lastWords(s
 function exitedText(cause: CrashCause): string {
   const { status, signal } = cause;
   const how =
-    signal === undefined ? (status === undefined ? 'ended' : `exit ${status}`) : `killed by ${signal}`;
+    signal === undefined ? (status === undefined ? 'exited' : `exit ${status}`) : `killed by ${signal}`;
   return andSaid(how, wordsOf(cause));
 }
 

@@ -146,7 +146,7 @@ function phaseText(doing: InstanceActivity): string {
 }
 
 function checksText({ checks = [] }: InstanceActivity): string {
-  if (checks.length === 0) return 'its checks have not passed yet';
+  if (checks.length === 0) return 'has not passed its checks yet';
   return checks
     .map(({ check, failures = 0, output }) => {
       const counted = failures === 0 ? '' : `, failed ${times(failures)}`;
@@ -157,5 +157,5 @@ function checksText({ checks = [] }: InstanceActivity): string {
 
 function untilText(at: number, nextAt: number | undefined, what: string): string {
   if (nextAt === undefined) return '';
-  return `; ${nextAt <= at ? 'now' : atText(nextAt)} ${what}`;
+  return `; ${what} ${nextAt <= at ? 'now' : atText(nextAt)}`;
 }

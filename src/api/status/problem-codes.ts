@@ -155,7 +155,7 @@ const kinds = {
     means: 'routes or published ports exist, but every host advertises a loopback address',
   },
   'address.unhealthy': {
-    subject: 'public address',
+    subject: 'floating IP',
     error: 'floating IPs are not working',
     warning: 'floating IPs need attention',
     means: 'the IP is assigned to no host or to several (error), or an edge host reports a problem with it',

@@ -38,43 +38,40 @@ export function lastChangeLine({ last }: QuorumView, now: number): string | unde
 
 type Servers = readonly (LinkedServer & { readonly health: string })[];
 
-/** `the loss of any one cell; not of zone b: 12 instances would not fit (memory)`. */
+/** `can lose any one host; single point of failure: zone b, where 12 instances could not be rescheduled (memory)`. */
 export function survivesText(survives: Survives, servers: Servers = []): string {
-  const voters = servers.filter(({ health }) => health !== 'learner');
-  const answering = fullyConnected(voters.filter(({ health }) => health !== 'unknown')).map(
-    ({ server }) => server,
-  );
-  // Without a majority nobody replaces what ran on the host.
-  const isTight = survives.cellCount > 1 && survives.cell && answering.length <= majorityOf(voters.length);
-  return roomText(
-    survives,
-    isTight && answering.length > 0 ? `any one cell but server ${answering.join(' or ')}` : 'any one cell',
-  );
-}
-
-function roomText(survives: Survives, anyCell: string): string {
   const { cell, cellCount, worstCells, zone, zoneCount, worstZones } = survives;
-  if (cellCount === 0) return 'nothing: no cell is present';
-  if (cellCount === 1) return 'not the loss of its only cell';
-  const yes = [cell ? anyCell : '', zone ? 'any one zone' : ''].filter((part) => part !== '');
-  const no = [
-    cell ? '' : lossText('cell', worstCells),
-    zone ? '' : zoneCount < 2 ? 'the zone: there is only one' : lossText('zone', worstZones),
-  ].filter((part) => part !== '');
-  if (no.length === 0) return `the loss of ${yes.join(', or of ')}`;
-  if (yes.length === 0) return `not the loss of ${no.join('; nor of ')}`;
-  return `the loss of ${yes.join(', or of ')}; not of ${no.join('; nor of ')}`;
+  if (cellCount === 0) return 'none: no hosts are connected';
+  if (cellCount === 1) return 'none: there is only one host';
+
+  // Spare capacity does not help without quorum, because nothing is rescheduled then.
+  const essential = cell ? essentialServers(servers) : [];
+  const safe = [cell && 'host', zone && 'zone'].filter(Boolean).join(' or ');
+  const parts =
+    essential.length === 0
+      ? [safe && `can lose any one ${safe}`]
+      : [
+          `cannot lose ${essential.join(' or ')} (needed for quorum)`,
+          cellCount > essential.length && 'can lose any one other host',
+        ];
+
+  if (!cell) parts.push(failurePointText('host', worstCells));
+  if (!zone) parts.push(zoneCount < 2 ? 'only one zone' : failurePointText('zone', worstZones));
+  return parts.filter(Boolean).join('; ');
 }
 
-function lossText(kind: string, losses: Survives['worstCells']): string {
-  const [worst] = losses;
-  if (worst === undefined) return `some ${kind}s`;
-  const more =
-    losses.length === 1
-      ? ''
-      : ` (or ${losses.length === 2 ? `one other ${kind}` : `any of ${losses.length - 1} other ${kind}s`})`;
-  const head = `${kind} ${worst.name}${more}`;
-  return `${head}: ${plural(worst.unplaced, 'instance')} would not fit (${worst.reason})`;
+/** The servers whose failure would break quorum. */
+function essentialServers(servers: Servers): string[] {
+  const voters = servers.filter(({ health }) => health !== 'learner');
+  const healthy = fullyConnected(voters.filter(({ health }) => health !== 'unknown'));
+  return healthy.length <= majorityOf(voters.length) ? healthy.map(({ server }) => server) : [];
+}
+
+function failurePointText(kind: string, [worst, ...others]: Survives['worstCells']): string {
+  if (worst === undefined) return `some ${kind}s are single points of failure`;
+  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+  const stranded = `${plural(worst.unplaced, 'instance')} could not be rescheduled (${worst.reason})`;
+  return `single point of failure: ${kind} ${worst.name}${more}, where ${stranded}`;
 }
 
 type Say = (problem: { readonly path: string; readonly reason: string; readonly figure: number }) => {

@@ -80,6 +80,15 @@ function ownDifferences(before: Defined, after: Defined): Difference[] {
 const fieldTexts = new Map([
   ['leads to', 'routes to'],
   ['processor', 'architecture'],
+  ['host name', 'hostname'],
+  ['more groups', 'extra groups'],
+  ['more hosts', 'extra hosts'],
+  ['processes of the host', 'host PID namespace'],
+  ['inner networks', 'app networks'],
+  ['name servers', 'DNS servers'],
+  ['searched domains', 'search domains'],
+  ['rights', 'permissions'],
+  ['one on every cell', 'one per host'],
 ]);
 
 /** The `field` of a difference, for people. Programs read it too, so the answer keeps its first name. */

@@ -72,7 +72,7 @@ function cellLines(cell: CellView | undefined, drain: DrainView, now: number): s
   const columns = cellColumns(now).filter(({ title }) => title !== 'WHY');
   const facts =
     cell === undefined
-      ? [['host name', drain.cellId] as const, ['STATE', awayText(drain, now)] as const]
+      ? [['CELL', drain.cellId] as const, ['STATE', awayText(drain, now)] as const]
       : columns.map((column) => [column.title, column.cell(cell)] as const);
   const { left, rows, spec, remainingMs } = drain;
   const overheadMb = cell?.presence.overheadMemoryMb ?? 0;

@@ -154,7 +154,7 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
   if (tty && stdin && !isTerminal) {
     throw new SkepError('InvalidRequest', '-t: standard input is not a terminal', {
       field: '-t',
-      hint: 'use -i alone',
+      hint: 'use -i without -t',
     });
   }
   checkLengths(args);

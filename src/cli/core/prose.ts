@@ -132,7 +132,7 @@ export function statusLines(status: Status, now: number, paint: Paint): string[]
     `Hosts      ${cells.present} present${(cells.lost ?? 0) > 0 ? `, ${cells.lost} lost` : ''}${cells.engineDown > 0 ? `, ${cells.engineDown} with their engine down` : ''}`,
     ...(status.survives === undefined
       ? []
-      : [`Survives   ${escapeText(survivesText(status.survives, status.servers))}`]),
+      : [`Tolerance  ${escapeText(survivesText(status.survives, status.servers))}`]),
     ...(status.totalLoss === undefined
       ? []
       : [`Backup     if all hosts failed, you would lose ${escapeText(status.totalLoss)}`]),

@@ -178,7 +178,7 @@ function streamsOf(text: string | undefined): readonly ('stdout' | 'stderr')[] {
 async function matcherOf(cli: Cli, flags: LogFlags): Promise<(text: string) => boolean> {
   const { grep: pattern, ignoreCase = false, invertMatch = false } = flags;
   if (pattern === undefined && (invertMatch || wantsContext(aroundOf(flags))))
-    throw new SkepError('InvalidRequest', '-v, -A, -B and -C need --grep', { hint: 'add --grep REGEXP' });
+    throw new SkepError('InvalidRequest', '-v, -A, -B and -C require --grep', { hint: 'add --grep REGEXP' });
   if (pattern === undefined) return () => true;
   if (/\[:[a-z]+:\]|\\<\w+\\>/.test(pattern))
     cli.warn(

@@ -19,7 +19,7 @@ export async function showLrp(cli: Cli, guid: string): Promise<Exit | undefined>
   const { domain } = desired;
   const usual = factsOf(desiredLrpSpecSchema.parse({ guid, image: 'any' }));
   const facts = [
-    ['LRP', guid],
+    ['service', guid],
     ['application', domain],
     ...[...factsOf(desired)].filter(([field, text]) => field === 'image' || text !== usual.get(field)),
     ['change', rollout === undefined ? '' : withLocalTimes(cli, rolloutText(guid, rollout))],

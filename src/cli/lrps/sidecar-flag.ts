@@ -12,7 +12,7 @@ export function collectSidecars(text: string, before: readonly NamedSidecar[] = 
   if (!sidecarNamePattern.test(name))
     throw wrongValue('--sidecar', text, 'NAME=IMAGE, such as proxy=nginx:1.27');
   if (before.some((one) => one.name === name))
-    throw wrongValue('--sidecar', text, `allowed: the name "${name}" is reserved`);
+    throw wrongValue('--sidecar', text, `unique: another sidecar is named "${name}"`);
   return [...before, { name, image }];
 }
 

@@ -16,7 +16,7 @@ import { paletteOf } from '../../tui/core/screen/palettes.ts';
 import { glyphsFor, type Theme, themeOf } from '../../tui/core/screen/theme.ts';
 import { openLogs } from '../../tui/log-feed.ts';
 import type { OperatorFiles } from '../../tui/operator-files.ts';
-import { type ClusterPlace, runTui, type TuiOptions } from '../../tui/run.ts';
+import { type ClusterTarget, runTui, type TuiOptions } from '../../tui/run.ts';
 import { paneEmulator } from '../../tui/terminal/emulator.ts';
 import type { Terminal } from '../../tui/terminal.ts';
 import type { Cli } from '../cli.ts';
@@ -67,7 +67,7 @@ export async function runUi(options: UiOptions): Promise<number> {
   const named = cli.context;
   const first = clients.client(cli.address, named);
   const pass = serverPass(cli, first);
-  const place: ClusterPlace = {
+  const place: ClusterTarget = {
     first,
     connect: (apiAddress) => clients.client(pass.addressOf(apiAddress), named),
     context: contextName(cli),
@@ -124,7 +124,7 @@ async function logInFirst({ address, signal }: Cli): Promise<void> {
 function otherContexts(
   cli: Cli,
   clients: UiClients,
-  began: ClusterPlace,
+  began: ClusterTarget,
   tunnels: Map<string, SshTunnel | undefined>,
 ): TuiOptions['contexts'] {
   const { contexts } = cli.io;

@@ -17,7 +17,7 @@ export function checkInteractive(cli: Cli, flags: { tty?: unknown; detach?: unkn
   const refuse = (message: string, hint: string) =>
     new SkepError('InvalidRequest', message, { field: '-i', hint });
   if (flags.tty === true && cli.io.stdin.isTTY !== true)
-    throw refuse('-t: standard input is not a terminal', 'use -i alone');
+    throw refuse('-t: standard input is not a terminal', 'use -i without -t');
   if (flags.detach === true || flags.resultFile !== undefined || cli.format !== 'table')
     throw refuse("-i streams the task's output directly", 'remove -d, -o and --result-file');
 }

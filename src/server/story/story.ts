@@ -33,7 +33,10 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   const { index, kind: asked = index === undefined ? undefined : 'lrp' } = query;
   if (index !== undefined && asked !== 'lrp') {
     const hint = 'omit the index';
-    throw new SkepError('InvalidRequest', `a ${asked} has no instances`, { field: 'index', hint });
+    throw new SkepError('InvalidRequest', `a ${storyKindWord(asked)} has no instances`, {
+      field: 'index',
+      hint,
+    });
   }
   const kind = kindOf(state, name, asked && [asked]);
   if (kind === undefined && asked === 'cell') throw noSuchCell(state, name);
@@ -57,7 +60,8 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
       ...state.cells.keys(),
     ];
     const hint = didYouMean(name, names) ?? 'to find past names: skep events';
-    const message = `no record of ${asked ?? 'service, task, schedule or host'} "${name}"`;
+    const kind = asked === undefined ? 'service, task, schedule or host' : storyKindWord(asked);
+    const message = `no record of ${kind} "${name}"`;
     throw new SkepError('ResourceNotFound', message, { field: 'name', hint });
   }
   return composeStory(state, storyContext, { ...lines, ...metrics }, seesValues(caller));
@@ -149,3 +153,5 @@ async function metricsOf(
 }
 
 export const storyHandlers = { story };
+
+const storyKindWord = (kind: string): string => ({ lrp: 'service', cell: 'host' })[kind] ?? kind;

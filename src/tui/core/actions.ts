@@ -227,7 +227,7 @@ const table = {
     pages: ofRows,
   },
   cellOf: {
-    hint: 'cell',
+    hint: 'host',
     help: 'Go to its host, with load and workloads',
     keys: ['o'],
     pages: ofRows,

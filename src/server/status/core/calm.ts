@@ -23,10 +23,8 @@ export function calmTexts(facts: CalmFacts): string[] {
     return [`${cells === 1 ? '1 host is ready' : `${cells} hosts are ready`}; no services yet`];
   if (wanted === 0 && asleep > 0) return [`${plural(known, 'service')}, ${asleep} asleep`];
   if (wanted === 0) return [known === 0 ? 'no services running' : `${plural(known, 'service')}, all stopped`];
-  const [one, several] = facts.hasCompleted
-    ? ['running or completed', 'run or have completed']
-    : ['runs', 'run'];
-  const run = wanted === 1 ? `1 service ${one}` : `all ${wanted} services ${several}`;
+  const state = facts.hasCompleted ? 'running or completed' : 'running';
+  const run = wanted === 1 ? `1 service ${state}` : `all ${wanted} services ${state}`;
   const text =
     starting === 0
       ? run

@@ -35,7 +35,7 @@ export function replacedDataTexts(
     .filter(({ type, at }) => replacing.includes(type) && at >= focusAt - beforeMs)
     .filter((one) => (own.includes(one.subject) && one.at <= endOf(context)) || isInOutage(one))
     .map(
-      ({ actor = 'Somebody', subject, at, message }) =>
+      ({ actor = 'Someone', subject, at, message }) =>
         `${personOf(actor)} replaced the data in volume ${subject} ${atText(at)}: ${message}`,
     );
 }

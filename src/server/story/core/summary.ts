@@ -168,7 +168,7 @@ function drainText({ kind, allEvents, incident, cellId, at }: StoryContext): str
       ['cell.draining', 'cell.undrained', 'cell.uncordoned'].includes(one.type),
   );
   if (last?.type !== 'cell.draining') return undefined;
-  return `${personOf(last.actor ?? 'somebody')} started the drain ${atText(last.at)}: ${cellId} ${clipped(last.message, 200)}`;
+  return `${personOf(last.actor ?? 'someone')} started the drain ${atText(last.at)}: ${cellId} ${clipped(last.message, 200)}`;
 }
 
 const byText = (actor: string | undefined): string => (actor ? ` by ${personOf(actor)}` : '');

@@ -66,7 +66,7 @@ function listCommand(
   return {
     names,
     takes: `${scopeWord === 'domain' ? '[APP]' : '[NAME]'} ${hasCell ? '[cell=ID] ' : ''}[domain=NAME] [/filter]`,
-    help: `List ${kind === 'lrps' ? 'LRPs' : kind}`,
+    help: `List ${kind === 'lrps' ? 'services' : kind === 'cells' ? 'hosts' : kind}`,
     run: ({ words, filter, model, pages }) => {
       const scope: Partial<Record<'guid' | 'cell' | 'domain', string>> = {};
       let cursor: string | undefined;

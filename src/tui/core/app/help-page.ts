@@ -11,12 +11,12 @@ import { localColumn } from '../table.ts';
 import type { Command } from './command-settings.ts';
 import { hintWord, type Offers } from './offers.ts';
 
-export const actionGroups = ['this page', 'table', 'moving', 'everywhere'] as const;
+export const actionGroups = ['this page', 'table', 'navigation', 'everywhere'] as const;
 export type ActionGroup = (typeof actionGroups)[number];
 
 /** The heading under which an action stands in help and in the documentation. */
 export function groupOf(action: ActionId): ActionGroup {
-  if (scrolling.includes(action)) return 'moving';
+  if (scrolling.includes(action)) return 'navigation';
   if (tabling.includes(action)) return 'table';
   return actions[action].pages === undefined ? 'everywhere' : 'this page';
 }

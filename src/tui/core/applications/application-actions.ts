@@ -13,7 +13,7 @@ export const applicationActions = {
     changes: true,
   },
   drawApp: {
-    hint: 'drawing',
+    hint: 'diagram',
     help: 'Show a diagram of its services, connections and hosts',
     keys: ['x'],
     pages: ofRows,

@@ -29,7 +29,7 @@ export function cellLines(cell: CellView, context: PageContext): readonly TextLi
   return [
     { key: 'state', text: cellState(cell), role: 'strong' },
     ...obstacleLines(cell, context),
-    { key: 'runs', text: `${grouped(cell.instances)} instances, ${grouped(cell.tasks)} tasks` },
+    { key: 'running', text: `${grouped(cell.instances)} instances, ${grouped(cell.tasks)} tasks` },
     ...roomLines(cell),
     { key: 'zone', text: presence.zone },
     ...optional('labels', labels.join(' ')),
@@ -62,7 +62,7 @@ export function cannotLandLines(
       ? []
       : [{ text: `Reserved for workloads with the tags ${tags.join(' ')}.`, role: 'warn' as const }]),
     gap,
-    heading('Room'),
+    heading('Capacity'),
     ...roomLines(cell),
     ...tagLines(cell),
     { key: 'zone', text: cell.presence.zone },

@@ -9,6 +9,7 @@ import type { TaskView } from '../../../api/lrps/row-shapes.ts';
 import { sidecarsText } from '../../../api/lrps/sidecar-text.ts';
 import { stepsText } from '../../../api/lrps/steps-text.ts';
 import { serviceDifferences } from '../../../api/services/service-diff.ts';
+import { fieldText } from '../../../api/updates/definition-diff.ts';
 import { formatMb, shellWord } from '../../../base/core/text.ts';
 import { roughSpan, spanOf } from '../../../base/core/words.ts';
 import type { Check } from '../../../model/check.ts';
@@ -55,7 +56,7 @@ export function lrpLines({ desired, counts }: LrpView, context: PageContext): re
     ...lrpOnlyLines(desired),
     { key: 'domain', text: domain },
     { key: 'generation', text: String(generation) },
-    { key: 'made', text: timeText(createdAt, context) },
+    { key: 'created', text: timeText(createdAt, context) },
     { key: 'changed', text: timeText(updatedAt, context) },
     ...longLines(withoutSidecars(desired)),
     ...(desired.sidecars ?? []).flatMap(sidecarLines),
@@ -86,7 +87,7 @@ export function taskLines(task: TaskView, context: PageContext): readonly TextLi
     fact('failure', task.failureReason, 'bad'),
     fact('exit code', task.exitCode === undefined ? undefined : String(task.exitCode)),
     fact('result', task.result),
-    fact('cell', task.cellId),
+    fact('host', task.cellId),
     task.rejectionCount === 0
       ? undefined
       : {
@@ -96,7 +97,7 @@ export function taskLines(task: TaskView, context: PageContext): readonly TextLi
         },
     { key: 'submitted', text: timeText(createdAt, context) },
     startedAt === undefined ? undefined : { key: 'started', text: timeText(startedAt, context) },
-    ended ? { key: 'ended', text: timeText(firstCompletedAt, context) } : undefined,
+    ended ? { key: 'finished', text: timeText(firstCompletedAt, context) } : undefined,
     fact(
       ended ? 'ran for' : 'running for',
       ran === undefined ? undefined : ended ? spanOf(ran) : roughSpan(ran),
@@ -146,7 +147,7 @@ function workloadLines(
       key: 'command',
       text: action.args.map(shellWord).join(' ') || (work.entrypoint?.length ? 'none' : 'image default'),
     },
-    fact('set-up', work.setup && stepsText(work.setup)),
+    fact('setup', work.setup && stepsText(work.setup)),
     fact('steps', work.main && stepsText(work.main)),
     fact('directory', action.dir),
     fact('user', action.user),
@@ -157,7 +158,7 @@ function workloadLines(
     work.privileged
       ? { key: 'privileged', text: 'yes: it has root access to the host', role: 'warn' }
       : undefined,
-    ...optionFacts(work).map(([name, text]) => fact(name, text)),
+    ...optionFacts(work).map(([name, text]) => fact(fieldText(name), text)),
   ];
 }
 

@@ -53,8 +53,7 @@ export function joinedEvents(events: readonly ClusterEvent[]): readonly JoinedEv
   });
 }
 
-export const timesText = ({ times }: JoinedEvent): string =>
-  times === undefined ? '' : `, the first of ${times} times`;
+export const timesText = ({ times }: JoinedEvent): string => (times === undefined ? '' : `, ${times} times`);
 
 const lrpOf = (subject: string): string => subject.replace(/\/\d+$/, '');
 
@@ -108,17 +107,35 @@ export function happened(event: ClusterEvent): string {
   const { type, cellId, subject } = event;
   const word = wordOf(type);
   const message = eventText(event);
-  const isWhole = message.startsWith(word) || /^(is |cannot be |failed: )/.test(message);
+  // The message of an `.ended` event gives the outcome, and the type would make a success sound like a shutdown.
+  const isWhole =
+    type.endsWith('.ended') || message.startsWith(word) || /^(is |cannot be |failed: )/.test(message);
   const said = isWhole ? message : `${word}: ${message}`;
   return cellId === undefined || cellId === subject || names(message, cellId)
     ? said
     : `${said} (on ${cellId})`;
 }
 
+/** Event types are stable codes. These would be unclear or misleading if read as words. */
+const typeLabels = new Map([
+  ['lrp.desired', 'created'],
+  ['task.desired', 'submitted'],
+  ['instance.retired', 'stopping'],
+  ['instance.unready', 'not ready'],
+  ['application.applied', 'deployment'],
+  ['volume.offered', 'failover available'],
+  ['volume.takeover', 'failover'],
+  ['brain.storm', 'mass host failure'],
+  ['brain.settings', 'settings'],
+  ['brain.rebalance', 'rebalance'],
+  ['brain.elected', 'leader elected'],
+]);
+
 /**
  * `instance.crashed` becomes `crashed`, because the subject is named anyway. `console.opened` becomes `console opened`.
  */
-const wordOf = (type: string): string => type.replace(/^(lrp|instance|task|cell)\./, '').replace('.', ' ');
+const wordOf = (type: string): string =>
+  typeLabels.get(type) ?? type.replace(/^(lrp|instance|task|cell)\./, '').replace('.', ' ');
 
 /** Only a whole word counts, because a cell may have the name `a`. */
 const names = (message: string, cellId: string): boolean => message.split(/[^\w.-]+/).includes(cellId);

@@ -31,7 +31,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
     ),
     fact('check output', record.checkOutput, 'warn'),
     fact('sidecars', endedSidecarsText(record)),
-    fact('cell', record.cellId),
+    fact('host', record.cellId),
     fact('ports', ports?.join(', ')),
     fact('address', netInfo?.instanceAddress),
     retire === undefined

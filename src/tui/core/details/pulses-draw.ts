@@ -180,10 +180,10 @@ function drawSafety(canvas: Canvas, y: number, { status, theme, now, skewMs }: D
   const quorum = `${healthy} of ${servers.length} servers responding`;
   const isGood = leader !== undefined && healthy === servers.length && stale === '';
   const said = [lead, quorum, ...(stale === '' ? [] : [stale])].join(', ');
-  drawLabelled(canvas, y, 'brain', said, theme, isGood ? 'ok' : 'bad');
+  drawLabelled(canvas, y, 'servers', said, theme, isGood ? 'ok' : 'bad');
   const text = survives === undefined ? 'no data yet' : survivesText(survives, servers);
   const role = survives === undefined ? 'dim' : survives.cell ? 'ok' : 'warn';
-  drawLabelled(canvas, y + 1, 'survives', text, theme, role);
+  drawLabelled(canvas, y + 1, 'tolerance', text, theme, role);
   return y + 2;
 }
 

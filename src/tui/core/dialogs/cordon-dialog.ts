@@ -12,7 +12,7 @@ import { say, survivesLines } from './plan-lines.ts';
 
 export function cordonDialog(targets: readonly Target[]): Page {
   const cells = namesOf(targets) as readonly CellId[];
-  const title = titleOf(targets, 'cells');
+  const title = titleOf(targets, 'hosts');
   return actionDialog({
     title: `Cordon ${title}`,
     verb: 'Cordon',
@@ -42,7 +42,7 @@ function runningText(targets: readonly Target[]): string {
 
 export function uncordonDialog(targets: readonly Target[]): Page {
   const cells = namesOf(targets) as readonly CellId[];
-  const title = titleOf(targets, 'cells');
+  const title = titleOf(targets, 'hosts');
   const isDrained = ({ values }: Target): boolean =>
     values['state'] === 'draining' || values['state'] === 'drained';
   const draining = targets.filter(isDrained).length;

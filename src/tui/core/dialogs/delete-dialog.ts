@@ -15,7 +15,7 @@ export function deleteDialog(targets: readonly Target[]): Page {
 }
 
 function lrpSpec(targets: readonly Target[]): ActionSpec {
-  const title = titleOf(targets, 'LRPs');
+  const title = titleOf(targets, 'services');
   const [single] = targets;
   // An LRP whose instances nobody has counted yet counts as two, so that the operator must type its name.
   const totalOf = (seen: Seen): number =>

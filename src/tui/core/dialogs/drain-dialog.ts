@@ -15,7 +15,7 @@ const secondsOf: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 
 
 export function drainDialog(targets: readonly Target[]): Page {
   const cells = namesOf(targets) as readonly CellId[];
-  const title = titleOf(targets, 'cells');
+  const title = titleOf(targets, 'hosts');
   const spec: ActionSpec = {
     title: `Drain ${title}`,
     verb: 'Drain',

@@ -61,7 +61,7 @@ function pageOf(state: State): Page {
     ...(state.problem ? [{ text: `may be stale: ${state.problem}`, role: 'bad' as const }] : []),
     ...state.moves.flatMap(({ volume, to }) => {
       const { job, end } = standing(state, volume);
-      return say(`${volume} to ${to}: ${end?.outcome ?? (job ? progressText(job) : 'beginning')}`);
+      return say(`${volume} to ${to}: ${end?.outcome ?? (job ? progressText(job) : 'starting')}`);
     }),
   ];
   const wants = [poll('volumes', 'listVolumes', { query: {} }, everyMs)];

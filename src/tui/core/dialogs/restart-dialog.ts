@@ -14,7 +14,7 @@ const lrpsMax = 50;
 
 export function restartDialog(targets: readonly Target[], name?: string): Page {
   const isLrp = targets[0]?.subject.kind !== 'instance';
-  const title = name ?? titleOf(targets, isLrp ? 'LRPs' : 'instances');
+  const title = name ?? titleOf(targets, isLrp ? 'services' : 'instances');
   const lrps = optionsOf(targets);
   const stop = `skep cancel ${lrps.length === 1 ? lrps[0]?.guid : 'NAME'}`;
   return actionDialog({

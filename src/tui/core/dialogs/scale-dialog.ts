@@ -24,7 +24,7 @@ const planOf = (target: Target, instances: number): CallEffect =>
   call('plan', 'plan', { body: { kind: 'scale', guid: guidOf(target.subject), instances } });
 
 export function stopDialog(targets: readonly Target[]): Page {
-  const title = titleOf(targets, 'LRPs');
+  const title = titleOf(targets, 'services');
   const [single] = targets;
   const totalOf = (seen: Seen): number =>
     targets.reduce((sum, target) => sum + (instancesOf(target, seen) ?? 0), 0);
@@ -82,7 +82,7 @@ function scaleSpec(targets: readonly Target[], amount?: string): ActionSpec {
   const wanted = (values: Values, target: Target, seen: Seen): number | undefined =>
     amountOf(values['amount'] ?? '', instancesOf(target, seen));
   return {
-    title: `Scale ${titleOf(targets, 'LRPs')}`,
+    title: `Scale ${titleOf(targets, 'services')}`,
     verb: 'Scale',
     danger: false,
     counted: names,
@@ -138,7 +138,7 @@ function scaleSpec(targets: readonly Target[], amount?: string): ActionSpec {
       targets
         .map((target, at) => `skep scale ${names[at] ?? ''} ${wanted(values, target, seen) ?? 'N'}`)
         .join(' && '),
-    done: (values) => `${titleOf(targets, 'LRPs')}: scaling to ${values['amount'] ?? ''} instances`,
+    done: (values) => `${titleOf(targets, 'services')}: scaling to ${values['amount'] ?? ''} instances`,
   };
 }
 

@@ -158,7 +158,7 @@ function leaderFacts({ leader, stale, server }: Status, now: Millis): readonly F
 }
 
 function survivalFacts({ survives }: Status): readonly Fact[] {
-  if (survives === undefined) return [fact('survives', 'no data yet', 'dim')];
+  if (survives === undefined) return [fact('tolerance', 'no data yet', 'dim')];
   const { cell, zone, worstCells, worstZones, cellCount, zoneCount } = survives;
   const said = (what: string, count: number, isFine: boolean, worst: typeof worstCells): Fact => {
     const [first] = worst;
@@ -171,7 +171,7 @@ function survivalFacts({ survives }: Status): readonly Fact[] {
       'warn',
     );
   };
-  return [said('cell', cellCount, cell, worstCells), said('zone', zoneCount, zone, worstZones)];
+  return [said('host', cellCount, cell, worstCells), said('zone', zoneCount, zone, worstZones)];
 }
 
 /** Which server the cluster adds or removes now, and how the last such change ended. */
@@ -217,6 +217,7 @@ function settingFacts(settings: BrainSettings, now: Millis): readonly Fact[] {
     );
   });
   const until = settings.stormConfirmedUntil ?? 0;
-  if (until > now) facts.unshift(fact('storm', `confirmed for another ${roughSpan(until - now)}`, 'warn'));
+  if (until > now)
+    facts.unshift(fact('host loss', `confirmed for another ${roughSpan(until - now)}`, 'warn'));
   return facts;
 }

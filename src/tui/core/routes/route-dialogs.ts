@@ -11,7 +11,7 @@ const targetsOf = (text: string) => text.split(/ +/).flatMap((word) => parseRout
 
 const targetsField = (initial: string): Field => ({
   id: 'to',
-  label: 'LRPs',
+  label: 'services',
   initial,
   problem: (text) =>
     text.split(/ +/).every(parseRouteTarget) ? undefined : 'use web, web:8080, or blue=90 green=10',
@@ -44,7 +44,7 @@ export const addRouteDialog = (guids: readonly string[]): Page =>
     act: ({ name = '', to = '' }) => [
       call('add', 'addRoute', { body: { name, targets: targetsOf(to) } }, true),
     ],
-    command: ({ name, to }) => `skep route add ${typedName(name || 'ROUTE')} ${to || 'LRP'}`,
+    command: ({ name, to }) => `skep route add ${typedName(name || 'ROUTE')} ${to || 'SERVICE'}`,
     done: ({ name, to }) => `${name} routes to ${to}`,
   });
 

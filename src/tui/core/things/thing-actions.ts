@@ -320,6 +320,6 @@ export const thingActions: { readonly [K in ThingKind]: Entries<Things[K]> } = {
 /** Hints that say more on one kind. */
 export const thingHints: { readonly [K in ThingKind]?: Page['hintWords'] } = {
   host: { cellOf: 'inspect', enter: 'instances', shellFull: 'host shell' },
-  volume: { owner: 'LRPs' },
+  volume: { owner: 'services' },
   schedule: { enter: 'runs' },
 };

@@ -28,7 +28,7 @@ export function definitionPage(
     title: `definition ${number} of ${guid}`,
     wants: [],
     lines: (_, context) => [
-      { key: 'made', text: `${timeText(at, context)}${by === '' ? '' : ` by ${personOf(by)}`}` },
+      { key: 'created', text: `${timeText(at, context)}${by === '' ? '' : ` by ${personOf(by)}`}` },
       ...(message === '' ? [] : [{ key: 'message', text: message }]),
       ...(failed === undefined ? [] : [{ key: 'failed', text: failed.text, role: 'bad' as const }]),
       ...(before === undefined ? [] : [gap, heading(`Changed since definition ${before.number}`)]),

@@ -67,7 +67,7 @@ export const historyPage = (guid: string, pages: PageFactories): Page =>
 
 function rowOf({ number, at, by, image, message, failed, isWanted, instances }: DefinitionView): ViewRow {
   const state = isWanted
-    ? 'runs'
+    ? 'running'
     : instances > 0
       ? `${instances} running`
       : failed === undefined

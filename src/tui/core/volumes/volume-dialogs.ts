@@ -95,7 +95,7 @@ function moveQuestion(title: string, volume: VolumeView, left: RouteOutput<'list
       undo: say(`automatic if a step fails; later: skep volume move ${text} ${home}`),
     }),
     act: ({ cell = '' }) => [call('move', 'moveVolume', { params: idOf(volume), body: { cell } }, true)],
-    command: ({ cell }) => `skep volume move ${text} ${cell || 'CELL'}`,
+    command: ({ cell }) => `skep volume move ${text} ${cell || 'HOST'}`,
     done: ({ cell }) => `moving ${text} to ${cell}`,
   }));
 }
@@ -165,7 +165,7 @@ export function standbyOffDialog(volume: VolumeView): Page {
 export const refreshDialog = (volume: VolumeView): Page =>
   question({
     title: `Sync the standby copy of ${volume.text}`,
-    verb: 'Refresh',
+    verb: 'Sync',
     parts: { changes: say("Briefly pauses the volume's containers") },
     call: call('refresh', 'setStandby', { params: idOf(volume), body: { now: true } }, true),
     command: `skep volume standby ${volume.text} --now`,
@@ -282,7 +282,7 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
         ],
       }),
       act: ({ cell = '' }) => [call('list', 'listVolumeBackups', { params, body: { cell } })],
-      command: ({ cell }) => `skep volume restore ${volume.text} --host ${cell || 'CELL'}`,
+      command: ({ cell }) => `skep volume restore ${volume.text} --host ${cell || 'HOST'}`,
       done: () => '',
       after: (_values, _seen, listing) => [
         {
