@@ -33,13 +33,9 @@ test.each<[string, NameQuestion, string]>([
 
 test.each<[string, NameQuestion, object]>([
   ['shop_', {}, { code: 'InvalidRequest', message: '"shop_" may mean shop_db, shop_web' }],
-  [
-    'shop_d',
-    { isWhole: true },
-    { message: 'nothing has the name "shop_d"', hint: 'did you mean "shop_db"?' },
-  ],
-  ['db', {}, { hint: 'write the name with its application: shop_db' }],
-  ['data', {}, { hint: 'write the name with its application: shop/data' }],
+  ['shop_d', { isWhole: true }, { message: 'resource "shop_d"', hint: 'did you mean "shop_db"?' }],
+  ['db', {}, { hint: 'include the application in the name: shop_db' }],
+  ['data', {}, { hint: 'include the application in the name: shop/data' }],
   ['host:web', {}, { code: 'ResourceNotFound', message: 'there is no host "web"' }],
   ['app:web', { kinds: ['lrp'] }, { message: 'there is no LRP "app:web"' }],
   ['', { kinds: ['host'] }, { code: 'ResourceNotFound' }],

@@ -129,7 +129,7 @@ test('skep up fails when a route of the application is closed', async () => {
 
 test.each([
   ['own.test', /^0: .*is up/s],
-  ['ok.test/admin', /^9: .*not taken effect:.*gone: .*may still serve/s],
+  ['ok.test/admin', /^9: .*not taken effect:.*gone: .*may still be serving/s],
 ])('skep up of a guard for %s while an edge host is away', async (name, result) => {
   await api.seed({ puts: [edge(first, 'gone')] });
   const routes = `[{ name: ${name}, allowFrom: [10.9.9.9] }]`;
@@ -169,8 +169,12 @@ test('an edge host that is away may go on without the new guard, but holds up no
   await api.seed({ puts: [edge(first, 'gone')] });
   expect(await skep('route add new.test web')).toMatch(/^0: .*gone: its agent is away/s);
   expect(await skep('route add own.test web --allow-from 10.9.9.9')).toMatch(/^0: /);
-  expect(await skep('route add new.test/admin web --allow-from 10.9.9.9')).toMatch(/^9: .*may still serve/s);
-  expect(await skep('route set ok.test --allow-from 10.9.9.9')).toMatch(/^9: .*gone: .*may still serve/s);
+  expect(await skep('route add new.test/admin web --allow-from 10.9.9.9')).toMatch(
+    /^9: .*may still be serving/s,
+  );
+  expect(await skep('route set ok.test --allow-from 10.9.9.9')).toMatch(
+    /^9: .*gone: .*may still be serving/s,
+  );
 });
 
 test('a host of the last release tells a taken port as its trouble', async () => {
@@ -178,7 +182,7 @@ test('a host of the last release tells a taken port as its trouble', async () =>
   await seed({
     cells: [cell(second, { troubles: [{ code: 'network.route-port', figure: 81, reason: 'nginx' }] })],
   });
-  expect(await skep('route add :81 web')).toMatch(/^9: .*port 81 here, because it belongs to nginx/s);
+  expect(await skep('route add :81 web')).toMatch(/^9: .*port 81, because it is in use by nginx/s);
   expect(await skep('route add :82 web')).toMatch(/^0: /);
 });
 
@@ -204,7 +208,7 @@ test('a published port and its guard must be in force on every host', async () =
   await seed({
     cells: [cell(second, { troubles: [{ code: 'network.port', figure: 8081, reason: 'nginx' }] })],
   });
-  expect(await skep('update web -p 8081:80 -y')).toMatch(/^9: .*c-2: the published port 8081 .*nginx/s);
+  expect(await skep('update web -p 8081:80 -y')).toMatch(/^9: .*c-2: published port 8081 .*nginx/s);
 });
 
 test('the headers of one route cannot swell the buffers of all', async () => {

@@ -78,11 +78,11 @@ test('exec without a command and without a terminal is refused, not silently don
   await seedLrp('web');
   const { code, err } = await skep(['exec', 'web']);
   expect(code).toBe(2);
-  expect(err).toMatch(/name a command to run/);
+  expect(err).toMatch(/a command is required/);
 });
 
 test('events of a name without any say so', async () => {
-  expect((await skep(['events', 'nobody'])).err).toMatch(/There are no events about nobody/);
+  expect((await skep(['events', 'nobody'])).err).toMatch(/No events for nobody/);
 });
 
 test('of three hundred instances the progress tells how many are how, not each', async () => {

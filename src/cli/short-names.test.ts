@@ -174,7 +174,7 @@ test('forward to a sidecar does not take the port of the main container', async 
   await expect.poll(() => run.err.text + fixture.api.opened.length).not.toBe('0');
   expect(fixture.api.opened).toEqual([]);
   expect(await run.code).toBe(2);
-  expect(run.err.text).toContain('which port belongs to the sidecar cache');
+  expect(run.err.text).toContain('which port belongs to sidecar cache');
 });
 
 test('forward without a port takes the only one, and lists several', async () => {
@@ -188,7 +188,7 @@ test('forward without a port takes the only one, and lists several', async () =>
     return fixture.api.seed({ puts: [runningPut('shop_db', 0, { netInfo })] });
   };
   await withPorts();
-  expect((await skep('forward db')).err).toContain('Skep knows no TCP port of shop_db');
+  expect((await skep('forward db')).err).toContain('shop_db has no known TCP ports');
   await withPorts(80, 443);
   expect((await skep('forward db')).err).toMatch(/shop_db has 80, 443\n.*skep forward shop_db 8080:80/);
   await withPorts(5_432);
@@ -272,14 +272,16 @@ test('exec behaves like Compose with a short name, and as before with a whole on
   expect(await execRequest('exec shop_db grep -i x')).toMatchObject({
     args: ['grep', 'x'],
     stdin: true,
-    err: expect.stringContaining('-i is for Skep. To pass it on, put -- before the command.'),
+    err: expect.stringContaining(
+      '-i was interpreted by Skep. To pass it to the command, put -- before the command.',
+    ),
   });
 });
 
 test.each(['sed -i s/a/b/ f', 'nginx -t', 'pg_dump -h localhost', 'grep -q x f'])(
   'with a short name, exec runs no changed command: %s',
   async (line) => {
-    const err = expect.stringMatching(/put -- before the command.*nothing ran/s);
+    const err = expect.stringMatching(/put -- before the command.*was not run/s);
     expect(await skep(`exec db ${line}`)).toEqual({ code: 2, out: '', err });
     expect(fixture.api.opened).toEqual([]);
     expect(await execRequest(`exec db -- ${line}`)).toMatchObject({ args: line.split(' ') });

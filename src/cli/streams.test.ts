@@ -79,7 +79,7 @@ describe('streams', () => {
     await cell!.send(control({ kind: 'opened', startedAt }));
     await cell!.send(control({ kind: 'exit' }));
     expect(await run.code).toBe(0);
-    expect(/web\/0: its log begins at 2020-01-0.*Earlier containers/.test(run.err.text)).toBe(isSaid);
+    expect(/web\/0: logs begin at 2020-01-0.*Earlier containers/.test(run.err.text)).toBe(isSaid);
   });
 
   test('console opens in an LRP, in a task where no LRP has the name, and in task:NAME', async () => {
@@ -110,7 +110,7 @@ describe('streams', () => {
     for (const run of runs) expect(await run.code).toBe(0);
     const { code, err } = await skep(['console', 'nigth'], { terminal: true });
     expect(code).not.toBe(0);
-    expect(err).toContain('and no task of that name');
+    expect(err).toContain('and no task has that name');
   });
 
   test('exec -it has the size of the terminal, follows it, and leaves the terminal as it was', async () => {
@@ -245,12 +245,12 @@ describe('streams', () => {
     const waits = await skep(['logs', 'big']);
     expect(waits).toMatchObject({
       code: 0,
-      err: 'No instance has a container, so there is no log: skep why big\n',
+      err: 'No logs, because no instance has a container. For details: skep why big\n',
     });
     const { code, err } = await skep(['logs', 'web']);
     expect(code).toBe(4);
     expect(err).toBe(
-      `skep: web/0: there is no output, because its last start failed: ${reason}\n  hint: skep why web/0\n`,
+      `skep: web/0: no logs, because the container failed to start: ${reason}\n  hint: skep why web/0\n`,
     );
   });
 

@@ -102,7 +102,7 @@ test('a copy says what was sent, and when it is too long', async () => {
   await run({ do: 'copy', text: 'x'.repeat(100_000), what: 'all' });
   expect(sent).toMatchObject([
     { level: 'info', text: "sent to your terminal's clipboard: web/0" },
-    { level: 'warn', text: 'too long for a clipboard: save it' },
+    { level: 'warn', text: 'too large for the clipboard: save it to a file instead' },
   ]);
 });
 

@@ -62,7 +62,7 @@ describe('all instances of an LRP', () => {
     await world.clock.advance(1_000);
     expect(world.lines.map(({ at, text }) => [at, text])).toEqual([
       [10_000, 'last words'],
-      [10_200, `-- web/0 exit 3 after 0.2s on cell-1; next try at ${end.nextTryAt} --`],
+      [10_200, `-- web/0 exit 3 after 0.2s on cell-1; retrying at at ${end.nextTryAt} --`],
       [20_000, 'older words'],
       [20_000, '-- web/1 exit 4 on cell-1 --'],
     ]);
@@ -112,7 +112,7 @@ describe('all instances of an LRP', () => {
     await world.clock.advance(500);
     expect(world.logs).toHaveLength(51);
     expect(world.log(50).query).toMatchObject({ target: 'web/50', tail: 100 });
-    expect(world.texts()[0]).toContain('50 instances; to see one of the other 10,');
+    expect(world.texts()[0]).toContain('50 instances; open one of the other 10 to');
     await world.end();
   });
 
@@ -130,7 +130,7 @@ describe('all instances of an LRP', () => {
     world.begin();
     await world.instances();
     await world.clock.advance(500);
-    expect(world.texts()[0]).toBe('-- there is no LRP "web" now: ":lrps" lists them --');
+    expect(world.texts()[0]).toBe('-- service "web" not found: use ":lrps" to list services --');
     await world.end();
   });
 });
@@ -142,7 +142,7 @@ test('an instance that could not be started has no last words to look for', asyn
   await world.clock.advance(1_000);
   expect(world.logs).toEqual([]);
   expect(world.texts()).toEqual([
-    `-- web/0 has no container: CRASHED, 3 crashes in a row: ${crashReason}; ":why web/0" tells what to do --`,
+    `-- web/0 has no container: CRASHED, 3 crashes in a row: ${crashReason}; see ":why web/0" --`,
   ]);
   await world.end();
 });
@@ -168,9 +168,9 @@ test('an instance without a container: how it is, and its last words', async () 
   await world.clock.advance(1_000);
   expect(world.texts()).toEqual([
     '-- web/1 has no container: CRASHED, 3 crashes in a row: exited with status 7 --',
-    '-- the last lines before the crash, ":logs -p" has all --',
+    '-- last lines before the crash; use ":logs -p" for the full log --',
     'web/1: cannot open /data',
-    'web/1: -- end of what web/1 wrote before --',
+    'web/1: -- end of previous logs for web/1 --',
   ]);
   await world.instances(instance(1));
   expect(world.log(1).query).toMatchObject({ target: 'web/1', previous: false, follow: true });
@@ -260,7 +260,7 @@ test('the crash before: read once, not followed', async () => {
     await log.says({ kind: 'exit', code: 1 });
   }
   await world.clock.advance(1_000);
-  expect(world.texts().filter((text) => text.includes('end of what'))).toHaveLength(2);
+  expect(world.texts().filter((text) => text.includes('end of previous logs'))).toHaveLength(2);
   await world.end();
 });
 

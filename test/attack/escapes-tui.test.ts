@@ -221,7 +221,7 @@ test('the tricks are drawn, made visible', () => {
   ])
     expect(drawn.get(title), title).toBe(true);
   expect(drawn.get('forwards')).toBe(true);
-  expect(drawn.get('paths of the mesh')).toBe(true);
+  expect(drawn.get('mesh paths')).toBe(true);
   expect(drawn.get('what happened to web')).toBe(true);
 });
 

@@ -90,7 +90,7 @@ function expectRefusal(answer: RawAnswer | undefined, status: number, code: stri
 }
 
 test.each([
-  ['no certificate', async () => nobody, 401, 'Unauthenticated', /none was shown/],
+  ['no certificate', async () => nobody, 401, 'Unauthenticated', /none was provided/],
   [
     "another CA's certificate",
     async () => {

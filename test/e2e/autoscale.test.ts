@@ -47,5 +47,5 @@ hostTest('no request fails while an LRP wakes, grows and shrinks', async () => {
   for (const load of [few, many]) {
     expect(await load.stop()).toMatchObject({ failed: [], firstAnswerAt: expect.any(Number) });
   }
-  expect(await skep('events web')).toMatch(/sleeps after.*wakes for a request.*1 → 2.*2 → 1/s);
+  expect(await skep('events web')).toMatch(/scaled to zero after.*woken by a request.*1 → 2.*2 → 1/s);
 });

@@ -137,7 +137,7 @@ describe('the cluster says why', () => {
       await cluster.client().call('desireLrp', { body: { guid: 'pulled', image } }, call());
       await eventually('the cell tells it', async () => {
         expect((await skep('why', 'pulled')).stdout).toContain(
-          `the cell has been pulling image ${image} since `,
+          `the host has been pulling image ${image} since `,
         );
       });
       expect((await skep('rm', 'pulled', '--yes')).code).toBe(0);

@@ -203,7 +203,7 @@ test('[diego 73] two sidecars answer at their ports, and logs, exec and update r
   expect((await skep('exec trio/0:second -- cat /w/index.html /sys/class/net/lo/mtu')).stdout).toBe(
     'second\n9000\n',
   );
-  expect((await skep('exec trio:third -- true')).stderr).toContain('its sidecars: first, second');
+  expect((await skep('exec trio:third -- true')).stderr).toContain('available sidecars: first, second');
   const lines = async (words: string) => (await skep(`logs ${words}`)).stdout.match(/\w+(?= is up)/g)?.sort();
   expect(await lines('trio')).toEqual(['first', 'main', 'second']);
   expect(await lines('trio --main')).toEqual(['main']);

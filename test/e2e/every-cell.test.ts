@@ -72,7 +72,7 @@ test('the instance of a lost cell runs nowhere else, and is the same when the ce
   const lost = await lose(2);
   await shownAs(/shipper +3\/4 +(updating, )?1 away/);
   const why = await cluster.skep(['why', 'shipper']);
-  expect(why.stdout).toContain(`waits for its cell ${lost}`);
+  expect(why.stdout).toContain(`waiting for its host ${lost}`);
   cluster.start(agentAt(2));
   await shownAs(/shipper +4\/4 +(running|updating)/);
   expect(await running()).toEqual(before);

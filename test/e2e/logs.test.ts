@@ -146,7 +146,7 @@ longTest(
       `run web ${testImage} -m 32 -- sh -c`,
       `${quits}; seq 50000; echo round $ROUND; sleep 1d & wait`,
     );
-    for (const line of ['status', 'doctor']) await shows(line, 'cannot store the logs of containers');
+    for (const line of ['status', 'doctor']) await shows(line, 'cannot store container logs');
     expect(await said('update web -e ROUND=2 --healthy-for 1s --watch-for 1s --yes')).toContain(
       'run definition 2',
     );

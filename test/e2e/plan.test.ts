@@ -67,6 +67,6 @@ it('status says which loss would be survived', async () => {
   });
   const { stdout } = await cluster.skep(['status']);
   expect(stdout).toMatch(
-    /^Survives {3}the loss of any one cell but server \S+; not of the zone: there is only one$/m,
+    /^Tolerance {2}cannot lose \S+ \(needed for quorum\); can lose any one other host; only one zone$/m,
   );
 });

@@ -103,10 +103,10 @@ async function takesChanges(instances: number, server = 'cell-2'): Promise<void>
 
 test('a disk that is full, under log, data and etcd of one server', async () => {
   disk.fill();
-  await says('cell-2', /^cell-1: the disk of .* is full; see what fills it/);
+  await says('cell-2', /^cell-1: the disk containing .* is full; find what is using the space/);
   const etcd = cluster.etcdPid(agent());
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
-  await says('cell-2', /^etcd does not answer on cell-1 \(1 of 3 servers\)/);
+  await says('cell-2', /^etcd is not responding on cell-1 \(1 of 3 servers\)/);
   await says('cell-1', /^cell-1: the disk of .* is full/);
   await takesChanges(4);
   disk.free();
@@ -115,7 +115,7 @@ test('a disk that is full, under log, data and etcd of one server', async () => 
 
 longTest('a disk that does not answer', async () => {
   disk.freeze();
-  await says('cell-2', /^cell-1: the disk of .* takes \d+ s for a small write/);
+  await says('cell-2', /^cell-1: a small write takes \d+ s on the disk containing .*/);
   await takesChanges(4);
   disk.thaw();
   await isWhole();
@@ -128,8 +128,8 @@ longTest('no descriptors', async () => {
       code: 0,
     });
   await limit('32');
-  await says('cell-2', /^cell-1: the agent has nearly all of the 32 files open/);
-  await says('cell-1', /^cell-1: the agent has nearly all/);
+  await says('cell-2', /^cell-1: the agent is close to its limit of 32 open files/);
+  await says('cell-1', /^cell-1: the agent is close to its limit/);
   await limit('4096');
   await isWhole();
 });
@@ -200,7 +200,7 @@ longTest('little memory', async () => {
       code: 0,
     });
   await within('mount', '--bind', shown, '/proc/meminfo');
-  await says('cell-1', /^cell-3: only 128 MiB of memory are available; /);
+  await says('cell-1', /^cell-3: only 128 MiB of memory is available; /);
   await within('umount', '/proc/meminfo');
   await isWhole();
 });

@@ -151,7 +151,7 @@ test('restart an application', async () => {
   const before = await running();
   await select(/^.. shop/);
   await press('r', /Restart application shop/);
-  await press('\r\r', /the restart has begun/);
+  await press('\r\r', /restarting\. To cancel/);
   await eventually('all its containers are new', async () => {
     expect((await running()).map((id) => before.includes(id))).toEqual(before.map(() => false));
     expect((await cluster.client().call('status', {}, limits())).changes).toEqual([]);
@@ -192,7 +192,7 @@ test('run a schedule', async () => {
 
 test('make the first backup', async () => {
   await select(/volume data/);
-  await press('b', /It has no backups yet/);
+  await press('b', /No backups yet/);
   terminal.type(join(home, 'backups'));
   await press('\r\r', /password/i);
   await eventually('the backup is made', async () => {
@@ -207,7 +207,7 @@ test('take over a volume', async () => {
   await terminal.untilScreen(/✗ +volume data/);
   await press('!', /cell-2.* lost[^]*fail over to the copy/);
   await select(/fail over to the copy/);
-  await press('\r', /Take over the copy of shop\/data[^]*will be missing/);
+  await press('\r', /Fail over to the copy of shop\/data[^]*will be missing/);
   await press('\t\r', /cell-1 is now the home/);
   expect((await volume()).home).toBe('cell-1');
 });

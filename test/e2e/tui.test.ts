@@ -213,16 +213,16 @@ describe('changing', () => {
     await command(terminal, `drain ${cell}`);
     await terminal.untilScreen(/Drain \S+ in this cluster\?[\s\S]*starts on/);
     terminal.type(`test${keys.enter.repeat(4)}`);
-    await terminal.untilScreen(/the drain has begun/);
+    await terminal.untilScreen(/drain started/);
     await command(terminal, `cell ${cell}`);
     await terminal.untilScreen(/drain(ing|ed)/);
     terminal.type('R');
-    await terminal.untilScreen(/drained: you can switch/);
+    await terminal.untilScreen(/drained: you can power off/);
     expect((await instancesOf('api'))[0]?.cellId).not.toBe(cell);
     terminal.type('u');
     await terminal.untilScreen(/Uncordon/);
     terminal.type(`${keys.right}${keys.enter}`);
-    await terminal.untilScreen(/takes new work again/);
+    await terminal.untilScreen(/schedulable again/);
   });
 });
 

@@ -40,7 +40,7 @@ test.each([
 });
 
 test('without a channel it says how to add one', () => {
-  expect(open('', { channels: [], firing: [], mutes: [] }).screen()).toContain('there is no alert channel');
+  expect(open('', { channels: [], firing: [], mutes: [] }).screen()).toContain('no alert channel');
 });
 
 test.each([
@@ -52,8 +52,8 @@ test.each([
 });
 
 test.each([
-  [{}, 'mail accepted the test from h1'],
-  [{ failure: 'nothing listens' }, 'The test from h1 failed: nothing listens'],
+  [{}, 'mail accepted the test message from h1'],
+  [{ failure: 'nothing listens' }, 'The test message from h1 failed: nothing listens'],
 ])('X tests the channel, and says what happened: %j', (result, words) => {
   const { app, calls, screen } = open('j X');
   expect(calls()).toMatchObject([{ route: 'testAlertChannel', input: { params: { name: 'mail' } } }]);

@@ -180,8 +180,8 @@ test.each<[string, RouteName, object]>([
 
 test.each([
   ['volumes shop/db|ctrl-d', 'is used by shop_db'],
-  ['volumes shop/db|G ctrl-d', 'only the rule of retention'],
-  ['volumes shop/db|t', 'a takeover is for a lost home'],
+  ['volumes shop/db|G ctrl-d', 'only removed by the retention policy'],
+  ['volumes shop/db|t', 'cannot fail over while the home host'],
   ['volumes', 'shop_search; the restore'],
   ['volumes shop/search', 'Last restore: failed 4m ago: host-a is full'],
   ['volumes|M', 'its home host-c is away'],
@@ -192,7 +192,7 @@ test.each([
 
 test.each(['S', 'a', 'F'])('a viewer learns at once that the key %s needs the role console', (key) => {
   const ui = open(`|enter j ${key}`, { start: { roles: ['viewer'] } });
-  expect(ui.screen()).toContain('your user (viewer) may not do this');
+  expect(ui.screen()).toContain('permission denied for your role (viewer)');
 });
 
 test('a viewer reads why the server refuses', () => {
@@ -242,7 +242,7 @@ describe('the edited file', () => {
     const error = { code: 'ResourceConflict', message: 'shop has changed' } as const;
     ui.save(text);
     ui.reply({ error });
-    expect(ui.screen()).toMatch(/shop has changed[^]*Your text is still here/);
+    expect(ui.screen()).toMatch(/shop has changed[^]*Your edits have been kept/);
     ui.press('enter');
     ui.save(undefined);
     ui.reply({ value: { ...(plan as object), revision: 4 } });
@@ -285,7 +285,7 @@ describe('a drain', () => {
     const ui = moved('failed');
     expect([ui.changes().length, ui.screen()]).toEqual([
       1,
-      expect.stringContaining('The drain has not begun'),
+      expect.stringContaining('The drain was not started'),
     ]);
   });
 

@@ -62,7 +62,7 @@ describe('the tree', () => {
     await press('space', 'space', 'r');
     expect(screen()).toContain('skep restart shop_db shop_web');
     await press('escape', 'g', 'space', 'r');
-    expect(screen()).toContain('different kinds');
+    expect(screen()).toContain('of the same type');
   });
 
   test('opens a shell in an instance that runs, and z stops only the selected service', async () => {
@@ -90,9 +90,9 @@ test.each([
   ['stop shop', 'Stop application shop'],
   ['restart shop', 'skep restart shop_db shop_web shop_worker'],
   ['restart shpo', 'did you mean "shop"?'],
-  ['rm web web/1', 'different kinds'],
+  ['rm web web/1', 'of the same type'],
   ['scale web 3', 'skep scale shop_web 3'],
-  ['scale shop 3', '"scale" is for a service, not an application'],
+  ['scale shop 3', '"scale" applies to a service, not an application'],
   ['blog', 'application blog'],
   ['at 2999-01-01', 'not between 1970 and now'],
   ['at noon', 'is not a time'],
@@ -107,10 +107,10 @@ test('a way out opens its plan, and runs nothing before the operator agrees', as
   await press('!');
   select('take over');
   await press('enter');
-  expect(screen()).toContain('Take over the copy of shop/uploads');
+  expect(screen()).toContain('Fail over to the copy of shop/uploads');
   await press('escape', 'down', 'enter');
   expect([screen(), app.model.workspace.panes]).toEqual([
-    expect.stringContaining('It loses all its data'),
+    expect.stringContaining('You lose all its data'),
     [],
   ]);
   await press('tab', 'enter');
@@ -165,10 +165,10 @@ test.each(['1', '5'])(
     await press(tab, '4');
     app.send({ kind: 'tick', now: clusterNow + 360_000 });
     app.send({ kind: 'key', key: keyOf(tab) });
-    expect(screen()).toContain('OLD ROWS, as of 22:12');
+    expect(screen()).toContain('STALE DATA, as of 22:12');
     expect(screen()).not.toMatch(/^.✓/m);
     app.feed();
-    expect(screen()).not.toContain('OLD ROWS');
+    expect(screen()).not.toContain('STALE DATA');
   },
 );
 
@@ -194,7 +194,7 @@ test('a page of text is marked as old too', async () => {
 test('a menu does not return over another row', async () => {
   const { press, screen } = openShop();
   await press('.', 'escape', 'j', ']');
-  expect(screen()).not.toContain('Actions of');
+  expect(screen()).not.toContain('Actions for');
 });
 
 test('the tab of tasks has no good sign above a failed task', async () => {

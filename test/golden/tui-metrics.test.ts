@@ -51,17 +51,21 @@ test.each<[string, string, Fixture, typeof asciiGlyphs]>([
 
 test('the cursor shows the values of a step, and nothing for one that nobody measured', () => {
   const { screen } = open('m g pagedown pagedown pagedown');
-  expect(screen).toMatch(/CPU of all instances 90%[^]*memory of the largest 508M of 512M[^]*auth\/0 crashed/);
-  expect(open('m G pageup left left left').screen).toContain('CPU of all instances - ');
+  expect(screen).toMatch(
+    /CPU, all instances 90%[^]*memory, largest instance 508M of 512M[^]*auth\/0 crashed/,
+  );
+  expect(open('m G pageup left left left').screen).toContain('CPU, all instances - ');
 });
 
 test('a task does not count the instances of an LRP with its name', () => {
   const { screen } = open('', { home: (pages) => pages.metrics({ kind: 'task', name: 'auth' }) });
-  expect(screen).toMatch(/No metrics of auth were found in the last hour\.\s+host-e runs an older release/);
+  expect(screen).toMatch(/No metrics found for auth in the last hour\.\s+host-e runs an older release/);
 });
 
 test('an older server is named as the reason', () => {
   const error = { code: 'ResourceNotFound', message: 'no such route' } as const;
   const data = (want: Want): Data[] => (want.id === 'hour' ? [{ kind: 'broken', error }] : []);
-  expect(open('m', { data }).screen).toContain('The server has an older release, which keeps no metrics');
+  expect(open('m', { data }).screen).toContain(
+    'The server is running an older release that does not store metrics',
+  );
 });

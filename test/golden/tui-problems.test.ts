@@ -76,5 +76,5 @@ test.each([
   app.send({ kind: 'connection', connection: { ...connection, state: 'connected' } });
   expect(screen()).toMatch(/asking h1 for \w/);
   app.send({ kind: 'connection', connection: { ...connection, state: 'lost' } });
-  expect(screen()).toMatch(/waiting for .*: no server has answered since \d\d:\d\d/);
+  expect(screen()).toMatch(/waiting for .*: no server has responded since \d\d:\d\d/);
 });

@@ -88,15 +88,15 @@ describe('pages', () => {
     const app = open();
     app.press('q');
     expect(crumbs(app)).toEqual(['lrps']);
-    expect(app.model.flash?.text).toBe('this is the first page');
+    expect(app.model.flash?.text).toBe('already on the first page');
   });
 
   test('a page with nothing to filter says so instead of asking for a filter', () => {
     const app = open({ home: (pages) => pages.pulses() });
     app.press('/');
     expect(app.model.prompt).toBeUndefined();
-    expect(app.model.flash?.text).toBe('this page has no filter');
-    expect(screen(app)).toContain('press Enter to open the list');
+    expect(app.model.flash?.text).toBe('this page cannot be filtered');
+    expect(screen(app)).toContain('press Enter to open a list');
     app.press('enter', '/');
     expect(app.model.prompt?.kind).toBe('filter');
   });
@@ -306,7 +306,7 @@ describe('panes', () => {
     const app = open();
     app.press('ctrl-]');
     expect(app.model.inPanes).toBe(false);
-    expect(app.model.flash).toMatchObject({ text: 'no console is open' });
+    expect(app.model.flash).toMatchObject({ text: 'no open consoles' });
   });
 
   test('when the last one goes the pages are back', () => {

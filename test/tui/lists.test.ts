@@ -120,7 +120,7 @@ describe('filters', () => {
     expect(screen()).toContain('11 of 700');
     app.press('escape');
     filter('(');
-    expect(place()).toContain('filter not used');
+    expect(place()).toContain('filter ignored');
     expect(screen()).toContain('web/3');
   });
   test('the cursor stays on a row that passes', () => {

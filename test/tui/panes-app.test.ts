@@ -193,7 +193,7 @@ test('the whole screen is handed over and taken back', async () => {
   terminal.type('x\x1dd');
   await settle();
   expect(cell(0).input).toBe('x');
-  expect(terminal.screenText()).toContain('runs on for 10 minutes');
+  expect(terminal.screenText()).toContain('stays open for 10 minutes');
   terminal.end(0);
   await ended;
 });

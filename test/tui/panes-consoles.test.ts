@@ -187,7 +187,7 @@ describe('a pane', () => {
   });
 
   test.each([
-    [undefined, 'this console has ended'],
+    [undefined, 'this console was closed'],
     ['cell-2', 'web/0 moved to cell-2'],
   ])('a session that has gone while the instance is on %s', async (runsOn, message) => {
     const world = new PaneWorld();

@@ -46,7 +46,7 @@ describe('the whole screen', () => {
     wire.input(encode('\x1dd'));
     await done;
     expect(wire.output).toContain('\x1b[?25h');
-    expect(world.flashes().at(-1)).toContain('runs on for 10 minutes');
+    expect(world.flashes().at(-1)).toContain('stays open for 10 minutes');
     expect(world.clock.pendingTimers).toBe(0);
   });
 

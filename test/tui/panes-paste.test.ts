@@ -14,7 +14,7 @@ test('a paste of 10,000 lines into a program that reads slowly arrives whole and
   world.consoles.run({ do: 'paste', panes: ['1'], text: lines.join('\n') });
   world.type('after');
   await world.settle();
-  expect(world.screen().message).toMatch(/^pasting: \d+ KiB are left$/);
+  expect(world.screen().message).toMatch(/^pasting: \d+ KiB left$/);
   world.type('k', '2');
   await world.settle();
   expect(other.input).toBe('k');
@@ -43,7 +43,7 @@ test('a paste that is too large is refused whole; one cut off by a lost line is 
   cell.reads = false;
   world.consoles.run({ do: 'paste', panes: ['1'], text: 'x'.repeat(17 * 1024 * 1024) });
   world.type('\r');
-  expect(world.screen().message).toContain('input paused: more than 16 MiB');
+  expect(world.screen().message).toContain('input paused: the 16 MiB');
   world.consoles.run({ do: 'reconnect', pane: '1' });
   expect(world.screen().message).toBe('');
   world.consoles.run({ do: 'paste', panes: ['1'], text: 'x'.repeat(200_000) });

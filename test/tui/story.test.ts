@@ -57,7 +57,7 @@ test('W on an event shows its story, with the conclusion on the first screen', a
   terminal.type(':events\r');
   await terminal.untilScreen(/>.*instance\.crashed[\s\S]*W why/);
   terminal.type('W');
-  const screen = await terminal.untilScreen(/web\/0 was killed for memory at 04:12:04 on a/);
+  const screen = await terminal.untilScreen(/web\/0 was OOM-killed at 04:12:04 on a/);
   expect(screen).toContain('image web:1 → web:2');
   await terminal.untilScreen(/skep logs web\/0 -n 100 --until 2020-03-01T03:12:04Z/);
   terminal.type('\u001b');
@@ -75,7 +75,7 @@ test('the commands read a local time, and escape what they print', async () => {
     skep('why', 'web', '--at', '2020-03-01T04:12'),
     skep('events', '--since', '2020-03-01T04:00', '--until', '04:10', '-o', 'json'),
   ]);
-  expect(page).toMatch(/^web at 2020-03-01 04:12:00 UTC\+01:00\n {2}web\/0 was killed for memory/);
+  expect(page).toMatch(/^web at 2020-03-01 04:12:00 UTC\+01:00\n {2}web\/0 was OOM-killed/);
   expect(page).toContain('web:2^[[2J');
   expect(JSON.parse(list)).toMatchObject([{ type: 'lrp.changed' }]);
 });

@@ -86,7 +86,7 @@ describe('however it ends, the terminal is as it was before', () => {
   ] as const)('%s', async (signal, exit) => {
     const terminal = await shell();
     process.kill(await running(terminal), signal);
-    if (signal === 'SIGKILL') await terminal.untilScreen(/skep was killed; the terminal is as it was/);
+    if (signal === 'SIGKILL') await terminal.untilScreen(/skep was killed; the terminal has been restored/);
     if (signal === 'SIGKILL') terminal.type('\r');
     expect(await restored(terminal)).toBe(exit);
   });
@@ -242,7 +242,7 @@ describe('what it is drawn with', () => {
     const terminal = await shell();
     terminal.type(`TERM=${term} ${program}; echo status=$?\r`);
     const screen = await terminal.untilScreen(/status=2/);
-    expect(screen.replaceAll('\n', '')).toMatch(/use ?the ?commands: ?'skep ?ps'/);
+    expect(screen.replaceAll('\n', '')).toMatch(/use ?commands ?such ?as ?'skep ?ps'/);
   });
 
   test('what is no terminal is refused', async () => {

@@ -64,7 +64,7 @@ test('i changes the image, shows the plan first, and then how the update ends', 
   await replace(1, rollout);
   await terminal.untilScreen(/2 of 2 are new/);
   await write(rolloutKey(web), endRollout(rollout, { done: 2, skipped: 0, of: 2 }, Date.now()));
-  expect(await terminal.untilScreen(/Ended at \d\d:\d\d/)).toMatch(/image +web:1 +web:2/);
+  expect(await terminal.untilScreen(/Finished at \d\d:\d\d/)).toMatch(/image +web:1 +web:2/);
   terminal.type('\x1b');
   await terminal.untilScreen(/\[1:LRPs/);
 });

@@ -25,23 +25,27 @@ test('a host that lacks nothing has no trouble', () => {
 });
 
 test.each<[string, Partial<HostLook>, RegExp]>([
-  ['full', withDisk({ error: 'ENOSPC' }), /^a: the disk of \/var\/lib\/skep is full; see what fills it: du /],
+  [
+    'full',
+    withDisk({ error: 'ENOSPC' }),
+    /^a: the disk containing \/var\/lib\/skep is full; find what is using the space: du /,
+  ],
   ['beyond its quota', withDisk({ error: 'EDQUOT' }), /is full/],
   [
     'nearly full',
     withDisk({ space: { freeMb: 200, freeFiles: 9, files: 9 } }),
-    /only 128 MiB are free on the disk of/,
+    /only 128 MiB free on the disk containing/,
   ],
   [
     'without inodes',
     withDisk({ error: 'ENOSPC', space: { freeMb: 9_000, freeFiles: 0, files: 9 } }),
-    /no room for another file/,
+    /out of inodes/,
   ],
   ['read-only', withDisk({ error: 'EROFS' }), /is read-only; .*remount,rw/],
   ['broken', withDisk({ error: 'EIO' }), /fails: EIO/],
-  ['slow', withDisk({ writeMs: 9_000 }), /takes 8 s for a small write/],
-  ['few descriptors', { openFiles: 1_000 }, /nearly all of the 1024 files/],
-  ['no descriptor, not even to look', { openFiles: undefined }, /nearly all of the 1024 files/],
+  ['slow', withDisk({ writeMs: 9_000 }), /a small write takes 8 s/],
+  ['few descriptors', { openFiles: 1_000 }, /limit of 1024 open files/],
+  ['no descriptor, not even to look', { openFiles: undefined }, /limit of 1024 open files/],
   ['little memory', { memory: { availableMb: 300, totalMb: 16_000 } }, /only 256 MiB of memory/],
   [
     'no log',

@@ -60,74 +60,64 @@ const at = (kind: NonNullable<ActivityView['deed']>['kind'], seconds: number) =>
 });
 
 test.each<Row>([
-  ['not begun', {}, {}, 'the cell has not begun yet'],
+  ['not begun', {}, {}, 'the host has not started it yet'],
   [
     'its cell does not know its containers yet',
     { looked: false },
     {},
-    'the cell has not begun yet: the host is still listing its containers',
+    'the host has not started it yet: the host is still listing its containers',
   ],
   [
     'the engine is away',
     {},
     { engineAway: 'connection refused' },
-    'the cell has not begun yet; its container engine does not answer: connection refused',
+    'the host has not started it yet; the container engine is not responding: connection refused',
   ],
-  [
-    'the image is looked for',
-    at('image', 7),
-    {},
-    'the cell has been checking for 7 s whether its host has image team/app:2',
-  ],
+  ['the image is looked for', at('image', 7), {}, 'the host has been checking for image team/app:2 for 7 s'],
   [
     'the image is pulled, for others for longer than for this one',
     at('image', 7),
     { pull: { since: ago(90), progress } },
-    'the cell has been pulling image team/app:2 for 1 min (1 of 3 layers, 45 of 210 MB)',
+    'the host has been pulling image team/app:2 for 1 min (1 of 3 layers, 45 of 210 MB)',
   ],
   [
     'the image is pulled, and the engine tells no more',
     at('image', 7),
     { pull: { since: ago(9), progress: { layers: 0, layersDone: 0, bytes: 0, bytesTotal: 0 } } },
-    'the cell has been pulling image team/app:2 for 9 s',
+    'the host has been pulling image team/app:2 for 9 s',
   ],
-  [
-    'it is queued',
-    at('queued', 4),
-    {},
-    'it has been waiting for 4 s, because the cell creates other containers first',
-  ],
-  ['it is created', at('creating', 4), {}, 'the cell has been creating its container for 4 s'],
-  ['it is started', at('starting', 4), {}, 'the cell has been starting its container for 4 s'],
+  ['it is queued', at('queued', 4), {}, 'it has been queued behind other containers for 4 s'],
+  ['it is created', at('creating', 4), {}, 'the host has been creating its container for 4 s'],
+  ['it is started', at('starting', 4), {}, 'the host has been starting its container for 4 s'],
   [
     'it is created anew by the cell alone',
     { ...at('creating', 4), crash },
     {},
-    'the cell has been creating its container for 4 s, after a crash: exited with 1',
+    'the host has been creating its container for 4 s, after a crash: exited with 1',
   ],
   [
     'an earlier agent created it',
     { container: container('created') },
     {},
-    'the cell has been starting its container',
+    'the host has been starting its container',
   ],
   [
     'its check has not answered yet',
     { container: container('running'), health: health('checks') },
     {},
-    'its container has run for 40 s and has not passed http:8080/health yet; in 20 s that counts as a crash',
+    'its container has been running for 40 s and has not passed http:8080/health yet; it will be treated as crashed in 20 s',
   ],
   [
     'its check fails',
     { container: container('running'), health: health('checks', 'connection refused', 'status 503') },
     {},
-    'its container has run for 40 s and has not passed http:8080/health yet, failed 2 times, last: status 503; in 20 s that counts as a crash',
+    'its container has been running for 40 s and has not passed http:8080/health yet, failed 2 times, last output: status 503; it will be treated as crashed in 20 s',
   ],
   [
     'its health is not watched yet',
     { container: container('running') },
     {},
-    'its container has run for 40 s and its checks have not passed yet',
+    'its container has been running for 40 s and has not passed its checks yet',
   ],
   [
     'it runs',
@@ -137,19 +127,19 @@ test.each<Row>([
       healthySince: ago(30),
     },
     {},
-    'its container runs for 30 s but has not passed http:8080/health yet, failed once, last: warming up',
+    'its container has been running for 30 s but has not passed http:8080/health yet, failed once, last output: warming up',
   ],
   [
     'it was told to stop',
     { ...at('stopping', 4), container: container('running'), assigned: retired },
     {},
-    'the cell has been stopping its container for 4 s: scaled down; in 6 s it is killed',
+    'the host has been stopping its container for 4 s: scaled down; it will be killed in 6 s',
   ],
   [
     'it finishes its requests first',
     { ...at('finishing', 4), container: container('running'), assigned: retired },
     {},
-    'the cell has been stopping its container: finishing open requests before the stop signal is sent',
+    'the host has been stopping its container: finishing open requests before the stop signal is sent',
   ],
   ...[[3, '3 open requests'] as const, [undefined, 'an edge host that may have open requests'] as const].map(
     ([count, what]): Row => [
@@ -160,26 +150,26 @@ test.each<Row>([
         assigned: retired,
       },
       {},
-      `the cell has been stopping its container: waiting for ${what}; the stop signal will be sent within 56 s`,
+      `the host has been stopping its container: waiting for ${what}; the stop signal will be sent within 56 s`,
     ],
   ),
   [
     'it is told to stop while it is pulled',
     { ...at('image', 4), assigned: retired },
     {},
-    'the cell has been stopping its container: scaled down',
+    'the host has been stopping its container: scaled down',
   ],
   [
     'nobody claims it',
     { assigned: undefined, container: container('running') },
     {},
-    'the cell has been stopping its container: it is no longer assigned to this host, which is checking whether to keep it',
+    'the host has been stopping its container: it is no longer assigned to this host, which is checking whether to keep it',
   ],
   [
     'it crashed, and no server has heard it',
     { crash },
     {},
-    'it crashed 5 s ago: exited with 1; in 25 s the cell restarts it by itself, unless a server does so before',
+    'it crashed 5 s ago: exited with 1; in 25 s unless a server restarts it first, the host will do so',
   ],
   ['it has just ended', { container: container('exited') }, {}, 'it crashed 2 s ago: Exited with status 3'],
   [
@@ -190,7 +180,7 @@ test.each<Row>([
       trouble: { reason: 'no space left', againAt: now + 3_000 },
     },
     {},
-    'the cell has been starting its container; the last step failed 4 times, last: no space left; next try in 3 s',
+    'the host has been starting its container; the last step failed 4 times (no space left); retrying in 3 s',
   ],
 ])('%s', (_name, change, around, text) => {
   const told = doing(change, around);
@@ -212,7 +202,7 @@ test('what is long is clipped to what a server reads', () => {
   );
   expect(instanceActivitySchema.safeParse(told).success).toBe(true);
   expect(JSON.stringify(told).length).toBeLessThan(4_000);
-  expect(activityText(told, now)).toContain('the next try is now');
+  expect(activityText(told, now)).toContain('retrying now');
 });
 
 test('times are by the clock of the server, and small differences do not change them', () => {

@@ -26,25 +26,25 @@ test.each<[string, string, string, ChannelOptions?]>([
 const to = ['ops@example.com'];
 
 test.each<[string, string, ChannelOptions?]>([
-  ['', 'must begin with https://'],
-  ['ntfy.sh/s3cret', 'must begin with https://'],
-  ['file:///s3cret', 'must begin with https://'],
+  ['', 'must start with https://'],
+  ['ntfy.sh/s3cret', 'must start with https://'],
+  ['file:///s3cret', 'must start with https://'],
   ['https://example.com/s3cret\nX-Other: 1', 'not valid'],
   ['https://example.com:99999/s3cret', 'not valid'],
   ['smtp://me:s3cret#1@mail.example.com', 'not valid', { to }],
   ['https://me:12/s3cret@example.com/in', 'not valid'],
   ['https://me:12?s3cret@example.com/in', 'not valid'],
-  ['smtp://me:s3cret%@mail.example.com', 'login in the URL is not valid', { to }],
-  ['smtp://s3cret@mail.example.com', 'a user and a password', { to }],
-  ['smtp://me:s3cret@mail.example.com', 'needs a recipient'],
-  ['smtp://mail.example.com?pass=s3cret', 'ends after its host', { to }],
-  ['smtp://mail.example.com', 'recipient is not', { to: ['a@b.c\r\nBcc: d@e.f'] }],
-  ['smtp://mail.example.com', 'sender is not', { to, from: 'Skep <a@b.c>' }],
-  ['smtp://mail.example.com', 'must begin with https://', { kind: 'slack' }],
+  ['smtp://me:s3cret%@mail.example.com', 'login in invalid URL', { to }],
+  ['smtp://s3cret@mail.example.com', 'a username and a password', { to }],
+  ['smtp://me:s3cret@mail.example.com', 'requires a recipient'],
+  ['smtp://mail.example.com?pass=s3cret', 'cannot include a path or query', { to }],
+  ['smtp://mail.example.com', 'invalid recipient', { to: ['a@b.c\r\nBcc: d@e.f'] }],
+  ['smtp://mail.example.com', 'invalid sender', { to, from: 'Skep <a@b.c>' }],
+  ['smtp://mail.example.com', 'must start with https://', { kind: 'slack' }],
   ['https://example.com/s3cret', 'must begin with smtp://', { kind: 'mail' }],
   ['https://example.com/s3cret', 'only mail', { to }],
   ['https://ntfy.sh/', 'must end with a topic'],
-  ['https://ntfy.sh/s3cret?priority=9', 'no such priority'],
+  ['https://ntfy.sh/s3cret?priority=9', 'invalid ntfy priority'],
 ])('%j is refused: %s', (url, words, options = {}) => {
   const refuse = () => parseChannelUrl(url, options);
   expect(refuse).toThrow(SkepError);

@@ -19,13 +19,13 @@ test.each<[string, LogEnd, Recorded | undefined, string]>([
     'a crash',
     { cellId: 'host-a', code: 3, ranMs: 234, nextTryAt: now + 96_000 },
     undefined,
-    '-- web/2 exit 3 after 0.2s on host-a; next try 22:21:36 --',
+    '-- web/2 exit 3 after 0.2s on host-a; retrying at 22:21:36 --',
   ],
   [
     'a crash that the record knows already: its next try counts',
     { cellId: 'host-a', code: 3, ranMs: 45_900, nextTryAt: now + 96_000 },
     { state: 'CRASHED', crashCount: 3, since: now },
-    '-- web/2 exit 3 after 45s on host-a; next try 22:20:30 --',
+    '-- web/2 exit 3 after 45s on host-a; retrying at 22:20:30 --',
   ],
   [
     'a crash that is long past',

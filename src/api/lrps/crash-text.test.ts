@@ -15,7 +15,7 @@ test.each([
     'toomanyrequests: You have reached your pull rate limit.',
   ],
 ])('of a registry that does not answer, its name and the last cause: %s', (said, text) => {
-  expect(crashText({ code: 'image-unreachable', said })).toBe(`its image cannot be pulled: ${text}`);
+  expect(crashText({ code: 'image-unreachable', said })).toBe(`failed to pull image: ${text}`);
 });
 
 test.each([

@@ -86,7 +86,7 @@ describe('an LRP', () => {
     [
       'was given up',
       lrp([{ ordinary: { ...crashed, crashCount: 200, crashCause: { code: 'vanished' } } }]),
-      'bad its container was removed by somebody else; Skep gave up',
+      'bad container was removed outside Skep; not restarting',
     ],
     [
       'restarts at once after a crash',
@@ -106,7 +106,7 @@ describe('an LRP', () => {
     [
       'is too large',
       lrp([{ ordinary: { placementError: noMemory } }]),
-      'bad needs 14G memory; most free is 12G, on host-d',
+      'bad needs 14G memory; at most 12G free, on host-d',
     ],
     [
       'ran out of memory and runs again',
@@ -132,7 +132,7 @@ describe('an LRP', () => {
     [
       'is replaced on its own cell',
       lrp([{ evacuating: leaving, ordinary: { state: 'CLAIMED', cellId: 'host-b' } }]),
-      'warn its replacement starts on host-b',
+      'warn replacement starting on host-b',
     ],
     [
       'loses its only instance for now',
@@ -144,15 +144,15 @@ describe('an LRP', () => {
       lrp([{ evacuating: leaving, ordinary: {} }]),
       'warn leaves host-b',
     ],
-    ['waits for a storm to end', lrp([{ suspect: onLost }]), 'bad host-e is lost; Skep waits for it'],
+    ['waits for a storm to end', lrp([{ suspect: onLost }]), 'bad host-e is down; waiting for it'],
     ['just starts', lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-a' } }]), 'ok starts on host-a'],
-    ['has no record yet', lrp([{}]), 'ok waits to start'],
+    ['has no record yet', lrp([{}]), 'ok waiting to start'],
     [
       'stops for a restart',
       lrp([{ ordinary: { ...running, retire: { reason: 'restart', since: builtAt } } }]),
-      'ok waits to start',
+      'ok waiting to start',
     ],
-    ['has stopped for a restart', lrp([{ ordinary: { home: 'host-a' as CellId } }]), 'ok waits to start'],
+    ['has stopped for a restart', lrp([{ ordinary: { home: 'host-a' as CellId } }]), 'ok waiting to start'],
     [
       'starts for long',
       lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-c' } }], late),
@@ -161,7 +161,7 @@ describe('an LRP', () => {
     [
       'is queued',
       lrp([{ ordinary: { placementError: refusal({ code: 'start-limit' }) } }]),
-      'ok waits until others have started',
+      'ok waiting for others to start',
     ],
     ['is not ready yet', lrp([{ ordinary: { ...running, routable: false } }]), 'ok not ready'],
     [
@@ -197,7 +197,7 @@ test('the next try is a moment of its own, and who shows it adds the time', () =
   expect(rowOf(records, 'ordinary')).toMatchObject({ health: 'bad', retryAt: builtAt + 8 * 60_000 });
   const values = { why: 'exit 3', retryAt: builtAt + 8 * 60_000 };
   expect(timedWhy(values, builtAt)).toBe('exit 3; retry in 8m');
-  expect(timedWhy(values, builtAt + 9 * 60_000)).toBe('exit 3; retries now');
+  expect(timedWhy(values, builtAt + 9 * 60_000)).toBe('exit 3; retrying now');
   expect(timedWhy({ state: 'lost', why: 'no answer; ran search', since: builtAt }, builtAt + 130_000)).toBe(
     'no answer for 2m; ran search',
   );
@@ -205,20 +205,16 @@ test('the next try is a moment of its own, and who shows it adds the time', () =
 });
 
 test.each<readonly [slot: keyof IndexRecords, slots: Slots, expected: string]>([
-  [
-    'suspect',
-    { suspect: onLost, ordinary: {} },
-    'bad host-e is lost; it is kept until its replacement is ready',
-  ],
+  ['suspect', { suspect: onLost, ordinary: {} }, 'bad host-e is lost; kept until its replacement is ready'],
   [
     'evacuating',
     { evacuating: leaving, ordinary: {} },
-    'warn leaves host-b; it is kept until its replacement is ready',
+    'warn leaves host-b; kept until its replacement is ready',
   ],
   [
     'ordinary',
     { evacuating: leaving, ordinary: { state: 'CLAIMED', cellId: 'host-a' } },
-    'warn replaces the one on host-b',
+    'warn replacing the one on host-b',
   ],
   [
     'ordinary',
@@ -228,7 +224,7 @@ test.each<readonly [slot: keyof IndexRecords, slots: Slots, expected: string]>([
   [
     'ordinary',
     { ordinary: { ...running, retire: { reason: 'scaled to 2', since: now, overdueAt: now } } },
-    'warn does not stop on host-a',
+    'warn stuck stopping on host-a',
   ],
 ])('the row of the %s record of an index', (slot, slots, expected) => {
   const records = recordsOf(slots);
@@ -240,10 +236,10 @@ const ended = { state: 'COMPLETED', failed: true, firstCompletedAt: builtAt } as
 
 test.each<readonly [change: Parameters<typeof buildTask>[0], expected: string]>([
   [{ state: 'RUNNING' }, 'ok'],
-  [{}, 'ok waits for a place'],
-  [{ createdAt: builtAt - defaults.startLateMs }, 'warn waits for a place'],
-  [{ placementError: noMemory, memoryMb: 14 * 1_024 }, 'warn needs 14G memory; most free is 12G, on host-d'],
-  [{ rejectionCount: 1, crashCause: { code: 'image-not-found' } }, 'warn there is no such image'],
+  [{}, 'ok is waiting to be scheduled'],
+  [{ createdAt: builtAt - defaults.startLateMs }, 'warn is waiting to be scheduled'],
+  [{ placementError: noMemory, memoryMb: 14 * 1_024 }, 'warn needs 14G memory; at most 12G free, on host-d'],
+  [{ rejectionCount: 1, crashCause: { code: 'image-not-found' } }, 'warn image not found'],
   [{ state: 'COMPLETED' }, 'idle done'],
   [{ ...ended, crashCause: exit3 }, 'bad exit 3: cannot open /etc/mailer.conf'],
   [
@@ -252,7 +248,7 @@ test.each<readonly [change: Parameters<typeof buildTask>[0], expected: string]>(
   ],
   [{ ...ended, failureReason: 'the engine went away' }, 'bad the engine went away'],
   [{ ...ended, cause: { code: 'asked', by: 'maria' } }, 'idle cancelled by maria'],
-  [{ ...ended, cause: { code: 'task-lost', cellId: 'host-e' } }, 'bad host-e was lost while it ran'],
+  [{ ...ended, cause: { code: 'task-lost', cellId: 'host-e' } }, 'bad host-e went down while it was running'],
 ])('task %j: %s', (change, expected) => {
   const { health, why } = taskHealth(buildTask(change), facts);
   expect(`${health} ${why}`.trim()).toBe(expected);

@@ -3,7 +3,7 @@ import { plural, someOf } from '../../base/core/text.ts';
 import type { SinkCell } from './sink-routes.ts';
 
 export const cellsText = (cells: readonly Pick<SinkCell, 'cellId'>[]): string =>
-  `${cells.length === 1 ? 'cell' : 'cells'} ${someOf(
+  `${cells.length === 1 ? 'host' : 'hosts'} ${someOf(
     cells.map(({ cellId }) => cellId),
     5,
   )}`;

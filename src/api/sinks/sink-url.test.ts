@@ -15,16 +15,16 @@ test.each([
 });
 
 test.each([
-  ['logs.test:514', {}, 'must begin with syslog://'],
-  ['constructor://logs.test', {}, 'must begin with syslog://'],
-  ['udp://logs.test', {}, 'no syslog over UDP'],
+  ['logs.test:514', {}, 'must start with syslog://'],
+  ['constructor://logs.test', {}, 'must start with syslog://'],
+  ['udp://logs.test', {}, 'syslog over UDP is not supported'],
   ['syslog://', {}, 'not valid'],
   ['syslog://logs.test:0', {}, 'must not be 0'],
   ['syslog://logs.test:70000', {}, 'not valid'],
-  ['syslog://a:s3cret@logs.test', {}, 'no login and no path'],
+  ['syslog://a:s3cret@logs.test', {}, 'cannot include credentials or a path'],
   ['https://a:12#s3cret@loki.test', {}, 'not valid'],
-  ['syslog://logs.test', { tenant: 'a' }, 'only Loki'],
-  ['http://loki.test', { ca: 'x' }, 'a CA needs TLS'],
+  ['syslog://logs.test', { tenant: 'a' }, 'only supported for Loki'],
+  ['http://loki.test', { ca: 'x' }, 'a CA can only be used with TLS'],
 ])('%s with %j is refused', (url, options, words) => {
   expect(() => parseSinkUrl(url, options)).toThrow(words);
   expect(() => parseSinkUrl(url, options)).not.toThrow('s3cret');

@@ -10,45 +10,45 @@ const silent = (...names: string[]) =>
 const cutOff = servers.map((one) =>
   one.server === 'b' ? { ...one, health: 'unknown', isBehind: true } : one,
 );
-const noQuorum = 'no quorum: nothing can be changed';
+const noQuorum = 'no quorum: changes are blocked';
 
 test('servers that are well have no problem', () => {
   expect(serverProblems(well)).toEqual([]);
 });
 
 test.each<[what: string, change: Partial<ServerFacts>, first: string, said: string]>([
-  ['a stale copy', { stale: 'no quorum' }, 'server a is not up to date', 'may be old: no quorum'],
+  ['a stale copy', { stale: 'no quorum' }, 'server a is out of sync', 'may be old: no quorum'],
   ['no leader', { hasLeader: false }, 'no server leads', 'no server leads'],
   [
     'one server of three lost',
     { servers: silent('b') },
     'server b does not answer',
-    'if one more is lost, nothing can be changed',
+    'one more failure would break quorum',
   ],
   [
     'two servers of three lost',
     { servers: silent('b', 'c') },
     noQuorum,
-    'no quorum: etcd does not answer on b, c (2 of 3 servers)',
+    'no quorum: etcd is not responding on b, c (2 of 3 servers)',
   ],
   ['the only server lost', { servers: silent('a').slice(0, 1) }, noQuorum, 'journalctl -u skep'],
   [
     'a server that answers and follows nothing',
     { servers: cutOff },
     'server b is cut off',
-    'b is cut off from the others (1 of 3 servers): if one more is lost, nothing can be changed',
+    'b is isolated from the other servers (1 of 3 servers): one more failure would break quorum',
   ],
   [
     'one of each',
     { servers: [...cutOff.slice(0, 2), ...silent('c').slice(2)] },
     noQuorum,
-    'no quorum: etcd does not answer on c, and b is cut off from the others (2 of 3 servers), so nothing',
+    'no quorum: etcd is not responding on c, and b is isolated from the other servers (2 of 3 servers), so changes',
   ],
   [
     'members that cannot be asked',
     { servers: [], untold: 'no answer' },
-    'it is not known which servers answer',
-    'it is not known which servers answer: no answer',
+    'server health is unknown',
+    'server health is unknown: no answer',
   ],
 ])('tells of %s', (_name, change, first, said) => {
   const problems = serverProblems({ ...well, ...change });

@@ -23,8 +23,6 @@ test('the line that the cell has chosen counts, also when another one came later
     'exit 3: cannot open /etc/mailer.conf',
   );
   expect(eventText({ ...event, cause })).toBe('exit 3: mailer 3.2');
-  expect(eventText({ ...event, message: 'x', cause: { code: 'image-not-found' } })).toBe(
-    'there is no such image',
-  );
+  expect(eventText({ ...event, message: 'x', cause: { code: 'image-not-found' } })).toBe('image not found');
   expect(eventText(event)).toBe('exit 3: mailer 3.2');
 });

@@ -27,7 +27,7 @@ test('a kind is covered only by codes that exist', () => {
 
 test('a narrow line must not hide that the majority is lost', () => {
   const down = [one('lrp.unhealthy', 'a'), one('lrp.unhealthy', 'b')];
-  expect(texts(...down, one('leader.none'), one('quorum.lost'))).toEqual(['quorum.lost', '2 LRPs down']);
+  expect(texts(...down, one('leader.none'), one('quorum.lost'))).toEqual(['quorum.lost', '2 services down']);
 });
 
 test('no leader comes before a lost zone, and that before a record', () => {
@@ -46,14 +46,14 @@ test('a volume that can be taken over comes before the LRP that waits for it', (
 
 test('updates that need somebody mark the list of LRPs', () => {
   const found = [one('update.failed', 'a'), one('update.failed', 'b'), one('update.waiting', 'web')];
-  expect(texts(...found)).toEqual(['update.waiting web', '2 updates have failed']);
+  expect(texts(...found)).toEqual(['update.waiting web', '2 updates failed']);
   expect(firstLine(found, []).lists).toEqual({ lrps: 'warn', cells: 'ok', tasks: 'ok' });
 });
 
 test('the list names each problem once, and counts what it has no room for', () => {
   const lost = Array.from({ length: listedMax + 20 }, (_, at) => one('cell.lost', `h${at}`));
   expect(problemList([...lost, ...lost])).toHaveLength(listedMax + 1);
-  expect(texts(...lost, ...lost)).toEqual([`${listedMax + 20} cells lost`]);
+  expect(texts(...lost, ...lost)).toEqual([`${listedMax + 20} hosts down`]);
 });
 
 test('the green line of an older server does not stand above its problems', () => {

@@ -75,7 +75,7 @@ describe('an instance', () => {
     const crashes = [1, 2, 3, 4, 5].map((seconds) => ({ cellId: 'a' as CellId, at: ago(seconds) }));
     const waiting = buildActual({ since: ago(2), crashes, crashCount: 5, crashReason: 'exited with 1' });
     expect(summaryOf(waiting)?.summary).toMatch(
-      /Skep uses these cells only when no other can take it, because its LRP crashed there in the last five minutes: a \(5\)$/,
+      /these hosts are used only as a last resort, because the service crashed there in the last five minutes: a \(5\)$/,
     );
     expect(summaryOf({ ...waiting, crashes: crashes.slice(1) })?.summary).not.toMatch('no other takes it');
   });
@@ -109,13 +109,13 @@ describe('an instance', () => {
         crashReason: 'out of memory',
       }),
       {},
-      'has run on a for 5 s; it crashed 2 times before, last: out of memory',
+      'has run on a for 5 s; it previously crashed 2 times, last error: out of memory',
     ],
     [
       'on a cell that is not present',
       buildActual({ state: 'RUNNING', cellId: 'z', since: ago(5), routable: true }),
       {},
-      'has run on z for 5 s, but the cell does not answer now',
+      'has run on z for 5 s, but the host is not responding',
     ],
     [
       'that starts',
@@ -123,12 +123,12 @@ describe('an instance', () => {
       {},
       'has been starting on a for 5 s (its image is being pulled, or its container is being created)',
     ],
-    ['that waits', buildActual({ since: ago(2) }), {}, 'has waited for a place for 2 s'],
+    ['that waits', buildActual({ since: ago(2) }), {}, 'has had been waiting to be scheduled for 2 s'],
     [
       'that waits without a leader',
       buildActual({ since: ago(2) }),
       { leaderless: true },
-      'has waited for a place for 2 s; no server leads now, so nothing is placed',
+      'has been waiting to be scheduled for 2 s; the cluster has no leader, so nothing can be scheduled',
     ],
     [
       'that fits nowhere',
@@ -142,25 +142,25 @@ describe('an instance', () => {
         },
       }),
       {},
-      'could not be placed for 2 s: insufficient resources: memory (3 cells looked at, refused by memory: 3); nearest is cell b, which lacks 64 MiB of memory',
+      'has been unschedulable for 2 s: insufficient resources: memory (3 hosts checked, ruled out by memory: 3); the closest match is b, which lacks 64 MiB of memory',
     ],
     [
       'without any cell',
       buildActual({ since: ago(2), placementError: { message: 'no cells', cells: 0, counts: {} } }),
       {},
-      'could not be placed for 2 s: no cells (no cell is present)',
+      'has been unschedulable for 2 s: no cells (no hosts are connected)',
     ],
     [
       'that crashed and waits',
       buildActual({ state: 'CRASHED', since: ago(10), crashCount: 3, crashReason: 'exited with status 1' }),
       {},
-      'crashed 3 times, last: exited with status 1; next try in 20 s',
+      'crashed 3 times, last error: exited with status 1; retrying in 20 s',
     ],
     [
       'that crashed and abandoned',
       buildActual({ state: 'CRASHED', since: ago(10), crashCount: 200, crashReason: 'exited with status 1' }),
       {},
-      'crashed 200 times, last: exited with status 1; Skep gave up and does not restart it',
+      'crashed 200 times, last: exited with status 1; it will not be restarted',
     ],
     [
       'that is being stopped',
@@ -180,7 +180,7 @@ describe('an instance', () => {
       now,
     });
     expect(why?.instances[1]?.summary).toContain(
-      'is suspect: its cell z has been lost for 7 s; its replacement has been starting on a for 1 s',
+      'may be down: its host z has been unreachable for 7 s; its replacement has been starting on a for 1 s',
     );
   });
 });
@@ -192,30 +192,30 @@ describe('what to do about a crash', () => {
   test.each([
     [
       'failed to create container: cannot pull image a/b:1: no such host',
-      /reaches the registry.*skep update web/,
+      /can reach the registry.*skep update web/,
     ],
     [
       'failed to run container: cannot start container 1f: the command cannot be run in this image: x',
       /a command/,
     ],
-    ['failed to run container: no space left on device', /fix what the reason names/],
+    ['failed to run container: no space left on device', /fix the reported error/],
     ['Exited with status 0', /run it as a task \(skep task run\)/],
     [
       'Exited with status 137 (out of memory)',
       /raise the limit: skep update web -m SIZE\. .*skep logs web\/0 --previous/,
     ],
-    ['Exited with status 137', /perhaps the kernel for using too much memory.*skep update web -m SIZE/],
-    ['Exited with status 3; last output: bad', /^see its last output: skep logs web\/0 --previous$/],
+    ['Exited with status 137', /OOM killer.*skep update web -m SIZE/],
+    ['Exited with status 3; last output: bad', /^view the crash logs: skep logs web\/0 --previous$/],
   ])('%s', (reason, hint) => expect(crashed(reason)).toMatch(hint));
   test.each([
-    ['image-unreachable', /reaches the registry/],
+    ['image-unreachable', /can reach the registry/],
     ['image-not-found', /an image that exists: skep update web/],
     ['image-login', /skep registry login/],
     ['command', /a command/],
     ['start-timeout', /raise start_period/],
-    ['port-taken', /fix what the reason names/],
+    ['port-taken', /fix the reported error/],
     ['out-of-memory', /skep update web -m SIZE/],
-    ['a-code-of-a-later-release', /^see its last output/],
+    ['a-code-of-a-later-release', /^view the crash logs/],
   ])('its cause counts, whatever the sentence says: %s', (code, hint) => {
     const crash = { crashCount: 3, crashReason: 'Exited with status 0', crashCause: { code } };
     const lrp = buildActual({ state: 'CRASHED', since: ago(10), ...crash });
@@ -225,7 +225,7 @@ describe('what to do about a crash', () => {
     [
       [{ kind: 'http', port: 80, path: '/up' }],
       60_000,
-      'it has not passed http:80/up yet; if this takes more than 1 min after its start, it counts as a crash',
+      'it has not passed http:80/up yet; it is treated as crashed if it is not healthy within 1 min of starting',
     ],
     [
       [
@@ -244,7 +244,7 @@ describe('what to do about a crash', () => {
   });
   test('one that starts says what it does meanwhile', () => {
     const starting = buildActual({ state: 'CLAIMED', cellId: 'a', since: ago(5) });
-    expect(summaryOf(starting)?.instances[0]?.hint).toBe('see its output so far: skep logs -f web/0');
+    expect(summaryOf(starting)?.instances[0]?.hint).toBe('follow its logs: skep logs -f web/0');
   });
 });
 
@@ -256,28 +256,30 @@ describe('an LRP', () => {
 
   test('says how many run, and what keeps the first of the others', () => {
     expect(summary(buildDesired({ instances: 2 }), [running(0), running(1)])).toBe('all 2 instances run');
-    expect(summary(buildDesired(), [running(0)])).toBe('its one instance runs');
+    expect(summary(buildDesired(), [running(0)])).toBe('its only instance is running');
     const crashing = { crashCount: 3, crashReason: 'Exited with status 1', since: ago(20) };
     const loops = [running(0), { ...running(1), ...crashing }, { ...running(2), ...crashing, crashCount: 2 }];
     expect(summary(buildDesired({ instances: 3 }), loops)).toBe(
-      '3 run now, but 2 keep crashing (web/1 3 times, last: Exited with status 1)',
+      '3 are running, but 2 keep crashing (web/1 3 times, last: Exited with status 1)',
     );
-    expect(summary(buildDesired(), [{ ...running(0), ...crashing }])).toMatch(/runs now, but keeps crashing/);
+    expect(summary(buildDesired(), [{ ...running(0), ...crashing }])).toMatch(
+      /is running, but keeps crashing/,
+    );
     expect(summary(buildDesired(), [{ ...running(0), ...crashing, since: ago(301) }])).toBe(
-      'its one instance runs',
+      'its only instance is running',
     );
     expect(
       summary(buildDesired({ instances: 2 }), [running(0), buildActual({ index: 1, since: ago(2) })]),
-    ).toBe('1 of 2 ready; web/1 has waited for a place for 2 s');
+    ).toBe('1 of 2 ready; web/1 has had been waiting to be scheduled for 2 s');
     expect(summary(buildDesired({ instances: 2 }), [running(0)])).toContain(
-      'the brain has not created the others yet',
+      'the scheduler has not created the others yet',
     );
     expect(summary(buildDesired({ instances: 2 }), [])).toContain(
-      'the brain has not created the instances yet',
+      'the scheduler has not created the instances yet',
     );
-    expect(summary(buildDesired({ instances: 0 }), [])).toBe('it is scaled to 0, so nothing runs');
+    expect(summary(buildDesired({ instances: 0 }), [])).toBe('it is scaled to 0, so nothing is running');
     expect(summary(buildDesired({ removedAt: 1 }), [running(0)])).toBe(
-      'it was removed; instances that still have to stop: 1',
+      'it was removed; instances still stopping: 1',
     );
   });
 
@@ -289,7 +291,7 @@ describe('an LRP', () => {
   test('one that has gone is known from the journal, an unknown one not at all', () => {
     const state = stateOf({ events: ['web', 'web/0', 'webs'] });
     const why = explain(state, { guid: 'web', now });
-    expect(why?.summary).toBe('"web" does not exist any more. Its last event, 1 min ago: event 1');
+    expect(why?.summary).toBe('"web" no longer exists. Last event, 1 min ago: event 1');
     expect(why?.events).toHaveLength(2);
     expect(explain(state, { guid: 'nope', now })).toBeUndefined();
   });
@@ -297,22 +299,22 @@ describe('an LRP', () => {
 
 describe('a task', () => {
   test.each<[string, Task, string]>([
-    ['waits', buildTask({ createdAt: ago(3) }), 'has waited for a place for 3 s'],
+    ['waits', buildTask({ createdAt: ago(3) }), 'has had been waiting to be scheduled for 3 s'],
     [
       'was rejected',
       buildTask({ createdAt: ago(3), rejectionCount: 1, rejectionReason: 'no such image' }),
-      'has waited for a place for 3 s; rejected 1 of at most 3 times, last: no such image',
+      'has had been waiting to be scheduled for 3 s; 1 of 3 start attempts failed, last error: no such image',
     ],
     [
       'is assigned',
       buildTask({ createdAt: ago(3), cellId: 'a' }),
-      'is given to a, which has not started it yet (waiting for 3 s)',
+      'is assigned to a, which has not started it yet (waiting for 3 s)',
     ],
     ['runs', buildTask({ state: 'RUNNING', cellId: 'a', startedAt: ago(4) }), 'has run on a for 4 s'],
     [
       'runs on a lost cell',
       buildTask({ state: 'RUNNING', cellId: 'z', startedAt: ago(4) }),
-      'has run on z for 4 s, but the cell does not answer now',
+      'has run on z for 4 s, but the host is not responding',
     ],
     [
       'is done',
@@ -336,7 +338,7 @@ describe('a task', () => {
 });
 
 test.each([
-  ['exited', 'see its output: skep task logs job'],
+  ['exited', 'view its logs: skep task logs job'],
   ['image-not-found', undefined],
 ])('a task that failed with %s points to a log only if it ran', (code, hint) => {
   const failed = { failed: true, failureReason: 'x', crashCause: { code } };
@@ -368,7 +370,7 @@ describe('an instance that waits for another', () => {
       now,
     );
     expect(told.summary).toBe(
-      'is suspect: its cell a has been lost for 5 s. 3 of 3 cells of zone z1 were lost at once, so Skep does not replace it yet',
+      'may be down: its host a has been unreachable for 5 s. 3 of 3 hosts in zone z1 went down at once, so rescheduling is paused',
     );
     expect(told.hint).toContain('skep brain confirm-loss');
   });
@@ -377,7 +379,7 @@ describe('an instance that waits for another', () => {
     const lrp = buildActual({ state: 'RUNNING', cellId: 'a', retire });
     const told = explainInstance({ cells: new Map(), leader: {} }, lrp, undefined, now);
     expect(told).toMatchObject({
-      summary: expect.stringContaining('the cell did not stop it in time'),
+      summary: expect.stringContaining('the host did not stop it in time'),
       hint: expect.stringContaining('on a'),
     });
   });
@@ -393,6 +395,6 @@ test('a service lacks an address when others have taken all', () => {
   };
   const summary = (services: asked.WhyState['services']) =>
     explain({ ...stateOf({ desired: lrp, actuals: [running] }), services }, { guid: 'web', now })?.summary;
-  expect(summary(taken(servicePlaces - 1))).toBe('its one instance runs');
-  expect(summary(taken(servicePlaces))).toBe(`its one instance runs; it ${noAddressLeft}`);
+  expect(summary(taken(servicePlaces - 1))).toBe('its only instance is running');
+  expect(summary(taken(servicePlaces))).toBe(`its only instance is running; it ${noAddressLeft}`);
 });

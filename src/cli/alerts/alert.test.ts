@@ -26,7 +26,7 @@ async function typed(line: string, input: string, options?: CliOptions) {
 test('a URL is enough: add prints the key that signs the test, and nothing shows the token', async () => {
   const { host, calls } = await httpReceiver();
   const { code, out, err } = await skep(`alert add http://${host}/s3cret`);
-  expect([code, err]).toEqual([0, expect.stringContaining('webhook accepted the test from')]);
+  expect([code, err]).toEqual([0, expect.stringContaining('webhook accepted the test message from')]);
   const key = Buffer.from(out.replace('whsec_', ''), 'base64');
   const macs = calls.map(({ headers, body }) => {
     const signed = [headers['webhook-id'], headers['webhook-timestamp'], body].join('.');
@@ -73,9 +73,9 @@ test('a channel that fails its test stays, and says why everywhere', async () =>
   const added = await skep(`alert add http://${host}/s3cret -q -o json`);
   expect([added.code, JSON.parse(added.out).signingKey]).toEqual([1, expect.stringMatching(/^whsec_/)]);
   expect(added.err).toMatch(
-    /failed: the receiver answers with status 404: no_service\n[^]*--name webhook --replace/,
+    /failed: the endpoint returned status 404: no_service\n[^]*--name webhook --replace/,
   );
-  expect((await skep('alert ls')).err).toContain('webhook is failing for <1 min: the receiver answers');
+  expect((await skep('alert ls')).err).toContain('webhook is failing for <1 min: the endpoint returned');
   await skep(`alert add http://${host}/good --name other --no-test`);
   const tested = await skep('alert test -o json');
   expect([tested.code, JSON.parse(tested.out).map(Object.keys)]).toEqual([
@@ -104,15 +104,15 @@ test('a silent channel does not hold up the test of another', async () => {
 });
 
 test.each([
-  ['alert add ntfy.example.com/s3cret', 2, 'must begin with https://'],
+  ['alert add ntfy.example.com/s3cret', 2, 'must start with https://'],
   ['alert add smtp://me:s3cret@127.0.0.1', 2, 'add --to ADDRESS'],
-  ['alert add http://127.0.0.1/s3cret --heartbeat http://127.0.0.1/s3cret2', 2, 'also a heartbeat'],
+  ['alert add http://127.0.0.1/s3cret --heartbeat http://127.0.0.1/s3cret2', 2, 'each channel or heartbeat'],
   ['alert add http://127.0.0.1/s3cret --type pager', 2, 'webhook'],
-  ['alert add http://127.0.0.1/s3cret --heartbeat --app shop', 2, 'has no filter'],
+  ['alert add http://127.0.0.1/s3cret --heartbeat --app shop', 2, 'cannot have filters'],
   ['alert add --from-file missing', 2, '--from-file'],
   ['alert add', 2, 'the URL is missing'],
   ['alert test', 3, 'skep alert add URL'],
-  ['alert rm nothing', 3, 'there is no channel nothing'],
+  ['alert rm nothing', 3, 'channel "nothing" not found'],
   ['alert mute --for 31d', 2, 'from 1s to 30d'],
   ['alert unmute', 3, 'nothing is muted'],
 ])('%s is refused', async (line, code, words) => {
@@ -150,12 +150,12 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
     ],
   });
   expect((await skep('alert mute web --for 2h --reason repair')).err).toBe(
-    'Muted alerts about web for 2h. To end it: skep alert unmute web\n',
+    'Muted alerts for web for 2h. To unmute: skep alert unmute web\n',
   );
   expect((await skep('alert mute wbe')).err).toContain('is called wbe');
   const { out } = await skep('alert ls');
   expect(out).toMatch(/^error +\w+ +muted +web \^\[\[2J is down$/m);
-  expect(out).toMatch(/^ending +\w+ +gone, and ends if it stays away +db is down$/m);
+  expect(out).toMatch(/^ending +\w+ +cleared; resolves unless it recurs +db is down$/m);
   expect(out).toMatch(/^ops .* unused, 1 waiting /m);
   expect(out).toMatch(/^web +(1h59m|2h) .* repair$/m);
   await skep('alert unmute web');
@@ -170,13 +170,13 @@ test('rm asks first, and the doctor advises a channel without changing its exit 
   const { host } = await httpReceiver();
   await skep(`alert add http://${host}/a --heartbeat`);
   const without = await doctor();
-  expect(without.out).toMatch(/warn +alerts +there is no alert channel.*\n.*skep alert add URL/);
+  expect(without.out).toMatch(/warn +alerts +no alert channel.*\n.*skep alert add URL/);
   await skep(`alert add http://${host}/b`);
   const { code, out } = await doctor();
   expect(out).not.toContain('alert channel');
   expect([code, /\d+ bad/.exec(out)?.[0]]).toEqual([without.code, /\d+ bad/.exec(without.out)?.[0]]);
   expect((await skep('alert rm webhook')).err).toContain('--yes');
-  expect((await skep('alert rm webhook --yes')).err).toContain('Now there is no alert channel');
+  expect((await skep('alert rm webhook --yes')).err).toContain('Warning: no alert channel');
 });
 
 test('Telegram and Gotify are known by their URLs, and get their own forms', async () => {

@@ -92,7 +92,7 @@ test.skipIf(because(noRoot))(
     const audit = await skep(['audit', '--who', 'uid 0', '--utc'], true);
     expect(audit.out).toMatch(/auth\.user +bob: revoked user bob \(by uid 0 \(unix socket\)\)/);
     expect((await skep(['audit', '--who', 'nobody-of-that-name'], true)).err).toContain(
-      'Nothing matches in the last',
+      'No matches in the last',
     );
   },
 );

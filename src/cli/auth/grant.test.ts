@@ -37,7 +37,7 @@ test.skipIf(because(noRoot))('the terminal UI ends at once for such a user', asy
   for (const words of [['ui'], ['ui', '--plain']])
     expect(await skep(words, false, env)).toMatchObject({
       code: 8,
-      err: expect.stringContaining('ci is a user for shop'),
+      err: expect.stringContaining('ci is restricted to shop'),
     });
 });
 
@@ -48,7 +48,7 @@ test.skipIf(because(noRoot))('the doctor refuses such a user, and blames no agen
 
 test.skipIf(because(noRoot))('a refusal names the smallest user that would do', async () => {
   const { skep, env } = await withUser();
-  expect((await skep(['export', 'shpo'], false, env)).err).toContain('Another application');
+  expect((await skep(['export', 'shpo'], false, env)).err).toContain('Other applications');
   const { out } = await skep(['user', 'add', 'eye', '--app', 'shop', '--role', 'viewer'], true);
   const { err } = await skep(['export', 'shop'], false, { SKEP_CONTEXT_DATA: out });
   expect(err).toContain('--app shop --role operator');

@@ -21,7 +21,7 @@ test('a shell on a cell that is not there: that is said, not what this terminal 
     code: 3,
     err: expect.stringMatching(/^skep: there is no cell "nope"/),
   });
-  expect((await skep(['cell', 'shell', 'a'])).err).toMatch(/a console needs a terminal/);
+  expect((await skep(['cell', 'shell', 'a'])).err).toMatch(/a console requires an interactive terminal/);
 });
 
 describe('a lost cell', () => {
@@ -32,13 +32,13 @@ describe('a lost cell', () => {
 
   test('is a problem and a row until it is forgotten', async () => {
     expect((await skep(['status'])).out).toMatch(
-      /PROBLEM +a cell is away: gone for 12 min\. If gone is gone for good: skep host forget gone/,
+      /PROBLEM +1 host is down: gone for 12 min\. If gone is permanently gone: skep host forget gone/,
     );
     expect((await skep(['cells'])).out).toMatch(/^gone +lost +z2 .*not seen for 12m/m);
     expect(JSON.parse((await skep(['cells', '-o', 'json'])).out)).toHaveLength(2);
     expect(await skep(['cell', 'forget', 'gone'])).toMatchObject({
       code: 0,
-      err: 'gone is no longer in the list.\n',
+      err: 'gone was removed from the host list.\n',
     });
     expect((await skep(['cells'])).out).not.toMatch(/gone/);
     expect((await skep(['status'])).out).not.toMatch(/away/);
@@ -48,13 +48,13 @@ describe('a lost cell', () => {
   test('is not forgotten while it is there, or while something is left to replace', async () => {
     expect(await skep(['cell', 'forget', 'a'])).toMatchObject({
       code: 4,
-      err: expect.stringMatching(/cell a is present, so it cannot be forgotten\n.*skep host drain a/),
+      err: expect.stringMatching(/cannot forget host a while it is connected\n.*skep host drain a/),
     });
     expect(await skep(['cell', 'forget', 'never'])).toMatchObject({ code: 3 });
     await seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'gone', presence: 'SUSPECT' })] });
     expect(await skep(['cell', 'forget', 'gone'])).toMatchObject({
       code: 4,
-      err: expect.stringMatching(/not all instances and tasks of cell gone are replaced yet: 1 left/),
+      err: expect.stringMatching(/some instances or tasks on host gone have not been replaced yet: 1 left/),
     });
   });
 });
@@ -64,7 +64,7 @@ test('a drained cell that is off stays listed, with the reason, and nobody is to
   await seed({ cells: [], specs: [buildDrained('h3', drained)] });
   expect((await skep(['cell', 'ls'])).out).toMatch(/^h3 +drained, off .*by root: kernel update/m);
   const status = (await skep(['status'])).out;
-  expect(status).toMatch(/^NOTE +h3 is off, drained by root: kernel update$/m);
+  expect(status).toMatch(/^NOTE +h3 is offline, drained by root: kernel update$/m);
   expect(status).not.toMatch(/forget|lost|away/);
 });
 
@@ -84,7 +84,7 @@ test('after a restore, a cell that has not spoken is not ready, and its instance
   expect((await skep(['ps', 'web'])).out).toMatch(/^web\/1 +running \(suspect\) +h2/m);
   const status = (await skep(['status'])).out;
   expect(status).toMatch(
-    /PROBLEM +not connected since the restore or recovery: h2\. Skep places nothing there/,
+    /PROBLEM +not connected since the restore or recovery: h2\. Nothing is scheduled there/,
   );
   expect(status).toMatch(/1 of 2 instances running, 1 suspect/);
 });
@@ -103,11 +103,11 @@ describe('usage', () => {
     }
   });
   test.each([
-    [['cell', 'drain'], 2, 'name the cells to drain'],
+    [['cell', 'drain'], 2, 'specify the hosts to drain'],
     [['cell', 'drain', '--zone', 'nowhere'], 3, 'zone "nowhere"'],
     [['cell', 'drain', 'nope'], 3, 'there is no cell "nope"'],
     [['cell', 'drain', 'a', '--deadline', 'soon'], 2, '--deadline: "soon"'],
-    [['cell', 'drain', '--monitor'], 3, 'no cell is being drained'],
+    [['cell', 'drain', '--monitor'], 3, 'no drain is in progress'],
     [['cell', 'show', 'nope'], 3, 'there is no cell "nope"'],
     [['brain', 'settings', 'maxStartin=3'], 2, 'did you mean "maxStarting"'],
     [['brain', 'settings', 'maxStarting=lots'], 2, 'maxStarting: "lots" is not a number'],
@@ -138,7 +138,9 @@ describe('drain', () => {
   test('[diego 253] shows each step of an instance, ends when nothing is left, with what moved', async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a', '--reason', 'disk', '--deadline', '10m']);
-    await eventually(() => expect(run.err.text).toContain('web/0 waits for a place for its replacement'));
+    await eventually(() =>
+      expect(run.err.text).toContain('web/0 is waiting for its replacement to be scheduled'),
+    );
     expect(specOf('a')?.drain).toMatchObject({ reason: 'disk', force: false });
     await seed({ actual: [onA('EVACUATING'), buildActual({ state: 'CLAIMED', cellId: 'b' })] });
     await eventually(() => expect(run.err.text).toContain('web/0 is starting on b'));
@@ -146,7 +148,9 @@ describe('drain', () => {
     await eventually(() => expect(run.err.text).toContain('web/0 is healthy on b'));
     await fixture.api.seed({ deletes: [actualKey(web, 0, 'evacuating')] });
     expect(await run.code).toBe(0);
-    expect(run.err.text).toContain('web/0 has stopped; it runs on b\na is drained: 1 instance moved.\n');
+    expect(run.err.text).toContain(
+      'web/0 has stopped; it is now running on b\na is drained: 1 instance moved.\n',
+    );
   });
 
   test('Ctrl-C stops the watching only and says how to come back; --monitor does, from any terminal', async () => {
@@ -161,7 +165,7 @@ describe('drain', () => {
     await eventually(() => expect(again.err.text).toContain('web/0 waits'));
     expect((await skep(['cell', 'undrain', 'a'])).code).toBe(0);
     expect(await again.code).toBe(1);
-    expect(again.err.text).toContain('Somebody stopped the drain of a');
+    expect(again.err.text).toContain('The drain of a was cancelled');
   });
 
   test('of cells that nothing takes over from is refused once, with one reason for all that has it', async () => {
@@ -169,8 +173,8 @@ describe('drain', () => {
     await seed({ desired: [buildDesired({ instances: 2 })], actual: [on(0), on(1)] });
     const { code, err } = await skep(['cell', 'drain', 'a', 'b']);
     expect(code).toBe(5);
-    expect(err.match(/would find no place elsewhere/g)).toHaveLength(1);
-    expect(err).toMatch(/2 instances of a, b would find no place elsewhere: web\/0, web\/1 \(found no/);
+    expect(err.match(/cannot be scheduled elsewhere/g)).toHaveLength(1);
+    expect(err).toMatch(/2 instances on a, b cannot be scheduled elsewhere: web\/0, web\/1 \(found no/);
   });
 
   test('a few at a time is asked for with --max-parallel, which must be a whole number', async () => {
@@ -209,7 +213,7 @@ test('show tells how a drain goes on a few at a time, and what each container co
     specs: [buildDrained('a', { at: Date.now() - 60_000, instances: 2, maxParallel: 1 })],
   });
   const { out } = await skep(['cell', 'show', 'a']);
-  expect(out).toMatch(/^OVERHEAD +16M for each container$/m);
+  expect(out).toMatch(/^OVERHEAD +16M per container$/m);
   expect(out).toMatch(/^MEMORY +116M\/1000M/m);
   expect(out).toMatch(/^PACE +1 at a time, about 1m\d*s? to go$/m);
   expect(out).toContain('  web/0 is queued');
@@ -223,7 +227,7 @@ test('show tells what operators want of a cell and what it holds', async () => {
   expect(out).toMatch(/^STATE +draining$/m);
   expect(out).toMatch(/^DRAINED +by uid .*: disk$/m);
   expect(out).toMatch(/^DEADLINE +in 59m/m);
-  expect(out).toContain('  web/0 waits for a place for its replacement');
+  expect(out).toContain('  web/0 is waiting for its replacement to be scheduled');
 });
 
 describe('brain', () => {

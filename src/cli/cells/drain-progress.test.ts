@@ -23,7 +23,10 @@ const view = (rows: DrainRow[], change: Partial<DrainView> = {}): DrainView => (
 test.each([
   [row(0, 'queued'), 'web/0 is queued'],
   [row(0, 'queued', { isLast: true }), 'web/0 stops last'],
-  [row(0, 'waiting', { why: 'no memory' }), 'web/0 waits for a place for its replacement: no memory'],
+  [
+    row(0, 'waiting', { why: 'no memory' }),
+    'web/0 is waiting for its replacement to be scheduled: no memory',
+  ],
   [row(0, 'starting', { to: 'b' }), 'web/0 is starting on b'],
   [row(0, 'not ready', { to: 'b', why: 'refused' }), 'web/0 runs on b, but is not ready yet: refused'],
   [row(0, 'crashed', { why: 'exit 1' }), 'the replacement of web/0 crashed: exit 1'],
@@ -38,7 +41,7 @@ test('the summary counts, and names the deadline that is still to come', () => {
     'a: 2 instances and 0 tasks left, 1 waiting, 1 starting, 1m until the deadline',
   );
   expect(drainSummary({ ...seen, present: false }, 61_000)).toBe(
-    'a: 2 instances and 0 tasks left, 1 waiting, 1 starting, the cell is not present',
+    'a: 2 instances and 0 tasks left, 1 waiting, 1 starting, the host is not connected',
   );
 });
 
@@ -58,7 +61,7 @@ describe('from look to look', () => {
     ]);
     expect(reporter.lines(view([row(0, 'healthy', { to: 'c' })]))).toEqual([
       'web/0 is healthy on c',
-      'web/1 has stopped; it runs on b',
+      'web/1 has stopped; it is now running on b',
     ]);
     reporter.lines(view([]));
     expect(reporter.verdict(view([]))).toEqual({ text: 'a is drained: 2 instances moved.', exit: 0 });
@@ -68,7 +71,7 @@ describe('from look to look', () => {
     reporter.lines(view([row(0, 'stopping', { why: 'the deadline' })]));
     expect(reporter.lines(view([]))).toEqual(['web/0 has stopped']);
     expect(reporter.verdict(view([]))).toEqual({
-      text: 'a is drained. These stopped before their replacement ran: web/0',
+      text: 'a is drained. These instances stopped before their replacements were running: web/0',
       exit: 9,
     });
     expect(reporter.verdict(view([], { spec: buildDrained('a', { force: true }) })).exit).toBe(0);

@@ -75,8 +75,8 @@ describe('skep plan', () => {
 
   test.each([
     [['plan', 'drain', 'host-9'], 3, /no cell "host-9"/],
-    [['plan', 'lose', 'nowhere'], 3, /no cell or zone "nowhere"/],
-    [['plan', 'lose', 'a', 'host-2'], 2, /"a" is a zone: name one zone alone, or only cells/],
+    [['plan', 'lose', 'nowhere'], 3, /no host or zone "nowhere"/],
+    [['plan', 'lose', 'a', 'host-2'], 2, /"a" is a zone: specify either a single zone or a list of hosts/],
     [['plan', 'scale', 'nope', '3'], 3, /no LRP "nope"/],
     [['plan', 'scale', 'web', 'many'], 2, /many/],
     [['plan', 'rebalance', '--max-moves', '0'], 2, /--max-moves/],
@@ -118,7 +118,7 @@ describe('skep rebalance', () => {
     await skep('rebalance', '--max-moves', '1');
     const { code, err } = await skep('rebalance');
     expect(code).toBe(4);
-    expect(err).toMatch(/a rebalance is under way: 1 of 1 moves are left\n {2}hint: .*skep status/);
+    expect(err).toMatch(/a rebalance is already in progress: 1 of 1 moves left\n {2}hint: .*skep status/);
   });
 
   test('--stop ends it, says what was left, and is content when there is none', async () => {
@@ -126,16 +126,16 @@ describe('skep rebalance', () => {
     const { code, err } = await skep('rebalance', '--stop');
     expect({ code, err }).toEqual({
       code: 0,
-      err: 'The rebalance has stopped with 1 of 1 moves left. What has not moved stays.\n',
+      err: 'Rebalance cancelled with 1 of 1 moves left. The remaining instances stay where they are.\n',
     });
     expect(stored()).toBeUndefined();
     expect(await skep('rebalance', '--stop')).toMatchObject({
       code: 0,
-      err: 'There is no rebalance to stop.\n',
+      err: 'No rebalance is in progress.\n',
     });
     expect(JSON.parse((await skep('rebalance', '--stop', '-o', 'json')).out)).toMatchObject({ left: 0 });
     expect((await skep('rebalance', '--stop', '--plan')).code).toBe(2);
-    expect((await skep('events')).out).toMatch(/the rebalance is stopped: 1 of 1 moves were left/);
+    expect((await skep('events')).out).toMatch(/rebalance cancelled with 1 of 1 moves left/);
     await skep('brain', 'settings', 'autoRebalance=true');
     expect((await skep('rebalance', '--stop')).err).toMatch(/To end that: .*autoRebalance=false/);
   });
@@ -165,33 +165,40 @@ describe('skep status', () => {
 
   test('says which loss would be survived, once it is known', async () => {
     fixture.api.survives = undefined;
-    expect((await skep('status')).out).not.toMatch(/Survives/);
+    expect((await skep('status')).out).not.toMatch(/Tolerance/);
     fixture.api.survives = survives;
     expect((await skep('status')).out).toMatch(
-      /^Survives {3}the loss of any one cell; not of zone b: 12 instances would not fit \(memory\)$/m,
+      /^Tolerance {2}can lose any one host; single point of failure: zone b, where 12 instances could not be rescheduled \(memory\)$/m,
     );
     expect(JSON.parse((await skep('status', '-o', 'json')).out)).toMatchObject({ survives });
   });
 
   test.each([
-    [['leader'], 'any one cell but server s0;'],
-    [['leader', 'follower'], 'any one cell but server s0 or s1;'],
-    [['leader', 'follower', 'follower'], 'any one cell;'],
-    [['leader', 'follower', 'unknown'], 'any one cell but server s0 or s1;'],
+    [['leader'], 'cannot lose s0 (needed for quorum);'],
+    [['leader', 'follower'], 'cannot lose s0 or s1 (needed for quorum);'],
+    [['leader', 'follower', 'follower'], 'can lose any one host;'],
+    [['leader', 'follower', 'unknown'], 'cannot lose s0 or s1 (needed for quorum);'],
   ])('names the servers that the majority needs: %j', (healths, text) => {
     const servers = healths.map((health, at) => ({ server: `s${at}`, health }));
     expect(survivesText(survives, servers)).toContain(text);
   });
 
+  test('promises nothing when every remaining host is needed for quorum', () => {
+    const servers = ['leader', 'unknown', 'follower'].map((health, at) => ({ server: `s${at}`, health }));
+    expect(survivesText({ ...survives, cellCount: 2, zone: true }, servers)).toBe(
+      'cannot lose s0 or s2 (needed for quorum)',
+    );
+  });
+
   const loss = { name: 'c1', unplaced: 1, reason: 'disk' };
   test.each<[Partial<Survives>, string]>([
-    [{ zone: true, worstZones: [] }, 'the loss of any one cell, or of any one zone'],
-    [{ zoneCount: 1, worstZones: [] }, 'the loss of any one cell; not of the zone: there is only one'],
-    [{ cellCount: 1, cell: false, zone: false }, 'not the loss of its only cell'],
-    [{ cellCount: 0, cell: false, zone: false }, 'nothing: no cell is present'],
+    [{ zone: true, worstZones: [] }, 'can lose any one host or zone'],
+    [{ zoneCount: 1, worstZones: [] }, 'can lose any one host; only one zone'],
+    [{ cellCount: 1, cell: false, zone: false }, 'none: there is only one host'],
+    [{ cellCount: 0, cell: false, zone: false }, 'none: no hosts are connected'],
     [
       { cell: false, worstCells: [loss, { ...loss, name: 'c2' }] },
-      'not the loss of cell c1 (or one other cell): 1 instance would not fit (disk); nor of zone b: 12 instances would not fit (memory)',
+      'single point of failure: host c1 (and 1 more), where 1 instance could not be rescheduled (disk); single point of failure: zone b, where 12 instances could not be rescheduled (memory)',
     ],
   ])('%j', (change, text) => {
     expect(survivesText({ ...survives, ...change })).toBe(text);

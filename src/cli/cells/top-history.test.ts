@@ -72,7 +72,7 @@ test('an older cell is named, also in JSON, and the exit status says that a part
   const { code, out, err } = await top('web --since 1h -o json', ['a', 'old']);
   expect([code, err]).toEqual([
     exitCodes.partial,
-    'old runs an older release, which keeps no metrics: skep upgrade\n',
+    'old is running an older release that does not store metrics: skep upgrade\n',
   ]);
   expect(JSON.parse(out)).toMatchObject({
     series: [{ name: 'web', cells: ['a'], total: usage }],
@@ -81,13 +81,13 @@ test('an older cell is named, also in JSON, and the exit status says that a part
 });
 
 test.each([
-  ['--at 03:12 --since 1h', '--at shows one minute'],
+  ['--at 03:12 --since 1h', '--at and --since cannot be used together'],
   ['--at 2999-01-01', 'a time in the past'],
   ['--at soon', 'a time such as'],
-  ['--every 90s', 'whole minutes'],
+  ['--every 90s', 'whole number of minutes'],
   ['--every 1m --since 720h', 'at most 1440'],
-  ['--routes --volumes', 'different lists'],
-  ['nope --since 1h', 'knows no LRP, task, schedule or cell "nope"'],
+  ['--routes --volumes', 'cannot be used together'],
+  ['nope --since 1h', 'knows no service, task, schedule or host "nope"'],
   ['--cell b', 'there is no cell "b"'],
 ])('top %s is refused', async (args, reason) => {
   const { code, err } = await top(args);

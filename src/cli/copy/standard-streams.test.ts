@@ -30,6 +30,6 @@ test.each([
 ])('a %s tar.gz is a mistake of the input', async (_how, input) => {
   await expect(read(input)).rejects.toMatchObject({
     code: 'InvalidRequest',
-    message: expect.stringContaining('standard input is no whole tar or tar.gz'),
+    message: expect.stringContaining('standard input is not a valid tar or tar.gz'),
   });
 });

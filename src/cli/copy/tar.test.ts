@@ -151,7 +151,7 @@ test.each([0, 512, 1_000, 1_027, 1_536, 2_560, 3_072])(
     fs.mkdirSync(at('to/copy'));
     fs.writeFileSync(at('to/copy/a'), 'old');
     const cut = (await tarOf(top, { name: 'top/a' }, { name: 'top/b' })).subarray(0, bytes);
-    await expect(unpack(chunksOf(cut))).rejects.toThrow('is not whole: it ends early');
+    await expect(unpack(chunksOf(cut))).rejects.toThrow('is not whole: unexpected end of archive');
     await expect(unpack(chunksOf(cut, new SkepError('Unavailable', 'lost')))).rejects.toThrow('lost');
     expect(listed('to')).toEqual(['copy', 'copy/a']);
     expect(fs.readFileSync(at('to/copy/a'), 'utf8')).toBe('old');
@@ -169,7 +169,7 @@ test.each([
     broken: brokenArchive,
   };
   await expect(readTar(cut, { ...reader, onCutBetweenFiles: () => void marks++ })).rejects.toThrow(
-    'ends early',
+    'unexpected end of archive',
   );
   expect(marks).toBe(Number(isBetween));
 });
@@ -190,14 +190,14 @@ test('a file that grows is copied as long as it was, and the copy counts as part
   expect(fs.statSync(at('to/copy')).size).toBe(8 << 20);
   expect(tally).toMatchObject({
     isPartial: true,
-    warnings: [`${at('from/log')} changed while it was copied`],
+    warnings: [`${at('from/log')} changed during the copy`],
   });
 });
 
 test('a file that shrinks fails the copy', async () => {
   fs.writeFileSync(at('from/log'), Buffer.alloc(8 << 20));
   const tar = changing(packed('from/log'), () => fs.truncateSync(at('from/log')));
-  await expect(unpack(tar)).rejects.toThrow('became shorter while it was copied');
+  await expect(unpack(tar)).rejects.toThrow('was truncated during the copy');
   expect(listed('to')).toEqual([]);
 });
 

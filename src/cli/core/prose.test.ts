@@ -148,16 +148,16 @@ describe('standing prose', () => {
     expect(lines.slice(1, 5)).toEqual([
       'Placement',
       '  no other host can run it',
-      '  It asks for: tag gpu',
-      '  1 of 3 cells could take it: the lower score wins:',
+      '  Requirements: tag gpu',
+      '  1 of 3 hosts eligible, ranked by lowest score:',
     ]);
     expect(lines.at(-1)).toMatch(/a \(here\) +0\.350 .* 0\.250 +0\.100$/);
     expect(lines.join('\n')).not.toContain('\u001b');
   });
 
   test.each([
-    [{ inZone: 1 }, /: fewest in zone first, then lower score:/],
-    [{ inZone: 1, label: 'r1', inLabel: 0 }, /: fewest in label, in zone, lower score:/],
+    [{ inZone: 1 }, /: fewest per zone, then lowest score:/],
+    [{ inZone: 1, label: 'r1', inLabel: 0 }, /: fewest per label, then per zone, then lowest score:/],
   ])('what decides first is said first: %j', (change, order) => {
     const ranking = standing.ranking.map((row) => ({ ...row, ...change }));
     expect(scoreLines({ ...standing, ranking }, plain).join('\n')).toMatch(order);
@@ -198,6 +198,6 @@ test('what has no place: each cell and what it lacks, and what helps', () => {
     'Possible fixes',
     '  host-e comes back: search/0 runs there again',
     '  it asks for 12G: it starts on host-d: skep update search -m 12288',
-    '  a larger cell joins: 14G free are enough',
+    '  add a larger host: it needs 14G free',
   ]);
 });

@@ -101,8 +101,8 @@ describe('checks', () => {
     expect(() => parseCheck('--check', text)).toThrow('--check');
   });
   test.each([
-    ['http://localhost:8080/ping?a=b', 'write http:8080/ping?a=b, without a host'],
-    ['http://localhost', 'write http:80/, without a host'],
+    ['http://localhost:8080/ping?a=b', 'use http:8080/ping?a=b without a host'],
+    ['http://localhost', 'use http:80/ without a host'],
     ['http:/ping', '"" is not a port, as in tcp:8080 or http:8080/ping'],
   ])('%s is refused with what to write', (text, remedy) => {
     expect(() => parseCheck('--check', text)).toThrow(remedy);

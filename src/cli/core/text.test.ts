@@ -122,7 +122,7 @@ describe('names', () => {
     expect(() => nameAmong('lrp', 'wroker', known)).toThrow(
       expect.objectContaining({ code: 'ResourceNotFound', hint: 'did you mean "worker"?' }),
     );
-    expect(() => nameAmong('lrp', '', known)).toThrow('there is no LRP ""');
+    expect(() => nameAmong('lrp', '', known)).toThrow('service "" not found');
   });
 });
 

@@ -147,7 +147,7 @@ test('an application, its route, its volume and its other service all lead to th
   }
   expect((await skep('events --app shop')).out).not.toContain('blog');
   expect((await skep('why web --at 1m')).out).toContain(
-    'shop_db of the same application had trouble then: skep why shop_db --at',
+    'shop_db, in the same application, had problems at that time: skep why shop_db --at',
   );
 });
 

@@ -43,13 +43,13 @@ beforeEach(async () => {
 
 test.each([
   ['stop web', 0, /WOULD STOP.*web\/0 +c-1.*|web\/1 +c-1/s],
-  ['stop web/1', 0, /^web\/1 would stop, and a new instance would replace it.\n\n.*\nweb\/1 +c-1\n$/],
+  ['stop web/1', 0, /^web\/1 would be stopped and replaced with a new instance\.\n\n.*\nweb\/1 +c-1\n$/],
   ['stop web/7', 3, /has no instance 7/],
   ['start idle', 0, /idle\/0 +- +c-1/],
   ['start huge', 5, /NO PLACE FOR.*huge\/0/s],
   ['start web', 0, /^web is not stopped.\n$/],
   ['restart web/0 --max-parallel 2', 0, /2 at a time.*\n\n.*\nweb\/0 +c-1\n$/],
-  ['rm web idle', 0, /web would be removed with 2 instances.*web\/1 +c-1.*idle would be removed/s],
+  ['rm web idle', 0, /web and its 2 instances would be removed.*web\/1 +c-1.*idle and .* would be removed/s],
   ['rm wbe', 3, /did you mean "web"/],
   ['volume rm data', 0, /^Skep would ask: .*data.*You cannot undo it/s],
   ['route rm a.test', 0, /^Skep would ask: Remove a.test/],

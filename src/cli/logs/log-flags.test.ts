@@ -26,7 +26,7 @@ test.each(['(', '(a+)+\\1', 'a{900}b{900}(c*)*'])('%j is refused with what to do
   await expect(matcher(grep)).rejects.toMatchObject({
     code: 'InvalidRequest',
     field: '--grep',
-    hint: expect.stringContaining('pipe into grep'),
+    hint: expect.stringContaining('pipe to grep'),
   });
 });
 
@@ -36,5 +36,5 @@ test('a time that is still to come is told, since nothing will be shown', () => 
   expect(sinceOf(told, { since: '1969-12-31' })).toBe(-86_400_000);
   expect(notes).toEqual([]);
   expect(sinceOf(told, { since: '1970-01-02' })).toBe(86_400_000);
-  expect(notes).toEqual(['--since: 1970-01-02T00:00:00.000 is still to come: nothing is newer.']);
+  expect(notes).toEqual(['--since: 1970-01-02T00:00:00.000 is in the future, so no logs match yet.']);
 });

@@ -172,7 +172,7 @@ describe('what is missing', () => {
     a.add(logSource(), lines(1));
     const { code, out, err } = await skep(['logs', 'web', '--history', '--since', time(0)]);
     expect([code, numbersIn(out)]).toEqual([9, [1]]);
-    expect(err).toMatch(/lines on lost since 2020\S+ may be missing: the host is away/);
+    expect(err).toMatch(/logs on lost since 2020\S+ may be missing: the host that stores them is down/);
     expect(await skep(['logs', 'web', '--since', time(0)])).toEqual({ code: 0, out, err });
   });
 
@@ -217,7 +217,7 @@ describe('what is missing', () => {
     const task = buildTask({ guid: 'night', state: 'RUNNING', cellId: 'lost', attempt: 'try' as never });
     const actual = [{ ...running('lost', 'cut'), presence: 'SUSPECT' } as const];
     await seed({ roster, tasks: [task], desired: [buildDesired()], actual });
-    const away = expect.stringMatching(/^-- [^\n]* on lost [^\n]*the host is away[^\n]*\n$/);
+    const away = expect.stringMatching(/^-- [^\n]* on lost [^\n]*the host that stores them is down[^\n]*\n$/);
     expect(await skep(['logs', 'night'])).toEqual({ code: 9, out: '', err: away });
     expect(await skep(['logs', 'web'])).toEqual({ code: 0, out: '', err: away });
   });
@@ -269,7 +269,7 @@ describe('-f continues the stored lines without a hole or a double', () => {
     await eventually(() => expect(run.out.text).toContain('line 50'));
     run.signal('SIGINT');
     await run.code;
-    expect(run.err.text).toContain('web/0: lines are missing here');
+    expect(run.err.text).toContain('web/0: some lines were skipped');
   });
 });
 

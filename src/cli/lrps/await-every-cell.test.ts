@@ -37,7 +37,7 @@ test('says when no cell fits: status 5', async () => {
   await fitting();
   expect(await run.code).toBe(5);
   expect(run.err.text).toBe(
-    'No cell fits ship now. It starts on each one that does. To take it back: skep rm ship\n',
+    'No host is currently eligible for ship. It will start on any host that becomes eligible. To undo: skep rm ship\n',
   );
   expect((await fixture.skep(['ps'])).out).toMatch(/ship +0\/0 +no eligible host/);
 });
@@ -63,7 +63,7 @@ test('an update makes one on every cell of a number of instances, and a number a
 test('refuses a number of instances, and scale says why', async () => {
   expect(await fixture.skep(['run', 'ship', 'busybox', '--every-cell', '-n', '3'])).toMatchObject({
     code: 2,
-    err: expect.stringContaining('nobody can choose their number (3)'),
+    err: expect.stringContaining('cannot set an instance count (3)'),
   });
   expect(await fixture.skep(['run', 'ship', 'busybox', '--every-cell', '-d'])).toMatchObject({ code: 0 });
   expect(await fixture.skep(['scale', 'ship', '3'])).toMatchObject({

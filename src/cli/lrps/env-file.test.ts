@@ -57,15 +57,15 @@ describe('--env-file', () => {
   });
 
   test.each([
-    ['A=1\noops secret\n', /^f:2: there is no "=" in this line/],
-    ['=secret', /^f:1: there is no name before the "="/],
-    ['a secret=secret', /^f:1: the name of the environment variable has a space/],
-    ['export FOO=secret', /^f:1: "export" does not belong here\nwrite FOO=VALUE/],
+    ['A=1\noops secret\n', /^f:2: missing "=" on this line/],
+    ['=secret', /^f:1: missing variable name before "="/],
+    ['a secret=secret', /^f:1: the variable name contains whitespace/],
+    ['export FOO=secret', /^f:1: "export" is not allowed in an env file\nwrite FOO=VALUE/],
     ['X=1\nKEY="-----BEGIN\nsecret==\n-----END-----"\n', /^f:2: the value of KEY continues .*-e KEY$/s],
     ["KEY='secret\nsecret'", /^f:1: the value of KEY continues/],
   ])('refuses %j by its line, and never repeats a value', (text, message) => {
     const said = told(() => variablesOf(text));
     expect(said).toMatch(message);
-    expect(said.replace('may hold a secret', '')).not.toMatch(/secret/);
+    expect(said.replace('may contain a secret', '')).not.toMatch(/secret/);
   });
 });

@@ -59,7 +59,10 @@ describe('run and scale', () => {
   test('run another program than the image, and say what a space in its name means', async () => {
     const flags = ['--entrypoint', '/bin/sh -c', '-d', '--', 'ls'];
     const { code, err } = await skep(['run', 'web', 'busybox', ...flags]);
-    expect([code, err]).toEqual([0, expect.stringMatching(/"\/bin\/sh -c" is the name of one program/)]);
+    expect([code, err]).toEqual([
+      0,
+      expect.stringMatching(/"\/bin\/sh -c" is treated as a single executable name/),
+    ]);
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value).toMatchObject({
       entrypoint: ['/bin/sh -c'],
       action: { args: ['ls'] },
@@ -67,7 +70,7 @@ describe('run and scale', () => {
     const empty = await skep(['run', 'other', 'busybox', '--entrypoint', '']);
     expect(empty).toMatchObject({
       code: 2,
-      err: 'skep: --entrypoint: "" is not a program such as /bin/sh\n',
+      err: 'skep: --entrypoint: "" is not an executable such as /bin/sh\n',
     });
   });
 
@@ -106,7 +109,7 @@ describe('run and scale', () => {
     });
     expect(await run.code).toBe(5);
     expect(run.err.text).toMatch(/insufficient resources: memory; nearest: c-1 lacks 1 GiB/);
-    expect(run.err.text).toMatch(/accepted it.*To take it back: skep rm huge/);
+    expect(run.err.text).toMatch(/as soon as there is capacity.*To undo: skep rm huge/);
   });
 
   test('scaled to more than fits: what takes it back is the number before, not the removal of what runs', async () => {
@@ -119,7 +122,7 @@ describe('run and scale', () => {
     const value = encode('actual', buildActual({ guid: 'web', index: 1, placementError }));
     await fixture.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 1), value }] });
     expect(await run.code).toBe(5);
-    expect(run.err.text).toContain('To take it back: skep scale web 1');
+    expect(run.err.text).toContain('To undo: skep scale web 1');
     expect(run.err.text).not.toContain('skep rm');
   });
 
@@ -182,7 +185,7 @@ describe('stop and rm', () => {
     const { code, err } = await skep(['stop', 'web', '-d']);
     expect({ code, err }).toEqual({
       code: 0,
-      err: 'web keeps its definition. To start it again: skep start web, or with as many instances as before: skep scale web 3\n',
+      err: 'The definition of web is kept. To start it again: skep start web, or to restore the previous instance count: skep scale web 3\n',
     });
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(0);
   });
@@ -262,14 +265,14 @@ describe('stop and rm', () => {
     const run = start(['rm', 'late', '--yes']);
     await eventually(() => expect(fixture.api.replica.state.strayEnds.has(late)).toBe(true));
     await eventually(() =>
-      expect(run.err.text).toContain('waiting for the end of 1 older container: late/0 on h2'),
+      expect(run.err.text).toContain('waiting for 1 older container to stop: late/0 on h2'),
     );
     expect(run.err.text).not.toContain('removed');
     expect((await skep(['events'])).out).toContain('removed; 2 instances to stop');
     await fixture.api.seed({ deletes: [straysKey('h2' as CellId)] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(
-      /late has been removed\.\nNot heard of since the restore: h4\. .*\nAn older container is on .* away.*: late\/1 on h3/,
+      /late has been removed\.\nNot connected since the restore: h4\. .*\nAn older container is on .* down.*: late\/1 on h3/,
     );
   });
 });

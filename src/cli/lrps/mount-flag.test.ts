@@ -15,23 +15,23 @@ test.each([
 test.each([
   ['/data', 'needs a name'],
   ['/data:ro', 'needs a name'],
-  ['data', 'write NAME:/PATH'],
-  [':/data', 'write NAME:/PATH'],
-  ['data:relative', 'write NAME:/PATH'],
-  ['data:/a:ro:more', 'write NAME:/PATH'],
-  ['./data:/data', 'do not have your directories'],
-  ['~/data:/data', 'do not have your directories'],
-  ['shop/data:/data', 'belongs to one application'],
-  ['data:/data:Z', 'no SELinux labels'],
-  ['data:/data:create', 'no option "create"'],
-  ['data:/data:ro,rw', 'either ro or rw'],
+  ['data', 'expected NAME:/PATH'],
+  [':/data', 'expected NAME:/PATH'],
+  ['data:relative', 'expected NAME:/PATH'],
+  ['data:/a:ro:more', 'expected NAME:/PATH'],
+  ['./data:/data', 'local directories cannot be mounted'],
+  ['~/data:/data', 'local directories cannot be mounted'],
+  ['shop/data:/data', 'in its own application'],
+  ['data:/data:Z', 'SELinux relabelling is not supported'],
+  ['data:/data:create', 'unknown option "create"'],
+  ['data:/data:ro,rw', 'ro and rw cannot be used together'],
 ])('-v %s is refused', (text, said) => {
   expect(() => parseMount('--volume', text)).toThrow(said);
 });
 
 test('--volume-each takes only volumes', () => {
   expect(parseMount('--volume-each', 'data:/data')).toMatchObject({ each: true });
-  expect(() => parseMount('--volume-each', '/srv:/data')).toThrow('the name of a volume');
+  expect(() => parseMount('--volume-each', '/srv:/data')).toThrow('expected a volume name');
 });
 
 test('a mount replaces the one at its path', () => {

@@ -83,9 +83,9 @@ describe('skep settings', () => {
     expect((await skep('brain', 'settings', 'requestWaitSeconds=301')).err).toContain('300');
   });
   test.each([
-    ['maxstarting=2', /there is no setting "maxstarting"[^]*maxStarting/],
+    ['maxstarting=2', /unknown setting "maxstarting"[^]*maxStarting/],
     ['preemption=yes', /true or false/],
-    ['binPackWeight=-1', /a number of 0 or more/],
+    ['binPackWeight=-1', /a non-negative number/],
   ])('%s is refused', async (change, said) => {
     expect(await skep('brain', 'settings', change)).toMatchObject({
       code: 2,

@@ -61,7 +61,9 @@ describe('the verdict', () => {
   test('says why', () => {
     const verdict = judge({ wanted: 2, instances: [running(0), unplaced(1)] }, settleMs);
     expect(verdict).toMatchObject({
-      lines: ['web/1 cannot be placed: insufficient resources: memory; nearest: c-2 lacks 64 MiB of memory'],
+      lines: [
+        'web/1 cannot be scheduled: insufficient resources: memory; nearest: c-2 lacks 64 MiB of memory',
+      ],
     });
     expect(judge({ wanted: 1, instances: [crashed(0)] }, 0)).toMatchObject({
       lines: ['web/0 crashed 3 times: Exited with status 17'],
@@ -72,7 +74,7 @@ describe('the verdict', () => {
 test('a summary counts what is not ready', () => {
   const instances = [running(0), starting(1), unplaced(2), crashed(3), buildActual({ index: 4 }), running(5)];
   expect(summarize('web', { wanted: 5, instances })).toBe(
-    'web: 1 of 5 ready, 1 starting, 1 without a place, 1 waiting, 1 crashed, 1 stopping',
+    'web: 1 of 5 ready, 1 starting, 1 unschedulable, 1 waiting, 1 crashed, 1 stopping',
   );
 });
 

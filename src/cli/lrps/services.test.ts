@@ -52,7 +52,7 @@ test('--app makes the application, and leaves one alone that another system keep
 });
 
 test.each([
-  [['--allow-from', '10.0.0.0/8', '-p', '80'], '--allow-from needs the port that it limits'],
+  [['--allow-from', '10.0.0.0/8', '-p', '80'], '--allow-from requires a published port'],
   [['-p', '8080:80', '--allow-from', 'lan'], '--allow-from: must be an IPv4 address or range such as'],
   [['--service', 'My DB'], '--service: may only contain lowercase letters'],
   [['--egress', 'icmp:10.0.0.0/8:80'], '--egress: ports require tcp or udp'],
@@ -73,7 +73,7 @@ test('an update changes names and published ports, and replaces no instance', as
   });
   const { code, err } = await update('--service', 'pg', '--egress', 'none');
   expect(err).toContain('service name default → pg');
-  expect(err).toContain('no instance would be replaced');
+  expect(err).toContain('no instances would be replaced');
   expect(code).toBe(0);
   expect(desired()).toMatchObject({
     generation: 1,

@@ -42,7 +42,7 @@ test('an update replaces the downloads or the commands, and no part of another t
   expect(after(before, { setup: next })).toEqual(serial(next, sh('make')));
   expect(after(before, {}, 'setup.download')).toEqual(sh('make'));
   expect(after(before, {}, 'setup.download', 'setup.run')).toBeNull();
-  expect(() => after(tried(before), { setup: next })).toThrow('flags cannot change a part');
+  expect(() => after(tried(before), { setup: next })).toThrow('cannot be partially changed with flags');
   expect(after(tried(before), { setup: next }, 'setup.download', 'setup.run')).toEqual(next);
 });
 
@@ -66,11 +66,11 @@ test('a plan has only the steps that differ, without the login and the query of 
     'set-up download http://(hidden)@a/1?(hidden) to /app → download http://a/2?(hidden) to /app',
   ]);
   expect(planOf('http://a/1?old', 'http://a/1?new')).toEqual([
-    'set-up download http://a/1?(hidden) to /app → the same, with another login or query',
+    'set-up download http://a/1?(hidden) to /app → same, but with different credentials or query',
   ]);
 });
 
 test('a set-up that could only change its own shell is refused', () => {
   for (const line of ['cd /tmp', 'export A=1', '. venv/bin/activate'])
-    expect(() => setupOf({ setup: [line] })).toThrow('has no effect on the steps after it');
+    expect(() => setupOf({ setup: [line] })).toThrow('has no effect on later steps');
 });

@@ -27,7 +27,7 @@ test('each flag changes only its part, and none makes a new definition', async (
 test.each([
   ['--auto-update 2-5', /--auto-update: .*such as 02:00-05:00/],
   ['--auto-update 02:00-05:00 --time-zone Mars/Base', /is no time zone/],
-  ['--time-zone UTC', /needs --auto-update/],
+  ['--time-zone UTC', /requires --auto-update/],
   ['--watch-image-every 5s', /at least a minute/],
 ])('%s is refused', async (flags, words) => {
   const { code, err } = await skep(['run', 'web', 'app:1', '-d', ...flags.split(' ')]);

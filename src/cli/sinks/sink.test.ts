@@ -85,18 +85,15 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
   const added = await skep(`sink add syslog://${syslog.host} --app shop`);
   expect([added.code, added.err]).toEqual([
     0,
-    expect.stringMatching(/may come twice.*\n.*accepted the test from cell a/),
+    expect.stringMatching(/duplicates.*\n.*accepted the test line from host a/),
   ]);
   cell.writes('for both');
   cell.writes('for Loki', 'blog');
   await eventually(async () => {
     const { out, err } = await skep('sink ls');
-    expect(out).toMatch(/^loki .* all lines +failing +0\/1.*\nsyslog .* lines of shop +ok +1\/1/m);
+    expect(out).toMatch(/^loki .* all logs +failing +0\/1.*\nsyslog .* logs from shop +ok +1\/1/m);
     expect(err).toMatch(/^loki: failing on cell a for <1 min: .* status 404/);
-    expect(syslog.messages.map(textIn)).toEqual([
-      expect.stringContaining('has tested the sink syslog'),
-      'for both',
-    ]);
+    expect(syslog.messages.map(textIn)).toEqual([expect.stringContaining('test of sink syslog'), 'for both']);
   });
   const { client, bbs, signal } = fixture.api;
   const state = JSON.stringify(await client.call('debugState', { query: {} }, { signal }));
@@ -123,13 +120,8 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
 test('an older cell is named, and an older server is a reason to wait', async () => {
   await fixture.seed({ cells: [buildCell('old')] });
   const { code, err } = await skep('sink add syslog://logs.test');
-  expect([code, err]).toEqual([
-    1,
-    expect.stringContaining('cell old runs an older release, and sends no lines'),
-  ]);
-  expect((await skep('sink ls')).err).toBe(
-    'syslog: cell old runs an older release, and sends no lines: skep upgrade\n',
-  );
+  expect([code, err]).toEqual([1, expect.stringContaining('cell old is running no lines')]);
+  expect((await skep('sink ls')).err).toBe('syslog: cell old is running no lines: skep upgrade\n');
   expect((await skep('status -o json')).out).toContain('"sink.older"');
   expect((await skep('debug newer')).out).toContain('Sinks: syslog');
   const server = {
@@ -145,12 +137,12 @@ test('an older cell is named, and an older server is a reason to wait', async ()
 });
 
 test.each([
-  ['sink add syslog://logs.test', 'sink syslog already sends these lines'],
+  ['sink add syslog://logs.test', 'sink syslog already sends these logs'],
   ['sink add syslog://other.test --name syslog', 'to change it, add --replace'],
-  ['sink add syslog://other.test --replace', 'name the sink to replace'],
+  ['sink add syslog://other.test --replace', 'specify the sink to replace'],
   ['sink add http://loki.test --tenant a\nb', 'letters, digits'],
-  ['sink rm loki --yes', 'there is no sink loki'],
-  ['sink test loki', 'there is no sink loki'],
+  ['sink rm loki --yes', 'no log sinks are configured loki'],
+  ['sink test loki', 'no log sinks are configured loki'],
 ])('%j is refused', async (line, words) => {
   await skep('sink add syslog://logs.test --no-test');
   const { code, err } = await skep(line);

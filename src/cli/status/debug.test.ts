@@ -39,7 +39,7 @@ const wanted = ['a', 'b', 'c'].map((guid) => desiredKey(guid as ProcessGuid));
 test('writes to a pipe, and says on standard error what it holds', async () => {
   const { code, out, err } = await skep([]);
   expect({ code, keys: keysOf(out) }).toEqual({ code: 0, keys: wanted });
-  expect(err).toMatch(/^3 records of revision \d+, with the environments/);
+  expect(err).toMatch(/^Wrote 3 records at revision \d+, including service environment/);
 });
 
 test('writes a new file for its owner alone, and never over one that there is', async () => {
@@ -49,12 +49,12 @@ test('writes a new file for its owner alone, and never over one that there is', 
   expect(statSync(path).mode & 0o777).toBe(0o600);
   const again = await skep([path]);
   expect(again.code).toBe(2);
-  expect(again.err).toMatch(/this file exists already/);
+  expect(again.err).toMatch(/file already exists/);
   expect((await skep([join(folder, 'no/such/folder')])).err).toMatch(/ENOENT/);
 });
 
 test('prints no secrets on a terminal', async () => {
   const { code, out, err } = await skep([], { terminal: true });
   expect({ code, out }).toEqual({ code: 2, out: '' });
-  expect(err).toMatch(/name a file: skep debug state/);
+  expect(err).toMatch(/specify a file: skep debug state/);
 });

@@ -86,7 +86,7 @@ test('a word before the flags or before -- is a name, and no command means that 
   expect((await like('--like', 'db')).action.args).toEqual(['postgres']);
   expect((await skep(['task', 'run', 'second', '--like', 'db', '-d', '-o', 'name'])).out).toBe('second\n');
   const wrong = await skep(['task', 'run', 'two', 'busybox', '--like', 'db', '--', 'ls']);
-  expect([wrong.code, wrong.err]).toEqual([2, expect.stringMatching(/takes the image/)]);
+  expect([wrong.code, wrong.err]).toEqual([2, expect.stringMatching(/inherits the service's image/)]);
   expect((await skep(['task', 'run', '--like', 'dv'])).err).toMatch(/no LRP "dv"[^]*db/);
   expect((await skep(['task', 'run', '--like', 'db/3'])).err).toMatch(/no instance 3/);
   expect(await skep(['task', 'run', 'three'])).toMatchObject({
@@ -114,7 +114,7 @@ test('a second copy of a program that writes a volume is refused, because the fi
   const { code, err } = await skep(['task', 'run', '--like', 'db']);
   expect([code, err]).toEqual([
     4,
-    expect.stringMatching(/second copy of its program could damage volume data/),
+    expect.stringMatching(/second copy of its process could corrupt volume data/),
   ]);
 });
 
@@ -172,7 +172,7 @@ test('a task whose image is missing says once that it runs, names the image, and
   expect(await running.code).toBe(1);
   const err = running.err.text;
   expect(err.match(/is running/g)?.length ?? 0).toBeLessThanOrEqual(1);
-  expect(err).toMatch(/job failed: there is no such image \(postgres:17\)\n$/);
+  expect(err).toMatch(/job failed: image not found \(postgres:17\)\n$/);
   expect(err).not.toContain('missing here');
 });
 
@@ -195,7 +195,7 @@ test('during an update it gets the definition that the instance still runs', asy
 test('it says that the devices stay with the instance', async () => {
   await service({ gpus: 1 });
   const { err } = await skep(['task', 'run', '-d', '--like', 'db']);
-  expect(err).toMatch(/gets no GPU or device, because db uses them/);
+  expect(err).toMatch(/no access to GPUs or devices, because db is using them/);
   expect(tasks()[0]?.gpus).toBeUndefined();
 });
 
@@ -205,8 +205,8 @@ test('a task and a schedule say that they do not get the data in a VOLUME of the
   await fixture.api.seed({ puts: [runningPut(db, 0, { cellId: 'c-0', imageData })] });
   const said = async (line: string) => (await skep(`${line} --like db -- tar /data`.split(' '))).err;
   for (const line of ['task run -d', 'schedule add night daily'])
-    expect(await said(line)).toMatch(/does not get the data of db in \/data.*--in/);
-  expect(await said('task run -d -v other:/data')).not.toContain('does not get');
+    expect(await said(line)).toMatch(/cannot access the data that db keeps in \/data.*--in/);
+  expect(await said('task run -d -v other:/data')).not.toContain('cannot access');
 });
 
 const change = (fields: object) =>
@@ -226,7 +226,7 @@ test('it waits while a backup holds the volume, and exits with the status of the
 test('-i leaves no task that waits for a cell, and refuses what it cannot do', async () => {
   await service();
   expect((await skep(['task', 'run', '-it', '--like', 'db'])).err).toMatch(/not a terminal/);
-  expect((await skep(['task', 'run', '-i', '-d', '--like', 'db'])).err).toMatch(/leave out -d/);
+  expect((await skep(['task', 'run', '-i', '-d', '--like', 'db'])).err).toMatch(/remove -d/);
   const run = start(['task', 'run', 't', '-i', '--like', 'db', '--', 'cat']);
   await eventually(() => expect(tasks()).toHaveLength(1));
   await change(refusal({ code: 'volumes-apart' }));
@@ -255,7 +255,7 @@ test.each([
   const { cell } = fixture.api.opened[0] ?? {};
   await cell?.send(packFrame('stdout', Buffer.from(JSON.stringify({ at: 1, ...frame }))));
   await cell?.send(packFrame('control', Buffer.from(JSON.stringify(end))));
-  expect([await run.code, /not exact.*add -i/.test(run.err.text)]).toEqual([code, code === 9]);
+  expect([await run.code, /altered or incomplete.*add -i/.test(run.err.text)]).toEqual([code, code === 9]);
 });
 
 const withSidecar = (own: Partial<SidecarInput>) => ({
@@ -302,15 +302,13 @@ test('a task gets network rules from flags, unless it has those of a service', a
   await service();
   const own = await like('own', 'job:1', '--egress', 'none', '--may-reach', 'shop');
   expect(own.service).toEqual({ egress: [], mayReach: ['shop'] });
-  expect((await skep('task run -d --like db --egress none'.split(' '))).err).toContain(
-    'with its network rules',
-  );
+  expect((await skep('task run -d --like db --egress none'.split(' '))).err).toContain('and network rules');
 });
 
 test('input from a pipe gets a warning without -i', async () => {
   await service();
   const args = 'task run -dq --like db -- psql'.split(' ');
-  expect((await skep(args, { isPiped: true })).err).toMatch(/does not get your input.*-i/);
+  expect((await skep(args, { isPiped: true })).err).toMatch(/input is not passed.*-i/);
   expect((await skep(args)).err).toBe('');
 });
 

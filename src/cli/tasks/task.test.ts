@@ -139,7 +139,7 @@ describe('tasks', () => {
     const error = { kind: 'error', code: 'NotRunning', message: 'its container has gone' };
     await fixture.api.opened[0]?.cell.send(packFrame('control', Buffer.from(JSON.stringify(error))));
     expect(await run.code).toBe(0);
-    expect(run.err.text).toMatch(/missing here: its container has gone. To see all: skep task logs t1/);
+    expect(run.err.text).toMatch(/missing: its container has gone. To see all of it: skep task logs t1/);
   });
 
   test('the output of a task that Skep has stopped may end later than that of others', async () => {

@@ -255,7 +255,7 @@ describe('past a limit, what exists can be used, and nothing is added', () => {
     await refused('run many img:1 -d -n 10001 --volume-each own:/d', 'limit of 10000');
     await seedVolumes(...names(clusterLimits.volume.max + 1).map((name) => buildVolume(name, 'a')));
     for (const line of ['volume create more', 'run db img:1 -d -v more:/d', 'task run t img:1 -d -v more:/d'])
-      await refused(line, 'the cluster has 10001 volumes, and 1 more would pass the limit of 10000');
+      await refused(line, 'the cluster has 10001 volumes, and adding 1 would exceed the limit of 10000');
     for (const line of ['run db img:1 -d -v n0:/d', 'volume rename n1 other', 'volume rm n2 -y'])
       await done(line);
   }, 120_000);
@@ -273,7 +273,7 @@ describe('past a limit, what exists can be used, and nothing is added', () => {
           { params: { name }, query: { kind: as }, body: { base64: 'eA==' } },
           fixture.api,
         );
-      await expect(set('more')).rejects.toThrow(`10000 ${kind}s, and 1 more would pass the limit`);
+      await expect(set('more')).rejects.toThrow(`10000 ${kind}s, and adding 1 would exceed the limit`);
       expect(await set('n0')).toMatchObject({ version: 2 });
       expect(await set('more', kind === 'file' ? 'secret' : 'file')).toMatchObject({ version: 1 });
     },

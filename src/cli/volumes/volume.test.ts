@@ -100,7 +100,7 @@ describe('mounts', () => {
     ['run db img:1 -v a:/x -v b:/x', '--volume', 'each path once'],
     ['run db img:1 -v a:/x/../y', '--volume path', 'without ":" and ".."'],
     ['run db img:1 -v a$b:/x', '--volume name', 'may only contain letters'],
-    ['run db img:1 --app blog -v shop/data:/x', 'belongs to one application', '--app shop'],
+    ['run db img:1 --app blog -v shop/data:/x', 'in its own application', '--app shop'],
   ])('%s is refused', (line, ...said) => refused(line, ...said));
 
   test('an older cell is named', async () => {
@@ -219,7 +219,7 @@ describe('rm', () => {
     await refused('volume rm data -y', 'volume data is used by db', 'skep update db --volume-rm /data');
     await refused('volume rm data -y --lost', 'is not lost: it is on a');
     expect((await skep('rm db -dy')).err).toContain(
-      'The volume data stays. To delete its data: skep volume rm data',
+      'Volume data was kept. To delete its data: skep volume rm data',
     );
     await refused('volume rm data -y', 'used by db/0', 'when it has stopped');
     await fixture.seed({ actual: [buildActual({ guid: 'db' })] });
@@ -277,7 +277,7 @@ test('a drain lists the volumes, and is refused while their instances would stay
   await seedDb();
   expect((await skep('plan drain a')).out).toMatch(/^data +1G +a +b +db\/0$/m);
   expect((await skep('plan drain a')).out).toMatch(/\n.*--move-volumes moves 1 of these with its volume/);
-  await refused('cell drain a -d', 'VOLUME TO MOVE', '--move-volumes moves their volumes first');
+  await refused('cell drain a -d', 'VOLUME TO MOVE', 'use --move-volumes to move their volumes first');
   expect(state().cellSpecs.size).toBe(0);
 });
 
@@ -291,7 +291,10 @@ test('a drain and a removal say how to move a host directory, which no room else
     actual: [buildActual({ guid: 'files', cellId: 'a', state: 'RUNNING', routable: true })],
   });
   const advice = 'stop files, copy the directory to another host, and name that host in a constraint';
-  await refused('cell drain a -d', `${advice}; for the others, --move-volumes moves their volumes first`);
+  await refused(
+    'cell drain a -d',
+    `${advice}; for the others, use --move-volumes to move their volumes first`,
+  );
   expect((await skep('plan drain a')).out).not.toMatch(/add a host with|its volume, which/);
   const removal = await skep('host rm a --no-uninstall --plan');
   expect(removal.out + removal.err).toContain(advice);

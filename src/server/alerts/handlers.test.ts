@@ -43,14 +43,14 @@ test('no record and no answer has the URL or the signing key, and removal leaves
     'ann removed the channel',
     'ann tested the channel',
   ]);
-  await expect(tested(world)).rejects.toThrow('there is no channel ops');
+  await expect(tested(world)).rejects.toThrow('channel "ops" not found');
 });
 
 test('a channel is named after its kind, and the same one is not added twice', async () => {
   const world = await AlertWorld.start();
   const add = async (host: string) => (await world.add(host, { name: undefined })).channel.name;
   expect([await add('one'), await add('two')]).toEqual(['webhook', 'webhook-2']);
-  await expect(add('two')).rejects.toThrow('channel webhook-2 already has this URL');
+  await expect(add('two')).rejects.toThrow('channel webhook-2 already uses this URL');
   await expect(world.add('webhook')).rejects.toThrow('channel webhook exists');
   for (let n = 2; n < channelsMax; n++) await add(`host${n}`);
   await expect(add('more')).rejects.toThrow('at most 20 channels');
@@ -119,13 +119,15 @@ test('a mute replaces the one of its target, notes a name that nothing has, and 
     ['a', 120_000],
   ]);
   expect((await unmute('typo')).ended).toMatchObject([{ target: 'typo' }]);
-  await expect(unmute('typo')).rejects.toThrow('there is no mute of typo');
+  await expect(unmute('typo')).rejects.toThrow('no mute found for typo');
   expect((await unmute()).ended).toMatchObject([{ target: 'a' }]);
 });
 
 test('a heartbeat takes no filter, and a CA must be a certificate', async () => {
   const world = await AlertWorld.start();
-  await expect(world.add('ping', { kind: 'heartbeat', severity: 'error' })).rejects.toThrow('has no filter');
+  await expect(world.add('ping', { kind: 'heartbeat', severity: 'error' })).rejects.toThrow(
+    'cannot have filters',
+  );
   await expect(world.add('ops', { ca: 'none' })).rejects.toMatchObject({ code: 'InvalidRequest' });
   expect((await world.add('ops', { applications: ['shop'] })).notes).toEqual([
     'there is no application shop yet',
@@ -137,6 +139,6 @@ test('a second channel with the same URL gets a note', async () => {
   await world.add('ops');
   expect((await world.add('ops', { replace: true })).notes).toEqual([]);
   expect((await world.add('twin', { url: urlOf('ops') })).notes).toEqual([
-    'channel ops has the same URL, so a message may come twice',
+    'channel ops has the same URL, so you may receive duplicate messages',
   ]);
 });

@@ -218,7 +218,9 @@ test('every channel gets one message about a restore of the store, because it ha
   const at = world.clock.now();
   world.store(put(restoredKey, { v: 1, from: 'backup', at, asOf: 0, revision: 1, keepUntil: at }));
   await world.seconds(30);
-  expect(world.messages('ops')).toMatchObject([{ text: expect.stringContaining('gets no end') }]);
+  expect(world.messages('ops')).toMatchObject([
+    { text: expect.stringContaining('will not be marked as resolved') },
+  ]);
   world.elect('s2');
   await world.seconds(3_700);
   expect([world.got('ops'), world.got('pager')]).toEqual(Array(2).fill(['firing store.restored']));

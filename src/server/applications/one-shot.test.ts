@@ -99,7 +99,7 @@ test('a restart policy repeats a failed job after its delay, and as often as it 
   await world.pass(120_000);
   expect(world.started).toHaveLength(3);
   expect(JSON.stringify(await world.call('why', { params: { guid } }))).toContain(
-    'as its restart policy says',
+    'because of its restart policy',
   );
 });
 
@@ -221,7 +221,7 @@ test('a failed update does not claim that a version runs which never did', async
 test('a failed service without a next try is not said to wait for one, and the way to run it is a restart', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(buildShop([buildService('job', { run: 'exit 1', completes: 'may', noRestart: true })]));
-  expect(JSON.stringify(instanceProblems(world.state))).toMatch(/^(?!.*next try).*1 instance crashed/);
+  expect(JSON.stringify(instanceProblems(world.state))).toMatch(/^(?!.*retrying).*1 instance crashed/);
   const { instances } = await world.call('why', { params: { guid }, query: {} });
   expect(instances[0]?.hint).toContain('To run it again: skep restart shop_job');
 });

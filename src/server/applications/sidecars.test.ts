@@ -205,7 +205,7 @@ test('nothing that runs unattended bypasses a VPN', async () => {
   expect((await add()).notes).toEqual([expect.stringContaining('without the sidecars of shop_web (vpn)')]);
   const change = { sidecars: [{ ...vpn, ...tunnel }] };
   const { warnings } = await world.call('plan', { body: { kind: 'update', guid, change } });
-  expect(warnings).toContainEqual(expect.stringContaining('each run of schedule night will fail'));
+  expect(warnings).toContainEqual(expect.stringContaining('every run of schedule night will fail'));
   const update = (more = {}) => world.call('startUpdate', { params: { guid }, body: { change, ...more } });
   await expect(update({ before: ['migrate'] })).rejects.toThrow(/before the update.*bypass/);
   await update();
@@ -242,7 +242,7 @@ test('a viewer cannot test a guess at a value of a sidecar with a plan', async (
   await world.up(shop({ env }));
   const viewer = { name: 'vic', actor: 'vic', roles: ['viewer'], how: 'certificate', address: '' } as const;
   const body = { kind: 'update' as const, guid, change: { sidecars: [{ ...vpn, env }] } };
-  await expect(world.call('plan', { body }, viewer)).rejects.toThrow('may not plan a change of sidecars');
+  await expect(world.call('plan', { body }, viewer)).rejects.toThrow('cannot plan changes to sidecars');
 });
 
 test('a sidecar that has exited with status 0 shows in why, apps and the plan', async () => {

@@ -66,11 +66,11 @@ async function asleep() {
 
 test('it says that it sleeps, and a request wakes it before the next look', async () => {
   const { report, after } = await asleep();
-  expect((await skep('ps')).out).toContain('sleeps until a request comes');
+  expect((await skep('ps')).out).toContain('asleep until the next request');
   expect((await skep('why web')).out).toContain('request to shop.test wakes it');
   report('e2', 1);
   expect(await after(0.1)).toBe(1);
-  expect((await skep('events')).out).toContain('wakes for a request to shop.test');
+  expect((await skep('events')).out).toContain('woken by a request to shop.test');
 });
 
 test('a request between two looks keeps it awake, and so does a proxy that tells nothing', async () => {
@@ -149,17 +149,17 @@ test('run --route does not ask for a route', async () => {
 });
 
 test.each([
-  ['run new app --autoscale 5..2', 2, 'is not MIN..MAX'],
+  ['run new app --autoscale 5..2', 2, 'is not a range'],
   ['run new app --autoscale 2..5', 2, 'add --requests'],
-  ['run new app --requests 5', 2, 'need --autoscale'],
+  ['run new app --requests 5', 2, 'require --autoscale'],
   ['run new app --autoscale 0..1 --sleep-after 1s', 2, '--sleep-after'],
   ['run new app --autoscale 0..1 --every-cell', 2, 'cannot both'],
-  ['run new app --autoscale 0..1', 0, 'keeps it awake until it has a route'],
+  ['run new app --autoscale 0..1', 0, 'scale it to zero until it has a route'],
   ['update web -y --every-cell', 2, 'cannot both'],
   ['update web -y --cpus 0.5', 2, 'would never scale up'],
   ['update web -y --sleep-after 1m', 2, 'use --autoscale 0..5'],
   ['scale web 6', 2, 'so it cannot have 6'],
-  ['scale web 4', 0, 'may change this number again'],
+  ['scale web 4', 0, 'this number may change again'],
 ])('skep %s gets an answer with a reason', async (line, code, text) => {
   await skep('run web app -d --autoscale 2..5 --cpu-percent 70');
   expect(await skep(`${line} -d`)).toMatchObject({ code, err: expect.stringContaining(text) });

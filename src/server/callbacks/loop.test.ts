@@ -148,7 +148,7 @@ test.each<[Answer, number]>([
     expect([posts.length, task()?.result]).toEqual([sent, 'kept']);
     const problems = callbackProblems(replica.state, clock.now());
     expect(problems).toMatchObject([{ code: 'task.callback', subject: guid }]);
-    expect(events()).toContainEqual(expect.stringMatching(/^task.callback: its callback was given up/));
+    expect(events()).toContainEqual(expect.stringMatching(/^task.callback: gave up delivering its callback/));
     expect(JSON.stringify([events(), problems, withoutValues(task())])).not.toContain('hunter2');
     await desire();
     expect(task()?.state).toBe('PENDING');
@@ -245,8 +245,8 @@ const without = (word: string) => ({
 });
 
 test.each<[string, Partial<TaskInput>, CellPresence?]>([
-  ['no valid URL', { completionCallbackUrl: 'http://[hunter2' }],
-  ['no valid URL', { completionCallbackUrl: 'http://ci.test/${UNKNOWN}' }],
+  ['invalid callback URL', { completionCallbackUrl: 'http://[hunter2' }],
+  ['invalid callback URL', { completionCallbackUrl: 'http://ci.test/${UNKNOWN}' }],
   ['interactive', { interactive: true }],
   ['no network', { networkMode: 'none' }],
   ['static busybox', {}, without('step-tools')],

@@ -168,7 +168,7 @@ describe('drain', () => {
     const drain = (body: object) => server.client.call('drainCell', { params, body }, limits);
     const refused = await refusal(drain({ alongside: ['b'] }));
     expect(refused.code).toBe('InsufficientResources');
-    expect(refused.message).toMatch(/^1 instance of a, b would find no place elsewhere: web\/0 \(/);
+    expect(refused.message).toMatch(/^1 instance on a, b cannot be scheduled elsewhere: web\/0 \(/);
     expect(refused.hint).toContain('--anyway');
     const other = await refusal(
       server.client.call('drainCell', { params: { id: 'b' as CellId }, body: { alongside: ['a'] } }, limits),
@@ -247,7 +247,7 @@ describe('labels', () => {
     await server.client.call('cordonCell', { params, body: {} }, limits);
     await server.client.call('uncordonCell', { params }, limits);
     expect((await label({ remove: ['old'] })).labels).toEqual({ disk: 'ssd' });
-    await expect(label({ remove: ['rack'] })).rejects.toThrow('comes from the settings');
+    await expect(label({ remove: ['rack'] })).rejects.toThrow('is set in the configuration');
     await expect(label({ remove: ['constructor'] })).rejects.toThrow('has no label');
     await label({ remove: ['disk'] });
     expect(specOf()).toBeUndefined();

@@ -138,9 +138,9 @@ test('of a large LRP the hundred instances are asked for that need the most CPU'
 });
 
 test.each([
-  [{}, 'InvalidRequest', 'guid, task or cell is needed, and only one of them'],
-  [{ guid: 'web', cell: 'a' }, 'InvalidRequest', 'guid, task or cell is needed, and only one of them'],
-  [{ cell: 'a', index: 0 }, 'InvalidRequest', 'index is only for an LRP'],
+  [{}, 'InvalidRequest', 'exactly one of guid, task or cell is required'],
+  [{ guid: 'web', cell: 'a' }, 'InvalidRequest', 'exactly one of guid, task or cell is required'],
+  [{ cell: 'a', index: 0 }, 'InvalidRequest', 'index requires guid'],
   [{ guid: 'wep' }, 'ResourceNotFound', 'there is no LRP "wep"'],
   [{ guid: 'web', index: 7 }, 'ResourceNotFound', 'LRP "web" has no instance 7: the valid index is 0'],
   [{ task: 'nosuch' }, 'ResourceNotFound', 'there is no task "nosuch"'],

@@ -7,7 +7,7 @@ test.each([
   [{ code: 'check-failed', said: 'test: exit 1' }, 'its check fails: test: exit 1'],
   [
     { code: 'start-timeout', said: 'refused', sidecar: 'vpn' },
-    'sidecar vpn: its check never passed: refused',
+    'sidecar vpn: health check never passed: refused',
   ],
   [{ code: 'step-failed', said: 'step fetch failed', line: 'step fetch failed' }, 'step fetch failed'],
   [{ code: 'refused', said: 'no such device' }, 'no such device'],

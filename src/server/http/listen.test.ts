@@ -119,7 +119,7 @@ test.skipIf(because(noRoot))('a socket that may not be opened says which group t
   expect(stderr).toBe('');
   expect(JSON.parse(stdout)).toMatchObject({
     code: 'Unauthorized',
-    hint: expect.stringContaining('group skep'),
+    hint: expect.stringContaining('skep group'),
   });
 });
 

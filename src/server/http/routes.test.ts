@@ -157,7 +157,7 @@ describe('LRPs', () => {
     ]) {
       const error = await refusal(made);
       expect(error).toMatchObject({ code: 'ResourceConflict', field: 'ifInstances' });
-      expect(error.message).toContain('web is to have 3 instances now, and not 5');
+      expect(error.message).toContain('web is now scaled to 3 instances, not 5');
     }
     const { desired } = await server.client.call('getLrp', { params }, limits);
     expect(desired).toMatchObject({ instances: 3, modificationIndex: 0 });
@@ -358,8 +358,8 @@ test('why answers for an LRP, an index, a task and a name nobody knows', async (
   };
   await server.seed({ puts: [putActual({ ...instance(0), placementError: refused })] });
   const answer = await server.client.call('why', { params: { guid: 'web' }, query: {} }, limits);
-  expect(answer.summary).toContain('0 of 1 ready; web/0 could not be placed');
-  expect(answer.summary).toContain('nearest is cell cell-1, which lacks 64 MiB of memory');
+  expect(answer.summary).toContain('0 of 1 ready; web/0 has been unschedulable');
+  expect(answer.summary).toContain('the closest match is cell-1, which lacks 64 MiB of memory');
   expect(answer.events.map((event) => event.type)).toEqual(['lrp.desired']);
   const one = await server.client.call('why', { params: { guid: 'web' }, query: { index: 0 } }, limits);
   expect(one.subject).toBe('web/0');

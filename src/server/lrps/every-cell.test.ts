@@ -41,7 +41,7 @@ test('is refused while an older cell is there, and with a number of instances', 
   await seed({ cells: ['a'] });
   expect(await refusal(server.client.call('desireLrp', { body: spec }, limits))).toMatchObject({
     code: 'InvalidStateTransition',
-    message: 'cell a runs an older release, which does not know LRPs with one instance on every cell',
+    message: 'cell a runs an older release, which does not know services with one instance per host',
   });
   await seed({ cells: [buildCell('a', { knows: [newFields] })] });
   const three = server.client.call('desireLrp', { body: { ...spec, instances: 3 } }, limits);
@@ -108,13 +108,15 @@ test('an instance of a lost cell is said to wait, and keeps nobody from forgetti
     roster: { v: 1, cells: { [a]: { zone: 'z' }, [b]: { zone: 'z', lostAt, settled: true } } },
   });
   const why = await server.client.call('why', { params: { guid: shipper }, query: {} }, limits);
-  expect(why.summary).toMatch(/^1 of 2 ready; shipper\/1 waits for its cell b, which has been away since /);
+  expect(why.summary).toMatch(
+    /^1 of 2 ready; shipper\/1 is waiting for its host b, which has been down since /,
+  );
   const { problems } = await server.client.call('status', {}, limits);
-  expect(problems.join('\n')).toMatch(/a cell is away: b for 10 min.*skep host forget b/);
+  expect(problems.join('\n')).toMatch(/1 host is away: b for 10 min.*skep host forget b/);
   expect(problems.join('\n')).not.toContain('replacement');
   await seed({ desired: [buildDesired()], actual: [buildActual({ state: 'RUNNING', cellId: 'b' })] });
   const forget = () => server.client.call('forgetCell', { params: { id: b } }, limits);
-  expect((await refusal(forget())).message).toMatch(/not all instances and tasks .*: 1 left/);
+  expect((await refusal(forget())).message).toMatch(/some instances or tasks .*: 1 left/);
   await seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] });
   await forget();
   expect(server.replica.state.roster?.value.cells).toEqual({ a: { zone: 'z' } });

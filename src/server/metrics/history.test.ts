@@ -95,12 +95,12 @@ test('the answer names each cell that is away, older, silent, wrong in time or h
   );
   expect(series).toHaveLength(1);
   expect(missing.map(({ code, text }) => `${code}: ${text}`)).toEqual([
-    'away: gone is away since 2026-11-02T08:05:00.000Z, and its metrics with it',
+    'away: gone has been down since 2026-11-02T08:05:00.000Z, so its metrics are unavailable',
     'silent: the metrics of mute are missing: it did not answer within 4 s',
-    expect.stringMatching(/^clock: the clock of ahead is .* ahead, and so are its metrics$/),
+    expect.stringMatching(/^clock: the clock on ahead is .* ahead, which shifts its metrics$/),
     'gap: ahead: it cannot write',
-    'older: first runs an older release, which keeps no metrics: skep upgrade',
-    'older: last runs an older release, which keeps no metrics: skep upgrade',
+    'older: first is running an older release that does not store metrics: skep upgrade',
+    'older: last is running an older release that does not store metrics: skep upgrade',
   ]);
 });
 
@@ -109,7 +109,7 @@ test('only the named host is asked, and wrong questions are refused', async () =
   expect((await ask(answers, { kind: 'host', name: 'b' })).asked.map(([cell]) => cell)).toEqual(['b']);
   await expect(ask(answers, { kind: 'host', name: 'c' })).rejects.toThrow('there is no cell "c"');
   await expect(ask(answers, { since: now + 3_600_000 })).rejects.toThrow('since is in the future');
-  await expect(ask(answers, { since: 0, stepMinutes: 1 })).rejects.toThrow('at most 1440 are possible');
+  await expect(ask(answers, { since: 0, stepMinutes: 1 })).rejects.toThrow('the maximum is 1440');
   await expect(ask(answers, { until: hourAgo - 1 })).rejects.toThrow('since is after until');
 });
 

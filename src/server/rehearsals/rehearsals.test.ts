@@ -105,7 +105,7 @@ test('a new value goes only to the copy, at the same place, and is deleted with 
   ]);
   await expect(
     world.call('desireTaskLike', { params: { guid: `${report.name}_db` }, body: { guid: 'look' } }),
-  ).rejects.toThrow(/belongs to a rehearsal/);
+  ).rejects.toThrow(/is part of a rehearsal/);
   await world.pass(65_000);
   expect([copy('db'), secrets().sort()]).toEqual([undefined, ['shop_key 1', 'shop_same 1']]);
 });

@@ -85,11 +85,11 @@ test('what the cell of an instance that starts says stands in the answer, by the
   const { why, asked, isAtOnce } = await ask([starting(0, 'a')], 0, { a: says(pulling) });
   expect({ asked, isAtOnce }).toEqual({ asked: ['a'], isAtOnce: true });
   expect(why?.summary).toBe(
-    'has been starting on a for 50 s: the cell has been pulling image big:1 for 40 s (1 of 3 layers)',
+    'has been starting on a for 50 s: the host has been pulling image big:1 for 40 s (1 of 3 layers)',
   );
   expect(why?.instances[0]).toMatchObject({
     doing: pulling,
-    hint: expect.stringContaining('makes progress'),
+    hint: expect.stringContaining('there is progress'),
   });
   expect(why?.instances[0]?.silence).toBeUndefined();
 });
@@ -117,26 +117,26 @@ test.each<[string, Answer, RegExp]>([
 });
 
 test.each<[string, Answer | undefined, string]>([
-  ['is silent', 'silence', 'cell a did not say what it is doing: it did not answer within 1.5 s'],
-  ['has no link', undefined, 'cell a did not say what it is doing: cell a has no link here'],
-  ['ends the stream', 'end', 'cell a did not say what it is doing: it sent no answer'],
+  ['is silent', 'silence', 'could not get details from host a: it did not answer within 1.5 s'],
+  ['has no link', undefined, 'could not get details from host a: cell a has no link here'],
+  ['ends the stream', 'end', 'could not get details from host a: it sent no answer'],
   [
     'refuses',
     {
       channel: 'control',
       text: JSON.stringify({ kind: 'error', code: 'ResourceNotFound', message: 'unheard of' }),
     },
-    'cell a did not say what it is doing: unheard of',
+    'could not get details from host a: unheard of',
   ],
   [
     'is newer',
     says({ ...pulling, phase: 'dreaming' }),
-    'cell a did not say what it is doing: this release does not know its answer',
+    'could not get details from host a: this release does not know its answer',
   ],
   [
     'sends no JSON',
     { channel: 'stdout', text: '{' },
-    'cell a did not say what it is doing: this release does not know its answer',
+    'could not get details from host a: this release does not know its answer',
   ],
 ])('a cell that %s takes nothing from the answer, and that is said', async (_name, answer, silence) => {
   const { why } = await ask([starting(0, 'a')], undefined, answer === undefined ? {} : { a: answer });
@@ -151,7 +151,7 @@ const older = says({ cellId: 'a', consoles: [] });
 test('a cell of an older release takes nothing from the answer, and that is said', async () => {
   const { why, isAtOnce } = await ask([starting(0, 'a')], 0, { a: older });
   expect(isAtOnce).toBe(true);
-  expect(why?.summary).toContain('; cell a has an older release and cannot say more');
+  expect(why?.summary).toContain('; host a is running an older release that cannot report details');
 });
 
 test('of an LRP the five that start for longest are asked about, at once', async () => {
@@ -172,11 +172,11 @@ test('of an instance that runs only what its record does not say is told', async
   expect((await ask([runs], 0, { a: says(well) })).why?.summary).toBe('has run on a for 50 s');
   const crashed = { cellId: 'a', at: now, phase: 'crashed', since: now - 2_000, reason: 'out of memory' };
   expect((await ask([runs], 0, { a: says(crashed) })).why?.summary).toBe(
-    'has run on a for 50 s; its cell says: it crashed 2 s ago: out of memory',
+    'has run on a for 50 s; its host reports: it crashed 2 s ago: out of memory',
   );
   expect((await ask([runs], undefined, { a: says(crashed) })).asked).toEqual([]);
   expect((await ask([runs], 0, { a: older })).why?.summary).toBe('has run on a for 50 s');
   expect((await ask([runs], 0, { a: 'silence' })).why?.summary).toContain(
-    '; cell a did not say what it is doing',
+    '; could not get details from host a',
   );
 });

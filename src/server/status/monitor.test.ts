@@ -44,9 +44,9 @@ describe('a disk', () => {
   }
 
   test.each<readonly [string, hours: number, (at: number) => number, string]>([
-    ['fast', 3, (at) => 60 + 10 * at, '70% full, and at this rate it will be full in about 3 h'],
+    ['fast', 3, (at) => 60 + 10 * at, '70% full, and at this rate will be full in about 3 h'],
     ['under files that come and go', 9, (at) => 68 + 1.5 * at + ((at * 12) % 3), 'will be full in about 1'],
-    ['over days', 40, (at) => 70 + at / 5, '75% full, and at this rate it will be full in about 5 d'],
+    ['over days', 40, (at) => 70 + at / 5, '75% full, and at this rate will be full in about 5 d'],
   ])('that fills %s is named with the time, without a break', (_name, hours, percentAt, words) => {
     const said = watch(hours, percentAt);
     const first = said.findIndex(Boolean);
@@ -66,7 +66,10 @@ describe('a disk', () => {
 
   test('of volumes counts too, and a clean-up ends the problem', () => {
     const said = watch(3, (at) => (at < 2 ? 70 + 10 * at : 50), 'volumes');
-    expect([said[23], said[24]]).toEqual([expect.stringContaining('the disk with its volumes'), undefined]);
+    expect([said[23], said[24]]).toEqual([
+      expect.stringContaining('the disk that stores its volumes'),
+      undefined,
+    ]);
   });
 });
 

@@ -90,36 +90,36 @@ const away = { raw: volumeTexts(buildVolume('data', 'gone', { sets: [standby] })
 type Case = readonly [name: string, ClusterRecords, context: object, first: string, said: string];
 
 const cases: readonly Case[] = [
-  ['cells.none', { cells: [] }, {}, 'x no cell is present', 'no cell is present'],
+  ['cells.none', { cells: [] }, {}, 'x no hosts are connected', 'no hosts are connected'],
   ['engine.down a', { cells: [engineDown('a')] }, {}, 'x a engine down', 'a (refused)'],
   [
     'cell.lost b',
     roster({ b: lost(3 * minute), c: lost(2 * minute) }),
     {},
-    'x 2 cells lost',
-    '2 cells are away: b for 3 min, c for 2 min. If b is gone for good: skep host forget b',
+    'x 2 hosts down',
+    '2 hosts are down: b for 3 min, c for 2 min. If b is permanently gone: skep host forget b',
   ],
   ['cell.lost b', lrps({ web: [suspect, suspect] }), {}, 'x b lost', '2 instances on lost cell b'],
   [
     'cell.lost h2',
     roster({ h2: { ...lost(), awaitedSince: 0 }, h3: { ...lost(), awaitedSince: 0 } }),
     {},
-    'x 2 cells lost',
-    'not connected since the restore or recovery: h2, h3. Skep places nothing there',
+    'x 2 hosts down',
+    'not connected since the restore or recovery: h2, h3. Nothing is scheduled there',
   ],
   [
     'cell.lost b',
     roster(Object.fromEntries(['b', 'c', 'd'].map((name) => [name, { ...lost(0), awaitedSince: builtAt }]))),
     {},
-    'x 3 cells lost',
-    'only after: skep brain confirm-loss',
+    'x 3 hosts down',
+    'after you run: skep brain confirm-loss',
   ],
   [
     'zone.lost z1',
     roster({ a: {}, b: lost(), c: lost(), d: lost() }),
     {},
-    'x Skep waits for zone z1 and replaces nothing',
-    '3 of 4 cells of zone z1 were lost at once (b, c, d): Skep waits for them and replaces nothing. If they are gone for good: skep brain confirm-loss',
+    'x rescheduling paused for zone z1',
+    '3 of 4 hosts in zone z1 went down at once (b, c, d): rescheduling is paused while Skep waits for them. If they are permanently gone: skep brain confirm-loss',
   ],
   [
     'cell.draining a',
@@ -128,21 +128,21 @@ const cases: readonly Case[] = [
     '! a is being drained',
     'being drained: a (3 left)',
   ],
-  ['host.unreachable a', {}, unreached(), 'x a cannot be reached', 'the other hosts get no answer from a'],
+  ['host.unreachable a', {}, unreached(), 'x a cannot be reached', 'other hosts cannot reach a'],
   ['host.unreachable a', {}, unreached(['c', 'b']), '! a does not answer b, c', 'a does not answer b, c, so'],
   [
     'instances.unplaced',
     { ...lrps({ web: [noPlace, noPlace] }), tasks: [buildTask(noPlace)] },
     {},
     'x web is down',
-    '2 instances and 1 task cannot be placed, such as web/0 (memory)',
+    '2 instances and 1 task cannot be scheduled, including web/0 (memory)',
   ],
   [
     'task.unplaced job',
     { tasks: [buildTask(noPlace)] },
     {},
     '! task job has no place',
-    '1 task cannot be placed',
+    '1 task cannot be scheduled',
   ],
   [
     'task.failed job',
@@ -174,7 +174,7 @@ const cases: readonly Case[] = [
     {},
     unhealthy({ code: 'network.proxy' }),
     '! a has a network problem',
-    'a: not all routes',
+    'a: some routes',
   ],
   [
     'disk.readonly a:/var',
@@ -276,7 +276,7 @@ test('the start comes from the records, and is absent where they do not know it'
 test('a loss and a failure say since when', async () => {
   const { verdict } = await ask({ ...roster({ b: lost(2), c: lost(1) }), tasks: [failed('backup')] });
   expect(verdict?.items).toEqual([
-    { level: 'bad', text: '2 cells lost', list: 'cells', since: builtAt - 2 },
+    { level: 'bad', text: '2 hosts down', list: 'cells', since: builtAt - 2 },
     { level: 'bad', text: 'task backup failed', list: 'tasks', since: builtAt - 7 },
   ]);
 });
@@ -309,14 +309,14 @@ test('the first line counts several', async () => {
     tasks: [failed('t'), failed('u'), ...['v', 'w'].map((guid) => buildTask({ guid, ...noPlace }))],
   };
   expect(line(await ask(records, metrics({}, ['i1', 'i2'])))).toEqual([
-    'x 2 LRPs down',
-    'x 2 cells lost',
+    'x 2 services down',
+    'x 2 hosts down',
     'x 2 engines down',
     'x 2 tasks failed',
-    '! 2 LRPs need a look',
-    '! 2 LRPs are nearly out of memory',
-    '! 2 cells are being drained',
-    '! 2 tasks have no place',
+    '! 2 services need attention',
+    '! 2 services are nearly out of memory',
+    '! 2 hosts are draining',
+    '! 2 tasks cannot be scheduled',
   ]);
 });
 
@@ -324,7 +324,7 @@ test('what the first line only counts, and no PROBLEM line tells, is named in th
   const shaken = [{ ...running, crashCount: 1, since: builtAt }];
   const [one, two] = [await ask(lrps({ p: shaken })), await ask(lrps({ p: shaken, q: shaken }))];
   expect([line(one), one.notes]).toEqual([['! p needs a look'], []]);
-  expect([line(two), two.problems]).toEqual([['! 2 LRPs need a look'], []]);
+  expect([line(two), two.problems]).toEqual([['! 2 services need attention'], []]);
   expect(two.notes).toEqual([expect.stringMatching(/^p .*why p$/), expect.stringMatching(/^q .*why q$/)]);
 });
 
@@ -337,7 +337,7 @@ test('a service that has had no ready instance for a while comes before a lost h
   const records = { ...lrps({ web: [{ state: 'CLAIMED', cellId: 'a' }] }), ...roster({ b: lost() }) };
   const answer = await ask(records, {}, defaults.startLateMs);
   expect(line(answer)).toEqual(['x web is down', 'x b lost']);
-  expect(answer.problems).toContain('web is down, no instance is ready: skep why web');
+  expect(answer.problems).toContain('web is down (no ready instances): skep why web');
 });
 
 test('a failed task whose log was read is no news, but its list still has the sign of its row', async () => {
@@ -365,7 +365,7 @@ test('more LRPs that are down cost no more reads, and are counted', async () => 
     const down = answer.problemList?.filter(({ code }) => code === 'lrp.unhealthy');
     expect(down).toHaveLength(listedMax + 1);
     expect(down?.at(-1)).toMatchObject({ subject: '*:error', count: count - listedMax });
-    expect([line(answer), answer.problems.length]).toEqual([[`x ${count} LRPs down`], 2]);
+    expect([line(answer), answer.problems.length]).toEqual([[`x ${count} services down`], 2]);
   }
   expect(reads[1]).toBe(reads[0]);
 });

@@ -82,8 +82,8 @@ test('a leader whose member has lost the majority leads no more', async () => {
     leader: undefined,
     problems: [
       expect.stringMatching(/^no server leads/),
-      expect.stringMatching(/^no quorum: etcd does not answer on b, c \(2 of 3 servers\)/),
-      expect.stringMatching(/^no cell is present/),
+      expect.stringMatching(/^no quorum: etcd is not responding on b, c \(2 of 3 servers\)/),
+      expect.stringMatching(/^no hosts are connected/),
     ],
   });
 });
@@ -91,7 +91,7 @@ test('a leader whose member has lost the majority leads no more', async () => {
 test('one silent server of three is no lost quorum', async () => {
   const { healths, leader, problems } = await answerOf(says({ a: 'a', c: 'a' }));
   expect({ healths, leader }).toEqual({ healths: ['leader', 'unknown', 'follower'], leader: 'a' });
-  expect(problems.join()).toContain('etcd does not answer on b (1 of 3 servers): if one more is lost');
+  expect(problems.join()).toContain('etcd is not responding on b (1 of 3 servers): one more failure');
 });
 
 const member = (server: string, learner = false): Member => ({
@@ -107,7 +107,7 @@ test('a voter whose join failed is counted and named, although it has no record'
   const { healths, problems } = await answerOf(says({ a: 'a', b: 'a', c: 'a' }), undefined, { members });
   expect(healths).toEqual(['leader', 'follower', 'follower', 'unknown']);
   expect(problems[0]).toBe(
-    'etcd does not answer on d (1 of 4 servers): if one more is lost, nothing can be changed. If d is gone for good: skep server rm d',
+    'etcd is not responding on d (1 of 4 servers): one more failure would break quorum. If d is permanently gone: skep server rm d',
   );
 });
 
@@ -125,7 +125,7 @@ test('a server whose store answers but is cut off from the others has no vote, t
     return new Map([...all].map(([id, one]) => [id, { ...one, keepsUp: id !== 'a' }]));
   });
   expect([healths, asked]).toEqual([['unknown', 'follower', 'follower'], [true]]);
-  expect(problems[0]).toContain('a is cut off from the others (1 of 3 servers): if one more is lost');
+  expect(problems[0]).toContain('a is isolated from the other servers (1 of 3 servers): one more failure');
 });
 
 test('a majority that follows a slow leader is not told to recover', async () => {
@@ -133,13 +133,13 @@ test('a majority that follows a slow leader is not told to recover', async () =>
   const { problems } = await answerOf(
     async () => new Map([...all].map(([id, one]) => [id, { ...one, keepsUp: false }])),
   );
-  expect(problems[0]).toMatch(/^most servers follow a, but it answers them late/);
+  expect(problems[0]).toMatch(/^the leader a is responding slowly/);
   expect(problems.join()).not.toMatch(/no quorum|recover/);
 });
 
 test('when no member can be asked, that is said, and nothing of a quorum', async () => {
   const { problems } = await answerOf(() => new Promise<never>(() => undefined));
-  expect(problems.join()).toContain('it is not known which servers answer');
+  expect(problems.join()).toContain('server health is unknown');
   expect(problems.join()).not.toContain('no quorum');
 });
 
@@ -156,7 +156,9 @@ test('an agent that is gone is told of although its etcd votes on; a connection 
   );
   const hanging = await answerOf(all, () => new Promise<string>(() => undefined));
   expect(hanging.problems[0]).toContain('b (no answer within 1 s)');
-  expect((await answerOf(all, async () => '')).problems).toEqual(['no cell is present: nothing can run']);
+  expect((await answerOf(all, async () => '')).problems).toEqual([
+    'no hosts are connected, so nothing can run',
+  ]);
   const silent = await answerOf(says({ a: 'a', b: 'a' }), async () => 'connection refused');
   expect(silent.problems.filter((problem) => problem.includes('the agent of c'))).toEqual([]);
 });

@@ -40,6 +40,6 @@ test('what the cell says of an instance that starts is in the answer, in words a
   expect(server.opened[0]).toMatchObject({ cellId: 'a', request });
   expect(why.instances[0]?.doing).toEqual(doing);
   expect(why.summary).toMatch(
-    /: its container has run since \S+Z and has not passed tcp:80 yet, failed 3 times, last: no .\[31mroute; at \S+Z that counts as a crash/,
+    /: its container has been running since \S+Z and has not passed tcp:80 yet, failed 3 times, last output: no .\[31mroute; it will be treated as crashed at \S+Z/,
   );
 });

@@ -51,11 +51,11 @@ test('the diff outlasts the LRP and its definitions', async () => {
   await server.clock.settle();
   const { change, missing } = await ask(operator, 'gone');
   expect(change?.differences).toContainEqual(expect.objectContaining({ field: 'memory', after: '77 MiB' }));
-  expect(missing.join()).toContain('the values of variables and commands in the diff');
+  expect(missing.join()).toContain('variable values and commands in the diff');
 });
 
 test.each([
-  ['wbe', {}, 'ResourceNotFound', 'remembers no LRP'],
+  ['wbe', {}, 'ResourceNotFound', 'no record of service'],
   ['web', { kind: 'cell' }, 'ResourceNotFound', 'no cell'],
   ['web', { kind: 'task', index: 0 }, 'InvalidRequest', 'has no instances'],
   ['web', { at: Date.UTC(2999, 0) }, 'InvalidRequest', 'in the future'],

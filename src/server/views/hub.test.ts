@@ -68,7 +68,7 @@ describe('orders that are shared', () => {
 
   test('one too many is refused; those that nobody looks at make room', () => {
     const leases = Array.from({ length: 64 }, (_, at) => acquire({ filter: `web/${at}` }));
-    expect(() => acquire({ filter: 'more' })).toThrow('has no room for one more');
+    expect(() => acquire({ filter: 'more' })).toThrow('is at capacity');
     leases[3]?.release();
     expect(acquire({ filter: 'more' }).order.size).toBe(0);
     expect(hub.openOrders).toBe(64);

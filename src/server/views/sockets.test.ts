@@ -104,12 +104,12 @@ describe('a view', () => {
 
   test.each<[string, Partial<ViewQuery>, RegExp]>([
     ['a column that is not there', { sort: { column: 'sate', descending: false } }, /no column "sate"/],
-    ['a scope of another kind', { scope: { subject: 'web' } }, /cannot be narrowed by subject/],
+    ['a scope of another kind', { scope: { subject: 'web' } }, /cannot be filtered by subject/],
     ['a huge window', { window: { start: 0, count: 1_000_000 } }, /window\.count: must be at most 500/],
     [
       'a window before the first row',
       { window: { start: -1, count: 5 } },
-      /window\.start: must be 0 or more/,
+      /window\.start: must be at least 0/,
     ],
     ['a long filter', { filter: 'x'.repeat(2_000) }, /filter: must have at most 1000 characters/],
     ['an expression that grows', { filter: '((a{50}){20}x{200}y)' }, /too large|repeat/],
@@ -388,7 +388,7 @@ describe('GET /v1/view', () => {
   });
 
   test.each([
-    ['{', /q is not JSON/],
+    ['{', /q is not valid JSON/],
     ['{"kind":"cells"}', /window: is required/],
     [JSON.stringify(query('cells', { filter: '[' })), /missing closing \]/],
   ])('%s is refused', async (q, message) => {

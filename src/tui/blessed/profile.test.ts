@@ -5,10 +5,10 @@ import { profileOf, refusal } from './profile.ts';
 describe('refusal', () => {
   const tty = { input: { isTTY: true }, output: { isTTY: true } };
   test.each([
-    [{ TERM: 'dumb' }, tty, /cannot place its cursor.*skep ps/],
+    [{ TERM: 'dumb' }, tty, /does not support cursor positioning.*skep ps/],
     [{ TERM: '' }, tty, /TERM is not set.*skep ps/],
-    [{ TERM: 'xterm' }, { ...tty, output: {} }, /output is not one/],
-    [{ TERM: 'xterm' }, { ...tty, input: {} }, /input is not one/],
+    [{ TERM: 'xterm' }, { ...tty, output: {} }, /output is not a terminal/],
+    [{ TERM: 'xterm' }, { ...tty, input: {} }, /input is not a terminal/],
     [{ TERM: 'dumb\x1b[2J' }, tty, /TERM=dumb\?\[2J/],
   ])('%j', (env, streams, reason) => {
     expect(refusal(env, streams)).toMatch(reason);

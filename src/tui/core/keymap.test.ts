@@ -71,7 +71,7 @@ describe('changes of the operator', () => {
     const { keymap, problems } = keymapOf({ scael: ['x'], up: ['f5'], down: ['f5'] });
     expect(problems).toEqual([
       expect.stringContaining('scael'),
-      'down: f5 is the key of up on the page cells',
+      'down: f5 is already bound to up on the cells page',
     ]);
     expect(keymap.keysOf('down')).toEqual(['down', 'j']);
   });
@@ -80,7 +80,7 @@ describe('changes of the operator', () => {
     expect(keymapOf({ panes: ['ctrl-^', 'f9'] }).keymap.keysOf('panes')).toEqual(['ctrl-^', 'f9']);
     for (const panes of [[], ['p'], ['f9'], ['ctrl-m'], ['ctrl-left']]) {
       const { keymap, problems } = keymapOf({ panes });
-      expect(problems).toEqual([expect.stringContaining('panes: its first key is the prefix in consoles')]);
+      expect(problems).toEqual([expect.stringContaining('panes: the first key is the console prefix')]);
       expect(keymap.keysOf('panes')).toEqual(['ctrl-]']);
     }
   });

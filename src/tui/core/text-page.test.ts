@@ -60,7 +60,7 @@ describe('finding', () => {
       ' line 27 Seven',
     ]);
     driver.send({ kind: 'filter', text: 'nothing like it' });
-    expect(act()[0]).toBe(' no line matches');
+    expect(act()[0]).toBe(' no matching lines');
     act('escape');
     expect(driver.page.filter).toBe('');
     expect(driver.send({ kind: 'action', action: 'escape' })).toEqual([{ do: 'back' }]);
@@ -90,9 +90,9 @@ describe('what it draws', () => {
   });
   test('before the first answer it says so', () => {
     const { driver, act } = text([]);
-    expect(act()[0]).toBe(' asking the cluster for the page "t"');
+    expect(act()[0]).toBe(' querying the cluster for the page "t"');
     driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: {} } });
-    expect(act()[0]).toBe(' nothing is known about it');
+    expect(act()[0]).toBe(' no information available');
   });
   test('a copy is the whole text, wherever it is scrolled to', () => {
     const { driver, act } = text(many(30));

@@ -95,7 +95,7 @@ describe('HTTP', () => {
 
   test.each([
     [200, 'sent'],
-    [500, `the receiver answers with status 500: ${'x '.repeat(100).trim()}…`],
+    [500, `the endpoint returned status 500: ${'x '.repeat(100).trim()}…`],
   ])('an answer with status %i that never ends is not read to its end', async (status, outcome) => {
     const { host } = await httpReceiver((response) => response.writeHead(status).write('x '.repeat(1e6)));
     expect(await send({ kind: 'webhook', url: `http://${host}/` })).toBe(outcome);
@@ -107,7 +107,7 @@ describe('HTTP', () => {
     );
     const sent = nodeSender(systemClock).send({ kind: 'webhook', url: `http://${host}/` }, anAlert(), never);
     await expect(sent).rejects.toMatchObject({
-      message: 'the receiver answers with status 503',
+      message: 'the endpoint returned status 503',
       retryAfterMs: 5_000,
     });
   });
@@ -117,19 +117,15 @@ describe('HTTP', () => {
       response.writeHead(403).end(`no ${url?.toUpperCase()} ${headers.authorization} for p#w`),
     );
     expect(await send({ kind: 'webhook', url: `http://me:p%23w@${host}/t0ken?key=s3cret` })).toBe(
-      'the receiver answers with status 403: no /(hidden)?(hidden) Basic (hidden) for (hidden)',
+      'the endpoint returned status 403: no /(hidden)?(hidden) Basic (hidden) for (hidden)',
     );
   });
 
   test('a closed port and a port without TLS are named', async () => {
     const [port] = await freePorts(1);
-    expect(await send({ kind: 'slack', url: `http://127.0.0.1:${port}/x` })).toBe(
-      'nothing listens at that address',
-    );
+    expect(await send({ kind: 'slack', url: `http://127.0.0.1:${port}/x` })).toBe('connection refused');
     const { host } = await httpReceiver();
-    expect(await send({ kind: 'slack', url: `https://${host}/x` })).toContain(
-      'check the scheme and the port',
-    );
+    expect(await send({ kind: 'slack', url: `https://${host}/x` })).toContain('check the scheme and port');
   });
 });
 
@@ -172,7 +168,7 @@ describe('mail', () => {
 
   test('no password goes to a server without STARTTLS, of an unknown CA, or with another name', async () => {
     const plain = await smtpReceiver({ disabledCommands: ['STARTTLS'] });
-    expect(await send(withLogin(plain.host))).toContain('refuses STARTTLS');
+    expect(await send(withLogin(plain.host))).toContain('rejected STARTTLS');
     const unknown = await smtpReceiver(shown);
     expect(await send(withLogin(unknown.host))).toContain('--ca FILE');
     const { ca: otherCa, ...misnamed } = await privateTls('127.0.0.2');
@@ -197,7 +193,7 @@ describe('mail', () => {
       onAuth: ({ password }, _session, done) => done(new Error(`wrong: ${password} ${btoa(password ?? '')}`)),
     });
     expect(await send({ ...withLogin(host), ca })).toBe(
-      'the mail server refuses the login: 535 wrong: (hidden) (hidden)',
+      'the mail server rejected the login: 535 wrong: (hidden) (hidden)',
     );
   });
 
@@ -208,7 +204,7 @@ describe('mail', () => {
     });
     const target = { kind: 'mail', url: `smtp://${host}`, to } as const;
     expect(await send(target, anAlert({ state: 'test' }))).toMatch(
-      /refuses 1 of 2 recipients, first number \d of --to$/,
+      /rejected 1 of 2 recipients, starting with --to address number \d$/,
     );
     expect(await send(target)).toBe('sent');
     expect(await send({ ...target, to: to.slice(1) })).toContain(

@@ -95,7 +95,7 @@ test('TLS needs the CA and the right name, and a wrong scheme is no success', as
   const failure = (target: SinkTarget) => deliver(target, linesOf('a')).then(() => 'none', messageOf);
   expect(await failure({ url: `syslog-tls://${good.host}` })).toMatch(/add the sink with --ca FILE/);
   expect(await failure({ url: `syslog-tls://${wrongName.host}`, ca: other.ca })).toMatch(/does not match/);
-  expect(await failure({ url: `syslog-tls://${plain.host}`, ca })).toMatch(/does not begin with TLS/);
+  expect(await failure({ url: `syslog-tls://${plain.host}`, ca })).toMatch(/does not use TLS/);
   expect(await failure({ url: `syslog://${good.host}` })).toMatch(/^the receiver (closed|answers)/);
   expect(await failure({ url: `syslog://${plain.host}` })).toMatch(/^the receiver sent a response/);
   expect(await failure({ url: `syslog-tls://${good.host}`, ca })).toBe('none');
@@ -223,8 +223,8 @@ test.each([400, 413])('a line for which a whole request gets %i costs no other l
 });
 
 test.each<[number, Record<string, string>, string, object]>([
-  [400, {}, 'no org id', { message: 'the receiver answers with status 400: no org id' }],
-  [401, {}, 'hunter2 of team-a', { message: 'the receiver answers with status 401: (hidden) of (hidden)' }],
+  [400, {}, 'no org id', { message: 'the endpoint returned status 400: no org id' }],
+  [401, {}, 'hunter2 of team-a', { message: 'the endpoint returned status 401: (hidden) of (hidden)' }],
   [429, { 'retry-after': '7' }, 'total ignored: 1', { retryAfterMs: 7_000 }],
   [260, {}, 'blocked', { message: expect.stringContaining('status 260') }],
   [200, { 'content-type': 'text/html' }, '<p>', { message: expect.stringContaining('a web page') }],

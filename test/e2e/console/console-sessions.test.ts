@@ -145,7 +145,7 @@ it('opens a shell on the host, which is taken up again and told in the journal',
   const { session, target } = await untilLookedAt(0);
   expect(target).toBe(host.name);
   const table = await cluster.skep(['console', 'ls']);
-  expect(table.stdout).toMatch(/shell on the host/);
+  expect(table.stdout).toMatch(/host shell/);
   const again = open(['--session', session]);
   await again.untilScreen(/31 91/);
   again.type('exit 6\r');

@@ -36,7 +36,7 @@ const newDirectory = ({ folder }: E2eCluster): string => fs.mkdtempSync(join(fol
 async function forward({ cluster }: Fixture, name: string, ...ports: number[]) {
   const child = startCli(cluster.agents[0]?.api ?? '', ['forward', name, ...ports.map((port) => `:${port}`)]);
   onTestFinished(() => child.kill());
-  await child.until(/Ctrl-C ends it/);
+  await child.until(/Ctrl-C to stop/);
   await child.until(new RegExp(`:${ports.at(-1)}\n`));
   const locals = [...child.stdout().matchAll(/from 127\.0\.0\.1:(\d+)/g)].map(([, port]) => Number(port));
   const ask = (at: number, request: string) =>
@@ -75,7 +75,7 @@ export function copyAndForward(fixture: () => Fixture): void {
     for (const at of [0, 1])
       expect(await ask(at, get)).toMatch(new RegExp(`^HTTP/1.. 200 .*\r\n\r\n${id}$`, 's'));
     child.process.kill('SIGINT');
-    expect([await child.ended, child.stderr()]).toEqual([130, 'Ctrl-C ends it.\n']);
+    expect([await child.ended, child.stderr()]).toEqual([130, 'Press Ctrl-C to stop.\n']);
   });
 
   longTest('cp follows the path rules of docker cp, and passes a tar', () => pathRules(fixture()));
@@ -102,7 +102,7 @@ async function pathRules(fixture: Fixture): Promise<void> {
     'out out/e out/e/e out/e/e/f out/e/f out/g out/l',
     'one',
     'e/ e/f',
-    'skep: standard input is no whole tar or tar.gz: it ends early',
+    'skep: standard input is not a valid tar or tar.gz archive: unexpected end of archive',
     'status 2',
     'skep: /tmp/new/d not found in the container',
     'status 3',

@@ -67,7 +67,7 @@ hostTest('status and doctor name the program that has port 80', async () => {
   for (const command of ['status', 'doctor']) {
     await eventually(`${command} tells`, async () => {
       const { stdout } = await net.skep([command]);
-      expect(stdout.replace(/\s+/g, ' ')).toContain('port 80 here, because it belongs to busybox');
+      expect(stdout.replace(/\s+/g, ' ')).toContain('port 80, because it is in use by busybox');
     });
   }
   await net.rig.must('h1', `kill $(ss -Hltnp sport = 80 | sed 's/.*pid=//; s/,.*//')`);
@@ -107,7 +107,7 @@ hostTest('a route on the port of an outgoing connection fails alone, and says wh
   const port = /:(\d+)$/m.exec(toStore)?.[1];
   expect(await net.skep(['route', 'add', `:${port}`, 'web'])).toMatchObject({
     code: 9,
-    stderr: expect.stringContaining(`port ${port} here, because it belongs to an outgoing connection`),
+    stderr: expect.stringContaining(`port ${port}, because it is in use by an outgoing connection`),
   });
   await skep('route set shop.test --allow-from 10.09.9.9');
   const visit = `curl -s -o /dev/null -w '%{http_code}' --noproxy '*' -H 'Host: shop.test' ${net.rig.addressOf('h1')}`;

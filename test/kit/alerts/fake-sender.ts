@@ -45,7 +45,7 @@ export class FakeSender implements AlertSender {
     this.attempts.push(delivery);
     const behaviour = this.#behaviours.get(target.url) ?? { does: 'accept' };
     if (behaviour.does === 'refuse') throw new SendError('the receiver refuses', behaviour.retryAfterMs);
-    if (behaviour.does === 'redirect') throw new SendError('the receiver answers with a redirect');
+    if (behaviour.does === 'redirect') throw new SendError('the endpoint returned a redirect');
     if (behaviour.does === 'accept' || behaviour.takes) this.delivered.push(delivery);
     const waitMs = behaviour.does === 'hang' ? sendDeadlineMs : (behaviour.afterMs ?? 0);
     if (waitMs > 0) await this.#clock.sleep(Math.min(waitMs, sendDeadlineMs), signal);

@@ -19,7 +19,7 @@ const rule = (text: string, more = ''): string =>
 const reserves = (text: string): string => `deploy: {resources: {reservations: {${text}}}}`;
 
 export const attempts = [
-  row('/name', 'command: x', 'is a user for shop', 'name: zebra'),
+  row('/name', 'command: x', 'is restricted to shop', 'name: zebra'),
   row('image', 'image: "zebra-web:1"', 'the image zebra-web:1'),
   row('pull_policy', 'image: "zebra-web:1", pull_policy: never', 'the image zebra-web:1'),
   row('image', `image: "zebra-ci:1@${pushedId('zebra-ci:1')}"`, 'the image zebra-ci:1@'),

@@ -57,9 +57,9 @@ const base = {
 /** By name: what goes wrong, and words of `skep why` which show that it has. */
 const failures = ({ registry, rude }: Places): Record<string, readonly [Partial<Work>, string]> => ({
   exits: [{ action: sh(`${prints}; exit 3`) }, 'exit 3'],
-  command: [{ entrypoint: ['/no/${PW}'] }, 'its command is not in the image'],
-  line: [{ entrypoint: [`serve ${mark('line')}`] }, 'its command is not in the image'],
-  user: [{ action: { ...base.action, user: 'nobody-here' } }, 'its user is not in the image'],
+  command: [{ entrypoint: ['/no/${PW}'] }, 'command not found in the image'],
+  line: [{ entrypoint: [`serve ${mark('line')}`] }, 'command not found in the image'],
+  user: [{ action: { ...base.action, user: 'nobody-here' } }, 'user not found in the image'],
   image: [{ image: `${registry}/missing:1` }, 'cannot pull image'],
   mount: [{ mounts: mount('share') }, 'failed to mount'],
   'log-option': [{ logging: { driver: 'json-file', options: { mode: mark('mode') } } }, 'mode not supported'],
@@ -239,7 +239,7 @@ export class Planter {
     await this.#run('http', { ports: [80], checks: [http], startTimeoutMs: 3_000 });
     await this.#run('unready', { ports: [80], readinessChecks: [check, http] });
     await this.#run('unwell', { healthcheck: { test: ['CMD-SHELL', `false ${mark('test')}`], retries: 1 } });
-    await this.#until('why', { params: { guid: 'check' } }, 'its check never passed');
+    await this.#until('why', { params: { guid: 'check' } }, 'health check never passed');
     await this.#until('why', { params: { guid: 'http' } }, "request to '/up?");
     await this.#until('why', { params: { guid: 'unready' } }, "command 'sh");
     await this.#until('why', { params: { guid: 'unwell' } }, "command '/bin/sh");

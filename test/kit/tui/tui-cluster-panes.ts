@@ -46,12 +46,12 @@ const instances: Readonly<Record<string, readonly ViewRow[]>> = {
     instance('shop-api/3', 'host-d', runs(47, 414, 81, '10.0.2.14:28548→80')),
     instance('shop-api/4/suspect', 'host-e', {
       health: 'bad',
-      why: 'host-e is lost; it is kept until its replacement is ready',
+      why: 'host-e is lost; kept until its replacement is ready',
       state: 'SUSPECT',
     }),
     instance('shop-api/4', 'host-c', {
       health: 'warn',
-      why: 'replaces the one on host-e: pulling image',
+      why: 'replacing the one on host-e: pulling image',
       state: 'CLAIMED',
       since: clusterNow - 2 * minute,
     }),
@@ -73,7 +73,12 @@ const events: Readonly<Record<Situation, readonly ViewRow[]>> = {
     event(6 * hour, 'task.completed', 'backup', 'done on host-a'),
   ],
   trouble: [
-    event(104 * second, 'instance.unplaced', 'search/0', 'cannot be placed: insufficient resources: memory'),
+    event(
+      104 * second,
+      'instance.unplaced',
+      'search/0',
+      'cannot be scheduled: insufficient resources: memory',
+    ),
     event(
       110 * second,
       'cell.lost',
@@ -119,7 +124,7 @@ function crash(source: string, cell: string, at: number, next: string): readonly
     stream,
     text,
   });
-  const note = `-- ${source} exit 3 after 0.2s on ${cell}; next try ${next} --`;
+  const note = `-- ${source} exit 3 after 0.2s on ${cell}; retrying at ${next} --`;
   return [...wrote.map((text) => line(text)), line(note, 'note')];
 }
 
@@ -133,12 +138,12 @@ const actual = buildActual({ guid: 'mailer', index: 0, state: 'CRASHED', crashCo
 const whyMailer: Why = {
   subject: 'mailer',
   summary:
-    '0 of 2 ready; mailer/0 crashed 8 times, last: exited with status 3; next try at 2026-11-21T22:21:36.000Z',
+    '0 of 2 ready; mailer/0 crashed 8 times, last error: exited with status 3; retrying at 2026-11-21T22:21:36.000Z',
   head: '0 of 2 ready',
   instances: [0, 1].map((index) => ({
     actual: { ...actual, index },
-    summary: 'crashed 8 times, last: exited with status 3; next try at 2026-11-21T22:21:36.000Z',
-    hint: 'see its last output: skep logs mailer/0 --previous',
+    summary: 'crashed 8 times, last error: exited with status 3; retrying at 2026-11-21T22:21:36.000Z',
+    hint: 'view the crash logs: skep logs mailer/0 --previous',
   })),
   events: [],
 };

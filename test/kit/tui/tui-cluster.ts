@@ -72,7 +72,7 @@ const lrps: Readonly<Record<Situation, readonly ViewRow[]>> = {
       running: 0,
     }),
     lrp('search', 'opensearch:2.19', 41 * day, 1, {
-      ...bad('needs 14G memory; most free is 12G, on host-d'),
+      ...bad('needs 14G memory; at most 12G free, on host-d'),
       ready: 0,
       running: 0,
     }),
@@ -143,7 +143,7 @@ export function clusterRows(situation: Situation): Readonly<Record<ViewKind, rea
 const verdicts: Readonly<Record<Situation, Headline>> = {
   empty: {
     level: 'ok',
-    items: [{ level: 'ok', text: '5 hosts are ready; nothing runs yet' }],
+    items: [{ level: 'ok', text: '5 hosts are ready; no services yet' }],
     lists: { lrps: 'ok', cells: 'ok', tasks: 'ok' },
   },
   healthy: {
@@ -157,7 +157,7 @@ const verdicts: Readonly<Record<Situation, Headline>> = {
   trouble: {
     level: 'bad',
     items: [
-      { level: 'bad', text: '3 LRPs down', list: 'lrps' },
+      { level: 'bad', text: '3 services down', list: 'lrps' },
       { level: 'bad', text: 'host-e lost', since: clusterNow - 2 * minute, list: 'cells' },
       { level: 'bad', text: 'host-b disk 98%', list: 'cells' },
     ],

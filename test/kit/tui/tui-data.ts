@@ -15,7 +15,7 @@ function cell(i: number): ViewRow {
   const state = { 4: 'engine down', 8: 'draining', 10: 'cordoned', 13: 'lost' }[i] ?? 'ready';
   const reason =
     {
-      4: 'the engine does not answer: connect ECONNREFUSED /run/docker.sock',
+      4: 'the engine is not responding: connect ECONNREFUSED /run/docker.sock',
       8: 'drained by uid 0 on host-01: kernel upgrade',
       10: 'cordoned by uid 1000 on host-02: disk replaced on Monday',
       13: 'its agent is away, with 11 instances and 0 tasks',
@@ -252,8 +252,8 @@ export const clusterStatus: Status = {
     worstZones: [{ name: 'rack-2', unplaced: 418, reason: 'no cell has enough memory' }],
   },
   problems: [
-    'server host-03 does not answer: one more loss and nothing can be changed',
-    'cell host-04: the engine does not answer: connect ECONNREFUSED /run/docker.sock',
+    'server host-03 is not responding: one more failure would break quorum',
+    'cell host-04: the engine is not responding: connect ECONNREFUSED /run/docker.sock',
     'cell host-13 is lost: its agent is away',
   ],
 };

@@ -177,7 +177,7 @@ function whyOf(guid: string, index: number | undefined): Why {
       subject: guid,
       summary,
       instances: [],
-      task: { task, summary, hint: 'see its output: skep task logs nightly-003' },
+      task: { task, summary, hint: 'view its logs: skep task logs nightly-003' },
       events: [],
     };
   }
@@ -188,18 +188,18 @@ function whyOf(guid: string, index: number | undefined): Why {
   });
   const crashed = one(
     actualOf(18),
-    'crashed 3 times, last: exited with status 137 (out of memory); next try at 2026-11-21T21:41:43.000Z',
-    'see its last output: skep logs payments-worker/18 --previous',
+    'crashed 3 times, last error: exited with status 137 (out of memory); retrying at 2026-11-21T21:41:43.000Z',
+    'view the crash logs: skep logs payments-worker/18 --previous',
   );
   const unplaced = one(
     actualOf(36),
-    'could not be placed for 4 min: no cell has enough memory (27 cells looked at, refused by memory: 24, tags gpu: 2, cordoned: 1); nearest is cell host-03, which lacks 128 MB of memory',
-    'ask for 384 MB of memory or less; Skep places it as soon as there is room',
+    'has been unschedulable for 4 min: no host has enough memory (27 hosts checked, ruled out by memory: 24, tags gpu: 2, cordoned: 1); the closest match is host-03, which lacks 128 MB of memory',
+    'ask for 384 MB of memory or less; it will be scheduled as soon as there is capacity',
   );
   const unready = one(
     actualOf(4),
-    'has run on host-05 for 3 h, but is not ready: readiness: GET http://172.17.0.9:8080/ready answered 503; it crashed once before, last: exited with status 1',
-    'see its output: skep logs payments-worker/4',
+    'has run on host-05 for 3 h, but is not ready: readiness: GET http://172.17.0.9:8080/ready answered 503; it previously crashed once, last error: exited with status 1',
+    'view its logs: skep logs payments-worker/4',
   );
   const well = one(actualOf(index ?? 0), 'has run on host-05 for 3 h');
   const about = { 18: crashed, 36: unplaced, 4: unready }[index ?? -1] ?? well;

@@ -56,7 +56,7 @@ export const clusterEvents = [
     8_000,
     'instance.unplaced',
     'payments-worker/36',
-    'cannot be placed: no cell has enough memory; nearest is host-03, which lacks 128 MB of memory',
+    'cannot be scheduled: no host has enough memory; the closest match is host-03, which lacks 128 MB of memory',
   ),
   event(3_000, 'instance.running', 'web/12', 'running on host-02 at 10.0.2.12:20012', { cellId: 'host-02' }),
   event(1_000, 'console.opened', 'web/0', 'a shell', { cellId: 'host-01', actor: 'uid 1000 on host-02' }),

@@ -42,7 +42,7 @@ export function metricData(want: Want, change: Partial<MetricHistory> = {}): rea
       {
         cell: 'host-e',
         code: 'older',
-        text: 'host-e runs an older release, which keeps no metrics: skep upgrade',
+        text: 'host-e is running an older release that does not store metrics: skep upgrade',
       },
     ],
     marks: [

@@ -108,7 +108,7 @@ export const instances: readonly ViewRow[] = [
   instance('3/evacuating', 'host-d', 3, {
     state: 'EVACUATING',
     health: 'warn',
-    why: 'leaves host-d; it is kept until its replacement is ready',
+    why: 'leaves host-d; kept until its replacement is ready',
   }),
   instance('4', 'host-e', 3),
   instance('5', 'host-c', 3),
@@ -131,7 +131,7 @@ export const updatePlan: Plan = {
   differences: differencesOf(before, { ...before, ...image('2.9.0') }),
   stopFirst: [],
   warnings: [],
-  survives: { cell: true, text: 'the loss of any one cell meanwhile' },
+  survives: { cell: true, text: 'the loss of any one host meanwhile' },
 };
 
 /** The healthy cluster, in which this update goes on. */

@@ -43,11 +43,11 @@ async function killedForMemory(row: Row): Promise<void> {
   await types(row, `skep update ${web} -e CACHE_MB=8 ${quickly}`);
   const why = `skep why ${web} --at ${timeWord(at)}`;
   const evidence = {
-    'the page names the kill and its host': /was killed for memory at \S+ on h4/,
+    'the page names the kill and its host': /was OOM-killed at \S+ on h4/,
     'it has the last lines of the killed container': /\| cache has [4-6]\d of 500 MB\n.*\| Killed\n\n/,
     'it has the memory beside the limit of that time': /\n +memory +.*\d\dM.*\n +limit +64M/,
-    'it names the neighbour': /-db\/0 +memory up to/,
-    'it says that Skep started the instance again': /Skep started it again/,
+    'it names the neighbour': /-db\/0 +peak memory/,
+    'it says that Skep started the instance again': /Skep restarted it/,
   };
   shows(row, await types(row, why), { ...evidence, 'it has the diff': /env CACHE_MB 4 → 500/ });
   await clearAway([web, db], []);
@@ -93,7 +93,7 @@ async function hostLost(row: Row): Promise<void> {
     });
     shows(row, await types(row, `skep why ${api} --at now`), {
       'the page of a moved service has its replacement': /lost its host[^]*started a replacement on/,
-      'it says which lines are away': /\nMissing\n[^]*the host is away/,
+      'it says which lines are away': /\nMissing\n[^]*the host that stores them is down/,
     });
     await start();
     await row.lab.cluster.whole();

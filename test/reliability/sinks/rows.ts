@@ -106,7 +106,7 @@ async function play(fixture: Fixture): Promise<void> {
   const listed = await types(fixture, 'sink ls');
   notes.holds(
     '`skep sink ls` says why, and how far behind',
-    /failing +0\/2 +cell-.*nothing listens/s.test(listed),
+    /failing +0\/2 +cell-.*connection refused/s.test(listed),
   );
   await types(fixture, 'stop count --yes');
   const agent = cluster.agentNamed('cell-2');

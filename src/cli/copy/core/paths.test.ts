@@ -40,8 +40,8 @@ test.each([
 });
 
 test.each([
-  ['a', 'file', 'b/', 'missing', 'there is no directory b/'],
-  ['a', 'file', 'b/', 'file', 'there is no directory b/'],
+  ['a', 'file', 'b/', 'missing', 'directory b/ does not exist'],
+  ['a', 'file', 'b/', 'file', 'directory b/ does not exist'],
   ['a/', 'file', 'b', 'directory', 'a/ is no directory'],
   ['a', 'directory', 'b', 'file', 'cannot copy a directory to the file b'],
 ] as const)('%s (%s) to %s (%s) is refused', (from, fromKind, to, toKind, message) => {

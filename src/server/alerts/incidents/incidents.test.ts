@@ -93,7 +93,7 @@ describe('one cause is one incident', () => {
         since: builtAt,
       },
     ]);
-    expect(incidents[0]?.text).toContain('No replacement starts without the data of volume shop/data');
+    expect(incidents[0]?.text).toContain('A replacement cannot start without volume shop/data');
     expect(incidents[0]?.hint).toMatch(/^for volume shop\/data: .*skep volume takeover/);
     expect(incidents[0]?.affected).toEqual([
       'shop_db is down',
@@ -101,7 +101,7 @@ describe('one cause is one incident', () => {
       'volume shop/data is on b, which is away',
       'server b does not answer',
       'route shop.test has no instance',
-      'blog_web ran there, and is ready again',
+      'blog_web was running there, and is ready again',
     ]);
     expect(incidents[0]?.outages?.toSorted()).toEqual(['lrp.unhealthy shop_db', 'volume.takeover shop/data']);
     expect(incidents[0]?.covers).toEqual(
@@ -219,7 +219,7 @@ test.each<readonly [string, ClusterRecords[]]>([
     'an old instance that serves in a drain',
     [lrp('web', [[{ ...running, presence: 'EVACUATING' }, noRoom]])],
   ],
-  ['a job that waits for a place', [{ tasks: [buildTask({ ...noRoom, schedule: 'night' })] }]],
+  ['a job that is waiting to be scheduled', [{ tasks: [buildTask({ ...noRoom, schedule: 'night' })] }]],
   ["yesterday's failed task", [failedTask({ firstCompletedAt: builtAt - 120 * minute })]],
 ])('%s is no incident', (_name, parts) => expect(keys(parts, { afterMs: 2 * minute })).toEqual([]));
 
@@ -237,7 +237,7 @@ test.each<readonly [string, ClusterRecords[], object]>([
   [
     'a readiness check that begins to fail',
     [lrp('web', [{ ...running, routable: false, since: builtAt - 60 * minute }])],
-    { severity: 'error', afterMs: 20_000, text: expect.stringContaining('its readiness check fails') },
+    { severity: 'error', afterMs: 20_000, text: expect.stringContaining('its readiness check is failing') },
   ],
   ['a failed first up', [lrp('shop_web', [crashedOn('a')]), firstUp('failed')], { applications: ['shop'] }],
   [
@@ -295,7 +295,7 @@ test('a crash loop is the same incident in each of its phases', () => {
           key: 'lrp.unhealthy web',
           severity: 'error',
           title: 'web keeps crashing',
-          text: expect.stringContaining('web/0 has crashed 3 times (last: exit 3)'),
+          text: expect.stringContaining('web/0 has crashed 3 times (last error: exit 3)'),
           since: builtAt - 2_000,
         },
       ],

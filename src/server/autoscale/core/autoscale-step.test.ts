@@ -30,11 +30,11 @@ const told = (...args: Parameters<typeof play>) =>
 test('it goes up in seconds and down by halves, then sleeps and wakes', () => {
   const load = (second: number) => ({ requests: second < 8 ? 620 : 0, open: second >= 2_000 ? 1 : 0 });
   expect(told({ min: 0 }, 2, load)).toEqual([
-    '6 instances 2 → 10: 620 requests/s (target 50 each) need 13, but 10 is the maximum',
+    '6 instances 2 → 10: 620 requests/s (target 50 each) need 13, but the maximum is 10',
     '308 instances 10 → 5: at most 0 requests/s (target 50 each) for 5 min',
     '610 instances 5 → 3: at most 0 requests/s (target 50 each) for 5 min',
-    '908 sleeps after 15 min without a request',
-    '2000 wakes for a request to shop.test',
+    '908 scaled to zero after 15 min without requests',
+    '2000 woken by a request to shop.test',
   ]);
 });
 
@@ -71,7 +71,7 @@ test('a number from an operator lasts a whole period', () => {
 });
 
 test('it wakes when its last route is gone', () => {
-  expect(told({ min: 0 }, 0, () => ({ routes: [] }))).toEqual(['0 wakes, because its last route is gone']);
+  expect(told({ min: 0 }, 0, () => ({ routes: [] }))).toEqual(['0 woken because its last route was removed']);
 });
 
 test.each([0, 0.1, 0.3, 0.5])(

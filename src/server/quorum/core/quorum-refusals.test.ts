@@ -77,7 +77,7 @@ it('tells what is done and what comes', () => {
   expect(quorumLine({ next }, 400_001)).toBe('h4 replaces h2 now');
   expect(quorumLine({ next: { text: 'waits' } }, 0)).toBe('waits');
   expect(quorumLine({ change, next: { text: 'it starts' } }, 2_000)).toBe(
-    'h4 is being made a server (server 3 of 3; automatic, for 2 s): it starts',
+    'h4 is being promoted to server (server 3 of 3; automatic, for 2 s): it starts',
   );
   expect(quorumLine({}, 0)).toBeUndefined();
   const last = { ...change, endedAt: 1_000, isDone: false, outcome: 'no etcd' };

@@ -114,7 +114,7 @@ test.each<[string, string, Partial<TraceFacts>, RegExp]>([
     'a host without rules',
     'db:5432',
     { troubles: new Map([['host-9' as CellId, [{ code: 'network.off', reason: 'nft is not installed' }]]]) },
-    /^no host-9: services have no names and addresses here: nft is not installed/,
+    /^no host-9: service networking is unavailable on this host: nft is not installed/,
   ],
 ])('says where a connection ends: %s', (_what, to, change, expected) => {
   expect(trace(to, change).some((line) => expected.test(line))).toBe(true);

@@ -10,16 +10,18 @@ test.each<[Partial<SinkCell>, string[]]>([
   [{ failure: { ...failure, isLasting: false }, behindMs: 50_000 }, []],
   [
     { failure: { ...failure, isLasting: true }, behindMs: 3_600_000 },
-    ['sink.failing: the sink s (syslog://l) fails on cell a: nothing listens'],
+    ['sink.failing: sink s (syslog://l) is failing on cell a: nothing listens'],
   ],
   [{ behindMs: 20 * 60_000 }, ['sink.failing: the sink s (syslog://l) is up to 20 min behind on cell a']],
   [
     { refused: { count: 3, at: now, reason: 'too old' } },
-    ['sink.missed: the sink s misses lines: Loki has refused 3 lines of cell a: too old'],
+    ['sink.missed: the sink s is missing log lines: Loki rejected 3 lines from cell a: too old'],
   ],
   [
     { deleted: { count: 1, at: now } },
-    ['sink.missed: the sink s misses lines: cell a deleted old lines of 1 container before they were sent'],
+    [
+      'sink.missed: the sink s is missing log lines: cell a deleted old logs from 1 container before they could be sent',
+    ],
   ],
   [{ deleted: { count: 1, at: now - 3_600_000 } }, []],
 ])('a cell with %j', (cell, expected) => {

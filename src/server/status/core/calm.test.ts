@@ -27,16 +27,16 @@ const fine: CalmFacts = {
 
 test.each<readonly [what: string, change: Partial<CalmFacts>, expected: readonly string[]]>([
   ['all is well', {}, ['all 15 LRPs run']],
-  ['one LRP', { wanted: 1 }, ['1 LRP runs']],
+  ['one LRP', { wanted: 1 }, ['1 service running']],
   ['some start', { starting: 2 }, ['13 of 15 LRPs run, 2 on the way']],
   ['all sleep', { wanted: 0, known: 2, asleep: 2 }, ['2 LRPs, 2 asleep']],
   ['all are stopped', { wanted: 0, known: 2 }, ['2 LRPs, all stopped']],
-  ['nothing runs yet', { wanted: 0, known: 0 }, ['5 hosts are ready; nothing runs yet']],
+  ['nothing running yet', { wanted: 0, known: 0 }, ['5 hosts are ready; no services yet']],
   ['a loss would hurt', { survives }, ['all 15 LRPs run', 'losing host-e would stop metrics and search']],
   [
     'a loss would hurt less',
     { survives: { ...survives, worstCells: survives.worstCells.slice(0, 1) } },
-    ['all 15 LRPs run', 'losing host-a would leave 4 instances without a place'],
+    ['all 15 LRPs run', 'losing host-a would leave 4 instances unschedulable'],
   ],
   ['a single host', { survives: { ...survives, cellCount: 1 } }, ['all 15 LRPs run']],
 ])('%s', (_what, change, expected) => expect(calmTexts({ ...fine, ...change })).toEqual(expected));

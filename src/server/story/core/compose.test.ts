@@ -44,28 +44,28 @@ test('a kill for memory after an update, of a service that was removed since', (
       web/0 was killed for memory at 04:12:04 on a.
       That was 7 min after the change to definition 2 by bob.
       web crashed 2 times, first at 04:12:04 and last at 04:14:00.
-      Skep started it again, began a rollback to definition 1 at 04:14:01, and sent an alert to ops at 04:14:30.
+      Skep restarted it, started a rollback to definition 1 at 04:14:01, and sent an alert to ops at 04:14:30.
       The state at 04:12:00: web/0 ran on a since 02:00:05.
       Now web does not exist: it was removed at 09:00:00 by ann.
 
-    Last change before
+    Preceding change
       04:05:00  update from definition 1 to 2, by bob
         image web:1 → web:2
 
-    Last lines of web/0
+    Last log lines from web/0
       04:12:03 | at 2026-03-01T03:12:03.000Z full
 
-    CPU and memory of web/0
+    CPU and memory usage of web/0
                04:10  04:11  04:12
       memory     20M    41M    63M
       limit      64M    64M    64M
       CPU        12%    12%    12%
 
-    On the host a, 04:04 to 04:13
-      db/0  memory up to 30M of 64M, CPU up to 12%
+    On host a, 04:04 to 04:13
+      db/0  memory up to 30M of 64M, peak CPU 12%
       04:10:00  backup: started
 
-    What Skep did, and what followed
+    How Skep responded, and later events
       04:12:06  web/0 started on a
       04:14:00  web/0 crashed: out of memory
       04:14:01  the update to definition 2 that bob asked for has failed
@@ -94,18 +94,18 @@ test('a time with an alert is not calm, also without a crash', () =>
 test('an instance that is still down has its crash from long before', () => {
   const story = tell([...begun, killed('01:30:00', { isFinal: true })], '06:00:00');
   expect(story.incident?.at).toBe(at('01:30:00'));
-  expect(story.page).toContain('Skep did not start it again');
+  expect(story.page).toContain('Skep did not restart it');
 });
 
 test('a start after somebody has changed the LRP is no restart by Skep', () => {
   const story = tell([...begun, killed('03:04:00'), update, runs('03:05:05')], '03:04:00');
-  expect(story.page).not.toContain('started it again');
+  expect(story.page).not.toContain('restarted it');
   expect(story.change?.by).toBe('ann');
 });
 
 test('a crash of the old definition is not put on the update', () =>
   expect(tell([...begun, update, killed('03:06:00', { definition: 1 })], '03:06:00').summary[1]).toContain(
-    'but it ran definition 1',
+    'but it was running definition 1',
   ));
 
 const retired = (time: string, subject: string, cause: ClusterEvent['cause']) =>
@@ -157,8 +157,8 @@ test('a lost host, for its service and for itself', () => {
   });
   expect(page).toContain('web/0 lost its host a at 03:12:01.');
   expect(page).toContain('Skep started a replacement on b and sent an alert to ops at 03:12:40.');
-  expect(page).toContain('web/0 was back after 3 s, at 03:12:04.');
-  expect(missing).toEqual(['lines on a: the host is away', 'a is away']);
+  expect(page).toContain('web/0 recovered after 3 s, at 03:12:04.');
+  expect(missing).toEqual(['logs on a: the host is away', 'a is away']);
   const host = tell(loss, '03:12:02', { question: { name: 'a' } });
   expect(host).toMatchObject({ kind: 'cell', incident: { type: 'cell.lost' }, states: [{ state: 'lost' }] });
   expect(host.events.map(({ type }) => type)).toEqual(['instance.suspect', 'instance.running', 'alert.sent']);
@@ -169,7 +169,7 @@ test('a time before the oldest event is unknown, but a record still shows what r
   const records = { desired: [buildDesired({ createdAt: 0 })], actual: [running], cells: [buildCell('a')] };
   const story = tell([event('08:00:00', 'brain.elected', 's')], '03:12:00', { records });
   expect(story).toMatchObject({ verdict: 'unknown', states: [{ name: 'web/0', state: 'running' }] });
-  expect(story.page).toContain('the cluster has events only since 08:00:00');
+  expect(story.page).toContain('the cluster only has events since 08:00:00');
   expect(story.page).not.toContain('recorded no crash');
 });
 
@@ -183,14 +183,14 @@ test('inside a gap the state is not known, and a count is a lower bound', () => 
   );
   expect(page).toContain('The state at 03:12:00 is not known.');
   expect(page).toContain('crashed at least 2 times');
-  expect(page).toContain('most of the repeated events of web since 03:02:00');
+  expect(page).toContain('most repeated events for web since 03:02:00');
 });
 
 test('a state from before the oldest event is missing, with the reason', () => {
   const others = Array.from({ length: 8_000 }, () => event('02:00:00', 'brain.elected', 's'));
   const { page } = tell([...others, runs('08:00:00')], '03:12:00');
   expect(page).toContain('The state at 03:12:00 is not known.');
-  expect(page).toContain('only since 02:00:00, because it drops the oldest ones');
+  expect(page).toContain('only since 02:00:00, because the oldest are dropped');
   expect(tell([...others, runs('08:00:00')], '02:05:00').verdict).toBe('unknown');
 });
 

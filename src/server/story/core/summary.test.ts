@@ -24,7 +24,7 @@ test('a failing readiness check is the incident, and such an instance does not c
   const entered = event('03:09:57', 'console.entered', 'web/0', { actor: 'ann', message: 'asked to run it' });
   const { page } = tell([...begun, entered, unready, alert('03:10:30', 'web')], '04:00:00', { records });
   expect(page).toContain('web/0 stopped being ready at 03:10:00 on a: exit 1.');
-  expect(page).toContain('web/0 ran on a, but was not ready since 03:10:00');
+  expect(page).toContain('web/0 was running on a, but had not been ready since 03:10:00');
   expect(page).toContain('0 of 1 instance ready');
   expect(page).toContain('03:09:57  web/0: asked to run it, by ann');
 });
@@ -32,15 +32,15 @@ test('a failing readiness check is the incident, and such an instance does not c
 test('an instance is back when it is ready, and not when it starts', () => {
   const starts = { ...runs('03:10:05'), cause: { code: 'unready' } };
   const events = [...begun, killed('03:10:00'), starts, event('03:11:33', 'instance.ready', 'web/0')];
-  expect(tell(events, '03:10:00').page).toContain('web/0 was back after 1 min 33 s, at 03:11:33.');
-  expect(tell(events.slice(0, -1), '03:10:00').page).toContain('web/0 has not been back since.');
+  expect(tell(events, '03:10:00').page).toContain('web/0 recovered after 1 min 33 s, at 03:11:33.');
+  expect(tell(events.slice(0, -1), '03:10:00').page).toContain('web/0 has not recovered since.');
 });
 
 test('each time in a crash loop gives the same restarts and the same alert', () => {
   const loop = [10, 11, 12, 13].flatMap((minute) => [killed(`03:${minute}:00`), runs(`03:${minute}:01`)]);
   for (const time of ['03:10:00', '03:14:00'])
     expect(tell([...begun, ...loop, alert('03:10:30', 'web')], time).page).toContain(
-      'Skep started it again 4 times and sent an alert to ops at 03:10:30.',
+      'Skep restarted it 4 times and sent an alert to ops at 03:10:30.',
     );
 });
 
@@ -83,15 +83,15 @@ const outage = [
 test.each(['03:11:00', '03:12:00'])('at %s a power cut is the loss of the host, and no crash', (time) => {
   const { page } = tell(outage, time);
   expect(page).toContain('\n  web/0 lost its host a at 03:10:00.');
-  expect(page).toContain('Skep found no host at 03:09:59: web/0 cannot be placed: no cell has tag b.');
-  expect(page).toContain('web/0 was back after 1 min 33 s');
+  expect(page).toContain('Scheduling failed at 03:09:59: web/0 cannot be scheduled: no cell has tag b.');
+  expect(page).toContain('web/0 recovered after 1 min 33 s');
   expect(page).not.toContain('kept it');
 });
 
 test('the page of a lost host says what stayed down, and promises no replacement', () => {
   const { page, next } = tell(outage, '03:10:00', { question: { name: 'a' } });
-  expect(page).toContain('a was back after 1 min 31 s');
-  expect(page).toContain('web/0 was back after 1 min 33 s');
+  expect(page).toContain('a recovered after 1 min 31 s');
+  expect(page).toContain('web/0 recovered after 1 min 33 s');
   expect(page).toContain('no cell has tag b');
   expect(page).not.toContain('a replacement will start');
   expect(next.join()).toContain('skep events --host a --since');
@@ -119,7 +119,7 @@ test('a minute without a reading has its column', () => {
 
 test('the page names the sidecar that was killed', () =>
   expect(tell([...begun, killed('03:10:00', { sidecar: 'proxy' })], '03:10:00').summary[0]).toMatch(
-    /^Sidecar proxy of web\/0 was killed for memory/,
+    /^Sidecar proxy of web\/0 was OOM-killed/,
   ));
 
 test('an update that went well is one line', () => {
@@ -129,9 +129,7 @@ test('an update that went well is one line', () => {
     cause: { code: 'renewed', isDone: true },
   });
   const { page } = tell([...begun, update, runs('03:05:05'), ended], '03:04:00');
-  expect(page).toContain(
-    'What followed\n  03:05:00  update to definition 2: image web:1 → web:2, by bob\n\n',
-  );
+  expect(page).toContain('Later events\n  03:05:00  update to definition 2: image web:1 → web:2, by bob\n\n');
 });
 
 test('a crash of a replacement says that the old instance ran, and its rollback is no restart', () => {
@@ -144,9 +142,9 @@ test('a crash of a replacement says that the old instance ran, and its rollback 
     runs('03:05:33'),
   ];
   const { page } = tell(events, '03:05:30');
-  expect(page).toContain('That was a replacement: the old web/0 still ran on a.');
-  expect(page).toContain('Skep began a rollback');
-  expect(page).not.toContain('was back');
+  expect(page).toContain('That was a replacement: the old web/0 was still running on a.');
+  expect(page).toContain('Skep started a rollback');
+  expect(page).not.toContain('recovered');
 });
 
 test('a name that is used again is two services', () => {
@@ -160,7 +158,7 @@ test('a name that is used again is two services', () => {
   const records = { desired: [buildDesired({ createdAt: at('03:10:00') })] };
   expect(tell(events, '03:12:00', { records }).verdict).toBe('calm');
   expect(tell(events, '03:05:00', { records }).page).toContain(
-    'That web was removed at 03:06:00. The present one was created at 03:10:00.',
+    'The earlier web was removed at 03:06:00. The current one was created at 03:10:00.',
   );
 });
 
@@ -177,22 +175,22 @@ test('neighbours that used next to nothing are left out, with their starts', () 
 test('a crash while no server ran has its own time, but a wrong clock of the cell moves nothing', () => {
   const late = [...begun, killed('03:12:02', { endedAt: at('03:10:00') }), runs('03:12:03')];
   const { page } = tell([...late, event('03:12:00', 'brain.elected', 's')], '03:11:00');
-  expect(page).toContain('killed for memory at 03:10:00 on a.\n  Skep learned of it only at 03:12:02');
+  expect(page).toContain('OOM-killed at 03:10:00 on a.\n  Skep only detected this at 03:12:02');
   expect(page).toContain('The state at 03:11:00: web/0 was down');
-  expect(page).toContain('a server took the lead at 03:12:00');
+  expect(page).toContain('a leader was elected at 03:12:00');
   expect(tell(late, '03:11:00').incident?.at).toBe(at('03:12:02'));
 });
 
 test('a loss that is long over gives way to a nearer crash, and a page says when it is about another time', () => {
   const question = { name: 'a' };
   expect(tell([...outage, killed('03:20:00')], '03:21:00', { question }).incident?.at).toBe(at('03:20:00'));
-  expect(tell(outage, '03:24:00', { question }).page).toContain('14 min before the one that you asked for');
+  expect(tell(outage, '03:24:00', { question }).page).toContain('14 min before the time you specified');
 });
 
 test('the alert of a second loss is no answer to the first', () => {
   const events = [...outage, event('03:13:00', 'cell.lost', 'a', { cellId: 'a' }), alert('03:13:30', 'a')];
   const { page } = tell(events, '03:10:01', { question: { name: 'a' } });
-  expect(page).toContain('a was lost again at 03:13:00');
+  expect(page).toContain('a went down again at 03:13:00');
   expect(page).not.toContain('alert');
 });
 
@@ -200,7 +198,7 @@ const drained = [
   ...begun,
   killed('03:04:00'),
   runs('03:04:03'),
-  event('03:10:00', 'cell.draining', 'a', { actor: 'ann', message: 'is being drained by force: kernel' }),
+  event('03:10:00', 'cell.draining', 'a', { actor: 'ann', message: 'is being forcibly drained: kernel' }),
   event('03:10:01', 'instance.retired', 'web/0', {
     cellId: 'a',
     cause: { code: 'drained-by-force', cellId: 'a' },
@@ -213,14 +211,14 @@ test.each(['03:10:05', '03:11:00'])(
   (time) => {
     const { page } = tell(drained, time);
     expect(page).toContain('Skep stopped web/0 at 03:10:01 on a: host a is being forcibly drained.');
-    expect(page).toContain('ann began the drain at 03:10:00: a is being drained by force: kernel.');
-    expect(page).toContain('web/0 was back after 19 s');
+    expect(page).toContain('ann started the drain at 03:10:00: a is being forcibly drained: kernel.');
+    expect(page).toContain('web/0 recovered after 19 s');
   },
 );
 
 test('the page of a drained host says who drained it', () =>
   expect(tell(drained, '03:11:00', { question: { name: 'a', kind: 'cell' } }).page).toContain(
-    'ann began the drain at 03:10:00',
+    'ann started the drain at 03:10:00',
   ));
 
 test('a refusal at the time wins against a crash that is long over', () => {
@@ -234,9 +232,7 @@ test('the time that a restore has lost is unknown', () => {
   });
   const story = tell([...begun, restored, killed('03:13:00')], '03:10:00');
   expect(story).toMatchObject({ verdict: 'unknown', states: [] });
-  expect(story.page).toContain(
-    'The cluster was restored at 03:12:00, and the events since 03:08:00 are lost.',
-  );
+  expect(story.page).toContain('The cluster was restored at 03:12:00, and events since 03:08:00 were lost.');
 });
 
 test('a drain by force that stops two old instances has its length, and later crashes are no part of it', () => {
@@ -251,8 +247,8 @@ test('a drain by force that stops two old instances has its length, and later cr
     runs('03:14:01'),
   ];
   const { page } = tell(events, '03:10:05');
-  expect(page).toContain('web/1 was back after 20 s');
-  expect(page).not.toContain('started it again');
+  expect(page).toContain('web/1 recovered after 20 s');
+  expect(page).not.toContain('restarted it');
   expect(tell(events, '03:10:45', { question: { name: 'a', kind: 'cell' } }).incident).toEqual(stop);
 });
 
@@ -261,7 +257,7 @@ test('two crashes with a long run between them are no loop', () => {
     [...begun, killed('03:00:00'), runs('03:00:01'), killed('03:12:00'), runs('03:12:02')],
     '03:12:00',
   );
-  expect(page).toContain('Skep started it again.\n  web/0 was back after 2 s');
+  expect(page).toContain('Skep restarted it.\n  web/0 recovered after 2 s');
 });
 
 test('a task on a lost host is not calm', () => {
@@ -308,7 +304,7 @@ test.each(['web', 'a'])(
     ];
     const { page } = tell(events, '03:11:00', { question: { name } });
     expect(page).toContain(
-      'ann replaced the data of volume shop/data at 07:00:00: b took over. Later writes are missing.',
+      'ann replaced the data in volume shop/data at 07:00:00: b took over. Later writes are missing.',
     );
     expect(page).not.toContain('bob');
   },
@@ -317,6 +313,6 @@ test.each(['web', 'a'])(
 test.each(['web', 'a'])('on the page of %s, a replacement that crashes at once is not back', (name) => {
   const events = [...lost, runs('03:10:01', 'web/0', 'b'), { ...killed('03:10:02'), cellId: 'b' }];
   const pageOf = (all: typeof events) => tell(all, '03:10:00', { question: { name } }).page;
-  expect(pageOf(events)).toContain('web/0 has not been back since');
-  expect(pageOf([...events, runs('03:12:00', 'web/0', 'b')])).toContain('web/0 was back after 2 min');
+  expect(pageOf(events)).toContain('web/0 has not recovered since');
+  expect(pageOf([...events, runs('03:12:00', 'web/0', 'b')])).toContain('web/0 recovered after 2 min');
 });

@@ -30,7 +30,7 @@ test.each<readonly [change: Partial<CellSituation>, expected: string]>([
   ],
   [
     { presence: { ...presence, troubles: [{ code: 'memory.low', figure: 64 }] } },
-    'warn only 64 MiB of memory are available',
+    'warn only 64 MiB of memory is available',
   ],
   [{ state: 'draining', spec }, 'warn is being drained; 7 left'],
   [{ state: 'drained', spec, work: 0 }, 'idle drained by uid 0: disk swap'],

@@ -69,20 +69,20 @@ test.each([
 });
 
 test.each([
-  ['celsl', 'there is no command "celsl"', 'did you mean "cells"?'],
-  ['s', '"s" may be', 'one letter more'],
-  ['cells host-1 nonsense', 'does not take "nonsense"', 'filter begins with /'],
-  ['theme drak', 'there is no theme "drak"', 'did you mean dark?'],
+  ['celsl', 'unknown command "celsl"', 'did you mean "cells"?'],
+  ['s', '"s" may be', 'more of the name'],
+  ['cells host-1 nonsense', 'does not take "nonsense"', 'filters start with /'],
+  ['theme drak', 'unknown theme "drak"', 'did you mean dark?'],
 
-  ['agent', '":agent" does not run inside the UI', '"skep agent" in a shell'],
-  ['version "web', 'a quote is not closed', 'version "web'],
+  ['agent', '":agent" is not available in the UI', '"skep agent" in a shell'],
+  ['version "web', 'unterminated quote', 'version "web'],
   ['theme -x', 'does not take "-x"', ':theme'],
-  ['logs web /error', 'takes no filter', ':logs [NAME'],
+  ['logs web /error', 'does not accept a filter', ':logs [NAME'],
   ['scale web 3 4', 'does not take "4"', ':scale [NAME [N]]'],
-  ['scale 4', 'is for a service, not a host', 'lists its actions'],
+  ['scale 4', 'is for a service, not a host', 'press . for actions'],
   ['why web api', 'does not take "api"', ':why [NAME]'],
-  ['set wide on off', 'does not take "off"', ':set'],
-  ['pulses web', 'does not take "web"', 'it takes nothing'],
+  ['set wide on off', 'does not accept "off"', ':set'],
+  ['pulses web', 'does not take "web"', 'it takes no arguments'],
 ])(':%s is answered with what is wrong', (line, text, hint) => {
   const { flash, stack } = run(line).model;
   expect(flash?.text).toContain(text);
@@ -143,7 +143,7 @@ test('a name puts the cursor there, and one that is not there is told', () => {
   const app = run('cells host-05');
   app.press('enter');
   expect(top(app)?.title).toBe('instances on host-05');
-  expect(run('cells host-99').model.flash?.text).toBe('host-99 is not among the cells');
+  expect(run('cells host-99').model.flash?.text).toBe('host-99 not found in cells');
   expect(top(run('inst web/2'))?.kind).toBe('instance');
 });
 
@@ -161,7 +161,7 @@ test('settings and actions by name', () => {
   expect(top(run('messages'))?.kind).toBe('messages');
   expect(run('ctx').model.flash).toMatchObject({
     text: expect.stringContaining('cluster prod'),
-    hint: '":ctx NAME" goes to staging',
+    hint: 'use ":ctx NAME" to switch to staging',
   });
 });
 
@@ -169,7 +169,7 @@ describe('another context', () => {
   const asked = ({ effects }: TuiApp) => effects.flatMap((each) => ('effect' in each ? [each.effect] : []));
   test('is gone to by its name; one that there is not, and this one, are told', () => {
     expect(asked(run('ctx staging'))).toContainEqual({ do: 'context', name: 'staging' });
-    expect(run('ctx stagin').model.flash).toMatchObject({ text: 'there is no context "stagin"' });
+    expect(run('ctx stagin').model.flash).toMatchObject({ text: 'context "stagin" not found' });
     expect(asked(run('ctx prod'))).toEqual([]);
     expect(completions('ctx s', run('cells'))).toEqual(['ctx set', 'ctx show', 'ctx staging']);
   });
@@ -249,7 +249,7 @@ describe('completion', () => {
 test('what was wrong with a line is said until the next key', () => {
   const app = run('sclae web 3');
   const foot = (): string => frameText(app.draw()).split('\n').at(-1) ?? '';
-  expect(foot()).toContain('there is no command "sclae"');
+  expect(foot()).toContain('unknown command "sclae"');
   app.press('j');
   expect(foot()).not.toContain('sclae');
 });

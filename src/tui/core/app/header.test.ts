@@ -35,9 +35,9 @@ const line = (app: TuiApp, at: number): string => frameText(app.draw()).split('\
 describe('the verdict', () => {
   test('counts what does not fit, and keeps the worst', () => {
     expect(line(open('trouble', { columns: 50 }), 1)).toBe(
-      ' prod  ✗ 3 LRPs down   ✗ host-e lost 2m   +1 more',
+      ' prod  ✗ 3 services down   ✗ host-e lost 2m   +1 more',
     );
-    expect(line(open('trouble', { columns: 40 }), 1)).toBe(' prod  ✗ 3 LRPs down   +2 more');
+    expect(line(open('trouble', { columns: 40 }), 1)).toBe(' prod  ✗ 3 services down   +2 more');
   });
   test('of a server that gives none is made of its counts', () => {
     const old = { verdict: undefined, changes: undefined };
@@ -87,7 +87,7 @@ test('the past says on a narrow screen too that lists show now', () => {
   app.press('@');
   app.type('5m');
   app.press('enter');
-  expect(line(app, 1)).toMatch(/PAST .*, but lists show now\./);
+  expect(line(app, 1)).toMatch(/PAST .*, but lists are live\./);
 });
 
 test('an old message does not cover the keys of a dialog', () => {
@@ -103,7 +103,7 @@ describe('a new cluster', () => {
     app.press('down', 'down', 'up', 'enter');
     expect(app.model.prompt?.editor.text).toBe('logs hello');
     app.press('escape', '/');
-    expect(app.model.flash?.text).toBe('this page has no filter');
+    expect(app.model.flash?.text).toBe('this page cannot be filtered');
   });
   test('goes on with them below the list until the third LRP', () => {
     const rows = clusterRows('healthy').lrps;

@@ -16,7 +16,7 @@ describe('help', () => {
   test('lists the keys of the page it was asked on, and only those', () => {
     const app = drive(cells);
     app.press('?');
-    expect(screen(app)).toContain('Move everything off the cell');
+    expect(screen(app)).toContain('Move all workloads off the host');
     expect(screen(app)).not.toContain('Open a shell in a pane');
   });
   test('is searched with /, and Enter does what is chosen on the page below', () => {
@@ -46,7 +46,7 @@ describe('help', () => {
       keys: { scale: ['f5'] },
     });
     app.press('?');
-    expect(screen(app)).toMatch(/F5 +Change the number.*not in read-only mode/);
+    expect(screen(app)).toMatch(/F5 +Change the number.*disabled in read-only mode/);
   });
 });
 
@@ -88,14 +88,14 @@ describe('the brain', () => {
     expect(text).toMatch(/✓ host-02 +leader/);
     expect(text).toMatch(/✗ host-03 +unknown/);
     expect(text).toContain('host-02 for 3d, Raft term 7');
-    expect(text).toContain('without rack-2 418 instances would find no place');
+    expect(text).toContain('losing rack-2 would leave 418 instances unschedulable');
   });
   test('without a leader says what that means', () => {
-    expect(shown({ leader: undefined })).toContain('until there is one, Skep places and replaces nothing');
+    expect(shown({ leader: undefined })).toContain('nothing is scheduled or replaced until one is elected');
     expect(shown({ leader: undefined })).toContain('✗ no server leads');
   });
   test('before any answer says so', () => {
-    expect(screen(drive((pages) => pages.brain()))).toContain('no server has answered yet');
+    expect(screen(drive((pages) => pages.brain()))).toContain('no server has responded yet');
   });
   test('shows an election once, however often the feed brings it', () => {
     const app = drive((pages) => pages.brain());

@@ -78,7 +78,7 @@ test('lists sessions, those of panes here marked, and which cell did not answer'
   const world = new World();
   expect(world.text()).toContain('for consoles');
   world.on(answer());
-  expect(world.text()).toContain('No console is open');
+  expect(world.text()).toContain('No open consoles');
   world.on(
     answer(
       info('cell-1.mine'),
@@ -118,7 +118,7 @@ test('ending asks, with Cancel focused, and waits for the cell', () => {
   expect(dialog.key('right').key('enter').effects).toEqual([
     { do: 'endConsole', id: 'end', session: 'cell-1.mine' },
   ]);
-  expect(dialog.text()).toContain('waiting for the cell');
+  expect(dialog.text()).toContain('waiting for the host');
   expect(dialog.key('enter').effects).toEqual([]);
   dialog.on({ kind: 'failed', id: 'end', error: { code: 'ResourceNotFound', message: 'there is none' } });
   expect(dialog.effects).toMatchObject([

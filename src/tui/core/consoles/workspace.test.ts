@@ -35,13 +35,13 @@ describe('keys', () => {
   test('an unknown key after the prefix is said, not sent', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'y');
     expect(world.inputs()).toEqual([]);
-    expect(world.flashes()[0]).toContain('^] ? shows the keys');
+    expect(world.flashes()[0]).toContain('^] ? for help');
   });
 
   test('detach closes the pane; the last one leaves nothing behind', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'd');
     expect(world.workspace.panes).toEqual([]);
-    expect(world.flashes()[0]).toContain('runs on for 10 minutes');
+    expect(world.flashes()[0]).toContain('stays open for 10 minutes');
     expect(world.press('a').left).toBe(true);
   });
 
@@ -153,7 +153,7 @@ describe('panes on the screen', () => {
     expect(world.press('ctrl-]', 'n').workspace.tab).toBe(0);
     expect(world.press('ctrl-]', 'p').workspace.tab).toBe(1);
     expect(world.press('ctrl-]', '1').workspace.tab).toBe(0);
-    expect(world.press('ctrl-]', '9').flashes()[0]).toContain('no tab 9');
+    expect(world.press('ctrl-]', '9').flashes()[0]).toContain('tab 9 does not exist');
     for (let i = 0; i < 4; i += 1) world.open(shell('a/0'));
     expect(world.workspace.tabs).toHaveLength(6);
   });
@@ -162,7 +162,7 @@ describe('panes on the screen', () => {
     const world = new WorkspaceWorld();
     for (let i = 0; i < 60; i += 1) world.open(shell(`web/${i}`));
     expect(world.workspace.panes).toHaveLength(48);
-    expect(world.text()).toContain('48 consoles are open');
+    expect(world.text()).toContain('limit of 48 open consoles');
     expect(world.press('a').workspace.mode.kind).toBe('type');
   });
 });
@@ -213,7 +213,7 @@ describe('scroll mode', () => {
     expect((world.press('/', 'x', 'enter'), top())).toBe(250);
     expect(world.focused.drawn?.search).toBe('x');
     expect((world.press('n', 'n', 'n'), top())).toBe(250);
-    expect(world.flashes().at(-1)).toContain('other end');
+    expect(world.flashes().at(-1)).toContain('wrapped around');
     expect((world.press('N'), top())).toBe(990);
     expect((world.press('/', 'n', 'o', 't', 'h', 'i', 'n', 'g', 'enter'), world.flashes().at(-1))).toContain(
       'was not found',
@@ -242,7 +242,7 @@ test('a key that is read in the help and typed with its prefix reaches no progra
 test('help lists every key, at 40x10 a part of them', () => {
   const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '?');
   expect(world.text(80, 30)).toContain('detach');
-  expect(world.text(80, 30)).toContain('send ^] to the program');
+  expect(world.text(80, 30)).toContain('send a literal ^]');
   expect(world.press('down', 'down').text(40, 10).split('\n')).toHaveLength(10);
   expect(world.press('a').workspace.mode.kind).toBe('type');
   expect(world.inputs()).toEqual([]);
@@ -257,5 +257,5 @@ test('why a pane is not open is said in it, at 40x10 and in ASCII too', () => {
   const text = world.text(40, 10, ascii);
   expect(text).toMatch(/^[\x20-\x7e\n]*$/);
   expect(text).toContain('exited 137');
-  expect(world.text(80, 24)).toContain('Enter: close, ^] r: start again');
+  expect(world.text(80, 24)).toContain('Enter: close, ^] r: restart');
 });

@@ -44,7 +44,7 @@ describe('its instances', () => {
     driver.send(rows());
     expect(act('enter')).toEqual(['flash']);
     expect(act('down')).toEqual([]);
-    expect(driver.screen()).toContain('no instance is here');
+    expect(driver.screen()).toContain('no instances');
   });
   test('each has its own measures, found by its guid and not by its name', () => {
     const { driver } = open();

@@ -22,7 +22,7 @@ export function describeText(subject: Subject): TextSpec {
   const isCell = subject.kind === 'cell';
   return {
     crumb: `describe(${name})`,
-    title: `${subject.kind === 'lrp' ? 'LRP' : subject.kind} ${name}`,
+    title: `${subject.kind === 'lrp' ? 'service' : subject.kind === 'cell' ? 'host' : subject.kind} ${name}`,
     wants: [...recordWants(subject), isCell ? eventsWant(subject) : whyWant(subject)],
     lines: (facts, context) => [
       ...problemLines(facts),

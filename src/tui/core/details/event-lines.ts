@@ -120,7 +120,6 @@ export function happened(event: ClusterEvent): string {
 const typeLabels = new Map([
   ['lrp.desired', 'created'],
   ['task.desired', 'submitted'],
-  ['instance.retired', 'stopping'],
   ['instance.unready', 'not ready'],
   ['application.applied', 'deployment'],
   ['volume.offered', 'failover available'],

@@ -53,10 +53,10 @@ test('a filter can show only lines that match, and Escape ends it before it leav
   expect(driver.screen()).toContain('RUNNING');
   driver.send({ kind: 'action', action: 'highlight' });
   driver.send({ kind: 'filter', text: 'no such words' });
-  expect(driver.screen()).toContain('no line matches');
+  expect(driver.screen()).toContain('no matching lines');
   driver.send({ kind: 'filter', text: 'STATE' });
   expect(driver.screen()).toContain('RUNNING');
-  expect(driver.screen()).not.toContain('no line matches');
+  expect(driver.screen()).not.toContain('no matching lines');
   expect(driver.page.filter).toBe('STATE');
   expect(driver.send({ kind: 'action', action: 'escape' })).toEqual([]);
   expect(driver.page.filter).toBe('');
@@ -71,7 +71,7 @@ describe('what belongs to a container that is gone', () => {
     driver.send(said('last 3', 'out of memory'));
     expect(driver.screen()).toContain('out of memory');
     driver.send(records({ ...crashed, crashCount: 4, crashReason: 'exited with status 1' }));
-    expect(driver.screen()).not.toContain('Its last lines');
+    expect(driver.screen()).not.toContain('Last log lines');
     driver.send(said('last 3', 'late words of the one before'));
     expect(driver.screen()).not.toContain('late words');
     driver.send(said('last 4', 'segmentation fault'));
@@ -90,7 +90,7 @@ describe('what belongs to a container that is gone', () => {
 describe('what it says', () => {
   test('an instance that is not there, and one that was not answered yet', () => {
     const { driver } = open();
-    expect(driver.screen()).toContain('asking the cluster');
+    expect(driver.screen()).toContain('querying the cluster');
     driver.send(records());
     expect(driver.screen()).toContain('there is no instance payments-worker/18 now');
   });

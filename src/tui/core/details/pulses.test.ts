@@ -95,9 +95,9 @@ describe('the page', () => {
   test('nothing is wrong only when nothing that runs is', () => {
     const status = { ...clusterStatus, problems: [] };
     const driver = drivePage(pulsesPage(stubPages), { now, status });
-    expect(driver.screen()).toContain('nothing is wrong');
+    expect(driver.screen()).toContain('no problems');
     driver.send(view('instances', { CRASHED: 1 }, 1));
-    expect(driver.screen()).not.toContain('nothing is wrong');
+    expect(driver.screen()).not.toContain('no problems');
   });
   test('a problem that has no line of its own is named', () => {
     const short = 'web needs a look';

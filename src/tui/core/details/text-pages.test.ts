@@ -34,7 +34,7 @@ describe('describe', () => {
     const { screen } = fed(describePage(lrp));
     expect(screen).toContain('36 of 40 ready');
     expect(screen).toMatch(/memory: +512M\n/);
-    expect(screen).toMatch(/all together: +20G of memory/);
+    expect(screen).toMatch(/total: +20G of memory/);
     expect(screen).toMatch(/placement: +tags ssd, spread by rack, at most 4 on a cell/);
     expect(screen).not.toMatch(/memoryMb|isHere|\[object/);
   });
@@ -48,7 +48,7 @@ describe('describe', () => {
     expect(driver.screen()).toContain('being removed');
   });
   test.each([
-    ['cell', fed(describePage(cell('host-08'))), 'In 51m Skep stops what is still here.'],
+    ['cell', fed(describePage(cell('host-08'))), 'Remaining workloads will be stopped in 51m.'],
     ['task', fed(describePage({ kind: 'task', guid: 'nightly-003' })), 'COMPLETED: failed'],
     [
       'instance',
@@ -82,13 +82,15 @@ describe('records', () => {
 describe('why', () => {
   test('an instance is where it is: scores with the best first, its own cell told', () => {
     const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 0 })));
-    expect(screen).toContain('21 of 27 cells could take it: fewest in label, in zone, lower score:');
+    expect(screen).toContain(
+      '21 of 27 hosts eligible, ranked by fewest per label, then per zone, then lowest score:',
+    );
     expect(screen).toMatch(/host-11 +1000\.412/);
     expect(screen).toMatch(/host-05 \(here\) +2000\.881/);
   });
   test('what is said of one instance is not said twice', () => {
     const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 36 })));
-    expect(screen.match(/nearest is cell host-03/g)).toHaveLength(1);
+    expect(screen.match(/the closest match is host-03/g)).toHaveLength(1);
     expect(screen).toContain('24 of 27 cells: memory');
   });
   test('what cannot run on a cell: what is too large for it, and what stands against all', () => {
@@ -109,15 +111,13 @@ describe('why', () => {
       want: 'largest',
       data: { kind: 'view', message: { ...message, start: 0, rows } },
     });
-    expect(driver.screen()).toContain('Skep may place anything here that fits.');
+    expect(driver.screen()).toContain('Schedulable for any workload that fits.');
     expect(driver.screen()).toMatch(/huge: +20G an instance/);
     expect(driver.screen()).not.toContain('small');
     driver.send(answer('cell', cellViewOf('host-04')));
-    expect(driver.screen()).toContain(
-      'Skep places nothing here: the engine does not answer: connect ECONNREFUSED',
-    );
+    expect(driver.screen()).toContain('Unschedulable: the engine is not responding: connect ECONNREFUSED');
     driver.send(answer('cell', cellViewOf('host-10')));
-    expect(driver.screen()).toContain('Skep places nothing here: cordoned, asked for 9m ago');
+    expect(driver.screen()).toContain('Unschedulable: cordoned, requested 9m ago');
   });
   test('a cell that promised more than it has', () => {
     const view = cellViewOf('host-05');
@@ -127,7 +127,7 @@ describe('why', () => {
     };
     const { driver } = fed(textPage(whyText(cell('host-05'))));
     driver.send(answer('cell', over));
-    expect(driver.screen()).toContain('0M free of 64G, 1G too much is reserved');
+    expect(driver.screen()).toContain('0M of 64G unreserved, overcommitted by 1G');
   });
 });
 
@@ -152,9 +152,9 @@ describe('drain', () => {
     expect(progressOf({ ...rest, ...change } as typeof drainView).part).toBe(part);
   });
   test.each([
-    [{ deadlineAt: undefined, force: false }, 'none: it waits as long as it takes'],
-    [{ deadlineAt: now - 60_000, force: false }, 'passed 1m ago: Skep is stopping what is left'],
-    [{ deadlineAt: undefined, force: true }, 'none: Skep stops everything at once'],
+    [{ deadlineAt: undefined, force: false }, 'none: waits indefinitely'],
+    [{ deadlineAt: now - 60_000, force: false }, 'passed 1m ago: stopping remaining workloads'],
+    [{ deadlineAt: undefined, force: true }, 'none: everything stops immediately'],
   ])('the deadline %j', (change, text) => {
     const { driver } = fed(drainPage('host-08', stubPages));
     const spec = { ...drainView.spec, drain: { ...drainView.spec?.drain, ...change } };
@@ -164,10 +164,10 @@ describe('drain', () => {
   test('over, called off, and of a cell that is away', () => {
     const { driver, act } = fed(drainPage('host-08', stubPages));
     driver.send(answer('drain', { ...drainView, done: true, rows: [], present: false }));
-    expect(driver.screen()).toContain('drained: you can switch the host off');
-    expect(driver.screen()).toContain('the cell is away');
+    expect(driver.screen()).toContain('drained: you can power off the host');
+    expect(driver.screen()).toContain('the host is down');
     driver.send(answer('drain', { ...drainView, spec: undefined }));
-    expect(driver.screen()).toContain('this cell is not being drained');
+    expect(driver.screen()).toContain('this host is not being drained');
     expect(act('uncordon')).toEqual([expect.stringContaining('uncordonDialog')]);
   });
 });
@@ -187,7 +187,7 @@ describe('a task', () => {
     const texts = ['one', '\u001b[31mno space left\u001b[0m'];
     const lines = texts.map((text) => ({ ...line, text }));
     driver.send({ kind: 'data', want: 'output', data: { kind: 'logs', lines } });
-    expect(driver.screen()).toMatch(/Its last lines\s+one\s+no space left\n/);
+    expect(driver.screen()).toMatch(/Last log lines\s+one\s+no space left\n/);
   });
   test.each([
     ['logs', 'logs [{"target":{"task":"nightly-003"},"tail":200,"previous":false}]'],

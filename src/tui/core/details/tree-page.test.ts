@@ -69,9 +69,9 @@ describe('of everything', () => {
   });
   test('an empty cluster, and one that does not answer', () => {
     const { driver, act } = open();
-    expect(driver.screen()).toContain('asking the cluster for tree');
+    expect(driver.screen()).toContain('querying the cluster for tree');
     driver.send(rows('rows', []));
-    expect(driver.screen()).toContain('nothing is here');
+    expect(driver.screen()).toContain('nothing to show');
     expect(act('enter', 'fold', 'down', 'logs')).toEqual([]);
     driver.pass(3_000);
     driver.send(rows('rows', [lrp('web')]));

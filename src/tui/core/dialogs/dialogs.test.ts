@@ -196,10 +196,10 @@ describe('a plan that was made for another cluster', () => {
     expect(calls(driver.effects)).toHaveLength(2);
     expect(driver.screen()).toContain('starts on host-2: web/3');
     driver.send({ kind: 'answer', id: 'plan', value: { ...plan, unplaced: [] } });
-    expect(driver.screen()).not.toContain('the cluster has changed');
+    expect(driver.screen()).not.toContain('the cluster changed');
     driver.pass(5_000, { status: status(3) });
     driver.send({ kind: 'answer', id: 'plan', value: plan });
-    expect(driver.screen()).toContain('the cluster has changed: this is the new plan');
+    expect(driver.screen()).toContain('the cluster changed, so the plan was updated');
   });
 
   test('is refused by the server, which changes nothing, and made again', () => {
@@ -207,11 +207,11 @@ describe('a plan that was made for another cluster', () => {
     driver.send(shown);
     driver.send({ kind: 'answer', id: 'plan', value: plan });
     driver.press('enter', 'enter');
-    const message = 'web is to have 3 instances now, and not 5: nothing was changed';
+    const message = 'web is now scaled to 3 instances, not 5: nothing was changed';
     const error = { code: 'ResourceConflict', message, field: 'ifInstances' } as const;
     const [asked] = calls(driver.send({ kind: 'failed', id: 'do0', error }));
     expect(asked).toMatchObject({ route: 'plan' });
-    expect(driver.screen()).toContain('web is to have 3 instances now');
+    expect(driver.screen()).toContain('web is now scaled to 3 instances');
   });
 
   test('of an LRP that somebody has removed is no plan', () => {
@@ -219,7 +219,7 @@ describe('a plan that was made for another cluster', () => {
     const error = { code: 'ResourceNotFound', message: 'there is no LRP "web"' } as const;
     driver.send({ kind: 'data', want: 'web', data: { kind: 'broken', error } });
     driver.press('enter');
-    expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'there is no LRP "web" now' }]);
+    expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'service "web" no longer exists' }]);
   });
 });
 
@@ -330,7 +330,7 @@ describe('cells', () => {
       { route: 'cordonCell', input: { body: { reason: 'fan' } } },
     ]);
     expect(drivePage(uncordonDialog([cell('a', 'ready')])).screen()).toContain(
-      'nothing: new work may go there',
+      'nothing: already schedulable',
     );
     const end = drivePage(uncordonDialog([cell('a', 'draining'), cell('b', 'cordoned')]));
     expect(end.page.command({} as never)).toBe('skep host undrain a && skep host uncordon b');
@@ -342,7 +342,7 @@ describe('cells', () => {
 describe('restart', () => {
   test('asks once and leaves the rest to the server', () => {
     const driver = drivePage(restartDialog([lrp('web', 5), lrp('db', 1)]));
-    expect(driver.screen()).toContain('6 instances. A new one starts first');
+    expect(driver.screen()).toContain('6 instances. Replacements start first');
     expect(driver.screen()).toContain('An instance that writes to a volume stops first');
     driver.press('ctrl-u');
     driver.type('2');
@@ -352,7 +352,7 @@ describe('restart', () => {
     expect([asked, more]).toMatchObject([{ route: 'restart', input: { body }, id: 'do0' }, []]);
     expect(driver.send({ kind: 'answer', id: 'do0', value: {} })).toMatchObject([
       { do: 'close' },
-      { do: 'flash', text: '2 LRPs: the restart has begun. To end it: skep cancel NAME' },
+      { do: 'flash', text: '2 LRPs: restarting. To cancel: skep cancel NAME' },
     ]);
   });
 

@@ -179,7 +179,7 @@ test('who leaves the plan finds the text as it was typed', () => {
   const [back] = driver.press('escape');
   if (back?.do !== 'replace') throw new Error('the text is lost');
   const again = drivePage(back.page);
-  expect(again.screen()).toContain('Your text is still here');
+  expect(again.screen()).toContain('Your edits have been kept');
   expect(textIn(again.press('enter')[0])).toBe(value);
 });
 
@@ -215,7 +215,7 @@ describe('where no editor can be started', () => {
     expect(driver.press('escape')).toMatchObject([{ do: 'close' }, { do: 'flash' }]);
     const typed = builtIn();
     typed.type('x');
-    expect(typed.press('escape')).toMatchObject([{ do: 'flash', text: 'the text has changed' }]);
+    expect(typed.press('escape')).toMatchObject([{ do: 'flash', text: 'you have unsaved changes' }]);
     expect(typed.press('escape')).toMatchObject([{ do: 'close' }, { do: 'flash' }]);
   });
 });

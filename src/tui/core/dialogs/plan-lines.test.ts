@@ -11,6 +11,6 @@ test('the lines of a plan have its warnings', () => {
 test('a cluster that needs every cell does not read as one that loses nothing', () => {
   const survives = { cell: false, cellCount: 1, worstCells: [], zone: false, worstZones: [] };
   expect(survivesLines({ survives } as unknown as Status)).toMatchObject([
-    { text: 'not the loss of a cell, as now' },
+    { text: 'no host failure (unchanged)' },
   ]);
 });

@@ -26,14 +26,14 @@ describe('u', () => {
     expect(driver.screen()).toContain('registry.example.com/shop/shop-api:2.9.0');
     driver.press('backspace');
     driver.type('1');
-    expect(driver.screen()).toContain('Enter shows the plan');
+    expect(driver.screen()).toContain('press Enter to see the plan');
     expect(calls(driver.effects)).toEqual([]);
     const image = 'registry.example.com/shop/shop-api:2.9.1';
     const request = { change: { image } };
     expect(calls(driver.press('enter'))).toMatchObject([
       { route: 'plan', input: { body: { kind: 'update', guid: 'shop-api', ...request } } },
     ]);
-    expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'the plan is not there yet' }]);
+    expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'waiting for the plan' }]);
     driver.send(planned);
     expect(driver.screen()).toContain('replaces 6 instances of shop-api, one at a time');
     expect(driver.screen()).toContain(`skep update shop-api --image`);
@@ -58,7 +58,7 @@ describe('u', () => {
       id: 'plan',
       error: { code: 'ResourceConflict', message: 'a restart goes on' },
     });
-    expect(driver.screen()).toMatch(/a restart goes on[^]*there is no plan, for the reason above/);
+    expect(driver.screen()).toMatch(/a restart goes on[^]*planning failed: see above/);
   });
 
   test('drops the plan when another image is typed', () => {
@@ -78,7 +78,7 @@ describe('u', () => {
     const same = askImage();
     same.press('enter');
     same.send({ ...planned, value: { ...updatePlan, differences: [] } });
-    expect(same.press('enter')).toMatchObject([{ do: 'flash', text: 'this changes nothing' }]);
+    expect(same.press('enter')).toMatchObject([{ do: 'flash', text: 'no changes' }]);
   });
 
   test('takes over an update that goes on, and says so', () => {
@@ -127,7 +127,7 @@ describe('u', () => {
   test('says when there is no such LRP, and is left with Escape', () => {
     const error = { code: 'ResourceNotFound', message: 'there is no LRP "shop-api"' } as const;
     const driver = drivePage(imageDialog(target, stubPages));
-    expect(driver.screen()).toContain('asking the cluster');
+    expect(driver.screen()).toContain('querying the cluster');
     expect(driver.send({ kind: 'data', want: 'lrp', data: { kind: 'broken', error } })).toMatchObject([
       { do: 'close' },
       { do: 'flash', text: error.message },

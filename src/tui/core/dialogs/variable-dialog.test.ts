@@ -38,8 +38,8 @@ test.each([
 });
 
 test.each([
-  ['LEVEL', 'NAME=VALUE sets one, and NAME- removes one'],
-  ['LEVL-', 'there is none named "LEVL"'],
+  ['LEVEL', 'use NAME=VALUE to set, or NAME- to remove'],
+  ['LEVL-', 'variable "LEVL" is not set'],
   ['=1', 'the name must not be blank'],
   ['A B=1', 'the name must not contain "=", spaces or NUL'],
 ])('%s is refused', (text, reason) => {

@@ -42,10 +42,11 @@ test.each(cases)('%s: %s', (viewKind, action: ActionId) => {
   const effects = perform(pageKeys(page, stubPages, contextOf(app.model))[action] ?? '');
   expect(effects).not.toEqual([]);
   const text = said(effects);
-  const takesOne = /takes one row/.test(text);
+  const takesOne = /works on a single row/.test(text);
   const isOfAll = names.every((name) => text.includes(name.split('/')[0] ?? name));
   // The cells of four instances, or the LRP that four routes lead to.
-  const leadsElsewhere = action === 'cellOf' || action === 'owner' || /belongs to no LRP/.test(text);
+  const leadsElsewhere =
+    action === 'cellOf' || action === 'owner' || /does not belong to a service/.test(text);
   expect({ action, text, is: takesOne || isOfAll || leadsElsewhere }).toMatchObject({ is: true });
 });
 

@@ -128,7 +128,7 @@ describe('filter', () => {
     expect(screen(app)).toContain('/host-03 1 of 28');
     for (let i = 0; i < 7; i += 1) app.press('backspace');
     app.type('(x');
-    expect(place(app)).toContain('filter not used: missing closing )');
+    expect(place(app)).toContain('filter ignored: missing closing )');
     expect(screen(app)).toContain('host-03');
     app.press('escape');
     expect(queryOf(app)?.filter).toBe('');

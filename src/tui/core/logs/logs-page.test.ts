@@ -170,11 +170,11 @@ test('a filter hides, Tab highlights instead, n and N go from match to match', (
   expect(world.act('previousMatch').texts()[0]).toBe('line 185');
   expect(world.act('nextMatch').texts()[0]).toBe('line 195');
   world.act('nextMatch');
-  expect(world.effects.at(-1)).toMatchObject({ do: 'flash', text: 'no match further down' });
+  expect(world.effects.at(-1)).toMatchObject({ do: 'flash', text: 'no more matches below' });
   world.act('highlight').filter('!line');
-  expect(world.texts()).toEqual([' no line matches']);
+  expect(world.texts()).toEqual([' no matching lines']);
   world.filter('line 5(');
-  expect(world.place()).toContain('taken as text');
+  expect(world.place()).toContain('literal match');
   world.act('escape');
   expect(world.page.filter).toBe('');
   expect(world.act('escape').effects.at(-1)).toEqual({ do: 'back' });
@@ -185,8 +185,8 @@ test('an expression that would hang is run by the engine that cannot, once it is
   const here = new World(logsPage(request, () => linearExpression(RE2JS))).come(lines).filter('(a+)+$');
   expect(here.texts()).toEqual(['aaa']);
   const without = new World().come(lines).filter('(a+)+$');
-  expect(without.texts()).toEqual([' no line matches']);
-  expect(without.place()).toContain('taken as text');
+  expect(without.texts()).toEqual([' no matching lines']);
+  expect(without.place()).toContain('literal match');
 });
 
 test('capitals in a filter count only when there are some', () => {
@@ -243,7 +243,7 @@ test('marks and notes stay whatever is filtered; what is saved is whole and as i
       .texts()
       .map((row) => row.trim())
       .join(''),
-  ).toContain('20001 characters: Ctrl-S saves them all');
+  ).toContain('20001 characters: press Ctrl-S to save all');
   const saved = world.page.lines(world.context);
   expect(saved[0]).toBe(`2026-11-21T12:00:00.000Z web/0 cell-1 | x${'y'.repeat(20_000)}`);
   expect(saved[2]).toContain('mark 13:00:00.000');

@@ -61,7 +61,7 @@ function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreMetrics['own']>
     ...(commitP99Ms === undefined ? [] : [`commit ${rounded(commitP99Ms)}`]),
   ];
   const role = (fsyncP99Ms ?? 0) >= slowSyncMs ? 'warn' : 'text';
-  return { text: `99 of 100: ${said.join(', ')}`, role };
+  return { text: `p99: ${said.join(', ')}`, role };
 }
 
 const rounded = (ms: number): string => `${ms < 10 ? Math.round(ms * 10) / 10 : Math.round(ms)} ms`;

@@ -28,7 +28,7 @@ export const imagesPage = (cell: string | undefined, pages: PageFactories): Page
     title: cell === undefined ? 'images' : `images on ${cell}`,
     want: poll('images', 'listImages', { query: { cell } }, everyMs),
     isSlow: true,
-    hintWords: { enter: 'cell' },
+    hintWords: { enter: 'host' },
     command: `skep image ls${cell === undefined ? '' : ` --host ${cell}`}`,
     content: (list) => ({ columns, rows: rowsOf(list, pages), none: 'No images yet.' }),
   });

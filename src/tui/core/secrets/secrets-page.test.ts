@@ -48,7 +48,7 @@ test('only what nobody uses can be removed', () => {
 test('it returns to the selected version', () => {
   const versions = filled(opened(filled(secretsPage()), 'enter'));
   expect(act(versions, 'returnSecret')).toMatchObject({
-    text: expect.stringContaining('version 2 is the newest'),
+    text: expect.stringContaining('version 2 is already the latest'),
   });
   const dialog = drivePage(opened(versions, 'down', 'returnSecret'));
   expect(dialog.press('tab', 'enter')).toMatchObject([

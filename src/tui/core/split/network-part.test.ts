@@ -40,7 +40,7 @@ test('the traffic of all instances together, and a dash while one of them is not
   expect(drawnPart(part, one)).toEqual(['NETWORK', 'in -   out -']);
   const both = factsWith(one, 'network 1', sample(524_288, 512));
   expect(drawnPart(part, both)).toEqual(['NETWORK', 'in 1.5M/s   out 1K/s']);
-  const error = { code: 'Unavailable', message: 'the cell ended the measurements' } as const;
+  const error = { code: 'Unavailable', message: 'the host closed the metrics stream' } as const;
   expect(drawnPart(part, factsWith(both, 'network 0', { kind: 'broken', error }))).toEqual([
     'NETWORK',
     'in -   out -',

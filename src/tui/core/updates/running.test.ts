@@ -94,6 +94,6 @@ describe('lists name definitions', () => {
   test('the row of the LRP says how far it is', () => {
     const { tell, lines } = open();
     tell();
-    expect(lines().find((line) => line.includes('✓ shop-api '))).toContain('3 of 6 have the new definition');
+    expect(lines().find((line) => line.includes('✓ shop-api '))).toContain('3 of 6 updated');
   });
 });

@@ -41,7 +41,7 @@ describe('the update', () => {
     const text = open().screen();
     expect(text).toMatch(/DEFINITION 3 +DEFINITION 4/);
     expect(text).toMatch(/memory +512 MiB +640 MiB/);
-    expect(text).toMatch(/\/3 +✓ host-d +serves meanwhile +! host-d +not ready: GET \/ready/);
+    expect(text).toMatch(/\/3 +✓ host-d +still serving +! host-d +not ready: GET \/ready/);
     expect(text).toMatch(/\/0 +✓ host-a +44 +398M/);
     expect(text).toMatch(/\/5 +✓ host-c +43 +391M/);
   });
@@ -58,11 +58,11 @@ describe('the update', () => {
     [{ phase: 'preparing', before: 'shop-api-before-4' }, 'the task shop-api-before-4 runs'],
     [
       { phase: 'canary', problem: { ...problem, text: 'look at it' } },
-      'The update waits for you: look at it',
+      'The update is awaiting your approval: look at it',
     ],
-    [{ phase: 'watching', until: clusterNow + 60_000 }, 'Skep watches them until 22:13'],
-    [{ phase: 'returning', problem }, `rolls back to definition 3: ${problem.text}`],
-    [{ phase: 'ended', endedAt: clusterNow }, 'Ended at 22:12'],
+    [{ phase: 'watching', until: clusterNow + 60_000 }, 'Monitoring them until 22:13'],
+    [{ phase: 'returning', problem }, `Rolling back to definition 3: ${problem.text}`],
+    [{ phase: 'ended', endedAt: clusterNow }, 'Finished at 22:12'],
     [{ phase: 'ended', endedAt: clusterNow, problem }, `back at definition 3: ${problem.text}`],
   ])('%j', (change, said) => {
     expect(open(change).screen()).toContain(said);
@@ -99,8 +99,8 @@ describe('the update', () => {
   });
 
   test.each([
-    ['replacing', /\/3 +✓ host-d +serves meanwhile +! +waits to start/],
-    ['returning', /\/3 +! +waits to start +✓ host-d +serves meanwhile/],
+    ['replacing', /\/3 +✓ host-d +still serving +! +waiting to start/],
+    ['returning', /\/3 +! +waiting to start +✓ host-d +still serving/],
   ])('has a replacement that waits for a cell on its own side: %s', (phase, shown) => {
     const { driver, screen } = open({ phase });
     const definition = phase === 'replacing' ? 3 : 4;
@@ -131,7 +131,7 @@ describe('the update', () => {
     const { driver, screen } = open({}, { ended });
     const { rollout: _gone, ...view } = lrpView();
     driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: view } });
-    expect(screen()).toContain('The last update has ended: 6 of 6 instances were replaced');
+    expect(screen()).toContain('The last update replaced 6 of 6 instances');
   });
 });
 
@@ -147,14 +147,14 @@ describe('the history', () => {
     expect(screen()).toMatch(/DEFINITION 1 +DEFINITION 3/);
     act('bottom');
     expect(screen()).toMatch(
-      /A rollback to definition 1 changes this:[^]*DEFINITION 4 +DEFINITION 1[^]*2\.9\.0/,
+      /Rolling back to definition 1 would change:[^]*DEFINITION 4 +DEFINITION 1[^]*2\.9\.0/,
     );
   });
 
   test('leads back to the selected one, and not to the one that runs', () => {
     const { act } = history();
     expect(act('rollback')).toMatchObject([
-      { do: 'flash', text: 'shop-api has definition 4 now: select another one' },
+      { do: 'flash', text: 'shop-api is already on definition 4: select another one' },
     ]);
     act('down');
     act('down');
@@ -169,7 +169,7 @@ describe('the history', () => {
     expect(screen()).toContain('DEFINITION 3');
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
     driver.send({ kind: 'data', want: 'definitions', data: { kind: 'broken', error } });
-    expect(screen()).toMatch(/OLD ROWS, as of .*: no server answers/);
+    expect(screen()).toMatch(/STALE DATA, as of .*: no server answers/);
     expect(screen()).toContain('tom');
   });
 
@@ -180,7 +180,7 @@ describe('the history', () => {
       definitions: definitions.slice(-1).map((one) => ({ ...one, isWanted: true })),
     };
     driver.send({ kind: 'data', want: 'definitions', data: { kind: 'answer', value } });
-    expect(driver.screen()).toContain('No definition before 1 is known to have worked');
+    expect(driver.screen()).toContain('No known good definition before 1');
   });
 });
 

@@ -47,7 +47,7 @@ export function volumeRow(volume: VolumeView, context: PageContext): Row {
   const [problem] = problems.toSorted((a, b) => a.severity.localeCompare(b.severity));
   const cells = Object.fromEntries(volumeFacts.map(({ title, cell }) => [title, cell(volume, context.now)]));
   const doing = job && `${jobText(volume)}: ${progressText(job)}`;
-  const copy = offersTakeover(volume) && `can fail over to a copy from ${cells['COPY']} ago`;
+  const copy = offersTakeover(volume) && `can fail over (copy ${cells['COPY']} old)`;
   const [end] = endsOf(volume);
   const hasFailed = end?.outcome === 'failed' && context.now - end.at < failureShownMs;
   const warning = hasFailed ? `the ${end.noun} failed: ${end.text}` : problem?.text;

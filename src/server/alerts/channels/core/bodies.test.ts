@@ -22,9 +22,9 @@ test('a message says what, why, the last lines and the next command', () => {
     message: `Exited with status 1; next try at 2026-03-01 03:06 UTC
 Affected: shop-web; shop-db
 Since 2026-03-01 03:00 UTC
-2 more alerts came at the same time: skep alert ls
+2 more alerts arrived at the same time: skep alert ls
 
-Last lines:
+Last log lines:
   starting
   no database
 
@@ -34,7 +34,7 @@ Next:
 What happened:
   skep why shop-web --at 2026-03-01T03:00:00Z
 
-Skep, server host-a of cluster prod, 2026-03-01 03:05 UTC`,
+Skep, server host-a in cluster prod, 2026-03-01 03:05 UTC`,
     priority: 4,
     tags: ['rotating_light'],
   });
@@ -44,7 +44,7 @@ test('the end of a problem says what it was, asks for nothing, and wakes nobody'
   expect(ntfy(anAlert({ state: 'resolved', lastLines: [] }))).toMatchObject({
     title: 'Resolved: shop-web is down',
     message: expect.stringMatching(
-      /^It began 5 min ago, and is over.\nIt was: Exited with status 1\n\nSkep, /,
+      /^Resolved\. It started 5 min ago\.\nOriginal problem: Exited with status 1\n\nSkep, /,
     ),
     priority: 2,
   });
@@ -171,7 +171,7 @@ test.each([
   ['<html>404</html>', ''],
   ['a\r\n\u001b[2Jb', ': a b'],
 ])('the answer %j is quoted as "%s"', (body, reason) => {
-  expect(statusText(404, body, ['token-1'])).toBe(`the receiver answers with status 404${reason}`);
+  expect(statusText(404, body, ['token-1'])).toBe(`the endpoint returned status 404${reason}`);
 });
 
 test('the end of a problem does not repeat what was down', () => {
@@ -180,5 +180,7 @@ test('the end of a problem does not repeat what was down', () => {
 });
 
 test('the end of many problems does not call its explanation a past reason', () => {
-  expect(mailBody(anAlert({ state: 'resolved', code: 'alert.many' })).text).not.toContain('It was:');
+  expect(mailBody(anAlert({ state: 'resolved', code: 'alert.many' })).text).not.toContain(
+    'Original problem:',
+  );
 });
