@@ -132,14 +132,14 @@ test.each([
     async () => await holder('c-1', ['cell']),
     403,
     'Unauthorized',
-    /c-1 \(cell\) may not change/,
+    /c-1 \(cell\) is not allowed to change/,
   ],
   [
     "a viewer's certificate",
     async () => await holder('vera', ['viewer']),
     403,
     'Unauthorized',
-    /vera \(viewer\) may not/,
+    /vera \(viewer\) is not allowed to/,
   ],
 ] as const)('%s changes nothing', async (_name, as, status, code, reason) => {
   const given = await as();

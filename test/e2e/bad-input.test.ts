@@ -116,7 +116,7 @@ describe('the cluster says why', () => {
     await cluster.client().call('desireLrp', { body: { ...body, action } }, call());
     await eventually('the cell tells it', async () => {
       const why = await skep('why', 'unready/0');
-      expect(why.stdout).toMatch(/has not passed cmd:sh -c .* yet, failed \d+ times, last: .*no database/);
+      expect(why.stdout).toMatch(/has not passed cmd:sh -c .* yet, failed \d+ times, last output: .*no database/);
     });
     await eventually('programs are told it too', async () => {
       const { instances } = JSON.parse((await skep('why', 'unready', '-o', 'json')).stdout) as Why;

@@ -217,7 +217,7 @@ describe('logs -f', () => {
     const child = follow('steady', '-n', 'all');
     await child.until(/^steady\/0 .* line [5-9]$/m);
     await cluster.kill(server, 'SIGKILL');
-    await child.until(/^-- .*trying again --$/m);
+    await child.until(/^-- .*retrying --$/m);
     cluster.start(server);
     await child.until(/^-- reconnected --$/m);
     const numbers = (index: number) =>

@@ -107,7 +107,7 @@ test('a disk that is full, under log, data and etcd of one server', async () => 
   const etcd = cluster.etcdPid(agent());
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
   await says('cell-2', /^etcd is not responding on cell-1 \(1 of 3 servers\)/);
-  await says('cell-1', /^cell-1: the disk of .* is full/);
+  await says('cell-1', /^cell-1: the disk containing .* is full/);
   await takesChanges(4);
   disk.free();
   await isWhole();
@@ -139,7 +139,7 @@ longTest('the disks of a cell, each full: of its log, its data and its engine', 
   ofCell.log.fill(log);
   ofCell.data.fill();
   ofCell.engine.fill();
-  await says('cell-2', new RegExp(`^cell-4: the disk of .*/data is full`));
+  await says('cell-2', new RegExp(`^cell-4: the disk containing .*/data is full`));
   await says('cell-2', new RegExp(`^cell-4: the disk of ${ofCell.engine.path} is full`));
   await says(
     'cell-2',
@@ -160,7 +160,7 @@ longTest('a data disk that is read-only, under a server', async () => {
     if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
     dataOfServer.remount('ro');
   });
-  await says('cell-1', /^cell-2: the disk of .* is read-only; .*remount,rw/);
+  await says('cell-1', /^cell-2: the disk containing .* is read-only; .*remount,rw/);
   await takesChanges(4, 'cell-1');
   dataOfServer.remount('rw');
   await isWhole();
@@ -178,7 +178,7 @@ longTest(
     });
     cluster.start(server);
     const first = server.process;
-    await says('cell-1', /^cell-2: the disk of .* is read-only/);
+    await says('cell-1', /^cell-2: the disk containing .* is read-only/);
     dataOfServer.remount('rw');
     await eventually('the agent makes room for the next one', async () => {
       expect(first?.exitCode).toBe(0);

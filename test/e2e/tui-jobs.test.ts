@@ -179,7 +179,7 @@ test('beyond the twelve: look at the time before that update', async () => {
 
 test('plan a rollback', async () => {
   await select(/^.. shop/);
-  await press('H', /runs now/);
+  await press('H', /history of shop[^]*current/);
   await select(/^.. +1 /);
   await press('B', /rolls back to revision 1[^]*ROLE/);
 });
@@ -205,7 +205,7 @@ test('take over a volume', async () => {
   await skep('volume standby shop/data --cell cell-1 --pause-limit 1m --now');
   await cluster.kill(cluster.agentNamed('cell-2'), 'SIGKILL');
   await terminal.untilScreen(/✗ +volume data/);
-  await press('!', /cell-2.* lost[^]*fail over to the copy/);
+  await press('!', /cell-2.* down[^]*fail over to the copy/);
   await select(/fail over to the copy/);
   await press('\r', /Fail over to the copy of shop\/data[^]*will be missing/);
   await press('\t\r', /cell-1 is now the home/);

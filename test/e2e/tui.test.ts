@@ -117,9 +117,9 @@ describe('looking', () => {
     await terminal.untilScreen(/✓ web\/2 /);
     terminal.type(keys.enter);
     const page = await terminal.untilScreen(/instance web\/0[\s\S]*RUNNING/);
-    expect(page).toMatch(/cell: +\S+/);
+    expect(page).toMatch(/host: +\S+/);
     terminal.type('o');
-    await terminal.untilScreen(/ cell \S+\n[\s\S]*CPU +\d/);
+    await terminal.untilScreen(/ host \S+\n[\s\S]*CPU +\d/);
     terminal.type('qqq');
     await terminal.untilScreen(/\[1:LRPs/);
   });
@@ -367,7 +367,7 @@ describe('trouble', () => {
     terminal.type(`${keys.prefix}q`);
     await terminal.untilScreen(/ instances of web/);
     terminal.type(':messages\r');
-    await terminal.untilScreen(/does not answer/);
+    await terminal.untilScreen(/is not responding/);
     terminal.type('\x03');
     await expect(terminal.ended).resolves.toBe(0);
   });

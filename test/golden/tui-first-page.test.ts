@@ -85,8 +85,8 @@ test.each([
   ['why report', 'rake report'],
   ['logs shop', 'checkpoint complete'],
   ['logs removed', 'waiting for output'],
-  ['history shop', 'runs now'],
-  ['ps shop', 'instances of application'],
+  ['history shop', 'current'],
+  ['ps shop', 'instances in application'],
   ['stop shop', 'Stop application shop'],
   ['restart shop', 'skep restart shop_db shop_web shop_worker'],
   ['restart shpo', 'did you mean "shop"?'],
@@ -105,7 +105,7 @@ test.each([
 test('a way out opens its plan, and runs nothing before the operator agrees', async () => {
   const { app, press, screen, select } = openShop();
   await press('!');
-  select('take over');
+  select('fail over');
   await press('enter');
   expect(screen()).toContain('Fail over to the copy of shop/uploads');
   await press('escape', 'down', 'enter');

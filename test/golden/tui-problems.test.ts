@@ -74,7 +74,7 @@ test.each([
   const { app, screen } = open(command, { answer: () => undefined, data: () => [] });
   const connection = { server: 'h1', since: now, reason: '' };
   app.send({ kind: 'connection', connection: { ...connection, state: 'connected' } });
-  expect(screen()).toMatch(/asking h1 for \w/);
+  expect(screen()).toMatch(/loading \w.* from h1/);
   app.send({ kind: 'connection', connection: { ...connection, state: 'lost' } });
   expect(screen()).toMatch(/waiting for .*: no server has responded since \d\d:\d\d/);
 });

@@ -23,8 +23,8 @@ const rows: readonly (readonly [kind: ThingKind | undefined, page: string, text:
   ['task', '3', ''],
   ['host', '2', 'host-a'],
   ['host', '2', 'host-e'],
-  ['host', '!', 'host-e is lost'],
-  [undefined, '!', 'give up'],
+  ['host', '!', 'host-e down'],
+  [undefined, '!', 'discard its data'],
 ];
 
 const modes: Readonly<Record<string, Partial<TuiAppOptions>>> = {

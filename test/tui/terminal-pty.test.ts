@@ -70,7 +70,7 @@ describe('however it ends, the terminal is as it was before', () => {
     terminal.type(key);
     expect(await restored(terminal)).toBe(exit);
     // The path may take several lines of the screen.
-    const record = /record in\s*(\S+?\.txt)/.exec((await terminal.screen()).replaceAll('\n', ''))?.[1];
+    const record = /crash\s*log:\s*(\S+?\.txt)/.exec((await terminal.screen()).replaceAll('\n', ''))?.[1];
     expect(record === undefined).toBe(exit !== 70);
     if (record !== undefined)
       expect(readFileSync(record, 'utf8')).toMatch(/on purpose[\s\S]*terminal-program\.ts/);
@@ -249,6 +249,6 @@ describe('what it is drawn with', () => {
     const terminal = await shell();
     terminal.type(`${program} | cat; echo status=\${PIPESTATUS[0]}\r`);
     await terminal.untilScreen(/status=2/);
-    expect(await terminal.screen()).toContain('needs a terminal');
+    expect(await terminal.screen()).toContain('is not a terminal');
   });
 });

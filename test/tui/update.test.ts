@@ -56,13 +56,13 @@ test('i changes the image, shows the plan first, and then how the update ends', 
   terminal.type(`${backspace}2${enter}`);
   await terminal.untilScreen(/image web:1 → web:2[\s\S]*\[ Update \]/);
   terminal.type(enter);
-  await terminal.untilScreen(/definition 1 to 2 +0 of 2 are new/);
+  await terminal.untilScreen(/definition 1 to 2 +0 of 2 updated/);
   const rollout = server.replica.state.rollouts.get(web)?.value;
   if (rollout === undefined) throw new Error('no update has begun');
   await replace(0, rollout);
-  await terminal.untilScreen(/1 of 2 are new/);
+  await terminal.untilScreen(/1 of 2 updated/);
   await replace(1, rollout);
-  await terminal.untilScreen(/2 of 2 are new/);
+  await terminal.untilScreen(/2 of 2 updated/);
   await write(rolloutKey(web), endRollout(rollout, { done: 2, skipped: 0, of: 2 }, Date.now()));
   expect(await terminal.untilScreen(/Finished at \d\d:\d\d/)).toMatch(/image +web:1 +web:2/);
   terminal.type('\x1b');

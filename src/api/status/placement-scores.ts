@@ -72,8 +72,8 @@ export function scoreSentences({
 /** What decides between the cells, in the order of the columns. */
 function orderText(ranking: PlacementScores['ranking']): string {
   if (ranking.some(({ label }) => label !== undefined))
-    return 'fewest per label, then per zone, then lowest score';
-  if (ranking.some(({ inZone }) => inZone > 0)) return 'fewest per zone, then lowest score';
+    return 'label spread, zone spread, then lowest score';
+  if (ranking.some(({ inZone }) => inZone > 0)) return 'zone spread, then lowest score';
   return 'lowest score';
 }
 

@@ -257,7 +257,7 @@ const table = {
   },
   shellFull: {
     hint: 'shell',
-    help: 'Open a full-screen shell, or one pane per marked row',
+    help: 'Open a full-screen shell, or one per marked row',
     keys: ['S'],
     pages: ofRows,
     changes: true,
@@ -301,7 +301,7 @@ const table = {
   },
   edit: {
     hint: 'edit',
-    help: 'Edit the definition in your editor; shows the plan first',
+    help: 'Edit the definition; shows the plan first',
     keys: ['e'],
     pages: ofRows,
     changes: true,

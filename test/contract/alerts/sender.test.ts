@@ -129,7 +129,7 @@ describe.each([...withHttp, ['mail', overSmtp]])('%s', (_name, open) => {
     const { clock, channel, outcome } = await begin(open, { does: 'hang' });
     await until(() => channel.isWaiting());
     await clock.advance(sendDeadlineMs);
-    expect(await outcome).toEqual(new SendError('no answer within 15 s'));
+    expect(await outcome).toEqual(new SendError('no response within 15 s'));
     await until(() => !channel.isWaiting());
   });
 

@@ -277,7 +277,7 @@ describe('attach', () => {
     const [before] = (await cluster.containers()).filter((one) => one.instance === 'ticker/0');
     const child = start(['attach', 'ticker']);
     await child.until(/tick \d+\ntick \d+\n/);
-    expect(child.stderr()).toContain('connected to ticker/0');
+    expect(child.stderr()).toContain('attached to ticker/0');
     child.process.kill('SIGINT');
     expect(await child.ended).toBe(130);
     const [after] = (await cluster.containers()).filter((one) => one.instance === 'ticker/0');
@@ -288,7 +288,7 @@ describe('attach', () => {
   it('passes what is typed on to it, until Ctrl-]', async () => {
     await run('echoer', '--', 'cat');
     const terminal = terminalWith('attach -i echoer');
-    await terminal.untilScreen(/connected to echoer\/0/);
+    await terminal.untilScreen(/attached to echoer\/0/);
     terminal.type('hello there\r');
     await terminal.untilScreen(/^hello there\nhello there$/m);
     terminal.type('\u001d\r');

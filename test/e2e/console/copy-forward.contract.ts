@@ -106,7 +106,7 @@ async function pathRules(fixture: Fixture): Promise<void> {
     'status 2',
     'skep: /tmp/new/d not found in the container',
     'status 3',
-    'skep: there is no directory /tmp/none/',
+    'skep: directory /tmp/none/ does not exist',
     'status 2',
     '',
   ]);

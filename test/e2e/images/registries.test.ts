@@ -105,7 +105,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     await eventually('the pull shows', async () => expect(await skep('why slow')).toContain('0 of 1 layer'));
     send();
     onTestFinished(async () => void (await docker('rmi', '-f', await docker('images', '-q', odd.image))));
-    expect(await running).toMatch(/pulling image \(0 of 1 layer\).*its image is made for s390x/s);
+    expect(await running).toMatch(/pulling image \(0 of 1 layer\).*its image is built for s390x/s);
     expect(await skep(`run page ${odd.host}/page/403:1`, 1)).toContain('an error page (HTTP status 403)');
   });
 });

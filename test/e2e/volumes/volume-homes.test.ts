@@ -59,7 +59,7 @@ test('[diego 320] an instance follows its volume, and never starts on an empty o
   await eventually('the old home gives up', async () => expect(await runsOn()).toEqual([server]));
 
   const { folder = '' } = await volume();
-  expect(await skep('rm db -y')).toContain('The volume data stays');
+  expect(await skep('rm db -y')).toContain('Volume data was kept');
   expect(existsSync(`${folder}/log`)).toBe(true);
   await skep('volume rm data -y');
   await eventually('the data is deleted', async () => expect(existsSync(folder)).toBe(false));

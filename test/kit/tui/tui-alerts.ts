@@ -44,7 +44,7 @@ export const alertsAnswer: RouteOutput<'listAlerts'> = {
       kind: 'mail',
       shown: 'smtp://mail.example.com',
       health: 'failing',
-      failure: { since: ago(4), reason: 'no answer within 15 s' },
+      failure: { since: ago(4), reason: 'no response within 15 s' },
       waiting: 1,
     },
   ],

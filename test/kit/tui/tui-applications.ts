@@ -99,7 +99,7 @@ export const volumeViews: readonly VolumeView[] = [
     problems: [
       {
         severity: 'error',
-        text: 'its home host-c is away',
+        text: 'its home host-c is down',
         canTakeOver: true,
         hint: 'bring host host-c back; or fail over to the copy on host-b from 7 min ago: skep volume takeover shop/uploads',
       },

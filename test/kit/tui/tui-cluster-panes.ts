@@ -46,7 +46,7 @@ const instances: Readonly<Record<string, readonly ViewRow[]>> = {
     instance('shop-api/3', 'host-d', runs(47, 414, 81, '10.0.2.14:28548→80')),
     instance('shop-api/4/suspect', 'host-e', {
       health: 'bad',
-      why: 'host-e is lost; kept until its replacement is ready',
+      why: 'host-e is down; kept until its replacement is ready',
       state: 'SUSPECT',
     }),
     instance('shop-api/4', 'host-c', {
@@ -69,7 +69,7 @@ const events: Readonly<Record<Situation, readonly ViewRow[]>> = {
   empty: [],
   healthy: [
     event(2 * hour, 'lrp.changed', 'worker', 'instances 6 → 8', tom),
-    event(5 * hour, 'lrp.desired', 'mailer', 'wants 2 instances of mailer:3.2.1', maria),
+    event(5 * hour, 'lrp.desired', 'mailer', 'requested 2 instances with image mailer:3.2.1', maria),
     event(6 * hour, 'task.completed', 'backup', 'done on host-a'),
   ],
   trouble: [
@@ -88,7 +88,7 @@ const events: Readonly<Record<Situation, readonly ViewRow[]>> = {
     event(6 * minute, 'instance.crashed', 'mailer/0', 'exited with status 3'),
     event(14 * minute, 'instance.crashed', 'mailer/1', 'exited with status 3'),
     event(22 * minute, 'instance.crashed', 'mailer/0', 'exited with status 3'),
-    event(22.1 * minute, 'lrp.desired', 'mailer', 'wants 2 instances of mailer:3.2.0', maria),
+    event(22.1 * minute, 'lrp.desired', 'mailer', 'requested 2 instances with image mailer:3.2.0', maria),
     event(2 * hour, 'lrp.changed', 'worker', 'instances 6 → 8', tom),
   ],
 };

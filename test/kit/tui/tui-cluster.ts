@@ -67,7 +67,7 @@ const lrps: Readonly<Record<Situation, readonly ViewRow[]>> = {
       retryAt: clusterNow + 9.4 * minute,
     }),
     lrp('metrics', 'prometheus:3.1', 41 * day, 1, {
-      ...bad('only host-e has tag ssd, and host-e is lost'),
+      ...bad('only host-e has tag ssd, and host-e is down'),
       ready: 0,
       running: 0,
     }),
@@ -121,7 +121,7 @@ const cells: Readonly<Record<Situation, readonly ViewRow[]>> = {
     host('host-d', 'room-2', 8, [29, 21, 52]),
     host('host-e', 'room-2', 3, [], {
       health: 'bad',
-      why: 'no answer; ran search, metrics, shop-api/4',
+      why: 'no response; ran search, metrics, shop-api/4',
       state: 'lost',
       since: clusterNow - 2 * minute,
     }),
@@ -149,7 +149,7 @@ const verdicts: Readonly<Record<Situation, Headline>> = {
   healthy: {
     level: 'ok',
     items: [
-      { level: 'ok', text: 'all 15 LRPs run' },
+      { level: 'ok', text: 'all 15 services running' },
       { level: 'ok', text: 'losing host-e would stop search and metrics' },
     ],
     lists: { lrps: 'ok', cells: 'ok', tasks: 'ok' },
@@ -158,7 +158,7 @@ const verdicts: Readonly<Record<Situation, Headline>> = {
     level: 'bad',
     items: [
       { level: 'bad', text: '3 services down', list: 'lrps' },
-      { level: 'bad', text: 'host-e lost', since: clusterNow - 2 * minute, list: 'cells' },
+      { level: 'bad', text: 'host-e down', since: clusterNow - 2 * minute, list: 'cells' },
       { level: 'bad', text: 'host-b disk 98%', list: 'cells' },
     ],
     lists: { lrps: 'bad', cells: 'bad', tasks: 'ok' },

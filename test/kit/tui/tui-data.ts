@@ -18,7 +18,7 @@ function cell(i: number): ViewRow {
       4: 'the engine is not responding: connect ECONNREFUSED /run/docker.sock',
       8: 'drained by uid 0 on host-01: kernel upgrade',
       10: 'cordoned by uid 1000 on host-02: disk replaced on Monday',
-      13: 'its agent is away, with 11 instances and 0 tasks',
+      13: 'its agent is down, with 11 instances and 0 tasks',
     }[i] ?? '';
   const isAway = state === 'lost';
   return row(id, {
@@ -94,7 +94,7 @@ function instance(i: number): ViewRow {
   const key = `payments-worker/${i}`;
   const reasons: Record<string, string> = {
     CRASHED: 'exited 137 (out of memory), tried again in 30 s',
-    UNPLACED: 'no cell has enough memory; nearest host-03 lacks 128 MB',
+    UNPLACED: 'no host has enough memory; nearest host-03 lacks 128 MB',
     'NOT READY': 'readiness: http /ready answered 503',
   };
   return row(key, {
@@ -122,7 +122,7 @@ function task(i: number): ViewRow {
     cell: state === 'PENDING' ? '' : `host-${String((i % 9) + 1).padStart(2, '0')}`,
     memoryMb: 512,
     image: 'registry.example.com/batch/report:7',
-    reason: state === 'FAILED' ? 'exited 2' : state === 'PENDING' ? 'no cell has enough memory' : '',
+    reason: state === 'FAILED' ? 'exited 2' : state === 'PENDING' ? 'no host has enough memory' : '',
     domain: 'batch',
     since: now - i * 11 * minute,
   });
@@ -174,7 +174,7 @@ const happenings = [
   [
     'instance.unplaced',
     'payments-worker/36',
-    'no cell has enough memory; nearest host-03 lacks 128 MB',
+    'no host has enough memory; nearest host-03 lacks 128 MB',
     '',
     '',
   ],
@@ -249,11 +249,11 @@ export const clusterStatus: Status = {
     cell: true,
     worstCells: [],
     zone: false,
-    worstZones: [{ name: 'rack-2', unplaced: 418, reason: 'no cell has enough memory' }],
+    worstZones: [{ name: 'rack-2', unplaced: 418, reason: 'no host has enough memory' }],
   },
   problems: [
     'server host-03 is not responding: one more failure would break quorum',
-    'cell host-04: the engine is not responding: connect ECONNREFUSED /run/docker.sock',
-    'cell host-13 is lost: its agent is away',
+    'host-04: the engine is not responding: connect ECONNREFUSED /run/docker.sock',
+    'host-13 is down: its agent is down',
   ],
 };

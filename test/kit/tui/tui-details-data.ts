@@ -26,7 +26,7 @@ const hour = 60 * minute;
 const day = 24 * hour;
 
 const refusal: Refusal = {
-  message: 'no cell has enough memory',
+  message: 'no host has enough memory',
   cells: 27,
   counts: { memory: 24, 'tags gpu': 2, cordoned: 1 },
   nearest: { cellId: 'host-03' as CellId, lacks: '128 MB of memory' },
@@ -131,7 +131,7 @@ const task = {
 const standing: PlacementScores = {
   summary:
     'host host-11 would be a better choice now: it runs fewer instances of the service. It stays on host-03 until it is rescheduled',
-  rules: ['tag ssd', 'max per cell 4', 'spread by rack'],
+  rules: ['tag ssd', 'max per host 4', 'spread by rack'],
   cells: 27,
   candidates: 21,
   ranking: [
@@ -172,7 +172,7 @@ const standing: PlacementScores = {
 function whyOf(guid: string, index: number | undefined): Why {
   const events = index === undefined ? clusterEvents : instanceEvents(`${guid}/${index}`);
   if (guid === 'nightly-003') {
-    const summary = 'failed on cell host-04 1 min ago: exited with status 2';
+    const summary = 'failed on host-04 1 min ago: exited with status 2';
     return {
       subject: guid,
       summary,
@@ -198,10 +198,10 @@ function whyOf(guid: string, index: number | undefined): Why {
   );
   const unready = one(
     actualOf(4),
-    'has run on host-05 for 3 h, but is not ready: readiness: GET http://172.17.0.9:8080/ready answered 503; it previously crashed once, last error: exited with status 1',
+    'has been running on host-05 for 3 h, but is not ready: readiness: GET http://172.17.0.9:8080/ready answered 503; it previously crashed once, last error: exited with status 1',
     'view its logs: skep logs payments-worker/4',
   );
-  const well = one(actualOf(index ?? 0), 'has run on host-05 for 3 h');
+  const well = one(actualOf(index ?? 0), 'has been running on host-05 for 3 h');
   const about = { 18: crashed, 36: unplaced, 4: unready }[index ?? -1] ?? well;
   if (index !== undefined)
     return {
@@ -267,7 +267,7 @@ export const drainView: DrainView = {
       guid: 'search-indexer-with-a-rather-long-name' as ProcessGuid,
       index: 0,
       state: 'waiting',
-      why: 'no cell has enough memory; nearest is host-03, which lacks 128 MB of memory',
+      why: 'no host has enough memory; nearest is host-03, which lacks 128 MB of memory',
     },
     { ...worker(49), state: 'starting', to: 'host-02' as CellId },
     { ...worker(63), state: 'not ready', to: 'host-06' as CellId, why: 'GET /ready answered 503' },

@@ -1,4 +1,4 @@
-/** The whole UI on its first page, with a row of every kind. A worker crashes, and host-e is lost with a volume. */
+/** The whole UI on its first page, with a row of every kind. A worker crashes, and host-e is down with a volume. */
 
 import type {
   ApplicationServiceView,
@@ -94,11 +94,11 @@ const problem = (code: string, subject: string, short: string, more: Advice & Pa
 });
 
 const problemList = [
-  problem('cell.lost', 'host-e', 'host-e is lost', {
+  problem('cell.lost', 'host-e', 'host-e down', {
     since: now - 120_000,
     ...advice({ text: 'bring host-e back' }),
   }),
-  problem('volume.home', 'shop/uploads', 'volume shop/uploads is away', {
+  problem('volume.home', 'shop/uploads', 'volume shop/uploads is unavailable', {
     causedBy: [{ code: 'cell.lost', subject: 'host-e' }],
     ...advice(
       {
@@ -124,7 +124,7 @@ const status: Status = {
     level: 'bad',
     items: [
       { level: 'bad', text: 'shop_worker is down' },
-      { level: 'bad', text: 'host-e lost', since: now - 120_000 },
+      { level: 'bad', text: 'host-e down', since: now - 120_000 },
     ],
     lists: { lrps: 'bad', cells: 'bad', tasks: 'ok' },
   },

@@ -108,7 +108,7 @@ export const instances: readonly ViewRow[] = [
   instance('3/evacuating', 'host-d', 3, {
     state: 'EVACUATING',
     health: 'warn',
-    why: 'leaves host-d; kept until its replacement is ready',
+    why: 'leaving host-d; kept until its replacement is ready',
   }),
   instance('4', 'host-e', 3),
   instance('5', 'host-c', 3),

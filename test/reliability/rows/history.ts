@@ -89,7 +89,7 @@ async function hostLost(row: Row): Promise<void> {
     });
     await firstEvent('webhook', 'alert.sent');
     shows(row, await types(row, `TZ=Asia/Tokyo ${story}`), {
-      'the command of the alert tells of the loss and the alert': /was lost at[^]*sent an alert to webhook/,
+      'the command of the alert tells of the loss and the alert': /went down at[^]*sent an alert to webhook/,
     });
     shows(row, await types(row, `skep why ${api} --at now`), {
       'the page of a moved service has its replacement': /lost its host[^]*started a replacement on/,

@@ -35,7 +35,7 @@ const line = (app: TuiApp, at: number): string => frameText(app.draw()).split('\
 describe('the verdict', () => {
   test('counts what does not fit, and keeps the worst', () => {
     expect(line(open('trouble', { columns: 50 }), 1)).toBe(
-      ' prod  ✗ 3 services down   ✗ host-e lost 2m   +1 more',
+      ' prod  ✗ 3 services down   ✗ host-e down 2m   +1 more',
     );
     expect(line(open('trouble', { columns: 40 }), 1)).toBe(' prod  ✗ 3 services down   +2 more');
   });

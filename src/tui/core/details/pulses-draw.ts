@@ -175,7 +175,7 @@ function drawSafety(canvas: Canvas, y: number, { status, theme, now, skewMs }: D
   ).length;
   const lead =
     leader === undefined
-      ? 'no leader: scheduling and changes are blocked'
+      ? 'no leader: changes are blocked'
       : `${leader.server} has been leader for ${roughSpan(now + skewMs - leader.since)}`;
   const quorum = `${healthy} of ${servers.length} servers responding`;
   const isGood = leader !== undefined && healthy === servers.length && stale === '';

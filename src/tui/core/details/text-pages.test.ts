@@ -83,7 +83,7 @@ describe('why', () => {
   test('an instance is where it is: scores with the best first, its own cell told', () => {
     const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 0 })));
     expect(screen).toContain(
-      '21 of 27 hosts eligible, ranked by fewest per label, then per zone, then lowest score:',
+      '21 of 27 hosts eligible, ranked by label spread, zone spread, then lowest score:',
     );
     expect(screen).toMatch(/host-11 +1000\.412/);
     expect(screen).toMatch(/host-05 \(here\) +2000\.881/);

@@ -27,7 +27,7 @@ test('what happens again is one line, at the time when it began, and who did it 
     }),
   ];
   expect(latestLines(rows)).toEqual([
-    { at: 29 * minute, text: 'host-e lost: it stopped responding', times: '', isTrouble: true },
+    { at: 29 * minute, text: 'host-e down: it stopped responding', times: '', isTrouble: true },
     {
       at: 20 * minute,
       text: 'mailer crashed: exit 3: no such file',

@@ -20,7 +20,7 @@ export const updateActions = {
   },
   updateProgress: {
     hint: 'update',
-    help: 'Show its update, with old and new definitions side by side',
+    help: 'Show its update, with old and new side by side',
     keys: ['R'],
     pages: ofRows,
   },
