@@ -1,5 +1,5 @@
 #!/bin/sh
-# Sets up Skep on this machine: what it needs, the program, the agent. See docs/installing.md. From a checkout it
+# Sets up Skep on this machine: what it needs, the program, the agent. See docs/reference/installer.md. From a checkout it
 # builds the program; a release file (npm run release) is this script and the program in one.
 # POSIX sh. Every step checks first and changes only what differs, so that a second run finds nothing to do.
 # shellcheck disable=SC2034 # what is set here is for the parts in packaging/install

@@ -3,7 +3,7 @@
 # agent, then run install.sh). For cell.allow... and cell.devices, systemctl reload skep is enough.
 name: host
 
-# The address of this host. The first server founds the cluster. Other hosts join it with a token (docs/security.md):
+# The address of this host. The first server founds the cluster. Other hosts join it with a token (docs/guides/security.md):
 # address: 10.0.0.1
 # join: [10.0.0.1:7400]
 # tokenFile: /etc/skep/token

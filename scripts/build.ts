@@ -1,7 +1,7 @@
 /**
  * Bundles the program into dist/: skep.mjs (what starts, ESM for Node 24), the parts
  * that it loads when they are wanted, their source maps, blessed/ (descriptions of terminals), pty-linux-*.node (pseudo-terminals), install.sh with
- * packaging/ (which the release installs itself with), reference/ (OpenAPI and JSON schemas), licence notices and package.json.
+ * packaging/ (which the release installs itself with), reference/ (OpenAPI and JSON schemas), docs/ (the manual), licence notices and package.json.
  * Nothing in dist needs node_modules.
  *
  *     node scripts/build.ts [--entry FILE] [--out DIR]
@@ -131,6 +131,7 @@ async function main(): Promise<void> {
   cpSync(join(root, 'LICENSE'), join(out, 'LICENSE'));
   copyBlessedFiles(modules, out);
   copyInstaller(root, out);
+  cpSync(join(root, 'docs'), join(out, 'docs'), { recursive: true });
   for (const file of ['openapi.json', 'compose.schema.json', 'agent.schema.json'])
     cpSync(join(root, 'docs/reference', file), join(out, 'reference', file));
   if (values.entry === program)

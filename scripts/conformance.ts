@@ -1,6 +1,6 @@
 /**
  * `npm run conformance`: prints which of the behaviours that Diego's tests verify Skep has, differs from or lacks, each
- * with its tests. Status 1 when the table contradicts itself or the tests. docs/diego.md has the differences in short.
+ * with its tests. Status 1 when the table contradicts itself or the tests. docs/internals/diego.md has the differences in short.
  * `--write` puts the counts into that page.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { findMarkers, type Markers } from './conformance/markers.ts';
 import { problemsOf, renderReport, withCounts } from './conformance/report.ts';
 import { sections } from './conformance/sections.ts';
 
-export const diegoPage = new URL('../docs/diego.md', import.meta.url);
+export const diegoPage = new URL('../docs/internals/diego.md', import.meta.url);
 
 /** The markers in all tests of the repository but those of this table itself. */
 export function repositoryMarkers(): Markers {

@@ -24,7 +24,7 @@ check_mesh() {
     if [ -n "$ENDPOINT$MESH_RANGE" ]; then problem '--endpoint and --mesh-range are for a mesh' 'add --mesh'; fi
   elif is_member && [ ! -f "$(data_folder)/pki/mesh.json" ]; then
     problem 'this host is in a cluster without a mesh, which cannot get one later' \
-      'leave out --mesh, or found a new cluster with it, and move the applications there: docs/mesh.md'
+      'leave out --mesh, or found a new cluster with it, and move the applications there: docs/guides/firewalls.md'
   elif is_member; then
     check_mesh_range_stays
     check_endpoint_is_outside

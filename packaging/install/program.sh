@@ -40,7 +40,7 @@ sum_of_sources() {
     {
       uname -m
       find src scripts/build.ts scripts/install-script.ts package.json package-lock.json packaging install.sh \
-        docs/reference/*.json -type f ! -name '*.test.ts' | LC_ALL=C sort | tr '\n' '\0' | xargs -0 sha256sum
+        docs -type f ! -name '*.test.ts' | LC_ALL=C sort | tr '\n' '\0' | xargs -0 sha256sum
     } | sha256sum | cut -c 1-12
   )
 }
@@ -136,9 +136,8 @@ fetch_modules() {
   if ! have npm; then install_npm; fi
   BUILD=$STAGE.build
   undo_by remove "$BUILD"
-  mkdir -p "$BUILD/docs/reference"
-  cp "$HERE"/docs/reference/*.json "$BUILD/docs/reference/"
-  (cd "$HERE" && cp -R LICENSE package.json package-lock.json src scripts packaging install.sh "$BUILD/")
+  mkdir -p "$BUILD"
+  (cd "$HERE" && cp -R LICENSE package.json package-lock.json src scripts packaging docs install.sh "$BUILD/")
   if [ -f "$HERE/.npmrc" ]; then cp "$HERE/.npmrc" "$BUILD/"; fi
   npm_ci || npm_ci ||
     fail 'npm ci failed' "see that 'npm ping' works here (network, registry), then run this again" "$WORK/step.log"

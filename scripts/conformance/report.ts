@@ -64,12 +64,13 @@ function totalsOf(sections: readonly Section[], { tests }: Markers): Totals {
   };
 }
 
-const countSentence = /\d+ are the same, \d+ differ on purpose, and \d+ are not there yet/;
+const countSentence = /\d+ are the same and \d+ differ by design(, while \d+ are not implemented)?/;
 
-/** The text of docs/diego.md with the numbers of the table. Undefined: it has no such sentence. */
+/** The text of docs/internals/diego.md with the numbers of the table. Undefined: it has no such sentence. */
 export function withCounts(page: string, sections: readonly Section[], markers: Markers): string | undefined {
   const { passes, differs, notYet } = totalsOf(sections, markers);
-  const counts = `${passes} are the same, ${differs} differ on purpose, and ${notYet} are not there yet`;
+  const missing = notYet === 0 ? '' : `, while ${notYet} are not implemented`;
+  const counts = `${passes} are the same and ${differs} differ by design${missing}`;
   return countSentence.test(page) ? page.replace(countSentence, counts) : undefined;
 }
 

@@ -23,14 +23,14 @@ export function agentSchema(): object {
   const shape = shapeOf(agentConfigSchema.partial({ name: true }), 'input');
   return {
     $schema: draft,
-    title: 'Settings of a Skep agent',
+    title: 'Skep agent settings',
     ...components.share(shape, { io: 'input', suffix: '', adapt: (one) => one }),
     definitions: definitionsOf(components),
   };
 }
 
 const variable: Shape = {
-  description: 'Text with a variable, such as `${PORT}`.',
+  description: 'A string containing a variable, such as `${PORT}`.',
   type: 'string',
   pattern: '\\$',
 };
@@ -90,7 +90,7 @@ export function composeSchema(): object {
   const input = (schema: z.ZodType): Shape => shapeOf(schema, 'input');
   const extended = (shape: Shape) => ({
     'x-skep': {
-      description: 'What Skep can do and Compose cannot say.',
+      description: 'Skep features that have no Compose equivalent.',
       anyOf: [components.share(shape, compose), { type: 'null' }],
     },
   });

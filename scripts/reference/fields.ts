@@ -45,7 +45,7 @@ function fieldsIn(shape: Shape, prefix: string): Field[] {
   return Object.entries(shape.properties ?? {}).flatMap(([name, field]) => {
     const path = prefix + name;
     const row = fieldOf(path, field, shape.required?.includes(name) === true);
-    // docs/sidecars.md has the few fields that the main container does not have.
+    // docs/reference/sidecars.md has the few fields that the main container does not have.
     if (path === 'sidecars') return [row];
     const within = field.items ? fieldsIn(field.items, `${path}[].`) : fieldsIn(field, `${path}.`);
     // An object that says nothing itself is told by its fields.

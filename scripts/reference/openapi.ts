@@ -66,7 +66,7 @@ const bytes = { schema: { type: 'string', format: 'binary' } };
 const otherRoutes: readonly Route[] = [
   {
     name: 'getOpenApi',
-    comment: 'The OpenAPI document of the server that answers.',
+    comment: "Returns this server's OpenAPI document.",
     method: 'GET',
     path: openApiPath,
     right: 'read',
@@ -75,7 +75,7 @@ const otherRoutes: readonly Route[] = [
   },
   {
     name: 'getMetrics',
-    comment: 'The metrics of the server that answers, for Prometheus.',
+    comment: "Returns this server's Prometheus metrics.",
     method: 'GET',
     path: metricsPath,
     right: 'read',
@@ -84,7 +84,7 @@ const otherRoutes: readonly Route[] = [
   {
     name: 'downloadBackup',
     comment:
-      'Makes a backup of the store, and sends it. If that fails, the last line is missing or says why.',
+      'Streams a backup of the cluster state. On failure, the last line is missing or contains the error.',
     method: 'GET',
     path: backupPath,
     right: 'admin',
@@ -143,10 +143,13 @@ const answers: Dialect = {
 /** `withoutValues` and `withEnvSince` add these to whatever has variables. */
 function withHiddenValues(shape: Shape): Shape {
   if (shape.properties?.['env']?.type !== 'array' || 'kind' in shape.properties) return shape;
-  const envHidden = { description: 'Only for viewers: each `value` in `env` is empty.', type: 'boolean' };
+  const envHidden = {
+    description: 'Set for viewers, to indicate that the values in `env` are hidden.',
+    type: 'boolean',
+  };
   const envSince = {
     description:
-      'Only for viewers, in a list of definitions: the oldest one in which each variable has its value.',
+      'Set for viewers in a list of definitions. For each variable, the oldest definition with the same value.',
     type: 'array',
     items: withNumberFormat({ type: 'integer' }),
   };
@@ -169,14 +172,14 @@ const errorShapes: Readonly<Record<string, Shape>> = {
     type: 'object',
     properties: {
       code: {
-        ...text(`Another try can help with ${codeList(codes.filter(([, { retryable }]) => retryable))}.`),
+        ...text(`These errors can be retried: ${codeList(codes.filter(([, { retryable }]) => retryable))}.`),
         enum: codes.map(([code]) => code),
       },
-      message: text('What went wrong, for people.'),
-      field: text('The first wrong field of the request.'),
-      hint: text('What to do about it.'),
+      message: text('A human-readable description of the error.'),
+      field: text('The first invalid field in the request.'),
+      hint: text('A suggested fix.'),
       violations: {
-        description: 'All wrong fields of the request.',
+        description: 'All invalid fields in the request.',
         type: 'array',
         items: {
           type: 'object',
@@ -195,8 +198,9 @@ const errorAnswer = (status: number) => ({
 });
 
 const headers = {
-  [requestIdHeader]: 'Logs and events name this id. A request may bring its own in the same header.',
-  [staleHeader]: 'The answer may be old. The value says why, percent-encoded.',
+  [requestIdHeader]:
+    'Identifies the request in logs and events. Clients can supply their own ID in the same header.',
+  [staleHeader]: 'Indicates that the response may be stale. The value is the percent-encoded reason.',
 };
 
 /** Their values travel as text. So the types are those that the server makes of it. */
@@ -240,7 +244,7 @@ function operationOf(route: Route, components: Components): Operation {
   return {
     operationId: route.name,
     tags: [route.path.replace(/^\/(v1\/)?|(?<=\w)[/.].*/g, '')],
-    description: `${route.comment}\n\nRoles: ${allowed.join(', ') || 'none is needed'}.`,
+    description: `${route.comment}\n\nRoles: ${allowed.join(', ') || 'none required'}.`,
     'x-internal': route.isInternal === true,
     'x-right': route.right,
     'x-roles': allowed,
@@ -261,11 +265,11 @@ function allRoutes(): Route[] {
   return [...listed, ...otherRoutes].toSorted((a, b) => a.path.localeCompare(b.path, 'en'));
 }
 
-const about = `The HTTP API of a Skep cluster. Every server answers it.
+const about = `The HTTP API for a Skep cluster, available on every server.
 
-\`x-internal\` marks what only Skep's own hosts and commands should call. \`x-roles\` lists the roles of which the caller needs one.
+\`x-internal\` marks endpoints that are intended only for Skep's own agents and CLI. Callers need one of the roles listed in \`x-roles\`.
 
-A request with an unknown field is refused. An answer of a later release may have more fields, and more values in an enum. WebSockets are not in this file: see http.md.`;
+Requests with unknown fields are rejected. Later releases may add response fields and enum values. For WebSocket endpoints, see http.md.`;
 
 export function openApi(): OpenApi {
   const components = new Components(schemaPrefix);
@@ -289,7 +293,7 @@ export function openApi(): OpenApi {
           type: 'apiKey',
           in: 'header',
           name: ticketHeader,
-          description: 'Only on the local socket. The route `challenge` gives it.',
+          description: 'For the local socket only. Obtain a ticket from the `challenge` endpoint.',
         },
       },
       headers: mapValues(headers, (description) => ({ description, schema: { type: 'string' } })),

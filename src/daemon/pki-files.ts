@@ -138,7 +138,7 @@ export class PkiDirectory {
   #read<S extends z.ZodType>(
     name: string,
     schema: S,
-    hint = 'put back a copy of the file. Without one, follow "The agent does not start" in docs/troubleshooting.md',
+    hint = 'put back a copy of the file. Without one, follow "The agent does not start" in docs/guides/troubleshooting.md',
   ): z.output<S> | undefined {
     const file = join(this.path, name);
     if (!existsSync(file)) return undefined;

@@ -61,7 +61,7 @@ export const definitionShape = {
   restart: restartPolicySchema.optional(),
   /** `true`, with `completes: may`: an instance that fails is not restarted. It is still replaced when its cell is lost. */
   noRestart: z.boolean().optional(),
-  /** More containers of each instance, which share its network. docs/sidecars.md lists their fields. */
+  /** More containers of each instance, which share its network. docs/reference/sidecars.md lists their fields. */
   sidecars: sidecarsSchema.optional(),
   /** Skep keeps and shows so many log lines of each container in a second, and drops the rest. Absent: no limit. */
   logLinesPerSecond: logRateSchema,

@@ -34,7 +34,7 @@ const specShape = {
   resultFile: z.string().startsWith('/', 'must be an absolute path').optional(),
   /** It fails when it has run for so long, in ms. */
   timeLimitMs: z.number().int().min(1).optional(),
-  /** Gets a POST when the task has ended. Then the task is deleted. See docs/jobs.md. */
+  /** Gets a POST when the task has ended. Then the task is deleted. See docs/reference/jobs.md. */
   completionCallbackUrl: z
     .string()
     .max(8_192)

@@ -49,7 +49,7 @@ export const workloadShape = {
   pull: pullPolicySchema.optional(),
   /** What runs: `args` replaces the image's command, `dir` its working directory and `user` its user. */
   action: actionSchema.default({ kind: 'run', args: [] }),
-  /** Steps that run to their end before the command, such as a download. docs/actions.md has the kinds of steps. */
+  /** Steps that run to their end before the command, such as a download. docs/reference/actions.md has the kinds of steps. */
   setup: stepSchema.optional(),
   /** Steps that run instead of the command. The step `{"kind": "run"}` among them is that command. */
   main: stepSchema.optional(),

@@ -145,7 +145,7 @@ export function decodeRecord<K extends Key['kind']>(
   const decoded = decode(kind, record.value);
   if (decoded.ok) return decoded.value;
   throw new SkepError('Internal', `the record ${record.key} cannot be read: ${decoded.reason}`, {
-    hint: `\`skep status\` lists such records; to give it up: etcdctl del ${record.key} (how: docs/operating.md, Servers)`,
+    hint: `\`skep status\` lists such records; to give it up: etcdctl del ${record.key} (how: docs/reference/hosts.md, Servers)`,
   });
 }
 

@@ -84,7 +84,7 @@ describe('logs', () => {
     }
   });
 
-  // docs/installing.md names this and the other differences of Podman.
+  // docs/reference/installer.md names this and the other differences of Podman.
   dockerTest('show what came since a moment, to the millisecond', async () => {
     const id = await containers.run(sh('for i in 1 2 3 4 5; do echo $i; sleep 0.02; done'));
     await containers.exited(id);

@@ -80,7 +80,9 @@ describe('pictures', () => {
   });
 
   test('each is shown somewhere, and nothing else lies there', () => {
-    const texts = ['README.md', 'docs/tui.md'].map((path) => readFileSync(join(root, path), 'utf8')).join('');
+    const texts = ['README.md', 'docs/guides/terminal-ui.md']
+      .map((path) => readFileSync(join(root, path), 'utf8'))
+      .join('');
     const files = Object.keys(pictures).map((name) => `${name}.svg`);
     expect(readdirSync(folder).sort()).toEqual([...files].sort());
     for (const file of files) expect(texts).toContain(`pictures/${basename(file)}`);

@@ -7,7 +7,7 @@ export interface Difference {
   readonly skep: string;
   /** Words that `skep up` prints for the file. */
   readonly finding: string;
-  /** Words of docs/compose.md. */
+  /** Words of docs/reference/compose.md. */
   readonly manual: string;
 }
 
@@ -17,13 +17,13 @@ export const differences: readonly Difference[] = [
     skep: 'no',
     finding:
       'warning: services.files.volumes[4]: app.db travels with the application, so the container cannot change it',
-    manual: 'It is read-only, so a file without `:ro` gets a warning',
+    manual: 'The mount is read-only, so a file without `:ro` produces a warning',
   },
   {
     fact: 'names, a port that nobody declares',
     skep: 'fails',
     finding: 'Skep closes undeclared ports',
-    manual: '| ports that nobody declares | Closed',
+    manual: '| Undeclared ports | Closed',
   },
   {
     fact: 'names, addresses of two instances',
@@ -35,19 +35,19 @@ export const differences: readonly Difference[] = [
     fact: 'names, pings a service',
     skep: 'no',
     finding: 'answers no ping',
-    manual: 'answers no ping',
+    manual: 'does not respond to ping',
   },
   {
     fact: 'names, a server sees the address of its client',
     skep: 'no',
     finding: 'may hide who dials it',
-    manual: 'sees an address of a host',
+    manual: 'sees a host address',
   },
   {
     fact: 'network, a service that is not healthy yet',
     skep: 'fails',
     finding: 'routes only to healthy instances',
-    manual: 'Then the instance gets connections',
+    manual: 'The instance receives connections only after that',
   },
   {
     fact: 'restarts, runs of unset-fails',
@@ -65,7 +65,7 @@ export const differences: readonly Difference[] = [
     fact: 'restarts, files after a restart',
     skep: 'new',
     finding: 'Skep makes a new container at each restart',
-    manual: 'Each restart makes a new container',
+    manual: 'Every restart creates a new container',
   },
   {
     fact: 'variables, others',

@@ -10,8 +10,8 @@ import type { Notes } from './notes.ts';
 export const longRunRow: Playable = {
   id: 80,
   name: 'long-run',
-  fault: 'the slow faults of the tests, with all their seeds',
-  outcome: 'every test passes',
+  fault: 'The long-running failure tests, with all seeds',
+  outcome: 'Every test passes',
   headline: /^the tests/,
   play: playLongRun,
 };

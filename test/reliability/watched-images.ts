@@ -17,9 +17,9 @@ export const watchedImagesRow: Playable = {
   id: 84,
   name: 'watched-images',
   fault:
-    'with a real registry: a tag moves, a good and a bad version appear, and the store is restored to before the update',
+    'A registry tag moves, good and bad versions appear, and the cluster state is restored to before the update',
   outcome:
-    'alerts name the new images, manifests get only HEAD, the update keeps to its hours, a bad one goes back, and the older image never starts on the newer data',
+    'New images trigger alerts using only HEAD requests for manifests. Updates respect their window, the bad one rolls back, and the older image never runs on newer data',
   packages: ['docker-registry'],
   play: playWatchedImages,
 };

@@ -3,7 +3,7 @@
  * section 5), so what it must not load is held here, where a new import shows, not in a time that depends on the machine.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -97,4 +97,13 @@ test("Node's own modules are never imported with a part as ES modules, which wou
     /(?:from|import) ?["']node:/.test(readFileSync(join(folder, part), 'utf8')),
   );
   expect(importing).toEqual([]);
+});
+
+test('the bundle includes every manual page that its messages and installer cite', () => {
+  const cited = [...parts(), 'install.sh', 'packaging/agent.yaml'].flatMap(
+    (file) => readFileSync(join(folder, file), 'utf8').match(/(?<![\w/])docs\/[\w/-]+\.md\b/g) ?? [],
+  );
+
+  expect(cited).toContain('docs/reference/settings.md');
+  expect(cited.filter((page) => !existsSync(join(folder, page)))).toEqual([]);
 });

@@ -19,7 +19,7 @@ test('only the rows of port forwarding and copying files may be missing', () => 
   expect(missing.filter((number) => number < 230 || number > 233)).toEqual([]);
 });
 
-test('docs/diego.md has the counts of the table: npm run conformance -- --write', () => {
+test('docs/internals/diego.md has the counts of the table: npm run conformance -- --write', () => {
   const page = readFileSync(diegoPage, 'utf8');
   expect(withCounts(page, sections, markers)).toBe(page);
   const wrong = page.replace(/\d+ are the same/, '1 are the same');

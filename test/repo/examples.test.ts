@@ -115,7 +115,7 @@ describe('commands', () => {
 describe('Compose files', () => {
   const files = pages.flatMap(({ path, text }) => composeFilesIn(text).map((file) => ({ path, file })));
 
-  test('are found', () => expect(files.map(({ path }) => path)).toContain('docs/getting-started.md'));
+  test('are found', () => expect(files.map(({ path }) => path)).toContain('docs/start/getting-started.md'));
 
   test.each(files)('$path', ({ file }) => expect(findingsOf(file)).toEqual([]));
 

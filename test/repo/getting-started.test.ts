@@ -1,4 +1,4 @@
-/** docs/getting-started.md is short, and its commands exist. Row 81 of `npm run reliability` runs them. */
+/** docs/start/getting-started.md is short, and its commands exist. Row 81 of `npm run reliability` runs them. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -12,6 +12,7 @@ const pages = [
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'test/rig/README.md',
+  'test/reliability/README.md',
   ...filesIn('docs').filter((path) => path.endsWith('.md')),
 ];
 
@@ -43,7 +44,7 @@ function broken(path: string, text: string): string[] {
 describe('links', () => {
   test.each(pages)('%s', (path) => expect(broken(path, read(path))).toEqual([]));
 
-  test.each(['[x](nowhere.md)', '[x](docs/operating.md#nothing)', '# Here\n[x](#there)'])(
+  test.each(['[x](nowhere.md)', '[x](docs/guides/disaster-recovery.md#nothing)', '# Here\n[x](#there)'])(
     'bites on %s',
     (text) => expect(broken('README.md', text)).toHaveLength(1),
   );

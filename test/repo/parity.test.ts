@@ -5,12 +5,12 @@ import { allCases, probesOf } from '../parity/cases.ts';
 import { differences } from '../parity/differences.ts';
 import { faultsOf } from '../parity/judge.ts';
 
-const manual = readFileSync(new URL('../../docs/compose.md', import.meta.url), 'utf8');
+const manual = readFileSync(new URL('../../docs/reference/compose.md', import.meta.url), 'utf8');
 const probes = allCases.flatMap(probesOf);
 
 test('no two probes have one name', () => expect(probes).toEqual([...new Set(probes)]));
 
-test.each(differences)('"$fact" is of a probe, and docs/compose.md says it', (one) => {
+test.each(differences)('"$fact" is of a probe, and docs/reference/compose.md says it', (one) => {
   expect(probes).toContain(one.fact.split(',')[0]);
   expect(manual.includes(one.manual), one.manual).toBe(true);
 });

@@ -23,42 +23,36 @@ import { count, size, type Topic, time } from './topic.ts';
 export const networkTopics: readonly Topic[] = [
   {
     title: 'Services',
-    page: 'services.md',
+    page: 'networking.md',
     rows: [
-      ['a command waits until all hosts have a port or a route', time(inForceMs)],
-      ['an update waits for a host whose agent is stalled', time(lateAfterMs)],
-      ['interval between checks for an updated HAProxy, dnsmasq or keepalived', time(updateCheckMs)],
+      ['Timeout for all hosts to apply a port or route', time(inForceMs)],
+      ['Maximum wait for a stalled agent during an update', time(lateAfterMs)],
+      ['Interval between checks for HAProxy, dnsmasq and keepalived updates', time(updateCheckMs)],
     ],
   },
   {
     title: 'Routes',
     page: 'routes.md',
     rows: [
-      ['all routes together, as JSON', `${count(routesMaxChars)} characters`],
+      ['Total size of all routes, as JSON', `${count(routesMaxChars)} characters`],
       [
-        `\`skep up\` gathers new routes, while more than ${routeGathering.above} others wait for their services, for`,
+        `Batching delay in \`skep up\` while more than ${routeGathering.above} other routes are pending`,
         time(routeGathering.ms),
       ],
+      ['Request headers (431 if exceeded; possibly 400 or a reset above 80 KB or 1100 lines)', headerLimit],
+      ['Response headers (502 if exceeded)', headerLimit],
+      ['Headers added by a route in each direction, reserved for every connection', size(headersMaxBytes)],
+      ['Default wait for open requests before stopping an instance', time(defaults.requestWaitMs)],
       [
-        'headers of a request. More get 431. Above 80 KB or 1100 lines it may be 400, or a reset',
-        headerLimit,
+        'Forward auth timeout, separately for headers and body',
+        `${time(loginMaxMs)}, or \`--timeout\` if shorter`,
       ],
-      ['headers of an answer. More get 502', headerLimit],
+      ['Forward auth response size', size(answerMaxBytes)],
+      ['Forward auth headers passed to the instance', size(loginHeaderBytes)],
+      ['Matching steps per `--rewrite` rule (400 if exceeded)', count(mostSteps)],
+      ['Path length with `--rewrite` (414 if exceeded)', size(rewrittenMaxBytes)],
       [
-        'headers that a route sets, in each direction. Every connection keeps room for them',
-        size(headersMaxBytes),
-      ],
-      ['the wait for open requests before an instance stops, by default', time(defaults.requestWaitMs)],
-      [
-        'a login service gets, for the head and again for the body of its answer',
-        `${time(loginMaxMs)}, or a shorter \`--timeout\``,
-      ],
-      ['its answer', size(answerMaxBytes)],
-      ['the headers that pass from it to the instance', size(loginHeaderBytes)],
-      ['steps of a match of `--rewrite`. More get 400', count(mostSteps)],
-      ['a path with `--rewrite`. A longer one gets 414', size(rewrittenMaxBytes)],
-      [
-        'new passwords that an address may try, with apr1 or bcrypt above cost 5. HAProxy remembers right ones',
+        'Password attempts per client for apr1, or bcrypt above cost 5 (successful logins are cached)',
         `${checksIn10s} in 10 s`,
       ],
     ],
@@ -67,16 +61,10 @@ export const networkTopics: readonly Topic[] = [
     title: 'Certificates',
     page: 'certificates.md',
     rows: [
-      ['you can add and import certificates until the cluster has', count(clusterLimits.certificate.max)],
-      [
-        'the pause after a refusal of the CA doubles',
-        `from ${time(afterOrderMs(0))} to ${time(afterOrderMs(100))}`,
-      ],
-      [
-        'Skep first asks the CA whether to renew early after, and then every',
-        `${time(usualWaitMs)}, unless the CA names another interval`,
-      ],
-      ['`present` of your own DNS program may take', time(deadlinesMs.present)],
+      ['Certificates per cluster, checked when adding or importing', count(clusterLimits.certificate.max)],
+      ['Exponential backoff after a failed order', `${time(afterOrderMs(0))} to ${time(afterOrderMs(100))}`],
+      ['Interval between early renewal checks', `${time(usualWaitMs)}, unless the CA specifies another`],
+      ['Timeout for `present` in a custom DNS hook', time(deadlinesMs.present)],
     ],
   },
 ];

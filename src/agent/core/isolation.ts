@@ -122,8 +122,8 @@ export function ownersWarning(owner: Owner, root: Owner | undefined): string | u
   if (root === undefined)
     return owner.uid < firstSubordinateId
       ? undefined
-      : `${belongs}. If it came from a host with userns-remap, its ownership is wrong for this host: see docs/isolation.md`;
+      : `${belongs}. If it came from a host with userns-remap, its ownership is wrong for this host: see docs/reference/containers.md#userns-remap`;
   return isRemapped(owner, root)
     ? undefined
-    : `${belongs}, but Docker remaps root to ${ownerText(root)} on this host. It cannot be mounted until you change its ownership: see docs/isolation.md`;
+    : `${belongs}, but Docker remaps root to ${ownerText(root)} on this host. It cannot be mounted until you change its ownership: see docs/reference/containers.md#userns-remap`;
 }

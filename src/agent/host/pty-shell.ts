@@ -46,7 +46,7 @@ async function sessionOf(pid: number): Promise<number | undefined> {
 }
 
 // Node has no terminals of its own, so this uses the compiled part of node-pty. Its JavaScript part is not used,
-// because it reads ahead without limit (docs/adr/README.md). A release has the file beside the program, a checkout in
+// because it reads ahead without limit (docs/internals/decisions.md). A release has the file beside the program, a checkout in
 // node_modules.
 
 /** The arguments that this version of node-pty expects. */

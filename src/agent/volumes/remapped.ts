@@ -20,6 +20,6 @@ export async function requireOwners(
   if (await onDisk(() => paths.isEmptyFolder(path))) return await onDisk(() => paths.give(path, root));
   throw new SkepError(
     'InvalidRequest',
-    `volume ${name} belongs to ${ownerText(owner)}, which containers see as nobody here, because Docker remaps their root to ${ownerText(root)}. Change the owners in ${path}, as docs/isolation.md shows`,
+    `volume ${name} belongs to ${ownerText(owner)}, which containers see as nobody here, because Docker remaps their root to ${ownerText(root)}. Change the owners in ${path}, as docs/reference/containers.md#userns-remap shows`,
   );
 }

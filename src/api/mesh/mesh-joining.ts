@@ -18,7 +18,7 @@ export const meshJoinRequestSchema = z.strictObject({
 export type MeshJoinRequest = z.infer<typeof meshJoinRequestSchema>;
 
 export const wayToMove =
-  'found a new cluster with `install.sh --mesh`, and move the applications there: docs/mesh.md';
+  'found a new cluster with `install.sh --mesh`, and move the applications there: docs/guides/firewalls.md';
 
 export const noMesh = (): SkepError =>
   new SkepError('InvalidRequest', 'this cluster has no mesh, and a running cluster cannot get one', {

@@ -38,6 +38,7 @@ In a Compose project directory, you can use the service names from the file. The
 stop, start, restart and down default to the whole application.
 
 Run 'skep COMMAND -h' for examples, or 'skep COMMAND --help' for full details.
+The manual is in /opt/skep/current/docs on each host, and in dist/docs in the npm package.
 
 Exit status:
 ${exitMeanings.map(([code, meaning]) => `  ${code.padEnd(6)}  ${meaning}`).join('\n')}

@@ -46,7 +46,7 @@ which fails if the file is invalid or one of those other settings has changed.
 With --explain, the scheduler logs every decision to explain.jsonl in the data directory
 while this server is the leader. It records each placement with its score and runner-up
 host, each rejection with its reason, and the rule behind each restart, move or stop.
-SIGUSR2 toggles this logging. See docs/placement.md for the format.
+SIGUSR2 toggles this logging. See docs/reference/placement.md for the format.
 
 Examples:
   Start the first server, which also runs containers:

@@ -217,7 +217,9 @@ export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
   }
   if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${rulesOf(issue).join(', or it ')}.`);
   for (const key of issue.keys)
-    spot.at(key).refuse('Skep does not know this key here. docs/compose.md lists the keys of x-skep.');
+    spot
+      .at(key)
+      .refuse('Skep does not know this key here. docs/reference/compose.md lists the keys of x-skep.');
 }
 
 /** Lists the rules that a value breaks. A key with several forms has one rule for each form. */

@@ -181,7 +181,7 @@ const backupsSchema = z.strictObject({
 });
 
 const acmeSchema = z.strictObject({
-  /** Program that sets TXT records, to prove names over DNS. See [certificates](../certificates.md). */
+  /** Program that sets TXT records, to prove names over DNS. See [certificates](certificates.md#custom-dns-hook). */
   dnsCommand: absolutePath.optional(),
   /** Name servers for the check that a name points to an edge host, and for lego, such as `[192.0.2.53:53]`. Default: those of the host. */
   nameServers: z
@@ -253,7 +253,7 @@ export const agentConfigSchema = z.strictObject({
     .string()
     .regex(/^(unix:\/\/\/|tcp:\/\/)/, 'must begin with unix:/// or tcp://')
     .optional(),
-  /** `true`: the agent keeps its [rules in ufw or firewalld](../firewalls.md#ufw-and-firewalld), for the other hosts and for routes. */
+  /** `true`: the agent keeps its [rules in ufw or firewalld](networking.md#ufw-and-firewalld), for the other hosts and for routes. */
   firewall: z.boolean().default(false),
   mesh: meshSettingsSchema.optional(),
   cell: cellSchema.prefault({}),

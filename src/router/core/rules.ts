@@ -1,6 +1,6 @@
 /**
  * The rules of the kernel as text for nft. One table has everything: `network.sh` adds the routes and addresses beside
- * it. docs/architecture.md says what they are for.
+ * it. docs/internals/architecture.md says what they are for.
  */
 import { ipv4Halves, ipv4Range, ipv4RangeText } from '../../model/ipv4-range.ts';
 import { meshInterface } from '../../model/mesh.ts';

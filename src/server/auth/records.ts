@@ -44,7 +44,7 @@ export function read<S extends z.ZodType>(
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   throw new SkepError('Internal', `the record ${record.key} cannot be read`, {
-    hint: `to give it up: etcdctl del ${record.key} (how: docs/operating.md, Servers)`,
+    hint: `to give it up: etcdctl del ${record.key} (how: docs/reference/hosts.md, Servers)`,
   });
 }
 

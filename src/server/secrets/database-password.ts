@@ -59,7 +59,7 @@ function warningsOf(
   return databases.flatMap(({ variables, directory }) => {
     const changed = variables.filter(isChanged);
     if (changed.length === 0 || !hasData(state, lrp, directory)) return [];
-    return `the database in ${lrp.guid} keeps its old password, because it only reads ${changed.join(' and ')} when its volume is empty. Clients cannot log in with the new password until you also change it in the database (docs/jobs.md, Change the password of a database)`;
+    return `the database in ${lrp.guid} keeps its old password, because it only reads ${changed.join(' and ')} when its volume is empty. Clients cannot log in with the new password until you also change it in the database (docs/guides/secrets.md, Change a database password)`;
   });
 }
 

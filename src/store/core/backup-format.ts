@@ -1,7 +1,7 @@
 /**
  * What a backup file is, as data: a line that names the format, a line of JSON (the header), the compressed
  * records, and a line of JSON (the trailer) with a checksum over everything before it and over itself. Used by
- * backup-writer.ts, backup-file.ts and whoever lists or restores. docs/backups.md tells operators of it.
+ * backup-writer.ts, backup-file.ts and whoever lists or restores. docs/reference/backups.md tells operators of it.
  *
  *     SKEP-BACKUP 1
  *     {"clusterId":…,"revision":…}

@@ -1,7 +1,7 @@
 /**
  * Restores the terminal when this process is killed and cannot do it itself (SIGKILL, out of memory). A small shell
  * process waits until a pipe closes that only we hold. A second Node process for this would cost 45 ms and 42 MB more
- * at each start (docs/adr/README.md).
+ * at each start (docs/internals/decisions.md).
  */
 import { spawn, spawnSync } from 'node:child_process';
 

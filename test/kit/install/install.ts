@@ -150,7 +150,7 @@ const parts = [
   'src',
   'scripts',
   'packaging',
-  'docs/reference',
+  'docs',
   'install.sh',
 ];
 

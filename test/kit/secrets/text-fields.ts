@@ -33,7 +33,7 @@ export const hiddenFields = words({
   join: 'secret',
 });
 
-/** Names, addresses, public keys, and what docs/security.md says that viewers see. */
+/** Names, addresses, public keys, and what docs/reference/security.md says that viewers see. */
 export const shownFields = words({
   rebootHost: 'hostBoot',
   continueRecovery:

@@ -15,10 +15,9 @@ import { type RunTool, sendGeneratedRequests } from './schemathesis.ts';
 export const openApiRow: Playable = {
   id: 150,
   name: 'openapi',
-  fault:
-    'openapi-python-client makes a client from [the OpenAPI document](reference/http.md#generate-a-client), and schemathesis sends generated requests to every route',
+  fault: 'openapi-python-client generates a client, and schemathesis fuzzes every endpoint',
   outcome:
-    'the client runs, scales and removes an LRP, and reads every route. No answer has the status 500, or is outside the document',
+    'The client manages a service and reads every endpoint. No response is a 500 or violates the schema',
   packages: ['python3-venv'],
   play: playOpenApi,
 };

@@ -14,8 +14,8 @@ const withEngine = fileURLToPath(new URL('with-engine.sh', import.meta.url));
 export const podman4: Playable = {
   id: 61,
   name: 'podman-4',
-  fault: 'the engine is Podman 4',
-  outcome: 'the contract tests of the engine pass',
+  fault: 'Podman 4',
+  outcome: 'The engine contract tests pass',
   headline: /skipped/,
   play: (notes) => playEngine(notes, 'podman-4'),
 };
@@ -23,8 +23,8 @@ export const podman4: Playable = {
 export const podman5: Playable = {
   id: 62,
   name: 'podman-5',
-  fault: 'the engine is Podman 5',
-  outcome: 'the contract tests of the engine pass',
+  fault: 'Podman 5',
+  outcome: 'The engine contract tests pass',
   headline: /skipped/,
   play: (notes) => playEngine(notes, 'podman-5'),
 };
@@ -32,8 +32,8 @@ export const podman5: Playable = {
 export const containerdStore: Playable = {
   id: 63,
   name: 'containerd-store',
-  fault: 'the engine is Docker with the containerd image store',
-  outcome: 'the contract tests of the engine pass',
+  fault: 'Docker with the containerd image store',
+  outcome: 'The engine contract tests pass',
   headline: /skipped/,
   play: (notes) => playEngine(notes, 'docker-containerd'),
 };

@@ -15,8 +15,8 @@ export const followRow: Playable = {
   id: 107,
   name: 'git',
   fault:
-    'two applications [follow one repository](git.md) over SSH; pushes update one, remove a service, link to a file of the server and fail a rehearsal, and the leader is killed',
-  outcome: 'a push updates its application, and the other one keeps its container',
+    'Two applications share a Git repository. Commits update one, remove a service, link outside the repository and fail a rehearsal, and the leader is killed',
+  outcome: 'A push updates its own application without restarting the other',
   packages: ['git', 'openssh-server', 'openssh-client'],
   play: playFollow,
 };

@@ -16,9 +16,9 @@ export const hostAddRow: Playable = {
   id: 100,
   name: 'host-add',
   fault:
-    "the README's two lines; then a fourth host behind a jump host loses its connection twice, and the laptop is lost",
+    "The README's setup, then a fourth host behind a jump host disconnects twice and the admin's machine is lost",
   outcome:
-    'each host serves HTTPS, no token shows in `ps`, another admin upgrades, and a server under systemd [follows a repository](git.md)',
+    'Every host serves HTTPS, no token appears in `ps`, another admin can upgrade, and Git deployments work under systemd',
   packages: ['pebble', 'git'],
   play: playHostAdd,
 };

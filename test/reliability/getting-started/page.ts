@@ -1,7 +1,7 @@
-/** What docs/getting-started.md tells its reader to save and to type. */
+/** What docs/start/getting-started.md tells its reader to save and to type. */
 import { readFileSync } from 'node:fs';
 
-export const page = readFileSync(new URL('../../../docs/getting-started.md', import.meta.url), 'utf8');
+export const page = readFileSync(new URL('../../../docs/start/getting-started.md', import.meta.url), 'utf8');
 
 const blocksOf = (language: string): string[] =>
   [...page.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\``, 'gm'))].map(([, text = '']) => text);

@@ -1,4 +1,4 @@
-/** Row 81: the commands of docs/getting-started.md, typed on a laptop that has the npm package, for three bare hosts. */
+/** Row 81: the commands of docs/start/getting-started.md, typed on a laptop that has the npm package, for three bare hosts. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -15,8 +15,8 @@ import { authorise, checkCluster, loadImages, makeWorld, type, usePebble } from 
 export const gettingStartedRow: Playable = {
   id: 81,
   name: 'getting-started',
-  fault: 'none: a new user types the commands of [getting started](getting-started.md)',
-  outcome: 'each host serves HTTPS, and a restore over SFTP brings a dropped table back',
+  fault: 'The commands in [Getting started](../start/getting-started.md)',
+  outcome: 'Every host serves HTTPS, and a restore over SFTP recovers a dropped table',
   packages: ['pebble'],
   play: playGettingStarted,
 };

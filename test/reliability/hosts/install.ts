@@ -8,7 +8,7 @@ import { addHosts, useCheckout } from './laptop.ts';
 import { releaseFile } from './releases.ts';
 import { fileOn, must, rootOf } from './rig.ts';
 
-const manual = new URL('../../../docs/installing.md', import.meta.url);
+const manual = new URL('../../../docs/start/install.md', import.meta.url);
 
 /** Bare hosts are installed as the README says. The others have no sshd. */
 export async function install(notes: Notes): Promise<void> {
@@ -20,7 +20,7 @@ export async function install(notes: Notes): Promise<void> {
   notes.holds('only the first three hosts are servers', found === servers.join(), found);
 }
 
-/** Types the commands of "A cluster by hand". */
+/** Types the commands of "Install manually". */
 export async function installByHand(notes: Notes): Promise<void> {
   const release = releaseFile();
   for (const host of hosts) {
@@ -52,7 +52,7 @@ interface TypedCommand {
 /** The lines of the manual's block that begin with a host's prompt; host-a is h1 and so on. */
 function manualCommands(): TypedCommand[] {
   const block =
-    /## A cluster by hand[\s\S]*?```sh\n([\s\S]*?)```/.exec(readFileSync(manual, 'utf8'))?.[1] ?? '';
+    /## Install manually[\s\S]*?```sh\n([\s\S]*?)```/.exec(readFileSync(manual, 'utf8'))?.[1] ?? '';
   const typed = block.split('\n').flatMap((line) => {
     const match = /^host-([a-e])# (.*?)(?: {2,}#.*)?$/.exec(line);
     if (match === null) return [];

@@ -31,7 +31,7 @@ export async function useCheckout(directory = checkout): Promise<void> {
 async function copyAsNextVersion(): Promise<void> {
   await must(
     laptop,
-    `set -e; rm -rf next; mkdir next; cd ${checkout}; cp -r --parents bin src scripts packaging docs/reference install.sh ~/next
+    `set -e; rm -rf next; mkdir next; cd ${checkout}; cp -r --parents bin src scripts packaging docs install.sh LICENSE ~/next
     ln -s $PWD/node_modules ~/next/; sed 's/"version": ".*"/"version": "${nextVersion}"/' package.json >~/next/package.json`,
   );
 }

@@ -1,4 +1,4 @@
-/** What row 93 tries, as an operator types it on h1. docs/isolation.md has the table of the results. */
+/** What row 93 tries, as an operator types it on h1. docs/reference/containers.md has the table of the results. */
 import { hostScript, user } from './hosts.ts';
 
 export interface Probe {

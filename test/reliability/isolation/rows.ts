@@ -15,9 +15,9 @@ import { type Probe, preparation, probeLists } from './probes.ts';
 export const isolationRow: Playable = {
   id: 93,
   name: 'isolation',
-  fault: 'containers run with crun, gVisor or `userns-remap`, or on a cell without root',
+  fault: 'Containers run with crun, gVisor, `userns-remap` and rootless Podman',
   outcome:
-    'what [the table](isolation.md#what-works-where) says works, and the rest is refused with the reason',
+    'The [supported features](../reference/containers.md#isolation) work, and the rest are rejected with a reason',
   play: playIsolation,
 };
 

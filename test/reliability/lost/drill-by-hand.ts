@@ -35,10 +35,9 @@ volumes:
 export const drillByHand: Playable = {
   id: 132,
   name: 'drill-by-hand',
-  fault:
-    'somebody [drills](when-things-are-lost.md#a-drill) on two hosts at a terminal, and the laptop reaches hosts only by ssh. One volume has no backup',
+  fault: 'An interactive restore drill on two SSH-only hosts, with one volume that has no backup',
   outcome:
-    'a host with a volume is refused, and so is a real restore. The drill names the volume, passes after the command that it advises, and wipes the hosts when asked',
+    'A host with existing volumes and a real restore are rejected. The drill reports the volume, passes after the suggested fix, and wipes the hosts on request',
   async play(notes) {
     await makeHosts(4);
     await rig('net', laptop, ...'iptables -A OUTPUT -p tcp --dport 7400 -j REJECT'.split(' '));

@@ -15,7 +15,7 @@ type Visit = Awaited<ReturnType<typeof visit>>;
 
 /** A lock that came and went would show in the time of its directory. */
 const stateOfTarget =
-  "cd /srv/backups/skep; find . -printf '%p %T@\\n' | sort; find . -type f | sort | xargs sha256sum";
+  "cd /srv/backups/shop; find . -printf '%p %T@\\n' | sort; find . -type f | sort | xargs sha256sum";
 
 /** @param commands those of the page: the drill, a look at the data, and the wipe */
 export async function drill(

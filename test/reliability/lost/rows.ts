@@ -24,7 +24,7 @@ const named = {
   'new-b': 'h6',
   spare: 'h5',
 };
-const page = readFileSync(new URL('../../../docs/when-things-are-lost.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/guides/disaster-recovery.md', import.meta.url), 'utf8');
 
 /** The commands below a heading of the page, each with the machine of its prompt. */
 function commandsOf(heading: string): { readonly host: string; readonly command: string }[] {
@@ -55,9 +55,9 @@ export const thingsAreLost: Playable = {
   id: 130,
   name: 'things-are-lost',
   fault:
-    'a drill; then a host, a majority, and all hosts and the laptop. Somebody types the commands of [when things are lost](when-things-are-lost.md)',
+    'The [disaster recovery guide](../guides/disaster-recovery.md): a drill, then the loss of a host, quorum and finally all machines',
   outcome:
-    'the drill changes neither the target nor the cluster, one command brings every row, the secrets and the same certificate over SFTP to two new hosts, and plain restic reads the data',
+    'The drill changes nothing. One command restores all rows, secrets and the certificate over SFTP to two new hosts, and restic alone can read the data',
   packages: ['jq'],
   async play(notes) {
     const [nas, hosts] = ['h7', [...new Set(Object.values(named))]];
@@ -70,14 +70,19 @@ export const thingsAreLost: Playable = {
     await placeOrders(100_000);
     await backUpOverSftp(notes, nas);
     const first = await visit('h2');
-    await drill(notes, { living: ['h1', 'h2', 'h3'], spare: 'h5', nas }, commandsOf('A drill'), first);
+    await drill(
+      notes,
+      { living: ['h1', 'h2', 'h3'], spare: 'h5', nas },
+      commandsOf('Test a full restore'),
+      first,
+    );
 
     await rig('kill', 'h1');
     await eventually('h1 is lost', () => must('h2', "skep cells | grep -E '^h1 +lost'"));
-    await follow(notes, 'A host');
+    await follow(notes, 'Replace a failed host');
     notes.holds('without a host, the shop has its rows', (await visit('h2')).page === first.page);
     await Promise.all([rig('kill', 'h3'), rig('kill', 'h4')]);
-    await follow(notes, 'The majority');
+    await follow(notes, 'Recover from loss of quorum');
     await placeOrders(23);
     const last = await visit('h2');
     notes.holds(
@@ -104,12 +109,12 @@ async function backUpOverSftp(notes: Notes, nas: string): Promise<void> {
     "ssh nas 'cat >/srv/backups/.ssh/authorized_keys' <backup-key.pub; ssh-keyscan nas >nas.pub",
   );
   const login = '--ssh-key backup-key --host-key nas.pub --passphrase-file passphrase';
-  await type(notes, `skep backup to sftp:bak@nas:/srv/backups/skep ${login} ${noNightly} --yes`);
+  await type(notes, `skep backup to sftp:bak@nas:/srv/backups/shop ${login} ${noNightly} --yes`);
 }
 
 /** The row's shop has a constraint, which that of the page lacks. */
 async function restoreAsThePageSays(notes: Notes): Promise<void> {
-  for (const { command } of commandsOf('Everything')) {
+  for (const { command } of commandsOf('Restore the whole cluster')) {
     if (!command.includes('--restore')) {
       await type(notes, command);
       continue;
@@ -133,7 +138,7 @@ async function readWithoutSkep(notes: Notes): Promise<void> {
     "scp -q h5:/usr/bin/restic /usr/local/bin/; printf 'Host nas\\nIdentityFile ~/backup-key\\n' >>.ssh/config",
   );
   await putProgram('/usr/bin/jq');
-  const lines = commandsOf('Read the data without Skep').map(({ command }) => command);
+  const lines = commandsOf('Read backups without Skep').map(({ command }) => command);
   await type(notes, `set -e\n${lines.join('\n')}`);
   const found = await shell(
     laptop,
@@ -155,9 +160,9 @@ export const lostWithS3: Playable = {
   id: 131,
   name: 'restore-from-s3',
   fault:
-    'all hosts of a mesh and the laptop are lost. The restore from an S3 server is cut three times, one volume is damaged, and an old host returns',
+    "A mesh cluster and the admin's machine are lost. An S3 restore is interrupted three times, a volume is damaged and an old host returns",
   outcome:
-    'the same command continues, no service starts on an empty volume, no secret shows in `ps`, and the old host is refused and writes no backup',
+    'The restore resumes, no service starts with an empty volume, no secret appears in `ps`, and the old host cannot rejoin or write backups',
   async play(notes) {
     await makeHosts(4);
     const target = await serveS3('h4');

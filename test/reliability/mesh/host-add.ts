@@ -15,9 +15,9 @@ import type { Notes } from '../notes.ts';
 export const meshUpkeepRow: Playable = {
   id: 106,
   name: 'mesh-upkeep',
-  fault: 'a mesh from `skep host add` gets a host, moves a volume, is upgraded, and loses a server',
+  fault: 'A mesh cluster adds a host, moves a volume, is upgraded and removes a server',
   outcome:
-    'each host reaches the service, the upgrade leaves each interface alone, and nothing of the mesh stays on the removed host',
+    'Every host reaches the service, the upgrade preserves the interfaces, and the removed host is cleaned up',
   packages: ['pebble'],
   play: playMeshUpkeep,
 };

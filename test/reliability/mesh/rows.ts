@@ -27,9 +27,9 @@ export const meshRow: Playable = {
   id: 104,
   name: 'mesh',
   fault:
-    'a [mesh](mesh.md) of two public hosts and two behind NAT, 60 ms away: an update, the loss of the relay, bad lines, a reboot of each host, a revocation',
+    'A mesh with two public hosts and two behind NAT, 60 ms apart, undergoes an update, relay failure, network faults, reboots and a revocation',
   outcome:
-    'no request fails in the update, another relay takes over, captured traffic shows nothing in clear, and a revoked host reaches nothing',
+    'The update drops no requests, another relay takes over, captured traffic is encrypted, and the revoked host is locked out',
   headline: /^the relay .* loses power/,
   packages: ['tcpdump', 'python3', 'wireguard-tools', 'wireguard-go'],
   play: playMesh,

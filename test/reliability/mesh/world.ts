@@ -1,4 +1,4 @@
-/** The hosts of row 104, installed as docs/mesh.md says: h1 and h2 are public, and h3 and h4 are 60 ms away behind NAT. */
+/** The hosts of row 104, installed as docs/reference/mesh.md says: h1 and h2 are public, and h3 and h4 are 60 ms away behind NAT. */
 
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';

@@ -8,9 +8,9 @@ import { type Fixture, homes, isClean, makeHosts, query, up } from './hosts.ts';
 export const drillRow: Playable = {
   id: 109,
   name: 'drill',
-  fault: 'a backup holds a database that cannot start, and then its repository is damaged',
+  fault: 'A backup contains a database that cannot start, then its repository is corrupted',
   outcome:
-    'a [drill](rehearsals.md#drills-of-backups) fails each time, the first failure is an alert, and one passes on a good backup, also on its schedule',
+    'Both drills fail, and the first triggers an alert. Manual and scheduled drills pass on a good backup',
   play: async (notes) => play(await makeHosts(notes)),
 };
 

@@ -8,11 +8,9 @@ import { type Fixture, homes, isClean, makeHosts, query, up } from './hosts.ts';
 export const rehearsalRow: Playable = {
   id: 108,
   name: 'rehearsal',
-  fault:
-    'a migration fails only on the real rows of PostgreSQL, and is [rehearsed](rehearsals.md) on ext4 and XFS while a client writes',
-  outcome:
-    'the report shows the error, no request fails, no row is lost, and the copy reaches nothing outside',
-  headline: /the pause of the real/,
+  fault: 'A migration that fails only on real PostgreSQL data is rehearsed on ext4 and XFS during writes',
+  outcome: 'The report shows the error, no request or row is lost, and the test copy stays isolated',
+  headline: /pause of the live/,
   play: async (notes) => play(await makeHosts(notes)),
 };
 
@@ -41,7 +39,7 @@ async function fails(fixture: Fixture, type: string, home: string): Promise<void
   const [volume] = (await newest(fixture, `shop-${home}`)).volumes;
   const how = type === 'XFS' ? 'snapshot' : 'copy';
   notes.holds(`${type}: the data is a ${how}`, volume?.from?.how === how);
-  notes.time(`${type}: the pause of the real database`, volume?.pauseMs ?? Infinity, 15_000);
+  notes.time(`${type}: pause of the live database`, volume?.pauseMs ?? Infinity, 15_000);
 }
 
 /** Each way is tried from the real service too, so a probe that cannot work shows. */

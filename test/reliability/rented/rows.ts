@@ -14,9 +14,9 @@ export const rentedHostsRow: Playable = {
   id: 140,
   name: 'rented-hosts',
   fault:
-    "the README's two lines, from a laptop that reaches only port 22. The hosts are behind 1:1 NAT, and have ufw with `limit ssh`, firewalld, and sudo-rs with a password. Then the firewalls reload, and all hosts reboot",
+    "The README's setup over port 22 only, with 1:1 NAT, rate-limited SSH, ufw, firewalld and sudo-rs. The firewalls then reload and all hosts reboot",
   outcome:
-    'each host serves HTTPS each time. Behind a firewall, a client outside reaches only the TCP ports 22, 80 and 443. The plan and the doctor name a blocked port of the mesh',
+    'Every host serves HTTPS after each step, and firewalled hosts expose only TCP ports 22, 80 and 443. The plan and doctor report a blocked mesh port',
   packages: ['pebble'],
   play: playRentedHosts,
 };
@@ -25,9 +25,9 @@ export const closedPortsRow: Playable = {
   id: 141,
   name: 'closed-ports',
   fault:
-    'hosts behind 1:1 NAT share a private network, whose firewall blocks each port in turn. Then a host and a route come and go',
+    "A private network's firewall blocks each port in turn behind 1:1 NAT. A host and a route are added and removed",
   outcome:
-    'the plan and the doctor name the port and the hosts. The rules in ufw and firewalld follow, and those of the user stay',
+    "The plan and doctor identify the port and hosts. Skep updates its ufw and firewalld rules and preserves the user's",
   packages: ['pebble'],
   play: playClosedPorts,
 };

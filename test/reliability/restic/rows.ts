@@ -11,8 +11,8 @@ import type { Notes } from '../notes.ts';
 export const resticRow: Playable = {
   id: 51,
   name: 'restic-versions',
-  fault: 'restic is that of Debian 12, 13 or unstable',
-  outcome: 'the contract tests of backups pass with each',
+  fault: 'restic from Debian 12, 13 and unstable',
+  outcome: 'The backup contract tests pass with each',
   play: playRestic,
 };
 

@@ -193,10 +193,9 @@ const removeChannels = () =>
 export const alerts: RowDefinition = {
   id: 82,
   name: 'alerts',
-  fault:
-    "the leader's host loses power, a service crashes, a backup fails, and two of three servers lose power",
+  fault: 'The leader loses power, a service crashes, a backup fails and quorum is lost',
   outcome:
-    'a mail server and a webhook get one message for each, and one when it is over. A drain and an update send none',
+    'Email and webhook channels get one alert and one resolution for each. A drain and an update send none',
   headline: /mail and webhook/,
   packages: ['python3-aiosmtpd'],
   hasLoad: false,

@@ -170,8 +170,9 @@ async function downAndUp(shop: Shop): Promise<void> {
 export const composeApplication: RowDefinition = {
   id: 43,
   name: 'compose',
-  fault: 'five services of a Compose file are updated, lose two hosts in turn, and go down and up',
-  outcome: 'no request fails in the update, and no order is lost',
+  fault:
+    'A five-service Compose application is updated, loses two hosts in turn, and is removed and redeployed',
+  outcome: 'No request fails during the update, and no customer order is lost',
   headline: /orders, missing/,
   hasLoad: false,
   async play(row) {

@@ -53,8 +53,8 @@ async function operate(shop: Shop, site: string): Promise<void> {
 export const busyHosts: RowDefinition = {
   id: 50,
   name: 'busy-hosts',
-  fault: 'busy loops hold the load above 30 for five minutes, during an update, a `skep up` and a drain',
-  outcome: 'every command ends well, and every service always has a ready instance',
+  fault: 'An update, deployment and drain run with a load average above 30 for five minutes',
+  outcome: 'Every command succeeds, and every service always has a ready instance',
   hasLoad: false,
   async play(row) {
     const shop = new Shop(row);

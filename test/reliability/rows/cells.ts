@@ -65,8 +65,8 @@ async function countOn(row: Row, guid: string, host: string): Promise<number> {
 export const cellLost: RowDefinition = {
   id: 10,
   name: 'cell-lost',
-  fault: 'a cell loses power',
-  outcome: 'all its instances run on other cells',
+  fault: 'A host loses power',
+  outcome: 'All its instances restart on other hosts',
   headline: /run elsewhere/,
   async play(row) {
     const steady = await row.runs('steady', 20);
@@ -90,8 +90,8 @@ async function cutFor(row: Row, ms: number): Promise<void> {
 export const blips: RowDefinition = {
   id: 11,
   name: 'cell-flaps',
-  fault: 'a cell is cut off for 2 s again and again; its agent hangs for 3 s',
-  outcome: 'no container restarts',
+  fault: 'A host repeatedly disconnects for 2 s, and its agent hangs for 3 s',
+  outcome: 'No container restarts',
   headline: /^restarts/,
   async play(row) {
     await row.runs('steady', 10);
@@ -112,15 +112,15 @@ export const blips: RowDefinition = {
     await signalAgent('h4', 'KILL', false);
     await startAgent('h4');
     await row.wait(8_000);
-    row.count('restarts by an agent that was killed and started', row.restarts(killedAt), 0);
+    row.count('restarts caused by an agent crash', row.restarts(killedAt), 0);
   },
 };
 
 export const zombie: RowDefinition = {
   id: 12,
   name: 'cell-returns',
-  fault: 'a cell is cut off, replaced, and returns',
-  outcome: 'its instances run on other cells. After its return, one container of each is left',
+  fault: 'A host disconnects and later returns',
+  outcome: 'Its instances restart elsewhere, and duplicates are stopped when it returns',
   headline: /run elsewhere/,
   async play(row) {
     const steady = await row.runs('steady', 15);
@@ -133,11 +133,11 @@ export const zombie: RowDefinition = {
     row.count('containers while it is cut off: it runs on', twice, 15 + had, true);
     const healedAt = Date.now();
     await rig('heal', 'h4');
-    const single = await row.took('one container an index', healedAt, 60_000, async () => {
+    const single = await row.took('one container per instance', healedAt, 60_000, async () => {
       const running = (await row.lab.engines.running()).filter(({ guid }) => guid === steady);
       if (running.length !== 15) throw new Error(`${running.length} run`);
     });
-    row.time('healed → exactly one container an index', single, 10_000);
+    row.time('healed → exactly one container per instance', single, 10_000);
     const kept = (await row.lab.engines.running()).filter(
       ({ guid, host }) => guid === steady && host === 'h4',
     );
@@ -150,8 +150,8 @@ export const zombie: RowDefinition = {
 export const asymmetric: RowDefinition = {
   id: 13,
   name: 'cell-half-connected',
-  fault: 'a cell reaches only some hosts, or only in one direction',
-  outcome: 'nothing restarts while one server hears the cell. Otherwise as in 12',
+  fault: 'A host has partial or one-way connectivity',
+  outcome: 'Nothing restarts while any server can hear it. Otherwise, its instances are replaced',
   headline: /exactly one container/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -178,11 +178,11 @@ export const asymmetric: RowDefinition = {
       row.count(`${what}, 20 s: containers started instead of its ${had}`, row.restarts(from), had);
       const healedAt = Date.now();
       await rig('heal');
-      const single = await row.took('one container an index', healedAt, 60_000, async () => {
+      const single = await row.took('one container per instance', healedAt, 60_000, async () => {
         const running = (await row.lab.engines.running()).filter(({ guid }) => guid === steady);
         if (running.length !== 10) throw new Error(`${running.length} run`);
       });
-      row.time('healed → exactly one container an index', single, 10_000);
+      row.time('healed → exactly one container per instance', single, 10_000);
       await row.lab.cluster.whole();
       back();
       await row.wait(2_000);
@@ -195,9 +195,9 @@ const servers = ['h1', 'h2', 'h3'] as const;
 export const massLoss: RowDefinition = {
   id: 22,
   name: 'most-cells-lost',
-  fault: 'three of five cells are lost at once',
-  outcome: 'replacement pauses until they return or you confirm the loss',
-  headline: /returned → whole/,
+  fault: 'Three of five hosts fail at once',
+  outcome: 'Replacement pauses until they return or the failure is confirmed',
+  headline: /returned → recovered/,
   async play(row) {
     const steady = await row.runs('steady', 15);
     const leader = await row.leader();
@@ -218,7 +218,7 @@ export const massLoss: RowDefinition = {
     );
     let healedAt = Date.now();
     await rig('heal');
-    await row.timeWhole('returned → whole', healedAt, 60_000, 15_000);
+    await row.timeWhole('returned → recovered', healedAt, 60_000, 15_000);
     await row.wait(3_000);
     row.count('restarts after they returned', row.restarts(from) - paused, 0);
     for (const back of backs) back();
@@ -235,7 +235,7 @@ export const massLoss: RowDefinition = {
     row.time('confirmed → all run on what is left', Date.now() - confirmedAt, 30_000);
     healedAt = Date.now();
     await rig('heal');
-    await row.timeWhole('returned → whole', healedAt, 60_000, 15_000);
+    await row.timeWhole('returned → recovered', healedAt, 60_000, 15_000);
     for (const back of backs) back();
   },
 };
@@ -246,9 +246,9 @@ const bigMb = 5_000;
 export const lostTwice: RowDefinition = {
   id: 28,
   name: 'no-room',
-  fault: 'two fifths of the cells are lost, and the rest has no room',
-  outcome: 'what waits says why, and starts when there is room',
-  headline: /room returns/,
+  fault: 'Two of five hosts fail, with no spare capacity',
+  outcome: 'Pending instances show the reason, and start when capacity returns',
+  headline: /capacity returns/,
   async play(row) {
     const steady = await row.runs('steady', 18, bigMb);
     const first = Date.now();
@@ -288,7 +288,7 @@ export const lostTwice: RowDefinition = {
         (JSON.parse(value) as Claim).cellId === 'h4' &&
         (JSON.parse(value) as Claim).state === 'CLAIMED',
     );
-    row.time('room returns → one that waited is placed', placed.seenAt - present.seenAt, 1_000);
+    row.time('capacity returns → pending instance scheduled', placed.seenAt - present.seenAt, 1_000);
     await startSecond();
     await row.lab.cluster.whole();
     row.time('all returned → all run', await row.untilRunning(steady, 18, 60_000), 30_000);

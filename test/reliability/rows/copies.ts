@@ -161,8 +161,8 @@ async function playLanes(row: Row, database: Database): Promise<void> {
 export const mariadbCopies: RowDefinition = {
   id: 41,
   name: 'mariadb',
-  fault: 'MariaDB is taken over, moved and restored, ten times each on XFS and on ext4',
-  outcome: 'each integrity check passes, and no row is missing outside the stated periods',
+  fault: 'MariaDB is failed over, moved and restored ten times each, on XFS and ext4',
+  outcome: 'Integrity checks pass, and no row is lost outside the reported periods',
   hasLoad: false,
   play: (row) => playLanes(row, mariadb),
 };
@@ -170,8 +170,8 @@ export const mariadbCopies: RowDefinition = {
 export const sqliteCopies: RowDefinition = {
   id: 42,
   name: 'sqlite',
-  fault: 'the same with SQLite in WAL mode',
-  outcome: 'each integrity check passes, and no row is missing outside the stated periods',
+  fault: 'SQLite in WAL mode is failed over, moved and restored in the same way',
+  outcome: 'Integrity checks pass, and no row is lost outside the reported periods',
   hasLoad: false,
   play: (row) => playLanes(row, sqlite),
 };

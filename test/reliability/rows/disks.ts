@@ -36,8 +36,8 @@ async function saysFull(row: Row, server: string, host: string): Promise<void> {
 export const diskFull: RowDefinition = {
   id: 31,
   name: 'disk-full',
-  fault: "the disk of the leader's host is full",
-  outcome: 'another server leads, and new work goes to other hosts. Containers run on',
+  fault: "The leader's disk fills up",
+  outcome: 'Another server takes over, new workloads go elsewhere, and containers keep running',
   headline: /^full/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -47,7 +47,7 @@ export const diskFull: RowDefinition = {
     const from = Date.now();
     await must(leader, fill);
     await saysFull(row, other, leader);
-    row.time('full → another server says so', Date.now() - from, 15_000);
+    row.time('full → reported by another server', Date.now() - from, 15_000);
     let hasMoved = false;
     const writing = writeMuch(row, other, () => hasMoved);
     try {
@@ -56,7 +56,7 @@ export const diskFull: RowDefinition = {
       hasMoved = true;
       await writing;
     }
-    row.holds('another leads once its etcd needs space', true);
+    row.holds('new leader once its etcd needs space', true);
     await saysFull(row, leader, leader);
     row.holds('the host itself says so too', true);
     const placed = await row.runs('placed', 5);
@@ -66,7 +66,7 @@ export const diskFull: RowDefinition = {
     row.count('containers that run on', ran.length, 10, true);
     const freedAt = Date.now();
     await must(leader, `rm ${filler}`);
-    await row.timeWhole('space again → whole', freedAt, 90_000, 30_000);
+    await row.timeWhole('space again → recovered', freedAt, 90_000, 30_000);
     await eventually('nothing is wrong any more', async () => {
       const { problemList = [] } = await row.lab.cluster.status(leader);
       // Crashes, and tasks that the full disk has failed, stay in the list for a while.
@@ -88,8 +88,8 @@ const syncDelayMs = 200;
 export const diskSlow: RowDefinition = {
   id: 44,
   name: 'slow-disk',
-  fault: "each sync of the leader's etcd takes 200 ms longer, and both cores are busy, for ten minutes",
-  outcome: 'the leader stays, and no container restarts',
+  fault: "The leader's disk syncs are delayed by 200 ms for ten minutes, with both cores busy",
+  outcome: 'The leader does not change, and no container restarts',
   headline: /^elections/,
   packages: ['strace'],
   async play(row) {

@@ -81,8 +81,8 @@ async function throughFaults(row: Row, here: Laptop, db: string): Promise<void> 
 export const forward: RowDefinition = {
   id: 103,
   name: 'forward',
-  fault: 'the instance behind [`skep forward`](files-and-ports.md) is replaced, and the server loses power',
-  outcome: '`psql` and `pg_dump` get all rows',
+  fault: 'The instance behind `skep forward` is replaced, and the server loses power',
+  outcome: '`psql` and `pg_dump` receive all rows',
   packages: ['postgresql-client'],
   hasLoad: false,
   async play(row) {

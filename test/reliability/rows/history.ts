@@ -56,7 +56,7 @@ async function killedForMemory(row: Row): Promise<void> {
   });
   const page = await types(row, why);
   const parts = [...Object.values(evidence), /env CACHE_MB changed/, /it was removed at/];
-  row.count('parts that the page lacks after the removal', parts.filter((one) => !one.test(page)).length, 0);
+  row.count('report sections missing after the removal', parts.filter((one) => !one.test(page)).length, 0);
 }
 
 async function notReady(row: Row): Promise<void> {
@@ -108,9 +108,9 @@ export const history: RowDefinition = {
   id: 89,
   name: 'history',
   fault:
-    'a service is killed for memory after an update, is replaced twice more and is removed; a host loses power',
-  outcome: '[`skep why --at`](history.md) shows the kill, the diff, the last lines and the memory',
-  headline: /parts that the page lacks/,
+    'A service runs out of memory after an update, is updated twice more and is removed. A host loses power',
+  outcome: '`skep why --at` shows the kill, the change, the last log lines and memory usage',
+  headline: /report sections missing/,
   hasLoad: false,
   async play(row) {
     await killedForMemory(row);

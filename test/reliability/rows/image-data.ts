@@ -68,9 +68,8 @@ async function loose(row: Row): Promise<void> {
 export const imageData: RowDefinition = {
   id: 53,
   name: 'image-volume',
-  fault:
-    'PostgreSQL keeps its data in a `VOLUME` of its image; it crashes, restarts, moves, and loses its host',
-  outcome: 'a table survives each, or is kept on the lost host and brought back',
+  fault: 'PostgreSQL with an anonymous volume crashes, restarts, moves and loses its host',
+  outcome: 'A table survives each event, or can be recovered from the lost host',
   hasLoad: false,
   async play(row) {
     await loadImage('postgres', ['h1', ...cells]);

@@ -137,10 +137,9 @@ async function play(row: Row): Promise<void> {
 export const metrics: RowDefinition = {
   id: 90,
   name: 'metrics',
-  fault:
-    'a container burns CPU and grows until its memory runs out, an update moves it, and its old host loses power',
+  fault: 'A busy container runs out of memory and moves, then its old host loses power',
   outcome:
-    '`skep top` and the charts show one series, two edge hosts count each request once across a reload, and promtool accepts `/metrics`',
+    'Metrics form one series, two edge hosts count each request once across a reload, and promtool accepts `/metrics`',
   packages: ['prometheus'],
   hasLoad: false,
   play,

@@ -66,8 +66,8 @@ export const plainNames: RowDefinition = {
   id: 70,
   name: 'plain-names',
   fault:
-    'nginx with `resolver` asks for a plain name that two applications have: without the agent, after a restart of Docker, and after a power cut',
-  outcome: 'the right application answers each request to another host',
+    'nginx resolves a name used by two applications, without the agent, after a Docker restart and after a power failure',
+  outcome: 'Every cross-host request reaches the right application',
   headline: /wrong answers/,
   hasLoad: false,
   async play(row) {

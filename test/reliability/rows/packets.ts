@@ -73,8 +73,8 @@ async function forgeries(row: Row, forger: Guest, victim: Guest): Promise<void> 
 export const packets: RowDefinition = {
   id: 71,
   name: 'packets',
-  fault: 'a host has an MTU of 1400; a container forges addresses while its agent is stopped',
-  outcome: 'downloads to and from containers are whole, and no forged frame arrives',
+  fault: 'A host has an MTU of 1400, and a container spoofs addresses while the agent is stopped',
+  outcome: 'Transfers complete, and no spoofed frame is delivered',
   hasLoad: false,
   async play(row) {
     const placement = { constraints: [`node.hostname == ${host}`] };

@@ -139,8 +139,8 @@ export const postgresLedger: RowDefinition = {
   id: 40,
   name: 'postgres',
   fault:
-    "PostgreSQL's container, agent, dockerd and host die; it is updated, the update is undone, it is moved and taken over",
-  outcome: 'the undo and the takeover leave out only rows of the periods that they state',
+    "PostgreSQL's container, agent, Docker and host fail. It is updated, rolled back, moved and failed over",
+  outcome: 'The rollback and failover lose only rows from the reported periods',
   headline: /outside the stated period/,
   hasLoad: false,
   async play(row) {

@@ -68,8 +68,8 @@ function use(row: Row, server: string, seen: CountedReads): Promise<void>[] {
 export const oldReads: RowDefinition = {
   id: 30,
   name: 'stale-reads',
-  fault: 'the store of a server is cut off in one direction or both, or hangs',
-  outcome: 'no answer that is more than a second old is shown as current',
+  fault: "A server's etcd hangs or is partly or fully isolated",
+  outcome: 'Responses more than a second old are marked as stale',
   headline: /a second old/,
   async play(row) {
     for (const server of servers) await row.asks(server, 0);

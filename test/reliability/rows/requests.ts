@@ -212,9 +212,9 @@ export const longRequests: RowDefinition = {
   id: 66,
   name: 'long-requests',
   fault:
-    'a program that ends at once on SIGTERM is updated ten times behind HAProxy; then it is killed during a POST',
+    'A service that exits immediately on SIGTERM is updated ten times behind HAProxy, then killed during a POST',
   outcome:
-    'no request over HTTP/1.1 or HTTP/2 fails in the updates or runs twice. The POST of the killed instance gets 502',
+    'No HTTP/1.1 or HTTP/2 request fails or repeats during the updates. The interrupted POST gets a 502',
   headline: /requests, failed/,
   hasLoad: false,
   play: (row) => play(row, /^2\.6\./),
@@ -223,8 +223,8 @@ export const longRequests: RowDefinition = {
 export const longRequestsWithHaproxy3: RowDefinition = {
   id: 67,
   name: 'haproxy-3',
-  fault: 'the same behind the HAProxy of Debian 13',
-  outcome: 'the same',
+  fault: "Scenario 66 with Debian 13's HAProxy",
+  outcome: 'Same as scenario 66',
   headline: /requests, failed/,
   hasLoad: false,
   async play(row) {

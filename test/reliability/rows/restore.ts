@@ -18,7 +18,7 @@ async function restore(row: Row, cells: number): Promise<number> {
     const { leader, cells: now } = await row.lab.cluster.status('h1');
     if (leader === undefined || now.present < cells) throw new Error('not yet');
   });
-  row.time('restore begun → the server leads again', one, 300_000);
+  row.time('restore started → the server leads again', one, 300_000);
   return from;
 }
 
@@ -39,9 +39,9 @@ function beginAnew(row: Row): void {
 export const restored: RowDefinition = {
   id: 6,
   name: 'store-restored',
-  fault: 'all servers lose their store',
-  outcome: 'a backup is restored on one; all containers run on',
-  headline: /three servers and five cells/,
+  fault: 'All servers lose their etcd data',
+  outcome: 'A backup is restored on one, and all containers keep running',
+  headline: /three servers and five hosts/,
   hasLoad: false,
   async play(row) {
     const steady = await row.runs('steady', 15);
@@ -55,7 +55,7 @@ export const restored: RowDefinition = {
     const whole = await row.took('three servers, five cells', restoredAt, 180_000, () =>
       row.lab.cluster.whole(),
     );
-    row.time('restore begun → three servers and five cells', whole, 300_000);
+    row.time('restore started → three servers and five hosts', whole, 300_000);
     beginAnew(row);
     await row.untilRunning(steady, 15, 60_000);
     row.holds('all adopted: the same containers', (await running(row, steady)).join() === kept.join());
@@ -68,8 +68,8 @@ const off = ['h3', 'h5'] as const;
 export const restoredWithout: RowDefinition = {
   id: 32,
   name: 'restore-with-hosts-off',
-  fault: 'a backup is restored while a server and a cell are off',
-  outcome: 'what ran on them runs on other hosts; unknown containers run on until you decide',
+  fault: 'A backup is restored while a server and another host are off',
+  outcome: 'Their instances restart elsewhere, and unknown containers keep running',
   headline: /is replaced/,
   hasLoad: false,
   async play(row) {
@@ -114,7 +114,7 @@ export const restoredWithout: RowDefinition = {
     const replaced = await row.took('all ten run on hosts that are there', from, 240_000, () =>
       row.untilRunning(steady, 10, 1_000, off),
     );
-    row.time('power cut → what ran on the lost hosts is replaced', replaced, 240_000);
+    row.time('power cut → every lost instance is replaced', replaced, 240_000);
     const backAt = Date.now();
     for (const [at, host] of off.entries()) {
       await powerOn[at]?.();
@@ -122,7 +122,7 @@ export const restoredWithout: RowDefinition = {
       await stopAgent(host);
       await joinAgain(host);
     }
-    await row.timeWhole('power back → three servers and five cells', backAt, 120_000, 120_000);
+    await row.timeWhole('power back → three servers and five hosts', backAt, 120_000, 120_000);
     beginAnew(row);
   },
 };

@@ -63,8 +63,8 @@ export const routesMove: RowDefinition = {
   id: 37,
   name: 'routes',
   fault:
-    'a web service scales and is updated; agents and dockerd restart; HAProxy reloads; the leader is killed; the host with the public address is drained',
-  outcome: 'no request to that address fails',
+    "A web service is scaled and updated while agents, Docker, HAProxy and the leader restart and the floating IP's host is drained",
+  outcome: 'No request to the floating IP fails',
   headline: /requests, failed/,
   hasLoad: false,
   play: (row) =>
@@ -86,8 +86,8 @@ export const routesMove: RowDefinition = {
 export const edgeHostLost: RowDefinition = {
   id: 38,
   name: 'edge-host-lost',
-  fault: 'the host with the public address loses its power',
-  outcome: 'another edge host takes it',
+  fault: "The floating IP's host loses power",
+  outcome: 'Another edge host takes over the address',
   headline: /without an answer/,
   hasLoad: false,
   play: (row) =>
@@ -109,8 +109,8 @@ export const edgeHostLost: RowDefinition = {
 export const clientsWait: RowDefinition = {
   id: 39,
   name: 'stop-first',
-  fault: 'the only instance behind a route stops first, in ten updates',
-  outcome: 'requests wait, and none fails',
+  fault: 'Ten stop-first updates of the only instance behind a route',
+  outcome: 'Requests are queued, and none fails',
   headline: /requests, failed/,
   hasLoad: false,
   play: (row) =>
@@ -131,8 +131,8 @@ export const clientsWait: RowDefinition = {
 export const loginMoves: RowDefinition = {
   id: 68,
   name: 'login-service',
-  fault: 'the login service of a route is updated and drained, and HAProxy reloads; then the service stops',
-  outcome: 'nobody gets in while it is stopped',
+  fault: 'A forward auth service is updated and drained, HAProxy reloads, and then the service stops',
+  outcome: 'No request gets through while it is stopped',
   headline: /requests, failed/,
   hasLoad: false,
   play: (row) =>

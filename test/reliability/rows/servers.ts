@@ -21,8 +21,8 @@ async function nextPlacement(row: Row, name: string, from: number): Promise<numb
 export const leaderKilled: RowDefinition = {
   id: 1,
   name: 'leader-killed',
-  fault: "the leader's processes are killed, then its host loses power",
-  outcome: 'another server leads and places new work',
+  fault: 'The leader is killed, then its host loses power',
+  outcome: 'Another server takes over and schedules new workloads',
   headline: /new work starts/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -31,7 +31,7 @@ export const leaderKilled: RowDefinition = {
     const back = row.lose(first);
     await signalAgent(first, 'KILL');
     const change = await row.newLeader(killedAt, first);
-    row.time('agent and etcd killed → another leads', change.seenAt - killedAt, 3_000);
+    row.time('agent and etcd killed → new leader', change.seenAt - killedAt, 3_000);
     row.time('killed → new work starts', await nextPlacement(row, 'a', killedAt), 5_000);
     await startAgent(first);
     await row.lab.cluster.whole();
@@ -44,8 +44,8 @@ export const leaderKilled: RowDefinition = {
     const cutAt = Date.now();
     const start = await row.cutPower(second);
     const next = await row.newLeader(cutAt, second);
-    row.time('power of its host cut → another leads', next.seenAt - cutAt, 3_000);
-    row.time('power cut → new work starts', await nextPlacement(row, 'b', cutAt), 5_000);
+    row.time('power of its host cut → new leader', next.seenAt - cutAt, 3_000);
+    row.time('power isolated → new work starts', await nextPlacement(row, 'b', cutAt), 5_000);
     await row.untilRunning(steady, 10, 40_000, [second]);
     await start();
   },
@@ -54,9 +54,9 @@ export const leaderKilled: RowDefinition = {
 export const leaderPaused: RowDefinition = {
   id: 2,
   name: 'leader-hangs',
-  fault: 'the leader hangs, then wakes up',
-  outcome: 'another server leads; the old one gives up the lead',
-  headline: /another leads/,
+  fault: 'The leader hangs, then resumes',
+  outcome: 'Another server takes over, and the old leader steps down',
+  headline: /new leader/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     for (const etcdToo of [false, true]) {
@@ -67,7 +67,7 @@ export const leaderPaused: RowDefinition = {
       const change = await row.newLeader(from, leader);
       // Nobody but the agent can tell that it hangs: its lease of 5 s must run out while its etcd still leads.
       row.time(
-        `${etcdToo ? 'both' : 'the agent'} stopped → another leads`,
+        `${etcdToo ? 'both' : 'the agent'} stopped → new leader`,
         change.seenAt - from,
         etcdToo ? 3_000 : 8_000,
       );
@@ -87,9 +87,8 @@ export const leaderPaused: RowDefinition = {
 export const minority: RowDefinition = {
   id: 3,
   name: 'leader-cut-off',
-  fault: 'the leader is cut off from the other servers',
-  outcome:
-    'another server leads and places new work. The old one refuses changes and marks what it shows as old',
+  fault: 'The leader is isolated from the other servers',
+  outcome: 'Another server takes over. The old leader rejects changes and marks its responses as stale',
   headline: /new work starts/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -104,7 +103,7 @@ export const minority: RowDefinition = {
     });
     const change = await row.newLeader(from, leader);
     row.time('cut → the majority has a leader', change.seenAt - from, 3_000);
-    row.time('cut → new work starts', await nextPlacement(row, 'a', from), 5_000);
+    row.time('isolated → new work starts', await nextPlacement(row, 'a', from), 5_000);
     await refusesWrites(row, leader);
     const stale = await isMarked;
     row.time('cut → reads of the minority are marked as old', stale, 10_000);
@@ -136,8 +135,8 @@ async function refusesWrites(row: Row, server: string): Promise<void> {
 export const majorityLost: RowDefinition = {
   id: 4,
   name: 'majority-lost',
-  fault: 'two of three servers lose power',
-  outcome: 'changes are refused. Containers run on, and a cell restarts a crashed one by itself',
+  fault: 'Two of three servers lose power',
+  outcome: 'Changes are rejected. Containers keep running, and crashed ones restart',
   headline: /without quorum/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -169,7 +168,7 @@ export const majorityLost: RowDefinition = {
     );
     const startedAt = Date.now();
     for (const start of starts) await start();
-    await row.timeWhole('power back → whole', startedAt, 90_000, 30_000);
+    await row.timeWhole('power back → recovered', startedAt, 90_000, 30_000);
     row.say(`without quorum for ${((startedAt - from) / 1_000).toFixed(0)} s`);
   },
 };
@@ -177,8 +176,8 @@ export const majorityLost: RowDefinition = {
 export const serverFlaps: RowDefinition = {
   id: 19,
   name: 'servers-flap',
-  fault: 'the network between the servers flaps',
-  outcome: 'the leader stays, and no container restarts',
+  fault: 'The network between servers flaps',
+  outcome: 'Leadership stays stable, and no container restarts',
   headline: /leader changes/,
   async play(row) {
     await row.runs('steady', 10);
@@ -205,7 +204,7 @@ export const serverFlaps: RowDefinition = {
       await row.wait(1_500);
     }
     await row.wait(2_000);
-    row.count('leader changes by five blips of 0.25 s to both', row.leaderChanges(second), 1);
+    row.count('leader changes after five interruptions of 0.25 s to both', row.leaderChanges(second), 1);
     row.count('restarts of running containers', row.restarts(from), 0);
   },
 };
@@ -213,8 +212,8 @@ export const serverFlaps: RowDefinition = {
 export const allKilled: RowDefinition = {
   id: 29,
   name: 'all-killed',
-  fault: 'all agents and all etcd are killed; then all servers lose power',
-  outcome: 'containers run on; the cluster is whole after the power returns',
+  fault: 'All agents and etcd members are killed, then all servers lose power',
+  outcome: 'Containers survive the kill, and the cluster recovers when power returns',
   headline: /servers back/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -227,7 +226,7 @@ export const allKilled: RowDefinition = {
     const startedAt = Date.now();
     for (const host of row.others()) await startAgent(host);
     const whole = await row.took('whole', startedAt, 90_000, () => row.lab.cluster.whole());
-    row.time('all agents started → whole', whole, 20_000);
+    row.time('all agents started → recovered', whole, 20_000);
     await row.untilRunning(steady, 10, 30_000);
     for (const back of backs) back();
     row.count('restarts of running containers', row.restarts(killedAt), 0);
@@ -238,7 +237,7 @@ export const allKilled: RowDefinition = {
     const poweredAt = Date.now();
     for (const start of starts) await start();
     const again = await row.took('whole', poweredAt, 120_000, () => row.lab.cluster.whole());
-    row.time('power of the three servers back → whole', again, 30_000);
+    row.time('three servers back on → recovered', again, 30_000);
     row.time('… → all instances run', await row.untilRunning(steady, 10, 60_000), 30_000);
   },
 };

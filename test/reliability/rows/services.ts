@@ -149,8 +149,8 @@ export const servicesMove: RowDefinition = {
   id: 35,
   name: 'services',
   fault:
-    'services scale, are updated and drained; every agent, dockerd and name server restarts; the leader is killed',
-  outcome: 'clients connect by name and by published port, anew for each request, and none fails',
+    'Services are scaled, updated and drained while agents, Docker and DNS servers restart and the leader is killed',
+  outcome: 'No new connection fails, by service name or published port',
   headline: /requests, failed/,
   // The drain would replace the instances of others too.
   hasLoad: false,
@@ -169,9 +169,9 @@ export const servicesMove: RowDefinition = {
 export const serviceHostLost: RowDefinition = {
   id: 36,
   name: 'service-host-lost',
-  fault: 'a host that serves such clients loses its power',
-  outcome: 'no new connection fails',
-  headline: /slowest answer/,
+  fault: 'A host loses power while serving clients',
+  outcome: 'No new connection fails',
+  headline: /slowest response/,
   hasLoad: false,
   async play(row) {
     // One instance on every host.
@@ -186,7 +186,7 @@ export const serviceHostLost: RowDefinition = {
     const refused = failed.filter(({ isConnected }) => !isConnected);
     row.say(`${sum(reports)} requests; ${shown(failed)}`);
     row.count('new connections that failed', refused.length, 0);
-    row.time('the slowest answer', slowest(reports), 1_500);
+    row.time('the slowest response', slowest(reports), 1_500);
     row.count('requests that were with the lost host', failed.length - refused.length, others.length * 2);
     await start();
     await row.lab.cluster.whole();

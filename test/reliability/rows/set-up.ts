@@ -13,8 +13,8 @@ import type { Notes } from '../notes.ts';
 export const setUp: Playable = {
   id: 0,
   name: 'install-by-hand',
-  fault: 'none: the commands of [a cluster by hand](installing.md#a-cluster-by-hand) on five bare hosts',
-  outcome: 'three servers and two cells run containers, and every port of Skep speaks only TLS 1.3',
+  fault: 'A [manual installation](../start/install.md#install-manually) on five fresh hosts',
+  outcome: "All five run containers, three are servers, and Skep's ports accept only TLS 1.3",
   async play(notes) {
     await installByHand(notes);
     await loadTestImage(hosts);

@@ -166,8 +166,8 @@ export const sidecars: RowDefinition = {
   id: 92,
   name: 'sidecars',
   fault:
-    'nginx runs in the network of its program: both are updated, and agents and instances restart. Two services run behind a container with a tunnel device',
-  outcome: 'the Compose file runs unchanged, and a sidecar cannot forge its address',
+    'A service with an nginx sidecar is updated and restarted along with its agents. Two services share a tunnel container',
+  outcome: 'The Compose file runs unchanged, and a sidecar cannot spoof its address',
   headline: /requests, failed/,
   hasLoad: false,
   async play(row) {

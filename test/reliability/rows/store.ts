@@ -30,8 +30,8 @@ export async function running(row: Row, guid: string): Promise<string[]> {
 export const compacted: RowDefinition = {
   id: 21,
   name: 'store-compacted',
-  fault: 'a server returns after the others forgot the changes that it missed',
-  outcome: 'it reads the whole state again',
+  fault: 'A server returns after the changes it missed were compacted',
+  outcome: 'It reloads the full state',
   headline: /^healed/,
   async play(row) {
     const steady = await row.runs('steady', 6);
@@ -53,7 +53,7 @@ export const compacted: RowDefinition = {
     row.say(`compacted at revision ${revision}`);
     const healedAt = Date.now();
     await rig('heal');
-    const same = await row.took('it shows what the others show', healedAt, 60_000, async () => {
+    const same = await row.took('caught up', healedAt, 60_000, async () => {
       await row.lab.cluster.whole(2_000);
       for (const guid of [steady, gone]) {
         const told = await Promise.all(
@@ -65,7 +65,7 @@ export const compacted: RowDefinition = {
         if (mine !== theirs) throw new Error(`${guid}: ${mine} is not ${theirs}`);
       }
     });
-    row.time('healed → it shows what the others show', same, 15_000);
+    row.time('healed → caught up', same, 15_000);
     back();
     row.count('containers started instead of those of its own cell', row.restarts(from), had);
   },
@@ -108,8 +108,8 @@ const memoryMb = async (host: string): Promise<number> =>
 export const slowConsumers: RowDefinition = {
   id: 20,
   name: 'slow-readers',
-  fault: '20 clients ask for every change and read none',
-  outcome: 'others are served',
+  fault: '20 clients subscribe to all changes but never read them',
+  outcome: 'Other clients are still served',
   headline: /the slowest/,
   async play(row) {
     await row.runs('steady', 10);
@@ -137,7 +137,7 @@ export const slowConsumers: RowDefinition = {
     }
     times.sort((a, b) => a - b);
     row.time('ten writes at once, median, meanwhile', times[Math.floor(times.length / 2)] ?? 0, 1_000);
-    row.time('ten writes at once, the slowest', times.at(-1) ?? 0, 5_000);
+    row.time('the slowest of ten concurrent writes', times.at(-1) ?? 0, 5_000);
     const after = await memoryMb('h1');
     row.count('memory of the server, more than before, MB', Math.round(after - before), 150);
     for (const socket of sockets) socket.destroy();
@@ -148,8 +148,8 @@ export const slowConsumers: RowDefinition = {
 export const corruptRecords: RowDefinition = {
   id: 27,
   name: 'corrupt-records',
-  fault: 'the store holds records that nobody can read',
-  outcome: 'every server lists them and leaves alone what they are about',
+  fault: 'etcd contains corrupt records',
+  outcome: 'Every server reports them and leaves the affected resources alone',
   headline: /listed by every server/,
   async play(row) {
     const steady = await row.runs('steady', 6);
@@ -170,7 +170,7 @@ export const corruptRecords: RowDefinition = {
         if (missing.length > 0) throw new Error(`${server} does not list ${missing.join(', ')}`);
       }
     });
-    row.time('put → listed by every server', told, 5_000);
+    row.time('written → listed by every server', told, 5_000);
     const work = await row.runs('other', 5);
     await row.scales(work, 2);
     await row.untilRunning(work, 2, 30_000);
@@ -195,8 +195,8 @@ export const corruptRecords: RowDefinition = {
 export const memberReplaced: RowDefinition = {
   id: 5,
   name: 'server-replaced',
-  fault: 'a server and its disk are gone for good',
-  outcome: 'remove it; the host joins again with an empty disk and votes',
+  fault: 'A server and its disk are lost',
+  outcome: 'After removal, the host rejoins with an empty disk as a voting member',
   headline: /→ three voters/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -231,7 +231,7 @@ export const memberReplaced: RowDefinition = {
     row.holds('it is made a server again', isAdded, added.stderr);
     await must(leader, 'skep server auto on --yes');
     const whole = await row.took('three voters again', startedAt, 120_000, () => row.lab.cluster.whole());
-    row.time('power back with an empty store → three voters', whole, 60_000);
+    row.time('powered on with empty state → three voters', whole, 60_000);
     const slow = (row.load?.latencies ?? []).filter(({ askedAt }) => askedAt >= from).map(({ ms }) => ms);
     row.time('slowest acknowledged write meanwhile', Math.max(0, ...slow), 5_000);
   },
@@ -240,8 +240,8 @@ export const memberReplaced: RowDefinition = {
 export const upgraded: RowDefinition = {
   id: 25,
   name: 'upgrade',
-  fault: 'all five hosts are upgraded, then taken back',
-  outcome: 'no container restarts',
+  fault: 'All five hosts are upgraded, then rolled back',
+  outcome: 'No container restarts',
   headline: /one by one/,
   // The load begins after the build, which is no part of the upgrade.
   hasLoad: false,
@@ -282,8 +282,8 @@ async function raiseNoSpace(row: Row, server: string): Promise<void> {
 export const outOfSpace: RowDefinition = {
   id: 7,
   name: 'store-full',
-  fault: 'the store is full',
-  outcome: 'new work is refused with this reason. Crashed containers restart',
+  fault: 'etcd is full',
+  outcome: 'New workloads are rejected with that reason, and crashed containers restart',
   headline: /runs again/,
   async play(row) {
     const steady = await row.runs('steady', 10);
@@ -302,7 +302,7 @@ export const outOfSpace: RowDefinition = {
     const killedAt = Date.now();
     await shell(victim.host, `docker kill ${victim.containerId}`);
     const again = await row.startedElsewhere(steady, victim.index, killedAt, 60_000);
-    row.time('a crash meanwhile → runs again', again.at - killedAt, 10_000);
+    row.time('crash → runs again', again.at - killedAt, 10_000);
     await row.wait(Math.max(0, from + 20_000 - Date.now()));
     const doctor = await shell('h1', 'skep doctor -o json');
     row.holds('skep doctor tells of the alarm', /NOSPACE/.test(doctor.stdout), 'it does not');

@@ -82,9 +82,8 @@ async function disturb(row: Row, guid: string): Promise<void> {
 export const storedLogs: RowDefinition = {
   id: 87,
   name: 'stored-logs',
-  fault:
-    'a container writes numbered lines as fast as it can through an update, two kills of its agent and a restart of Docker',
-  outcome: 'its [stored logs](logs.md#what-a-cell-keeps) have each line once, or mark a gap',
+  fault: 'A container logs at full speed through an update, two agent crashes and a Docker restart',
+  outcome: 'Every line is stored once or covered by a gap marker',
   headline: /without a mark/,
   hasLoad: false,
   async play(row) {
@@ -101,7 +100,7 @@ export const storedLogs: RowDefinition = {
     row.say(`${tally.lines} lines are stored, and ${tally.gaps} gaps stand for ${tally.inGaps} more`);
     row.count('containers with a stored log', keys.length, 2, true);
     row.count('lines that are stored twice or out of order', tally.twice, 0);
-    row.count('lines that are missing without a mark', tally.unmarked, 0);
+    row.count('lines missing without a marker', tally.unmarked, 0);
     row.count('logs without their last line', tally.unended, 0);
     const ends = await must(
       'h1',

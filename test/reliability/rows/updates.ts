@@ -76,8 +76,8 @@ async function drain(row: Row, id: CellId, service: Service): Promise<void> {
 export const replaced: RowDefinition = {
   id: 33,
   name: 'updates',
-  fault: 'an update, a rollback, a restart and a drain while clients ask all instances',
-  outcome: 'no request fails, and as many instances as before are ready all the time',
+  fault: 'An update, rollback, restart and drain under load',
+  outcome: 'No request fails, and the number of ready instances never drops',
   headline: /failed requests/,
   // The drain would replace the instances of others too.
   hasLoad: false,
@@ -132,8 +132,8 @@ export const badUpdates: RowDefinition = {
   id: 34,
   name: 'bad-updates',
   fault:
-    'an update to a definition that crashes at once or after 20 s, is never healthy, or has a missing or foreign image',
-  outcome: 'the old definition runs everywhere again, and the reason says why',
+    'An update crashes immediately or after 20 s, stays unhealthy, or has a missing or incompatible image',
+  outcome: 'All instances roll back, and the cause is reported',
   headline: /failed requests/,
   async play(row) {
     for (const host of hosts) await must(host, makeForeign);

@@ -1,4 +1,4 @@
-/** Reads and writes the results in docs/reliability.md, and knows which commit they belong to. */
+/** Reads and writes the results in docs/internals/test-results.md, and knows which commit they belong to. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { checkout } from '../../kit/install/install.ts';
 import { rows } from '../list.ts';
 import { type Results, readResults, withTable } from './table.ts';
 
-export const manualPage = 'docs/reliability.md';
+export const manualPage = 'docs/internals/test-results.md';
 const file = join(checkout, manualPage);
 
 export const recordedResults = (): Results => readResults(readFileSync(file, 'utf8'));

@@ -6,7 +6,7 @@ import { neededPackages, nextBatch, selectRows, withoutResult } from './plan.ts'
 import { hasPassed, report, summarize } from './result.ts';
 import { readResults, withTable } from './table.ts';
 
-const page = readFileSync(new URL('../../../docs/reliability.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/internals/test-results.md', import.meta.url), 'utf8');
 const pick = (words: string) => selectRows(rows, words.split(' '));
 const ids = (list: readonly { id: number }[]): number[] => list.map(({ id }) => id);
 
@@ -86,6 +86,14 @@ describe('the table', () => {
   test('gives back what was written, and nothing for a row without a result', () => {
     const results = new Map([[2, { result: 'a \\| b: 1', budget: '0', commit: '0123abcd' }]]);
     expect(readResults(withTable(page, rows, results))).toEqual(results);
+  });
+
+  test('shows results that match the headlines of their rows', () => {
+    const results = readResults(page);
+    for (const { id, headline } of rows) {
+      const recorded = results.get(id);
+      if (headline && recorded && hasPassed(recorded)) expect(recorded.result).toMatch(headline);
+    }
   });
 
   test('must be there', () => {

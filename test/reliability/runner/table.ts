@@ -1,4 +1,4 @@
-/** The table of docs/reliability.md. It is the only store of results, so an interrupted run continues from it. Pure. */
+/** The table of docs/internals/test-results.md. It is the only store of results, so an interrupted run continues from it. Pure. */
 import type { RowDescription } from '../definition.ts';
 import type { Summary } from './result.ts';
 
@@ -9,7 +9,8 @@ export interface Recorded extends Summary {
 /** By the number of the row. */
 export type Results = ReadonlyMap<number, Recorded>;
 
-const head = '| row | fault | what happens | result | budget | commit |\n|---|---|---|---|---:|---|\n';
+const head =
+  '| Scenario | Conditions | Expected behaviour | Result | Threshold | Commit |\n|---|---|---|---|---:|---|\n';
 const none = '–';
 
 function split(page: string): { before: string; lines: string[]; after: string } {

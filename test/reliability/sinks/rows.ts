@@ -15,9 +15,8 @@ import { Rsyslog } from './rsyslog.ts';
 export const sinksRow: Playable = {
   id: 88,
   name: 'sinks',
-  fault:
-    'two rsyslogs, over TCP and TLS, restart, freeze and are killed, while a service is updated and an agent is killed',
-  outcome: 'each [sink](sinks.md) gets every line at least once',
+  fault: 'TCP and TLS rsyslog servers restart, hang and crash during an update and an agent crash',
+  outcome: 'Each log sink receives every line at least once',
   headline: /lines missing/,
   packages: ['rsyslog', 'rsyslog-gnutls'],
   play: playSinks,
@@ -121,7 +120,7 @@ async function play(fixture: Fixture): Promise<void> {
   await types(fixture, 'sink ls');
   for (const server of servers) {
     const { written, missing, twice } = tally(server);
-    notes.count(`${server.name}: of ${written} lines missing (${twice} came twice)`, missing, 0);
+    notes.count(`${server.name}: of ${written} lines missing (${twice} duplicated)`, missing, 0);
   }
 }
 

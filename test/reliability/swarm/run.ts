@@ -1,5 +1,5 @@
 /**
- * `npm run leave-swarm`: moves a Swarm on three real hosts to Skep by the commands of docs/coming-from-swarm.md, under
+ * `npm run leave-swarm`: moves a Swarm on three real hosts to Skep by the commands of docs/start/from-swarm.md, under
  * load, goes back, and moves again. It is no row of `npm run reliability`, because Swarm refuses live-restore.
  * With `--keep` the hosts stay.
  */

@@ -13,8 +13,9 @@ export const longAbsence: Playable = {
   id: 120,
   name: 'absence',
   fault:
-    'the certificate of a cell [expires](security.md#after-a-long-absence) while its mesh gets a new key; then the cell is revoked, and the context expires',
-  outcome: 'the cell returns by itself, one `skep host add` mends the rest, and the volume keeps its data',
+    "A host's certificate expires during a mesh key rotation. The host is then revoked, and the user's context expires",
+  outcome:
+    'The host rejoins automatically, one `skep host add` fixes the rest, and the volume keeps its data',
   play: playAbsence,
 };
 

@@ -12,9 +12,9 @@ export const healthyDatabase: Playable = {
   id: 113,
   name: 'healthy-database',
   fault:
-    'beside PostgreSQL: a job would start a second server, jobs reach their time limit, the unit of the agent is killed in the pause of a backup, and a new image is for another CPU',
+    'A job tries to start a second PostgreSQL, jobs time out, the agent is killed during a backup pause, and an update has the wrong architecture',
   outcome:
-    'the second server is refused, the pause ends and `--after` runs, and the database neither crashes nor stops until its cell has a new image',
+    'The second server is rejected, the pause ends and `--after` runs. The database keeps running until a usable image is available',
   packages: ['docker-registry'],
   async play(notes) {
     await install(notes);

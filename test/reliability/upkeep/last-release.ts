@@ -18,9 +18,8 @@ const releasedCheckout = '/root/released';
 export const upgradeFromRelease: Playable = {
   id: 112,
   name: 'upgrade-from-release',
-  fault: 'three hosts of the last release are upgraded to this commit under load, and taken back',
-  outcome:
-    'neither step restarts a container. Each release updates the application that the other one has stored',
+  fault: 'Three hosts are upgraded from the last release and rolled back, under load',
+  outcome: 'No container restarts, and each release can update an application stored by the other',
   headline: /requests, failed/,
   packages: ['git'],
   async play(notes) {

@@ -1,4 +1,4 @@
-/** Rows 110 and 111: the two emergency procedures of docs/operating.md, on hosts of `skep host add`. */
+/** Rows 110 and 111: the two emergency procedures of docs/guides/disaster-recovery.md, on hosts of `skep host add`. */
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
@@ -12,8 +12,8 @@ import { checkShop, containers, hosts, installShop, json, makeHosts } from './wo
 export const recovered: Playable = {
   id: 110,
   name: 'recover',
-  fault: 'two of three servers are lost, and `skep server recover` is typed on the last one',
-  outcome: 'its containers run on, it takes changes again, and the others join it with empty stores',
+  fault: 'Two of three servers are lost, and `skep server recover` runs on the third',
+  outcome: 'Its containers keep running, it accepts changes, and the others rejoin with empty state',
   headline: /a change is acknowledged/,
   async play(notes) {
     await makeHosts(hosts.length);
@@ -49,9 +49,9 @@ export const restoredElsewhere: Playable = {
   id: 111,
   name: 'restore-on-new-host',
   fault:
-    'the only host of a mesh is lost. Its backup is restored on the laptop, on a new host whose etcd fails, and there again',
+    'A single-host mesh is lost. A restore is attempted on a client machine, then on a new host with a failing etcd, then again',
   outcome:
-    'the laptop refuses, the failed restore changes nothing, and then a container gets its secret again',
+    "The first attempt is rejected, the second changes nothing, and the third recovers a container's secret",
   async play(notes) {
     await makeHosts(2);
     await type(notes, 'skep host add root@h1 --mesh --yes');

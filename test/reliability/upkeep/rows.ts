@@ -12,9 +12,8 @@ import { addViewer, allowReboot, hosts, installShop, json, makeHosts, sql, under
 export const hostReboot: Playable = {
   id: 101,
   name: 'host-reboot',
-  fault:
-    'three hosts are [rebooted](hosts.md) under load, and the command is interrupted once; then it is typed on a host itself',
-  outcome: 'each host boots once, PostgreSQL stops cleanly, and no host stays drained',
+  fault: 'A rolling reboot of three hosts under load is interrupted, then run from one of the hosts',
+  outcome: 'Each host boots once, PostgreSQL stops cleanly, and no host stays drained',
   headline: /requests, failed/,
   async play(notes) {
     await makeHosts(3);
@@ -27,10 +26,9 @@ export const hostReboot: Playable = {
 export const hostRemoval: Playable = {
   id: 102,
   name: 'host-rm',
-  fault:
-    'a server with the volume of PostgreSQL is [removed](hosts.md#remove-a-host) under load, and then a dead one',
+  fault: 'A server with a PostgreSQL volume is removed under load, followed by a dead server',
   outcome:
-    'the only copy of a volume or an image stops the command, the rows stay, and another host gets the vote',
+    'The only copy of a volume or image blocks removal. No rows are lost, and another host is promoted',
   headline: /requests, failed/,
   async play(notes) {
     await makeHosts(4);

@@ -18,9 +18,9 @@ export const securityUpdates: Playable = {
   id: 114,
   name: 'security-updates',
   fault:
-    'on Debian 12 and 13 under load, an upgrade from etcd 3.4 to 3.5 is interrupted and resumed, and the HAProxy, dnsmasq and keepalived packages are replaced. Then two servers get new addresses and the third loses power',
+    'On Debian 12 and 13 under load, an etcd 3.4 to 3.5 upgrade is interrupted and resumed, and the HAProxy, dnsmasq and keepalived packages are replaced. Two servers then change address and the third loses power',
   outcome:
-    'the updates fail no request and restart no container, and the quorum holds. Restoring the backup returns the cluster to etcd 3.4',
+    'The updates drop no requests and restart no containers, and quorum holds. Restoring the backup returns the cluster to etcd 3.4',
   headline: /requests, failed/,
   async play(notes) {
     await installCluster(notes);

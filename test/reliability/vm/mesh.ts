@@ -18,8 +18,8 @@ import { must, outputOf, put, until, vm } from './host.ts';
 export const meshVmRow: Playable = {
   id: 105,
   name: 'mesh-kernel',
-  fault: "a host with the kernel's WireGuard joins one with `wireguard-go`; both lose power",
-  outcome: 'the mesh comes back without any agent',
+  fault: 'A host with kernel WireGuard joins one with `wireguard-go`, then both lose power',
+  outcome: 'The mesh recovers without either agent',
   play: playMeshOnVm,
 };
 

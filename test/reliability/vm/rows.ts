@@ -48,8 +48,8 @@ async function keepsFiles(notes: Notes, installer: string): Promise<Status> {
 export const installed: Playable = {
   id: 55,
   name: 'power-after-install',
-  fault: 'a host loses power right after its installation',
-  outcome: 'the agent comes back by itself, with its address',
+  fault: 'A host loses power just after installation',
+  outcome: 'The agent restarts automatically with its address',
   async play(notes) {
     await vm('up');
     notes.say(await must('uname -sr'));
@@ -65,8 +65,8 @@ export const installed: Playable = {
 export const upgraded: Playable = {
   id: 56,
   name: 'power-after-upgrade',
-  fault: 'the same after `skep upgrade --local`, which also writes a unit that the host lacked',
-  outcome: 'the new release runs',
+  fault: 'A host loses power just after a local upgrade that adds a systemd unit',
+  outcome: 'The new release starts',
   async play(notes) {
     const file = await put(releaseFile(nextVersion));
     // As if this unit were new in the release: ext4 would flush by itself what replaces an old file.
@@ -91,9 +91,8 @@ async function imageFile(name: string, folder: string): Promise<string> {
 export const acknowledged: Playable = {
   id: 57,
   name: 'power-after-writes',
-  fault:
-    'the same after a new volume on XFS got the files of its image, after `skep image load`, and after `skep secret set`',
-  outcome: 'containers use all three again',
+  fault: 'A host loses power just after populating an XFS volume, loading an image and setting a secret',
+  outcome: 'Containers can use all three afterwards',
   async play(notes) {
     const [loadFirst, loadSecond] = [await imageFile('first', tmpdir()), await imageFile('second', tmpdir())];
     // In this order no step syncs what an earlier one wrote. No container has used the second image: that would sync it.
@@ -122,9 +121,9 @@ const hog = 'a=x; while :; do a=$a$a; done';
 export const limits: Playable = {
   id: 58,
   name: 'cgroup-v2',
-  fault: 'three tasks use too much memory, under cgroup v2',
+  fault: 'Three tasks run out of memory under cgroup v2',
   outcome:
-    'Skep names each kill, although Docker 20.10 notices none. The kernel has the CPU weight 2000 for agent and etcd, and 1000 for the name servers',
+    'Skep reports each kill, although Docker 20.10 does not. CPU weights are 2000 for the agent and etcd, and 1000 for DNS',
   async play(notes) {
     await must(await imageFile('hog', tmpdir()));
     const task = (name: string, script: string): Promise<string> =>
@@ -158,8 +157,8 @@ export const limits: Playable = {
 export const networkd: Playable = {
   id: 59,
   name: 'networkd',
-  fault: 'systemd-networkd restarts while the agent is paused; then somebody deletes a routing rule',
-  outcome: 'networkd spares the rules of Skep, and the agent adds the deleted one again',
+  fault: 'systemd-networkd restarts while the agent is paused, then a routing rule is deleted',
+  outcome: "networkd preserves Skep's rules, and the agent restores the deleted one",
   async play(notes) {
     const ours = 'ip rule show to 198.19.0.0/16';
     await must(until(60, `[ "$(${ours} | wc -l)" = 2 ]`));

@@ -1,4 +1,4 @@
-/** The lines of the decision trace, one JSON object each. docs/placement.md says how to read them. */
+/** The lines of the decision trace, one JSON object each. docs/reference/placement.md says how to read them. */
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { Placement, ScoredCell, Unplaced, Work } from '../../../model/auction.ts';
 import { instanceName } from '../../../model/ids.ts';
