@@ -1,4 +1,4 @@
-/** Compose files to a project, as `docker compose config` reads them. */
+/** Reads Compose files into a merged, interpolated project, as `docker compose config` does. */
 import { complete, isActive } from './complete.ts';
 import { checkConsistency } from './consistency.ts';
 import { Files, givenFile } from './files.ts';
@@ -12,14 +12,16 @@ import { GivenUp, Report } from './report.ts';
 import { at, itemsAt, mappingAt, type Node, plain, textAt } from './tree.ts';
 import { givenVariables } from './variables.ts';
 
+/** Returns findings sorted by file and line. `reading` is absent if any finding is an error. */
 export function readProject(request: ReadRequest): ReadResult {
   const report = new Report();
   let reading: Reading | undefined;
   try {
-    reading = read(request, report);
+    reading = loadProject(request, report);
   } catch (error) {
     if (!(error instanceof GivenUp)) throw error;
   }
+
   const files = [...new Set(report.findings.map(({ file }) => file))];
   const findings = report.findings.toSorted(
     (a, b) => files.indexOf(a.file) - files.indexOf(b.file) || a.line - b.line,
@@ -27,11 +29,11 @@ export function readProject(request: ReadRequest): ReadResult {
   return reading && !isRefused(findings) ? { reading, findings } : { findings };
 }
 
-/** It needs no variable but those of the name. Undefined: a file cannot be read, so the name is not certain. */
+/** Reads only the name, so unrelated variables may be unset. Returns undefined if the name cannot be determined. */
 export function readProjectName(request: ReadRequest): string | undefined {
   const report = new Report();
   try {
-    const { name } = begin(request, report);
+    const { name } = openProject(request, report);
     return report.refusals > 0 ? undefined : name;
   } catch (error) {
     if (error instanceof GivenUp) return undefined;
@@ -39,43 +41,49 @@ export function readProjectName(request: ReadRequest): string | undefined {
   }
 }
 
-function begin(request: ReadRequest, report: Report) {
+/** Resolves the project's directory, variables and name, without loading its services. */
+function openProject(request: ReadRequest, report: Report) {
   const files = new Files(request.read, report);
   const folder = directoryOf(request.files[0] ?? '');
-  const given = givenVariables(request, request.isChosen ? ['.', folder] : [folder], files);
-  return { files, folder, given, name: projectName(request, files, given, report) };
+  const variables = givenVariables(request, request.isChosen ? ['.', folder] : [folder], files);
+  return { files, folder, variables, name: projectName(request, files, variables, report) };
 }
 
-function read(request: ReadRequest, report: Report): Reading | undefined {
-  const { files, folder, given, name } = begin(request, report);
+function loadProject(request: ReadRequest, report: Report): Reading | undefined {
+  const { files, folder, variables, name } = openProject(request, report);
   const lookup: Lookup = (variable) =>
-    variable === 'COMPOSE_PROJECT_NAME' ? { text: name, from: 'default' } : given(variable);
+    variable === 'COMPOSE_PROJECT_NAME' ? { text: name, from: 'default' } : variables(variable);
+
   const loading = { files, folder, lookup, report, base: '.', includers: [] };
   const merged = load(request.files.map(givenFile), loading);
-  // What was refused is missing from the tree, so further checks would report mistakes that are none.
+  // Invalid values are dropped from the tree, so further checks would report false errors.
   if (report.refusals > 0) return undefined;
-  const asked = request.profiles?.length
+
+  // As in Compose, selecting a service on the command line also enables its profiles.
+  const requested = request.profiles?.length
     ? request.profiles
     : (lookup('COMPOSE_PROFILES')?.text.split(',') ?? []).map((profile) => profile.trim());
-  const ofNamed = (request.services ?? []).flatMap((key) => itemsAt(merged, 'services', key, 'profiles'));
-  const profiles = [...asked, ...ofNamed.map((profile) => textAt(profile) ?? '')];
+  const implied = (request.services ?? []).flatMap((key) => itemsAt(merged, 'services', key, 'profiles'));
+  const profiles = [...requested, ...implied.map((profile) => textAt(profile) ?? '')];
   const services = [...(mappingAt(merged, 'services')?.entries ?? [])];
   const inactive = services.filter(([, service]) => !isActive(service, profiles)).map(([key]) => key);
+
   const root = complete(merged, name, new Set(inactive), loading);
   const reading = { project: plain(root) as Project, sources: sourcesOf(root), folder, inactive };
   checkConsistency(reading, report);
   return reading;
 }
 
-/** The name comes first, because the files may use it as `${COMPOSE_PROJECT_NAME}`. */
+/** Resolved before everything else, because the files can refer to it as `${COMPOSE_PROJECT_NAME}`. */
 function projectName(request: ReadRequest, files: Files, lookup: Lookup, report: Report): string {
   const node = request.files
     .flatMap((file) => files.yaml(givenFile(file)) ?? [])
     .map((document) => at(document, 'name'))
     .findLast((name) => name?.kind === 'text');
-  const written = node && textAt(fillTree(node, ['name'], { lookup, report: new Report() }));
-  const wanted = request.name || lookup('COMPOSE_PROJECT_NAME')?.text || written || request.folderName;
-  const name = wanted
+  const nameInFile = node && textAt(fillTree(node, ['name'], { lookup, report: new Report() }));
+  const rawName = request.name || lookup('COMPOSE_PROJECT_NAME')?.text || nameInFile || request.folderName;
+
+  const name = rawName
     .toLowerCase()
     .replace(/[^a-z\d_-]/g, '')
     .replace(/^[_-]+/, '');
@@ -84,12 +92,13 @@ function projectName(request: ReadRequest, files: Files, lookup: Lookup, report:
     report.refuse(
       place,
       ['name'],
-      'The application needs a name with a letter or digit. Add "name: shop" to the file.',
+      'The application name must contain a letter or digit. Set one in the file, such as "name: shop".',
     );
   }
   return name;
 }
 
+/** Maps a key path to its source location, falling back to the nearest ancestor that exists. */
 function sourcesOf(root: Node): Sources {
   return {
     place: (path) => {

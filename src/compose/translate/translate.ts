@@ -1,4 +1,4 @@
-/** Turns a Compose project into an application, and says what happens to everything that it cannot honour. */
+/** Translates a Compose project into an application spec, with a finding for each setting it cannot honour. */
 import type { ApplicationSpec } from '../../model/application.ts';
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
 import { sidecarsMax } from '../../model/sidecar-use.ts';
@@ -37,15 +37,15 @@ import { distinct, isObject, Spot, some } from './spot.ts';
 import { Volumes } from './volumes.ts';
 
 export interface Translation {
-  /** Absent if a finding is `refused`. */
+  /** Absent if any finding is `refused`. */
   readonly spec?: ApplicationSpec;
   readonly findings: readonly Finding[];
   readonly builds: readonly Build[];
-  /** The client sets them after the apply, because only it can show the password of a new repository. */
+  /** Applied by the client after the deployment, because it has to display a new repository's password. */
   readonly backups?: Volumes['backups'];
 }
 
-/** A service, as far as it does not depend on the others. */
+/** The parts of a service that can be translated without looking at other services. */
 interface Draft {
   readonly member: Member;
   readonly build: Build | undefined;
@@ -53,7 +53,7 @@ interface Draft {
   readonly mounted: Mounted;
   readonly carried: readonly Carried[];
   readonly ports: Ports;
-  /** In these it may name other services. */
+  /** Environment values, commands and file contents that may refer to other services. */
   readonly texts: readonly string[];
 }
 
@@ -64,7 +64,8 @@ export function translate(
 ): Translation {
   const findings: Finding[] = [];
   const top = new Spot(sources, findings);
-  const plain = Object.entries(project.services).map(([name, service]): Member => {
+
+  const declared = Object.entries(project.services).map(([name, service]): Member => {
     const spot = top.at('services', name);
     const extension = extensionOf(serviceExtensionSchema, service, spot);
     return {
@@ -75,29 +76,42 @@ export function translate(
       extension,
     };
   });
-  if (plain.length > applicationLimits.services) {
+  if (declared.length > applicationLimits.services) {
     top
       .at('services')
-      .refuse(`An application has at most ${applicationLimits.services} services. Split the file.`);
+      .refuse(`An application can have at most ${applicationLimits.services} services. Split the file.`);
     return { findings, builds: [] };
   }
-  const members = withMains(plain);
+
+  // A service that shares another's network namespace becomes its sidecar.
+  const members = withMains(declared);
   const extension = extensionOf(projectExtensionSchema, project, top);
   const job: Job = { project, top, extension, disk, members, contents: new Contents(project.name) };
   reportKeys(job, earlier);
+
+  // First pass: translate each service on its own.
   const passwords = new Passwords(job);
   const volumes = new Volumes(job, earlier);
-  const linesOf = mountLines(job);
-  const taken: Taken = new Map();
+  const mountLinesOf = mountLines(job);
+  const usedPorts: Taken = new Map();
   const drafts = members.map((member): Draft => {
     const text = textFields(job, passwords, member);
-    const mounted = mountsOf(job, volumes, member, linesOf(member));
+    const mounted = mountsOf(job, volumes, member, mountLinesOf(member));
     const carried = withSignals([...namedFilesOf(job, passwords, member), ...mounted.carried], member);
-    const jobs = Object.values(member.extension.schedules).map(({ command = [] }) => command.join(' '));
-    const texts = [...textsOf(member.service), ...jobs, ...carried.map((one) => one.text), ...mounted.texts];
-    const ports = portsOf(member, isInternal(job, member.main ?? member), taken);
+    const jobCommands = Object.values(member.extension.schedules).map(({ command = [] }) =>
+      command.join(' '),
+    );
+    const texts = [
+      ...textsOf(member.service),
+      ...jobCommands,
+      ...carried.map((file) => file.text),
+      ...mounted.texts,
+    ];
+    const ports = portsOf(member, isInternal(job, member.main ?? member), usedPorts);
     return { member, build: buildOf(job, member), text, mounted, carried, ports, texts };
   });
+
+  // Second pass: connect the services, then validate the result.
   const routes = routesOf(drafts);
   const spec = checked(job, volumes, {
     name: project.name,
@@ -108,17 +122,19 @@ export function translate(
     middlewares: extension.middlewares,
     externalNetworks: externalNetworksOf(job),
   });
-  const shown = distinct(findings.map((one) => ({ ...one, text: passwords.hide(one.text) })));
+
+  // Findings quote the file, so they may contain passwords.
+  const redacted = distinct(findings.map((finding) => ({ ...finding, text: passwords.hide(finding.text) })));
   const builds = drafts.flatMap(({ build }) => build ?? []);
   return {
-    findings: shown,
+    findings: redacted,
     builds,
     backups: volumes.backups,
-    ...(spec !== undefined && !isRefused(shown) && { spec }),
+    ...(spec !== undefined && !isRefused(redacted) && { spec }),
   };
 }
 
-/** The reader warns of each variable that is not set, but those of `x-skep.stored` need no value. */
+/** Drops unset-variable warnings for `x-skep.stored` variables, whose values come from the cluster. */
 export function withoutStored(findings: readonly Finding[], { project }: Reading): Finding[] {
   const stored = projectExtensionSchema.safeParse(project['x-skep']).data?.stored ?? [];
   return findings.filter(
@@ -126,73 +142,89 @@ export function withoutStored(findings: readonly Finding[], { project }: Reading
   );
 }
 
+/** Builds the service specs, exposing the ports and DNS names that the services' configuration refers to. */
 function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
-  // Many services may mount one large file.
+  // Scan each text only once, because many services may mount the same large file.
   const scans = new Map([...new Set(drafts.flatMap(({ texts }) => texts))].map((text) => [text, scan(text)]));
-  const owners = ownersOf(job, new Set([...scans.values()].flatMap((one) => [...one.dotted])));
+  const scansByDraft = drafts.map(({ texts }) => texts.flatMap((text) => scans.get(text) ?? []));
+  const owners = ownersOf(job, new Set([...scans.values()].flatMap(({ dotted }) => [...dotted])));
   noteOneAddress(job);
-  const found = drafts.map(({ texts }) => texts.flatMap((text) => scans.get(text) ?? []));
-  const dials = drafts.flatMap(({ member }, at) =>
-    [...(found[at] ?? []).flatMap((one) => one.dials), ...dialsInPairs(member.service)].flatMap(
+
+  const connections = drafts.flatMap(({ member }, index) =>
+    [...(scansByDraft[index] ?? []).flatMap(({ dials }) => dials), ...dialsInPairs(member.service)].flatMap(
       ({ host, port, protocol }) => {
         const to = ownerOf(job, owners, host);
         return to === undefined ? [] : [{ to, port, protocol, by: (member.main ?? member).name }];
       },
     ),
   );
-  // The routes of other applications may ask a login service of this one.
-  const logins = Object.values(job.extension.middlewares)
+  // Routes in other applications may use one of these services for forward auth.
+  const authAddresses = Object.values(job.extension.middlewares)
     .flatMap((settings) => Object.entries(settings))
     .flatMap(([key, value]) => (key.toLowerCase() === 'forwardauth.address' ? scan(value).dials : []));
-  const dotted = [...owners.keys()].flatMap((name) => [
+
+  const dottedNames = [...owners.keys()].flatMap((name) => [
     `tasks.${name}`,
     ...(name.includes('.') ? [name] : []),
   ]);
-  const mentions = found.map((all) => dotted.filter((name) => all.some((one) => one.dotted.has(name))));
+  const mentions = scansByDraft.map((results) =>
+    dottedNames.filter((name) => results.some(({ dotted }) => dotted.has(name))),
+  );
   const mentioned = new Set(mentions.flat());
+
   const dependencies = dependenciesByService(job);
   return drafts.flatMap((main) => {
     const { member } = main;
     if (member.main !== undefined) return [];
-    const sidecars = sidecarsOf(job, member).flatMap((one) => drafts.filter((other) => other.member === one));
-    const draft = together(main, sidecars);
-    const { ports } = draft;
-    const dialsDotted = [main, ...sidecars].some((one) => some(mentions[drafts.indexOf(one)]));
-    const names = [...owners].filter(([, owner]) => owner === member).map(([name]) => name);
-    const own = dials.filter(({ to }) => to === member);
-    const dialled = distinct(own.map(({ port, by }) => ({ port, by })));
-    const asked = logins.filter(({ host }) => ownerOf(job, owners, host) === member);
-    ports.expose.push(
-      ...[...own, ...asked].map(({ port, protocol }) => ({ port, protocol: protocol ?? ('tcp' as const) })),
+    const sidecars = sidecarsOf(job, member).flatMap((sidecar) =>
+      drafts.filter((other) => other.member === sidecar),
     );
-    const isAskedForTasks = names.some((name) => mentioned.has(`tasks.${name}`));
+    const containers = [main, ...sidecars];
+    const draft = mergeDrafts(main, sidecars);
+
+    const inbound = connections.filter(({ to }) => to === member);
+    const inboundAuth = authAddresses.filter(({ host }) => ownerOf(job, owners, host) === member);
+    const dialled = distinct(inbound.map(({ port, by }) => ({ port, by })));
+    draft.ports.expose.push(
+      ...[...inbound, ...inboundAuth].map(({ port, protocol }) => ({
+        port,
+        protocol: protocol ?? ('tcp' as const),
+      })),
+    );
+
+    const names = [...owners].filter(([, owner]) => owner === member).map(([name]) => name);
+    const usesDottedNames = containers.some((container) => some(mentions[drafts.indexOf(container)]));
+    const needsTasksName = names.some((name) => mentioned.has(`tasks.${name}`));
     warnOfOwnAddress(member);
+
     const fields = {
       ...lrpOf(job, draft),
-      ...reachFields(job, draft, names, isAskedForTasks),
-      ...networkFields(job, member, names, dialsDotted),
+      ...endpointFields(job, draft, names, needsTasksName),
+      ...networkFields(job, member, names, usesDottedNames),
     };
     return {
       name: member.name,
-      lrp: withSidecars(job, overridden(job, member, fields), sidecars),
+      lrp: withSidecars(job, withOverrides(job, member, fields), sidecars),
       update: updateOf(member),
       dependsOn: dependencies.get(member.name),
-      schedules: some([main, ...sidecars].flatMap((one) => schedulesOf(job, one.member, passwords))),
+      schedules: some(containers.flatMap((container) => schedulesOf(job, container.member, passwords))),
       dialled: dialled.filter(({ by }) => by !== member.name).slice(0, 256),
     };
   });
 }
 
-/** The ports of sidecars are those of the instance. So is the host that one of them writes to. */
-function together(main: Draft, sidecars: readonly Draft[]): Draft {
+/** Sidecars share their instance's network and host, so their ports and host pinning apply to all of it. */
+function mergeDrafts(main: Draft, sidecars: readonly Draft[]): Draft {
   const all = [main, ...sidecars];
-  const of = <T>(list: (ports: Ports) => T[]): T[] => distinct(all.flatMap(({ ports }) => list(ports)));
+  const union = <T>(select: (ports: Ports) => T[]): T[] =>
+    distinct(all.flatMap(({ ports }) => select(ports)));
   const ports = {
-    ports: of((one) => one.ports),
-    fixedPorts: of((one) => one.fixedPorts),
-    publish: of((one) => one.publish),
-    expose: of((one) => one.expose),
+    ports: union((container) => container.ports),
+    fixedPorts: union((container) => container.fixedPorts),
+    publish: union((container) => container.publish),
+    expose: union((container) => container.expose),
   };
+
   return {
     ...main,
     ports,
@@ -200,29 +232,32 @@ function together(main: Draft, sidecars: readonly Draft[]): Draft {
   };
 }
 
-/** Those of `x-skep.lrp.sidecars` come first. */
+/** Appends sidecars translated from Compose services to any declared in `x-skep.lrp.sidecars`. */
 function withSidecars(
   job: Job,
   lrp: Record<string, unknown>,
   drafts: readonly Draft[],
 ): Record<string, unknown> {
-  const { sidecars: given = [] } = lrp;
-  if (drafts.length === 0 || !Array.isArray(given)) return lrp;
+  const { sidecars: declared = [] } = lrp;
+  if (drafts.length === 0 || !Array.isArray(declared)) return lrp;
+
   const members = drafts.map(({ member }) => member);
-  const services = drafts.map((draft) =>
-    sidecarOf(draft.member, overridden(job, draft.member, lrpOf(job, draft)), members),
+  const translated = drafts.map((draft) =>
+    sidecarOf(draft.member, withOverrides(job, draft.member, lrpOf(job, draft)), members),
   );
-  return { ...lrp, sidecars: [...given, ...services].slice(0, given.length + sidecarsMax) };
+  return { ...lrp, sidecars: [...declared, ...translated].slice(0, declared.length + sidecarsMax) };
 }
 
+/** The container settings that main services and sidecars have in common. */
 function lrpOf(job: Job, { member, build, text, mounted, carried }: Draft): Fields {
-  const uses = (kind: Carried['kind']) => carried.filter((one) => one.kind === kind).map(({ use }) => use);
+  const uses = (kind: Carried['kind']) => carried.filter((file) => file.kind === kind).map(({ use }) => use);
   const paths = [...mounted.mounts, ...mounted.tmpfs, ...carried.map(({ use }) => use)].map(
     ({ path }) => path,
   );
-  const twice = paths.find((path, at) => paths.indexOf(path) !== at);
-  if (twice !== undefined)
-    member.spot.refuse(`The service mounts two things at ${twice}. Remove one of them.`);
+  const duplicate = paths.find((path, index) => paths.indexOf(path) !== index);
+  if (duplicate !== undefined)
+    member.spot.refuse(`Duplicate mount point ${duplicate}. Remove one of the mounts.`);
+
   return {
     guid: member.guid,
     domain: job.project.name,
@@ -238,31 +273,33 @@ function lrpOf(job: Job, { member, build, text, mounted, carried }: Draft): Fiel
   };
 }
 
-function reachFields(
+/** The service's ports, DNS names and egress policy. */
+function endpointFields(
   job: Job,
   { member, ports }: Draft,
   names: readonly string[],
-  isAskedForTasks: boolean,
+  needsTasksName: boolean,
 ): Fields {
   const { deploy, network_mode: mode } = member.service;
-  const open = distinct(ports.expose).toSorted(
+  const exposed = distinct(ports.expose).toSorted(
     (a, b) => a.port - b.port || a.protocol.localeCompare(b.protocol),
   );
-  // In the network of its host, a port of the container is that port of the host.
-  const asFixed = open.map(({ port, protocol }) => ({
+  // With host networking, each container port occupies the same port on the host.
+  const hostPorts = exposed.map(({ port, protocol }) => ({
     containerPort: port,
     hostPort: port,
     protocol: protocol === 'udp' ? protocol : undefined,
   }));
+
   return {
     ports: ports.ports,
-    fixedPorts: mode === 'host' ? asFixed : ports.fixedPorts,
-    expose: mode === 'host' || mode === 'none' ? undefined : some(open),
+    fixedPorts: mode === 'host' ? hostPorts : ports.fixedPorts,
+    expose: mode === 'host' || mode === 'none' ? undefined : some(exposed),
     service: {
       name: names[0],
       aliases: some(names.slice(1).sort()),
-      // The image of a stack may ask for `tasks.NAME` without the file showing it.
-      nameInstances: isAskedForTasks || deploy !== undefined || replicasOf(member.service) > 1 || undefined,
+      // Images written for Swarm may look up `tasks.NAME` even if the file never mentions it.
+      nameInstances: needsTasksName || deploy !== undefined || replicasOf(member.service) > 1 || undefined,
       dnsrr: deploy?.endpoint_mode === 'dnsrr' || undefined,
       publish: some(ports.publish),
       egress: isInternal(job, member) ? [] : undefined,
@@ -270,24 +307,27 @@ function reachFields(
   };
 }
 
-/** Applies `x-skep.lrp`. Null removes a field. */
-function overridden(job: Job, { extension }: Member, fields: Fields): Record<string, unknown> {
+/** Applies the overrides in `x-skep.lrp`. A null value removes the field. */
+function withOverrides(job: Job, { extension }: Member, fields: Fields): Record<string, unknown> {
   const lrp: Record<string, unknown> = { ...fields };
   const withoutNull = (object: object) =>
-    Object.fromEntries(Object.entries(object).filter(([, one]) => one !== null));
+    Object.fromEntries(Object.entries(object).filter(([, value]) => value !== null));
   for (const [name, value] of Object.entries(extension.lrp)) {
     const before = lrp[name];
     const isMerged = (name === 'placement' || name === 'service') && isObject(before) && isObject(value);
     lrp[name] = isMerged ? withoutNull({ ...before, ...value }) : value;
   }
+
+  // Register the secrets and files that the overrides refer to, so that the application keeps them.
   const stored = job.extension.stored.map((name) => `${job.project.name}_${name}`);
   for (const kind of ['secret', 'file'] as const) {
     const uses = [extension.lrp, extension.lrp['sidecars']]
       .flat()
-      .flatMap((one) => (isObject(one) ? one[`${kind}s`] : []));
+      .flatMap((container) => (isObject(container) ? container[`${kind}s`] : []));
     for (const use of uses)
       if (isObject(use) && typeof use['name'] === 'string')
         job.contents.keep(kind, use['name'], stored.includes(use['name']));
   }
+
   return withoutNull(lrp);
 }
