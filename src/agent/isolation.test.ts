@@ -66,7 +66,7 @@ test('with userns-remap an empty volume goes to root of the containers, and thei
 test('with userns-remap no container starts on data with the owners of another host', async () => {
   const { given, running, actual } = await remappedWorld(false, { uid: 999, gid: 999 });
   expect([given, running]).toEqual([[], 0]);
-  expect(actual?.crashReason).toContain('belongs to 999:999, which containers see as nobody');
+  expect(actual?.crashReason).toContain('is owned by 999:999, which appears as nobody');
 });
 
 test('with userns-remap a cell refuses gVisor, and says why', async () => {

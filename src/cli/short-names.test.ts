@@ -104,7 +104,7 @@ test('stop asks, and goes against the dependencies; start brings the numbers of 
   });
   expect((await skep('stop --yes -d')).err).toMatch(/shop_web keeps.*shop_db keeps/s);
   expect(['shop_db', 'shop_web', 'alone'].map((guid) => lrp(guid)?.instances)).toEqual([0, 0, 1]);
-  expect((await skep('restart')).err).toContain('no service of shop runs');
+  expect((await skep('restart')).err).toContain('no service in shop is running');
   expect((await skep('start -d')).err).toMatch(/shop_db will have 1 instance.*shop_web will have 2/s);
   expect((await skep('start web -d')).err).toBe('shop_web is not stopped.\n');
   await skep('stop alone db -d');
@@ -214,12 +214,12 @@ test('a shell in a sidecar says which instance it is in', async () => {
 });
 
 test('rollback without a name means the application', async () => {
-  expect((await skep('rollback')).err).toContain('no revision of shop before 1 has worked');
+  expect((await skep('rollback')).err).toContain('shop has no successful revision before 1');
 });
 
 test('rollback of an application names the service that somebody has changed', async () => {
   await fixture.seed({ desired: [buildDesired({ guid: 'shop_web', domain: 'shop', generation: 2 })] });
-  expect((await skep('rollback shop --plan')).err).toMatch(/one service: skep rollback shop_web\n/);
+  expect((await skep('rollback shop --plan')).err).toMatch(/a single service: skep rollback shop_web\n/);
 });
 
 test('restart without a name begins one for each service, and --stop ends them', async () => {
@@ -229,7 +229,9 @@ test('restart without a name begins one for each service, and --stop ends them',
   await eventually(() => expect(open(), run.err.text).toHaveLength(2));
   run.signal('SIGINT');
   await run.code;
-  expect((await skep('restart --stop')).err).toMatch(/shop_db has stopped.*shop_web has stopped/s);
+  expect((await skep('restart --stop')).err).toMatch(
+    /Cancelled the restart of shop_db.*Cancelled the restart of shop_web/s,
+  );
 });
 
 test.each(['logs', 'logs shop', 'logs .'])('skep %s reads the whole application', async (line) => {
@@ -248,7 +250,7 @@ test.each(['logs', 'logs shop', 'logs .'])('skep %s reads the whole application'
 test('down means the application, and refuses a service', async () => {
   expect((await skep('down db --yes')).err).toContain('skep stop db');
   expect((await skep('down --remove-orphans --yes -d')).code).toBe(0);
-  expect((await skep('stop --yes')).err).toContain('shop is changing');
+  expect((await skep('stop --yes')).err).toContain('shop has a deployment in progress');
 });
 
 test('elsewhere, no name is an error, also beside a file that cannot be read', async () => {
@@ -257,7 +259,7 @@ test('elsewhere, no name is an error, also beside a file that cannot be read', a
     for (const verb of ['logs', 'stop', 'start', 'restart', 'down', 'history', 'rollback'])
       expect(await skep(`${verb} --yes`)).toMatchObject({
         code: 2,
-        err: expect.stringMatching(/NAME is missing/),
+        err: expect.stringMatching(/NAME is required/),
       });
     expect((await skep('ps db')).code).toBe(3);
     expect((await skep('ps alone')).code).toBe(0);

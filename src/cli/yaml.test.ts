@@ -20,9 +20,9 @@ test('every text is read back as it was written, and no control character is wri
 });
 
 test.each([
-  ['a: 1\nb:\u00a02\nc: 3', 2, 'a no-break space'],
-  ['```\na: 1\n```', 1, 'from a chat'],
-  ['a: 1\nb\nc: 3', 2, 'after a key is missing'],
+  ['a: 1\nb:\u00a02\nc: 3', 2, 'a non-breaking space'],
+  ['```\na: 1\n```', 1, 'Markdown code fences'],
+  ['a: 1\nb\nc: 3', 2, '": " after a key'],
 ])('a mistake in %j is told in plain words', (text, line, words) => {
   expect(() => parse(text)).toThrow(
     expect.objectContaining({ line, message: expect.stringContaining(words) }),

@@ -55,9 +55,9 @@ it('says where YAML is broken', () => {
 });
 
 it.each([
-  ['name: host-a\ncell:\u00a0{}\nzone: a\n', ':2: This line has a no-break space'],
-  ['cell:\n\u00a0\u00a0zone: a\n', ':2: This line has a no-break space'],
-  ['```yaml\nname: host-a\n```\n', ':1: The lines with ``` come from a chat'],
+  ['name: host-a\ncell:\u00a0{}\nzone: a\n', ':2: This line contains a non-breaking space'],
+  ['cell:\n\u00a0\u00a0zone: a\n', ':2: This line contains a non-breaking space'],
+  ['```yaml\nname: host-a\n```\n', ':1: The file contains Markdown code fences'],
 ])('names what was pasted into %j', (text, said) => expect(refusal(text)).toContain(said));
 
 it('says when the named file is missing', () => {

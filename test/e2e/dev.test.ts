@@ -86,7 +86,7 @@ describe('skep dev', () => {
     const folder = folderOf(shown);
     process.kill(Number(readFileSync(`${folder}/cell-1/data/agent.pid`, 'utf8')), 'SIGKILL');
     expect(await shown.ended).toBe(1);
-    expect(shown.output()).toMatch(/no agent runs any more; cell-1 wrote at its end:/);
+    expect(shown.output()).toMatch(/all agents have exited; last output from cell-1:/);
     await expectNothingLeft(folder);
   });
 

@@ -118,7 +118,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     const report = await up('shop', { db, migrate, web }, { flags: '--rehearse', code: 1 });
 
     expect(report).toContain('real-row');
-    expect(report).toContain('has FAILED: migrate');
+    expect(report).toContain('FAILED: migrate');
     expect(await skep('exec shop_db', { script: 'cat /data/rows' })).toBe('real-row\n');
     await expect.poll(() => skep('volumes -o name')).not.toContain('-rehearsal-');
   });

@@ -204,7 +204,7 @@ test('a viewer reads why the server refuses', () => {
 test('an undo states the period, and names the snapshots that it has shown', () => {
   const ui = open('', { home: () => undoDialog('shop_db', 2) });
   ui.press('f5');
-  expect(ui.screen()).toMatch(/writes of\s+the 1 h since then stay only in an old copy/);
+  expect(ui.screen()).toMatch(/Writes\s+from\s+the\s+last\s+1 h will be kept only in an old copy/);
   ui.press('tab enter');
   expect(ui.changes()).toMatchObject([['startUndo', { body: { from: 3, to: 2, snapshots: ['s1'] } }]]);
 });
@@ -224,9 +224,9 @@ describe('the edited file', () => {
   test.each([
     [`user: \${HOME}`, 'has no value here'],
     ['env_file: .env', 'env'],
-    ['env_file: /etc/environment', 'reads no file of this machine'],
-    ['volumes: ["./conf:/conf:ro"]', 'reads no file of this machine'],
-    ['build: .', 'builds no image'],
+    ['env_file: /etc/environment', 'local files are not available'],
+    ['volumes: ["./conf:/conf:ro"]', 'local files are not available'],
+    ['build: .', 'Images cannot be built'],
     ['imagee: x', 'imagee'],
   ])('comes back with the problem above %s', (line, problem) => {
     const ui = edit();
@@ -246,7 +246,7 @@ describe('the edited file', () => {
     ui.press('enter');
     ui.save(undefined);
     ui.reply({ value: { ...(plan as object), revision: 4 } });
-    expect(ui.screen()).toMatch(/somebody has applied revision\s+4/);
+    expect(ui.screen()).toMatch(/revision\s+4\s+has\s+since\s+been\s+deployed/);
     ui.press('tab enter');
     ui.reply({ error });
     ui.press('enter enter');

@@ -16,31 +16,31 @@ export const differences: readonly Difference[] = [
     fact: 'files, writes /m/app.db',
     skep: 'no',
     finding:
-      'warning: services.files.volumes[4]: app.db travels with the application, so the container cannot change it',
+      'warning: services.files.volumes[4]: app.db is uploaded with the application and mounted read-only',
     manual: 'The mount is read-only, so a file without `:ro` produces a warning',
   },
   {
     fact: 'names, a port that nobody declares',
     skep: 'fails',
-    finding: 'Skep closes undeclared ports',
+    finding: 'Skep blocks undeclared ports',
     manual: '| Undeclared ports | Closed',
   },
   {
     fact: 'names, addresses of two instances',
     skep: '1',
-    finding: 'note: services.pair.scale: A service has one address',
+    finding: 'note: services.pair.scale: Each service has one virtual IP',
     manual: '`db` has one address',
   },
   {
     fact: 'names, pings a service',
     skep: 'no',
-    finding: 'answers no ping',
+    finding: 'does not respond to ping',
     manual: 'does not respond to ping',
   },
   {
     fact: 'names, a server sees the address of its client',
     skep: 'no',
-    finding: 'may hide who dials it',
+    finding: "may hide the client's IP",
     manual: 'sees a host address',
   },
   {
@@ -52,19 +52,19 @@ export const differences: readonly Difference[] = [
   {
     fact: 'restarts, runs of unset-fails',
     skep: '2',
-    finding: 'Skep restarts a failed instance that has no policy',
+    finding: 'Skep restarts failed instances by default',
     manual: 'Without a policy, a failed instance is restarted',
   },
   {
     fact: 'restarts, runs of replicas-ends',
     skep: '2',
-    finding: 'Skep restarts a service with "deploy" after status 0',
+    finding: 'Skep restarts a service with "deploy" even after exit status 0',
     manual: 'status 0 restarts it too',
   },
   {
     fact: 'restarts, files after a restart',
     skep: 'new',
-    finding: 'Skep makes a new container at each restart',
+    finding: 'Skep creates a new container on every restart',
     manual: 'Every restart creates a new container',
   },
   {

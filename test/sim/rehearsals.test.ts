@@ -123,13 +123,15 @@ test('a rehearsal that does not fit on the disk is refused, and one that fills i
   const { stage, cluster, folders, ask, ended } = await labScenario(false);
   const { freeBytes } = folders.state;
   folders.state.freeBytes = 2 ** 28;
-  expect(await ask(rehearseLab('job'))).toMatch(/^the copy does not fit: it needs .* on c1/);
+  expect(await ask(rehearseLab('job'))).toMatch(
+    /^not enough disk space for the test copy: it requires .* on c1/,
+  );
   expect(rehearsalsIn(cluster)).toEqual([]);
   folders.state.freeBytes = freeBytes;
   await ask(rehearseLab('long-job', 3_600_000));
   await stage.advance(20_000);
   folders.state.freeBytes = 2 ** 27;
-  expect((await ended())?.result?.text).toMatch(/^the disk of c1 is almost full/);
+  expect((await ended())?.result?.text).toMatch(/^the disk on c1 is almost full/);
 });
 
 test('an agent that dies in the pause leaves the real service running', async () => {

@@ -224,7 +224,7 @@ export class VolumeWorkload {
       if (new Set(copies.map(({ at }) => at)).size > 1 && !isTold('different times'))
         this.#client.cluster.fail(`the copies for ${volume.name} are of different times, and nobody is told`);
       for (const { id, at, volume: name } of copies)
-        this.#ledger.stated.set(id, { at, isOlder: isTold(`The copy of ${name} is from before`) });
+        this.#ledger.stated.set(id, { at, isOlder: isTold(`The standby copy of ${name} predates`) });
       const body = { copies: copies.map(({ id }) => id) };
       this.#afterThought(() =>
         this.#client.call(`volume takeover ${volume.name}`, (context, call) =>

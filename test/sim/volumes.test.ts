@@ -228,7 +228,7 @@ describe('the service runs on', () => {
     await stage.advance(30_000);
     expect([instanceOf(scenario), volume().job?.progress?.text]).toEqual([
       before,
-      'waiting for skep cp to end',
+      'waiting for skep cp to finish',
     ]);
     copying.mockRestore();
     await until(() => instanceOf(scenario) !== before);
@@ -320,7 +320,7 @@ test('a seed with volumes does the same twice, and brings data to other cells', 
   const options = { seed: firstVolumeSeed + 20, minutes: 2 };
   const [first, second] = [await simulate(options), await simulate(options)];
   expect(second.digest).toBe(first.digest);
-  expect(first.lines.join('\n')).toContain('done: has a standby copy');
+  expect(first.lines.join('\n')).toContain('done: synced the standby copy');
 });
 
 describe('the snapshot of an update', () => {

@@ -41,7 +41,7 @@ test('when no cell has a pushed image, the error says what to do and no registry
   await load(archive, '--cell', 'a');
   a.engine.held.clear();
   await expect(need('c', pushed)).rejects.toThrow(
-    'no cell that answers has it; push it again: skep image push web:1',
+    'no reachable host has it; push it again: skep image push web:1',
   );
   expect(c.pulls).toEqual([]);
 });
@@ -50,7 +50,9 @@ test('a cell gets no image that its work does not name', async () => {
   const { c, load, assign, server } = await imageWorld();
   await load(archive);
   await assign('c', 'db:1');
-  await expect(c.exchange.ensureImage(pushed, server)).rejects.toThrow('no work of cell c names this image');
+  await expect(c.exchange.ensureImage(pushed, server)).rejects.toThrow(
+    'no workload on host c uses this image',
+  );
 });
 
 test('other content under a pushed name is passed over', async () => {
@@ -164,7 +166,7 @@ test('a prune that leaves cells out does not say that they have no unused images
   const run = runCli(['image', 'prune', '--yes'], { server: server.socketPath });
   expect([await run.code, run.out.text + run.err.text]).toEqual([
     9,
-    expect.stringContaining('No image can be removed now.'),
+    expect.stringContaining('No images can be removed right now.'),
   ]);
 });
 

@@ -133,7 +133,7 @@ export class ImageExchange {
       try {
         const live = links.status.filter((link) => link.live);
         const address = live[tried % live.length]?.address;
-        if (address === undefined) throw new SkepError('Unavailable', 'no server answers');
+        if (address === undefined) throw new SkepError('Unavailable', 'no server is reachable');
         return await this.#copyThrough(address, `${query}&tried=${tried}`, image, how);
       } catch (error) {
         if (tried >= retries || isDefinite(error) || error instanceof StartError) throw error;
@@ -149,7 +149,7 @@ export class ImageExchange {
     { signal, onProgress }: Ensuring,
   ): Promise<string | undefined> {
     const { dial, clock } = this.#options;
-    const late = () => new SkepError('Unavailable', `server ${address} did not answer`);
+    const late = () => new SkepError('Unavailable', `server ${address} did not respond`);
     let socket: Socket;
     try {
       socket = await withDeadline(clock, defaults.cellRequestDeadlineMs, signal, late, (inner) =>
@@ -229,6 +229,6 @@ function notCopied(image: string, error: unknown): StartError {
   if (error instanceof StartError) return error;
   const isLost = error instanceof SkepError && error.code === 'ResourceNotFound';
   const [tag] = image.split('@');
-  const said = `cannot get image ${tag}: ${messageOf(error)}${isLost ? `; push it again: skep image push ${tag}` : ''}`;
+  const said = `cannot fetch image ${tag}: ${messageOf(error)}${isLost ? `; push it again: skep image push ${tag}` : ''}`;
   return new StartError(isLost ? 'ResourceNotFound' : 'Unavailable', said, { code: 'refused', said });
 }

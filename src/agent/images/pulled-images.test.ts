@@ -58,9 +58,9 @@ test.each([
   ['the cluster needs it', () => ['ours:1']],
   ['the servers cannot tell', () => undefined],
   [
-    'no server answers',
+    'no server is reachable',
     () => {
-      throw new SkepError('Unavailable', 'no server answers');
+      throw new SkepError('Unavailable', 'no server is reachable');
     },
   ],
 ])('an image stays while %s', async (_, needed) => {

@@ -129,6 +129,6 @@ export function sharedImages(
 function tell(pull: Pull, now: number): NonNullable<CellPresence['pulls']> {
   const { image, progress, begunAt, told } = pull;
   if (progress !== undefined && now - (told?.at ?? begunAt) >= tellEveryMs(now - begunAt))
-    pull.told = { at: now, text: pullText(progress) ?? 'no layer yet' };
+    pull.told = { at: now, text: pullText(progress) ?? 'waiting for the first layer' };
   return pull.told === undefined ? [] : [{ image, progress: pull.told.text }];
 }

@@ -105,7 +105,7 @@ test('a wrong layer is asked for again after the others have come, and is never 
   await send([...wrong, ...pieces.slice(2)]);
   expect(await wanted()).toEqual([{ digest: low, from: 0 }]);
   await send(wrong);
-  expect([await end, engine.held.size]).toEqual([expect.stringContaining('does not have the hash'), 0]);
+  expect([await end, engine.held.size]).toEqual([expect.stringContaining('does not match the digest'), 0]);
 });
 
 test('a piece that is larger than its slot ends the transfer', async () => {

@@ -149,5 +149,5 @@ async function* checked(file: SpooledLayer, inflow: Inflow): AsyncGenerator<Uint
     yield data;
   }
   if (`sha256:${hash.digest('hex')}` !== digest)
-    throw new DamagedLayer(file, `layer ${digest.slice(7, 19)} does not have the hash that the image names`);
+    throw new DamagedLayer(file, `layer ${digest.slice(7, 19)} does not match the digest in the image`);
 }

@@ -33,7 +33,7 @@ export class AdoptedVolumes {
     const foreign = this.#foreign;
     if (foreign === undefined) {
       if (ask.action === 'survey') return { hostname: '', volumes: [] };
-      throw new SkepError('InvalidConfig', 'this cell sees only its own containers');
+      throw new SkepError('InvalidConfig', 'this host cannot inspect containers that Skep does not manage');
     }
     switch (ask.action) {
       case 'survey':
@@ -54,7 +54,7 @@ export class AdoptedVolumes {
     if (user === undefined) return void this.#awaitedAt.delete(docker.name);
     this.#awaitedAt.set(docker.name, this.#cell().clock.monotonic());
     throw new MountWait(
-      `volume ${volumeText(label)} is the Docker volume ${docker.name}, and ${user.service ?? user.name} still runs on it. Stop that, or type: skep up --take-over`,
+      `volume ${volumeText(label)} uses Docker volume ${docker.name}, which is still in use by ${user.service ?? user.name}. Stop it, or run: skep up --take-over`,
     );
   }
 
@@ -69,7 +69,7 @@ export class AdoptedVolumes {
     const node = await foreign.node(signal);
     const all = ask.volumes.length === 0 ? [] : await foreign.volumes(signal);
     const meant = all.filter(({ name }) => ask.volumes.some((one) => matchDockerVolume(one, name, node)));
-    const late = () => new SkepError('Timeout', 'it is large');
+    const late = () => new SkepError('Timeout', 'timed out measuring the volume');
     const view = async ({ name, path }: ForeignVolume): Promise<DockerVolume> => ({
       name,
       isPlain: path !== undefined,
@@ -105,12 +105,13 @@ export class AdoptedVolumes {
     if (!this.#mayAdopt(volume))
       throw new SkepError(
         'InvalidStateTransition',
-        `cell.allowAdopting does not name the Docker volume ${volume}`,
+        `Docker volume ${volume} is not listed in cell.allowAdopting`,
       );
     const known = await this.#setOf(volume);
     if (known !== undefined) return known;
     const { path } = (await foreign.volumes(signal)).find(({ name }) => name === volume) ?? {};
-    if (path === undefined) throw new SkepError('ResourceNotFound', `the Docker volume ${volume} is gone`);
+    if (path === undefined)
+      throw new SkepError('ResourceNotFound', `Docker volume ${volume} no longer exists`);
     await this.#cell().volumes.folders.adopt({ ...set, epoch: 1 }, { name: volume, path });
     return set;
   }

@@ -38,6 +38,6 @@ export async function requireNoStrayWriter(
   const strays = await cell.runtime.list({ clusterId, cellId, signal, only });
   if (!strays.some(({ state }) => state === 'running')) return;
   throw new MountWait(
-    `a container of ${instanceName(user.guid, user.index)} that the restored store does not know may still write to ${placeText(place)}. If it was updated since the backup, repeat that update. Or start the restored definition: skep restart ${user.guid}`,
+    `a container for ${instanceName(user.guid, user.index)} is missing from the restored cluster state and may still be writing to ${placeText(place)}. If the service was updated after the backup, repeat that update. Otherwise, start the restored definition: skep restart ${user.guid}`,
   );
 }

@@ -38,7 +38,8 @@ export class CellCopies {
     const { copier, imageFiles } = this.#tools;
     const wire = new CopyWire(socket, clock);
     await wire.use(async () => {
-      if (copier === undefined) throw new SkepError('InvalidConfig', 'it cannot copy volumes');
+      if (copier === undefined)
+        throw new SkepError('InvalidConfig', 'this host does not support copying volumes');
       const copying = { volumes, images, clock, rng, copier, imageFiles, direct: this.#direct, wire, signal };
       await (ask.action === 'send' ? sendVolumes(copying, ask) : this.#receive(copying, ask));
     });
@@ -51,7 +52,7 @@ export class CellCopies {
     stop.signal.addEventListener('abort', () => copying.wire.close());
     const earlier = ask.sets.flatMap(({ volumeId }) => this.#arriving.get(volumeId) ?? []);
     for (const one of earlier)
-      one.stop.abort(new SkepError('Cancelled', 'another copy of the volume has begun'));
+      one.stop.abort(new SkepError('Cancelled', 'superseded by another copy of the volume'));
     const ids = ask.sets.flatMap(({ id, spares, seed }) => [
       id,
       ...spares,

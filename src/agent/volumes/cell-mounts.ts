@@ -93,7 +93,7 @@ export class CellMounts {
 
   get #paths(): HostPaths {
     if (this.#options.hostPaths !== undefined) return this.#options.hostPaths;
-    throw new SkepError('InvalidConfig', 'this cell cannot mount anything');
+    throw new SkepError('InvalidConfig', 'this host does not support mounts');
   }
 
   async #try(starting: Starting, start: () => Promise<void>, isFirst: boolean): Promise<void> {
@@ -110,7 +110,7 @@ export class CellMounts {
         .finally(() => this.#prepared.delete(instanceGuid));
     };
     if (isFirst && uses.length > 0)
-      starting.onWait('its volumes are being opened, or a copy is reading one of them');
+      starting.onWait('its volumes are being opened, or one of them is being copied');
     await volumes.leases.inTurn(
       uses.map(({ record }) => record.volumeId),
       signal,
@@ -121,8 +121,8 @@ export class CellMounts {
   #recordOf(use: VolumeUse): AssignedVolume {
     const record = this.#assigned.records.find((one) => isSameVolume(one, use));
     if (record === undefined)
-      throw new MountWait(`no server has told this cell about volume ${volumeText(use)}`);
-    if (record.hold !== undefined) throw new MountWait(`volume ${volumeText(use)} is held: ${record.hold}`);
+      throw new MountWait(`this host has not received the configuration for volume ${volumeText(use)}`);
+    if (record.hold !== undefined) throw new MountWait(`volume ${volumeText(use)} is locked: ${record.hold}`);
     return record;
   }
 
@@ -157,7 +157,7 @@ export class CellMounts {
     const { volumeId, data: setId, epoch } = record;
     const latest = this.#recordOf({ ...record, mount });
     if (latest.volumeId !== volumeId || latest.epoch !== epoch)
-      throw new MountWait(`volume ${volumeText(record)} has just changed`);
+      throw new MountWait(`volume ${volumeText(record)} was modified concurrently`);
     return { volumeId, setId, epoch, isReadOnly: mount.readOnly === true };
   }
 
@@ -180,7 +180,7 @@ export class CellMounts {
     const folderIn = async (root: string, below: string) => {
       const source = await this.#resolve(prepared, `${root}/${below}`, true, (path) => {
         if (isWithin(path, root)) return;
-        throw new SkepError('InvalidRequest', `${below}, a VOLUME of the image, leads out of its volume`);
+        throw new SkepError('InvalidRequest', `image VOLUME ${below} resolves to a path outside its volume`);
       });
       return { source, isEmpty: await onDisk(() => this.#paths.isEmptyFolder(source)) };
     };
@@ -255,7 +255,10 @@ export class CellMounts {
 
     const source = await this.#resolve(prepared, `${root}/${mount.subpath}`, true, (path) => {
       if (isWithin(path, root)) return;
-      throw new SkepError('InvalidRequest', `${mount.subpath} leads out of volume ${volumeText(record)}`);
+      throw new SkepError(
+        'InvalidRequest',
+        `subpath ${mount.subpath} resolves outside volume ${volumeText(record)}`,
+      );
     });
     prepared.mounts.push({ ...place, source });
   }
@@ -267,12 +270,15 @@ export class CellMounts {
       const readOnly = bound.readOnly === true || mount.readOnly === true;
       const path = await this.#addHostPath(prepared, record.domain, { source, readOnly }, mount);
       if (isWithin(path, (await onDisk(() => this.#paths.resolve(bound.source))).path)) return;
-      throw new SkepError('InvalidRequest', `${mount.subpath} leads out of volume ${volumeText(record)}`);
+      throw new SkepError(
+        'InvalidRequest',
+        `subpath ${mount.subpath} resolves outside volume ${volumeText(record)}`,
+      );
     }
     if (mount.subpath !== undefined)
       throw new SkepError(
         'InvalidRequest',
-        `volume ${volumeText(record)} has a driver, so it is mounted only whole`,
+        `volume ${volumeText(record)} uses a driver, so subpath mounts are not supported`,
       );
     const driver = driverOf(record, this.#options.cell().config.allowPrivileged);
     const place = { target: mount.path, isReadOnly: mount.readOnly === true };
@@ -290,7 +296,7 @@ export class CellMounts {
     if (!source.startsWith('/'))
       throw new SkepError(
         'InvalidRequest',
-        `the host directory ${JSON.stringify(source)} is not an absolute path`,
+        `bind mount source ${JSON.stringify(source)} must be an absolute path`,
       );
     const allowed = await this.#paths.allowed();
     const isMade = mount.kind === 'host' && mount.create === true;
@@ -304,9 +310,9 @@ export class CellMounts {
       );
       if (refusal === undefined) return;
       if (hostMountRefusal({ source: real, readOnly }, allowed) === undefined)
-        throw new SkepError('InvalidRequest', `${real} does not exist on cell ${cellId}. Create it there`);
+        throw new SkepError('InvalidRequest', `${real} does not exist on host ${cellId}. Create it first`);
       const link = real === source ? '' : `${source} resolves to ${real}, and `;
-      throw new SkepError('InvalidRequest', `${link}cell ${cellId} ${refusal.text}; ${refusal.hint}`);
+      throw new SkepError('InvalidRequest', `${link}host ${cellId} ${refusal.text}; ${refusal.hint}`);
     });
     const isAlone = !allowed.writable.some((folder) => isWithin(path, folder));
     prepared.mounts.push({ kind: 'folder', source: path, target: mount.path, isReadOnly: readOnly, isAlone });
@@ -348,7 +354,7 @@ export class CellMounts {
       for (const { path, inode } of watched) {
         const now = await this.#paths.resolve(path).catch(() => undefined);
         if (now?.path !== path || now.inode !== inode)
-          return `${path} was replaced while the container started`;
+          return `${path} was replaced while the container was starting`;
       }
       return undefined;
     };

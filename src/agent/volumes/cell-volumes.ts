@@ -39,7 +39,7 @@ export class CellVolumes {
   get folders(): VolumeDirectories {
     const { volumeDirectories } = this.#options;
     if (volumeDirectories !== undefined) return volumeDirectories;
-    throw new SkepError('InvalidConfig', 'this cell has no place for volumes');
+    throw new SkepError('InvalidConfig', 'this host has no volume directory');
   }
 
   /** The containers that run and mount the volume, as the engine says now. */
@@ -78,7 +78,10 @@ export class CellVolumes {
     return this.inTurn(volumeId, signal, async () => {
       const [one] = await this.mounting(volumeId, signal);
       if (one !== undefined)
-        throw new SkepError('ResourceConflict', `a container of ${one.identity.guid} still uses the volume`);
+        throw new SkepError(
+          'ResourceConflict',
+          `the volume is still in use by a container for ${one.identity.guid}`,
+        );
       await this.#options.gather?.(volumeId);
       return await work();
     });
@@ -124,8 +127,11 @@ export class CellVolumes {
     const label = await this.folders.read(volume.data);
     const path = this.folders.pathOf(volume.data);
     if (label?.volumeId !== volume.id || !label.isComplete)
-      throw new SkepError('ResourceNotFound', `cell ${cellId} does not have the data: ${path} is missing`);
+      throw new SkepError('ResourceNotFound', `data not found on host ${cellId}: ${path} is missing`);
     if (Math.max(label.epoch, label.replacedIn ?? 0) <= volume.epoch) return path;
-    throw new SkepError('InvalidStateTransition', `cell ${cellId} knows a later epoch than ${volume.epoch}`);
+    throw new SkepError(
+      'InvalidStateTransition',
+      `host ${cellId} has a newer version of the volume than epoch ${volume.epoch}`,
+    );
   }
 }

@@ -62,7 +62,8 @@ async function obey(
       continue;
     }
     const { path } = targets[order.set] ?? {};
-    if (path === undefined) throw new SkepError('InvalidRequest', `this copy has no set ${order.set}`);
+    if (path === undefined)
+      throw new SkepError('InvalidRequest', `data set ${order.set} is not part of this copy`);
     const line = direct?.line();
     await copier.receive(path, order.isDirect === true && line !== undefined ? line : wire.line(), signal);
   }
@@ -95,8 +96,8 @@ async function compare(
   if (proof === undefined ? own.fingerprint === fingerprint : own.text === proof) return;
   throw new SkepError(
     'ResourceConflict',
-    `the copy of ${name} differs from the original; does a program of the host write to it?`,
-    { hint: 'try again: the next copy reads all files' },
+    `the copy of ${name} differs from the original; is a process on the host writing to it?`,
+    { hint: 'try again; the next attempt rereads all files' },
   );
 }
 
@@ -108,7 +109,7 @@ async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): P
     if (old !== undefined)
       throw new SkepError(
         'InvalidStateTransition',
-        `it has ${old.name} of epoch ${known}, and takes no copy of epoch ${old.epoch}`,
+        `it already has ${old.name} at epoch ${known}, so it rejected a copy from epoch ${old.epoch}`,
       );
   }
 }
@@ -162,9 +163,9 @@ async function requireRoom({ volumes }: Copying, plans: readonly Plan[]): Promis
   const needed = plans.reduce((sum, { set, spare }) => sum + Math.max(0, set.bytes - (spare?.bytes ?? 0)), 0);
   const { freeBytes, totalBytes } = await volumes.folders.disk();
   if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
-    const message = `it has ${sizeText(freeBytes)} free, but the copy needs ${sizeText(needed)}, and ${sizeText(reserveOf(totalBytes))} must stay free`;
+    const message = `only ${sizeText(freeBytes)} is free, but the copy requires ${sizeText(needed)} plus a reserve of ${sizeText(reserveOf(totalBytes))}`;
     throw new SkepError('InsufficientResources', message, {
-      hint: 'make room there, or choose another cell',
+      hint: 'free up disk space, or choose another host',
     });
   }
 }

@@ -233,7 +233,7 @@ class Sender {
     if (!marked.includes(true)) return;
     throw new SkepError(
       'InvalidStateTransition',
-      'the volume holds a VOLUME of its image, and the leader runs an older release, which may move that to a cell that hides it; finish `skep upgrade` first',
+      'the volume contains a nested image VOLUME, and the leader is running an older release that may move it to a host that cannot mount that data; finish `skep upgrade` first',
     );
   }
 

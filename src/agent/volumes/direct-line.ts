@@ -64,8 +64,8 @@ export class DirectLines {
     const { address } = target;
     const clock = this.#clock;
     if (clock.monotonic() - (this.#brokeAt.get(address) ?? -Infinity) < avoidMs)
-      return this.#note(address, 'a direct connection to this address broke in the last hour');
-    const late = () => new Error(`port ${target.port} did not answer within ${dialDeadlineMs / 1_000} s`);
+      return this.#note(address, 'a direct connection to this address failed within the last hour');
+    const late = () => new Error(`port ${target.port} did not respond within ${dialDeadlineMs / 1_000} s`);
     const socket = await withDeadline(clock, dialDeadlineMs, signal, late, (inTime) =>
       this.#sockets.dial(target, inTime),
     ).catch((error: unknown) => this.#note(address, error));
@@ -105,8 +105,8 @@ export class DirectLines {
   async #failAfter(waitMs: number, signal: AbortSignal, onBroken: () => void): Promise<never> {
     await this.#clock.sleep(waitMs, signal);
     onBroken();
-    throw new SkepError('Unavailable', 'its connection to the other cell was lost', {
-      hint: 'try again: the next copy goes through the leader',
+    throw new SkepError('Unavailable', 'the connection to the other host was lost', {
+      hint: 'try again; the next attempt is relayed through the leader',
     });
   }
 

@@ -54,6 +54,6 @@ test('a volume that binds a directory keeps to the grants, and its subpath keeps
   const mount = { kind: 'volume', volume: 'data', path: '/in' } as const;
   expect(await outcomeOf(mount, '/srv/shop/blog')).toEqual(lacks('/srv/blog'));
   expect(await outcomeOf({ ...mount, subpath: 'conf', readOnly: true }, '/srv/shop')).toContain(
-    'conf leads out of volume',
+    'conf resolves outside volume',
   );
 });

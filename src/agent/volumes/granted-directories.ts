@@ -29,7 +29,7 @@ export async function requireGranted(
   const grant = `skep user grant ${grants.application} --host-dir ${shellWord(readOnly ? `${real}:ro` : real)}`;
   throw new SkepError(
     'InvalidRequest',
-    `${source} resolves to ${real}, which is not granted; remove the link, or ask an admin for: ${grant}`,
+    `${source} resolves to ${real}, which the application is not allowed to mount; remove the symlink, or ask an admin to run: ${grant}`,
   );
 }
 

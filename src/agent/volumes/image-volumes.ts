@@ -156,7 +156,7 @@ export class ImageVolumes {
     for (const { name, joins, target, ...user } of this.notes) {
       if (joins?.volumeId !== volumeId) continue;
       await this.#join(name, joins).catch((cause: unknown) => {
-        const message = `the data of ${userText(user)} in ${target} cannot join the volume: ${messageOf(cause)}`;
+        const message = `cannot move ${userText(user)}'s data in ${target} into the volume: ${messageOf(cause)}`;
         throw new SkepError('Unavailable', message, { cause });
       });
     }
@@ -201,7 +201,7 @@ export class ImageVolumes {
     if (note === undefined || kept.length === 0)
       throw new SkepError(
         'ResourceNotFound',
-        `cell ${config.cellId} keeps no such data, or it is in use again`,
+        `the data was not found on host ${config.cellId}, or is in use again`,
       );
 
     // From now on no container gets it.
@@ -218,7 +218,7 @@ export class ImageVolumes {
     if (await this.#delete(note)) return;
     throw new SkepError(
       'ResourceConflict',
-      `a container on ${this.#options.cell().config.cellId} still mounts it`,
+      `it is still mounted by a container on ${this.#options.cell().config.cellId}`,
     );
   }
 
@@ -375,6 +375,7 @@ const namesOf = ({ imageVolumes = [] }: Container): string[] => imageVolumes.map
 async function rootOf(hostPaths: HostPaths, set: string, subpath = ''): Promise<string> {
   const { path: whole } = await hostPaths.resolve(set);
   const { path: root } = await hostPaths.resolve(`${whole}/${subpath}`);
-  if (!isWithin(root, whole)) throw new SkepError('InvalidRequest', `${subpath} leads out of the volume`);
+  if (!isWithin(root, whole))
+    throw new SkepError('InvalidRequest', `subpath ${subpath} resolves outside the volume`);
   return root;
 }

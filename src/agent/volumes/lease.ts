@@ -52,9 +52,13 @@ export class VolumeLeases {
       const done = await this.inTurn(volumeIds, signal, attempt);
       if (done !== undefined) return done.result;
       if (clock.monotonic() >= giveUpAt)
-        throw new SkepError('Busy', 'skep cp has used a container of the volume for 10 minutes', {
-          hint: 'try again when that copy has ended',
-        });
+        throw new SkepError(
+          'Busy',
+          'skep cp has been running for 10 minutes in a container that mounts the volume',
+          {
+            hint: 'try again when the copy has finished',
+          },
+        );
     }
   }
 }

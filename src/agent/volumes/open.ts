@@ -46,7 +46,7 @@ export interface Opening {
 export async function openVolume(opening: Opening): Promise<void> {
   const { cell, record, writes } = opening;
   if (record.home !== cell.config.cellId)
-    throw new MountWait(`the home of volume ${volumeText(record)} is not this cell`);
+    throw new MountWait(`volume ${volumeText(record)} is not stored on this host`);
 
   const label = await onDisk(() => checkDisk(opening));
 
@@ -118,7 +118,8 @@ async function askServers(opening: Opening, writers: Asked['writers']): Promise<
     answer = await ask(opening, { ...asked, snapshot }, reportTries);
   }
 
-  if (answer.first !== undefined) throw new MountWait(`volume ${volumeText(record)} has just changed`);
+  if (answer.first !== undefined)
+    throw new MountWait(`volume ${volumeText(record)} was modified concurrently`);
 }
 
 /**
@@ -138,7 +139,7 @@ async function ask(opening: Opening, asked: Asked, tries = 1) {
           await cell.volumes.folders.remove(asked.snapshot.id, { signal: cell.signal });
         throw isEarly ? new MountWait(messageOf(error)) : error;
       }
-      const reason = `no majority of the servers confirms that this cell has the data of volume ${volumeText(record)}: ${messageOf(error)}`;
+      const reason = `could not confirm with a quorum of servers that this host has the active copy of volume ${volumeText(record)}: ${messageOf(error)}`;
       if (tried >= tries) throw new MountWait(reason);
       opening.onWait(reason);
       await cell.clock.sleep(1_000, cell.signal);
@@ -156,16 +157,16 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
     volumes.leases.isCopying([record.volumeId]) &&
     (await volumes.mounting(record.volumeId, signal)).length > 0
   )
-    throw new MountWait(`the snapshot of volume ${text} waits until skep cp has ended`);
+    throw new MountWait(`the snapshot of volume ${text} is waiting for skep cp to finish`);
 
-  opening.onWait(`the cell makes a snapshot of volume ${text} first`);
+  opening.onWait(`the host is taking a snapshot of volume ${text}`);
   try {
     return await cell.snapshots.take(record, signal);
   } catch (error) {
     signal.throwIfAborted();
     cell.log.warn('volume.snapshot_failed', { volume: text, reason: messageOf(error) });
     if (!isUpdate) return 'none';
-    const message = `the snapshot of volume ${text} failed, so the update did not touch its data: ${messageOf(error)}. To update without a snapshot, add --no-snapshot to skep update or skep up. Then the data cannot be rolled back`;
+    const message = `the snapshot of volume ${text} failed, so the update did not touch its data: ${messageOf(error)}. To skip the snapshot, add --no-snapshot to skep update or skep up. You will not be able to roll back the data`;
     throw new SkepError('InvalidStateTransition', message);
   }
 }

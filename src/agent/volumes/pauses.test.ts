@@ -125,7 +125,7 @@ test('a pause and a copy of files wait for each other, and a start waits for no 
   void copy(never);
   const refused = during(never);
   await clock.advance(11 * 60_000);
-  expect(await refused).toContain('skep cp has used');
+  expect(await refused).toContain('skep cp has been running');
 });
 
 test('a container that the engine has locked holds no other beyond the limit, and the true time is told', async () => {
@@ -146,8 +146,8 @@ test('a container that the engine has locked holds no other beyond the limit, an
 
 test('work during which a container ran does not count', async () => {
   const { runtime, during, volumes, signal } = await fixture();
-  expect(await during(async () => runtime.setPaused('c1', false))).toContain('continued during the pause');
-  await expect(volumes.whileStopped('v1', signal, never)).rejects.toThrow('still uses');
+  expect(await during(async () => runtime.setPaused('c1', false))).toContain('unpaused during the pause');
+  await expect(volumes.whileStopped('v1', signal, never)).rejects.toThrow('still in use');
 });
 
 test('neither a check nor the start timeout counts the pause', async () => {

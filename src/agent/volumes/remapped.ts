@@ -20,6 +20,6 @@ export async function requireOwners(
   if (await onDisk(() => paths.isEmptyFolder(path))) return await onDisk(() => paths.give(path, root));
   throw new SkepError(
     'InvalidRequest',
-    `volume ${name} belongs to ${ownerText(owner)}, which containers see as nobody here, because Docker remaps their root to ${ownerText(root)}. Change the owners in ${path}, as docs/reference/containers.md#userns-remap shows`,
+    `volume ${name} is owned by ${ownerText(owner)}, which appears as nobody in containers because Docker remaps root to ${ownerText(root)} on this host. Change the ownership of ${path}; see docs/reference/containers.md#userns-remap`,
   );
 }

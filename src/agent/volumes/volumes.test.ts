@@ -49,7 +49,7 @@ describe('an instance waits, and no empty volume is made', () => {
     [
       'another set has a later epoch',
       (w) => Promise.all([w.onDisk('s1', 1), w.onDisk('s2', 2), w.putVolume()]),
-      'later state',
+      'data on disk is newer',
     ],
     [
       'the store has forgotten it',
@@ -61,7 +61,7 @@ describe('an instance waits, and no empty volume is made', () => {
       (w) => w.onDisk('s1', 1).then(() => w.putVolume({ hold: { text: 'it moves', since: 0 } })),
       'it moves',
     ],
-    ['its home is another cell', (w) => w.putVolume({ home: other }), 'no server has told'],
+    ['its home is another cell', (w) => w.putVolume({ home: other }), 'has not received the configuration'],
   ];
   test.each(cases)('%s', async (_name, prepare, words) => {
     const world = await volumeWorld();
@@ -81,7 +81,7 @@ test('without a majority a crashed container restarts, but after a reboot it wai
   await world.until(() => runtime.running().length === 1);
   runtime.exit('c2', 137);
   await world.restartAgent();
-  await world.until(() => world.waitsFor().includes('no majority'));
+  await world.until(() => world.waitsFor().includes('quorum'));
   expect(runtime.running()).toEqual([]);
 });
 
@@ -90,7 +90,7 @@ test('a replacement waits for the container before it, which no server assigns a
   world.runtime.failNext('stop', new SkepError('Busy', 'slow'));
   await world.claim('i2');
   await world.until(() => world.actual()?.state === 'RUNNING');
-  expect(world.waitsFor()).toContain('an earlier container of db/0');
+  expect(world.waitsFor()).toContain('a previous container for db/0');
   expect(world.runtime.calls.indexOf('stop c1')).toBeLessThan(world.runtime.calls.indexOf('create c2'));
 });
 
@@ -213,7 +213,7 @@ describe('what reaches the engine', () => {
       'a disk of the host',
       undefined,
       { ...nfs, options: { ...nfs.options, type: 'ext4' } },
-      'needs cell.allowPrivileged',
+      'requires cell.allowPrivileged',
     ],
     [
       'the time zone',
@@ -249,7 +249,7 @@ describe('what reaches the engine', () => {
     await world.claim('i1', buildDb({ mounts: [mount] }));
     await world.until(() => world.actual()?.crashCount === 1);
     expect(world.actual()?.crashReason).toMatch(
-      /\/srv\/missing does not exist on cell .*\. Create it there$/,
+      /\/srv\/missing does not exist on host .*\. Create it first$/,
     );
   });
 

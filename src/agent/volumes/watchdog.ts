@@ -65,7 +65,7 @@ export async function doDuty(tools: Tools, duty: Duty, signal: AbortSignal): Pro
   const [id] = duty.containerIds;
   const isRunning = await insist(async () => {
     const container = await runtime.inspect(id, { signal });
-    if (container?.isPaused === true) throw new SkepError('Timeout', 'the container stays paused');
+    if (container?.isPaused === true) throw new SkepError('Timeout', 'the container is still paused');
     return container?.state === 'running';
   });
   if (!isRunning) return;
@@ -75,5 +75,5 @@ export async function doDuty(tools: Tools, duty: Duty, signal: AbortSignal): Pro
   const { status } = await runBackupCommand(tools, id, duty, signal);
   // Its output may hold secrets, which only the agent can hide.
   if (status !== 0)
-    throw new SkepError('Unavailable', `the command after the backup exited with status ${status}`);
+    throw new SkepError('Unavailable', `the --after backup command exited with status ${status}`);
 }

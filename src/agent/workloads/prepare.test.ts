@@ -8,7 +8,7 @@ test.each([
   ['/srv/there', false, undefined],
   ['/srv/missing', true, undefined],
   ['/srv/missing', false, 'does not exist'],
-  ['/srv/link', false, '/opt/other, which is not granted'],
+  ['/srv/link', false, '/opt/other, which the application is not allowed to mount'],
   ['/opt/other', false, 'allowFolders'],
 ])('the host directory %s, made by the start: %s', async (source, isMade, text) => {
   const cell = { engine: { isAwayAfter: async () => false } } as unknown as CellContext;

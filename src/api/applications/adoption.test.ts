@@ -44,21 +44,21 @@ test.each<[string, Partial<Adoptable> & Choices, string]>([
 });
 
 test.each<[string, Partial<Adoptable>, RegExp]>([
-  ['a:v b:v', {}, /cannot tell .* shop\/data: v on a \(.*; v on b/],
-  ['a:v* b:v*', {}, /cannot tell .*used by old/],
-  ['a:v-2 b:v-2', slots, /cannot tell .* shop\/data.1/],
-  ['a:v b:v c:v', { each: 2 }, /cannot tell/],
-  ['a?', {}, /cell a may have the Docker volume v/],
-  ['a? b:v', {}, /cell a may have/],
-  ['a? b:v-1*1', slots, /cell a may have/],
-  ['a? b:v*', { each: 'cell' }, /cell a may have/],
+  ['a:v b:v', {}, /multiple Docker volumes .* shop\/data: v on a \(.*; v on b/],
+  ['a:v* b:v*', {}, /multiple Docker volumes .*used by old/],
+  ['a:v-2 b:v-2', slots, /multiple Docker volumes .* shop\/data.1/],
+  ['a:v b:v c:v', { each: 2 }, /multiple Docker volumes/],
+  ['a?', {}, /host a may have Docker volume v/],
+  ['a? b:v', {}, /host a may have/],
+  ['a? b:v-1*1', slots, /host a may have/],
+  ['a? b:v*', { each: 'cell' }, /host a may have/],
 ])('%s with %j is refused', (text, more, words) => {
   expect(() => decide(surveyOf(text), more)).toThrow(words);
 });
 
 test('a Docker volume with a driver, or of another application, is refused', () => {
-  expect(() => decide(surveyOf('a:v', { isPlain: false }))).toThrow('has a driver');
+  expect(() => decide(surveyOf('a:v', { isPlain: false }))).toThrow('uses a driver');
   const set = { id: 's', volumeId: 'v', domain: 'blog', name: 'data' };
-  expect(() => decide(surveyOf('a:v', { set }))).toThrow('is the volume blog/data already');
+  expect(() => decide(surveyOf('a:v', { set }))).toThrow('already been adopted as volume blog/data');
   expect(decide(surveyOf('a:v', { set: { ...set, domain: 'shop' } }))).toBe('data=a');
 });

@@ -40,7 +40,7 @@ interface Found extends Pick<Adoption, 'cellId' | 'volume'> {
 type Told = { readonly cellId: string; readonly volume: Pick<DockerVolume, 'name' | 'bytes' | 'users'> };
 
 export const foundText = ({ cellId, volume: { name, bytes, users } }: Told): string =>
-  `${name} on ${cellId} (${bytes === undefined ? 'too large to measure now' : sizeText(bytes)}${users[0] ? `, used by ${users[0].service ?? users[0].name}` : ''})`;
+  `${name} on ${cellId} (${bytes === undefined ? 'too large to measure quickly' : sizeText(bytes)}${users[0] ? `, used by ${users[0].service ?? users[0].name}` : ''})`;
 
 export function adoptionsOf(
   entry: Adoptable,
@@ -112,8 +112,8 @@ function chosen(id: Id, entry: string, all: readonly Found[], cell: string | und
 const ambiguous = (id: Id, entry: string, all: readonly Found[]): SkepError =>
   new SkepError(
     'InvalidStateTransition',
-    `Skep cannot tell which Docker volume has the data of ${volumeText(id)}: ${all.map(foundText).join('; ')}`,
-    { hint: `choose its cell: --adopt ${id.name}=CELL. To begin without that data: --empty ${entry}` },
+    `multiple Docker volumes could contain the data for ${volumeText(id)}: ${all.map(foundText).join('; ')}`,
+    { hint: `choose a host with --adopt ${id.name}=HOST, or start without the data with --empty ${entry}` },
   );
 
 /** A cell that says nothing may have the data, unless a container runs on it elsewhere or the operator has chosen. */
@@ -128,32 +128,38 @@ function refuseSilence(
   if (silent === undefined || isSure) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `cell ${silent.cellId} may have the Docker volume ${pattern} with the data of ${volumeText({ domain, name })}, and does not answer: ${silent.why}`,
-    { hint: `bring it back, or: skep host forget ${silent.cellId}. If the volume is new: --empty ${name}` },
+    `host ${silent.cellId} may have Docker volume ${pattern} with the data for ${volumeText({ domain, name })}, but is not responding: ${silent.why}`,
+    {
+      hint: `bring the host back, or run: skep host forget ${silent.cellId}. If the volume is new, use --empty ${name}`,
+    },
   );
 }
 
 function refuseUnfit({ domain }: Adoptable, { entry, name, cellId, volume }: Adoption): void {
-  const what = `the Docker volume ${volume.name} on ${cellId}`;
-  const otherwise = `To begin without its data: --empty ${entry}`;
+  const what = `Docker volume ${volume.name} on ${cellId}`;
+  const otherwise = `To start without its data, use --empty ${entry}`;
   if (volume.isForbidden === true)
     throw new SkepError(
       'InvalidStateTransition',
-      `cell ${cellId} does not allow Skep to adopt the Docker volume ${volume.name}`,
+      `host ${cellId} does not allow Skep to adopt Docker volume ${volume.name}`,
       {
-        hint: `an admin adds it to cell.allowAdopting in /etc/skep/agent.yaml, and restarts the agent. ${otherwise}`,
+        hint: `ask an admin to add it to cell.allowAdopting in /etc/skep/agent.yaml and restart the agent. ${otherwise}`,
       },
     );
   if (!volume.isPlain)
     throw new SkepError(
       'InvalidStateTransition',
-      `${what} has a driver or options, so Skep cannot adopt it`,
+      `${what} uses a driver or driver options, so Skep cannot adopt it`,
       {
         hint: `copy them from \`docker volume inspect ${volume.name}\` to driver and driver_opts. ${otherwise}`,
       },
     );
   if (volume.set !== undefined && (volume.set.domain !== domain || volume.set.name !== name))
-    throw new SkepError('ResourceExists', `${what} is the volume ${volumeText(volume.set)} already`, {
-      hint: `a volume belongs to one application, so put both into one file. ${otherwise}`,
-    });
+    throw new SkepError(
+      'ResourceExists',
+      `${what} has already been adopted as volume ${volumeText(volume.set)}`,
+      {
+        hint: `applications cannot share a volume, so combine them into one file. ${otherwise}`,
+      },
+    );
 }

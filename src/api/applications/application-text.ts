@@ -42,7 +42,7 @@ export function planEntries(plan: ApplicationPlan): { entries: Entry[]; unchange
     ...plan.differences.map(ownEntry),
   ];
   if (plan.revision === undefined && entries.length === 0)
-    entries.push(['+', 'nothing to run: Skep stores only its name and its history']);
+    entries.push(['+', 'no services to run: only the name and history are stored']);
   const same = services.filter((one) => !isChanged(one)).map((one) => one.name);
   return { entries, unchanged: listed(same) };
 }
@@ -86,10 +86,10 @@ function serviceEntry(service: ServicePlan): Entry {
   const replaced = moves.filter(({ from }) => from !== undefined);
   return [
     signs[action],
-    `service ${name}${isFirst === true ? ' (first, because another service gets its port, name or volume)' : ''}`,
+    `service ${name}${isFirst === true ? ' (first, because another service takes over its port, name or volume)' : ''}`,
     ...differences.map(changeText),
     ...(service.reloads ?? []).map(
-      ({ path, signal }) => `gets ${signal} for a new ${path}, and keeps its instances`,
+      ({ path, signal }) => `sends ${signal} to reload ${path}, without replacing instances`,
     ),
     ...[...Map.groupBy(action === 'keep' ? [] : dialled, ({ port }) => port)].map(
       ([port, all]) => `opens port ${port} for ${listed(all.map(({ by }) => by))}`,
@@ -109,17 +109,17 @@ function serviceEntry(service: ServicePlan): Entry {
       stops.map((one) => (one.from === undefined ? nameOf(one) : `${nameOf(one)} on ${one.from}`)),
     ),
     ...[...Map.groupBy(stopFirst, ({ reason }) => reason)].map(
-      ([reason, all]) => `stops before the new one starts: ${listed(all.map(nameOf))} (${reason})`,
+      ([reason, all]) => `stops before its replacement starts: ${listed(all.map(nameOf))} (${reason})`,
     ),
     ...line(
-      `keeps a snapshot${service.snapshotsEarly ? ', made while the old instance runs' : ''}`,
+      `takes a snapshot${service.snapshotsEarly ? ' while the old instance is running' : ''}`,
       snapshots,
     ),
     ...[...Map.groupBy(unplaced, ({ refusal }) => refusal.message)].map(([message, all]) => {
       const { nearest } = all[0]?.refusal ?? {};
-      return `DOES NOT FIT: ${listed(all.map(nameOf))}: ${message}${nearest ? `; nearest is ${nearest.cellId}, which lacks ${nearest.lacks}` : ''}`;
+      return `CANNOT BE SCHEDULED: ${listed(all.map(nameOf))}: ${message}${nearest ? `; the closest match is ${nearest.cellId}, which is missing ${nearest.lacks}` : ''}`;
     }),
-    ...line('DELETES the data that the old containers have in', deletes),
+    ...line('STARTS WITHOUT the data in these anonymous volumes', deletes),
   ];
 }
 
@@ -141,29 +141,29 @@ function volumeEntry({
         '+',
         `volume ${name}`,
         ...adopts.map(
-          (one) => `${one.name === name ? '' : `${one.name} `}adopts the Docker volume ${foundText(one)}`,
+          (one) => `${one.name === name ? '' : `${one.name} `}adopts Docker volume ${foundText(one)}`,
         ),
-        'Its files stay where they are. While nothing runs on it, `docker system prune --volumes` deletes them',
+        'The files stay in place. `docker system prune --volumes` deletes them if no container is using the volume',
         ...details,
       ];
     case 'fill':
-      return ['+', `volume ${name}`, `filled once from ${folder}`, ...details];
+      return ['+', `volume ${name}`, `populated once from ${folder}`, ...details];
     case 'outdated':
       return [
         '~',
         `volume ${name}`,
-        `${folder} has changed since it filled the volume. The volume keeps its data unless you let skep up refill it`,
+        `${folder} has changed since the volume was populated. The volume keeps its data unless you refill it with skep up`,
         ...details,
       ];
     case 'refill':
       return [
         '~',
         `volume ${name}`,
-        `its data is replaced by ${folder}. The old data is kept as an old copy`,
+        `its data is replaced with ${folder}. The previous data is kept as an old copy`,
         ...details,
       ];
     case 'leave':
-      return ['~', `volume ${name}`, 'no service mounts it any more. Its data stays'];
+      return ['~', `volume ${name}`, 'no longer mounted by any service. Its data is kept'];
   }
 }
 
@@ -171,8 +171,8 @@ function volumeEntry({
 export function planQuestion({ name, services }: ApplicationPlan): string {
   const removed = services.filter(({ action }) => action === 'remove').map((one) => one.name);
   const unplaced = services.reduce((sum, one) => sum + one.unplaced.length, 0);
-  const warning = unplaced === 0 ? '' : `${plural(unplaced, 'instance')} would find no place. `;
-  return `${warning}Apply this to ${name}${removed.length === 0 ? '' : `, and remove ${listed(removed)}`}?`;
+  const warning = unplaced === 0 ? '' : `${plural(unplaced, 'instance')} cannot be scheduled. `;
+  return `${warning}Apply these changes to ${name}${removed.length === 0 ? '' : ` and remove ${listed(removed)}`}?`;
 }
 
 const stepWords = {
@@ -186,5 +186,5 @@ const stepWords = {
 export function stepWord({ kind, action, state }: Step): string {
   if (state === 'going') return stepWords[action][0];
   if (state === 'done') return kind === 'route' && action === 'create' ? 'added' : stepWords[action][1];
-  return state === 'skipped' ? 'not touched' : state;
+  return state;
 }

@@ -5,7 +5,7 @@ import { dockerVolumePatternSchema } from '../../model/docker-volume.ts';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeNameSchema } from '../../model/volume.ts';
 
-const engineIdSchema = z.string().regex(/^[a-z0-9]{12,64}$/, 'is no id of the container engine');
+const engineIdSchema = z.string().regex(/^[a-z0-9]{12,64}$/, 'must be a container engine ID');
 
 const foreignContainerSchema = z.object({
   name: z.string(),

@@ -11,10 +11,10 @@ export const passphraseMinChars = 12;
 /** restic drops spaces at both ends of a password that it reads from a file, but not of one that is typed. */
 export const passphraseSchema = z
   .string()
-  .min(passphraseMinChars, `needs at least ${passphraseMinChars} characters`)
+  .min(passphraseMinChars, `must be at least ${passphraseMinChars} characters long`)
   .max(1_024)
-  .regex(/^\P{Cc}*$/u, 'must be one line')
-  .refine((text) => text === text.trim(), 'must not begin or end with a space')
+  .regex(/^\P{Cc}*$/u, 'must be a single line')
+  .refine((text) => text === text.trim(), 'must not start or end with a space')
   .overwrite((text) => text.normalize('NFC'));
 
 const { target, keep } = clusterBackupSettingsSchema.shape;

@@ -11,12 +11,16 @@ export function parseManifest(text: string): Manifest {
   const json = jsonOrNothing(text);
   const head = headSchema.safeParse(json).data;
   if (head !== undefined && (head.format > manifestFormat || head.storeFormat > newestFormat))
-    throw new SkepError('InvalidRequest', `a later release of Skep has made this backup: ${head.release}`, {
-      hint: 'use that release, or a newer one',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `this backup was created by a newer release of Skep: ${head.release}`,
+      {
+        hint: 'use that release or later',
+      },
+    );
   const manifest = manifestSchema.safeParse(json).data;
   if (manifest !== undefined) return manifest;
-  throw new SkepError('InvalidRequest', 'the manifest of this backup cannot be read');
+  throw new SkepError('InvalidRequest', 'cannot read the backup manifest');
 }
 
 /** The parser's own message would quote the passwords. */

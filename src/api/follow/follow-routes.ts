@@ -35,9 +35,9 @@ export const followRoutes = {
           /** Absent: the user of the earlier token for this git server, or `git`. */
           user: z
             .string()
-            .regex(/^[!-9;-~]{1,256}$/, 'must be a name without a space or a colon')
+            .regex(/^[!-9;-~]{1,256}$/, 'must be a name without spaces or colons')
             .optional(),
-          value: z.string().regex(/^[!-~]{1,4096}$/, 'must be one line without a space'),
+          value: z.string().regex(/^[!-~]{1,4096}$/, 'must be a single line without spaces'),
         })
         .optional(),
       /** The public keys of the SSH server. */

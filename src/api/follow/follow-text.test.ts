@@ -16,7 +16,7 @@ test.each([
   [viewOf('applied'), 'aaaaaaa'],
   [viewOf('failed'), 'aaaaaaa (bbbbbbb failed)'],
   [viewOf('waiting', { byHand: ['web'] }), 'aaaaaaa (bbbbbbb waiting, edited)'],
-  [viewOf('applied', { failure: { text: 'gone' } }), 'aaaaaaa (git fails)'],
+  [viewOf('applied', { failure: { text: 'gone' } }), 'aaaaaaa (git error)'],
   [viewOf('failed', { paused }), 'aaaaaaa (paused)'],
 ])('the column blames no commit in force: %#', (view, cell) => expect(commitCell(view)).toBe(cell));
 

@@ -15,18 +15,18 @@ export interface FollowNews {
 }
 
 export const sourceText = ({ url, branch, isTag }: Pick<Follow, 'url' | 'branch' | 'isTag'>): string =>
-  `${isTag ? 'the tag ' : ''}${branch} of ${url}`;
+  `${isTag ? 'tag ' : ''}${branch} of ${url}`;
 
 /** @param stored the variables for which the cluster has a value */
 export function ignoredFilesText(name: string, stored: readonly string[]): string {
   const has = stored.length === 0 ? '' : ` The cluster has values for ${someOf(stored, 12)}.`;
-  return `A commit has no file that git ignores. Commit what is not secret. For each other variable, write "NAME: \${NAME}" under environment in place of env_file, and store it: skep secret set ${name}_NAME.${has}`;
+  return `Files ignored by Git are not deployed. Commit the values that are not secret. For each secret, replace env_file with "NAME: \${NAME}" under environment, and run: skep secret set ${name}_NAME.${has}`;
 }
 
 export const staleLines = ({ name, staleVolumes = [] }: FollowView): string[] =>
   staleVolumes.map(
     (volume) =>
-      `the change of ${volume.folder} is not in force, because a commit fills no volume. To replace all data of the volume, type in a checkout: skep up -p ${name} --refill ${volume.name}`,
+      `changes to ${volume.folder} were not applied, because Git deployments do not populate volumes. To replace all data in the volume, run this in a checkout: skep up -p ${name} --refill ${volume.name}`,
   );
 
 export const commitText = ({ commit, subject }: { commit: string; subject: string }): string =>
@@ -35,10 +35,10 @@ export const commitText = ({ commit, subject }: { commit: string; subject: strin
 export function pauseText({ cause, by }: { readonly cause: PauseCause; readonly by: string }): string {
   const who = personOf(by);
   return {
-    asked: `${who} has asked for that`,
-    rollback: `${who} has rolled back`,
-    down: `${who} has taken it down`,
-    restore: 'the store was restored from a backup',
+    asked: `${who} requested it`,
+    rollback: `${who} rolled back the application`,
+    down: `${who} took the application down`,
+    restore: 'the cluster state was restored from a backup',
   }[cause];
 }
 
@@ -47,15 +47,15 @@ export const awaitsRehearsal = (head: FollowStatus['head']): boolean =>
   head?.state === 'rehearsing' && head.rehearsal === undefined;
 
 export function headNews({ name, head }: Pick<FollowStatus, 'name' | 'head'>): FollowNews {
-  if (head === undefined) return { word: 'new', text: 'Skep has not read a commit yet' };
+  if (head === undefined) return { word: 'new', text: 'no commit has been fetched yet' };
   const { state, text } = head;
   const words = {
-    waiting: 'waits for you',
-    rehearsing: awaitsRehearsal(head) ? 'waits for its rehearsal' : 'is being rehearsed',
-    applying: 'is being applied',
-    applied: 'is in force',
-    refused: 'is refused',
-    failed: 'has failed',
+    waiting: 'is awaiting approval',
+    rehearsing: awaitsRehearsal(head) ? 'is waiting to be rehearsed' : 'is being rehearsed',
+    applying: 'is being deployed',
+    applied: 'is deployed',
+    refused: 'was rejected',
+    failed: 'failed',
   }[state];
   const sentence = `commit ${shortCommit(head.commit)} ${words}${text ? `: ${text}` : ''}`;
   if (state === 'waiting') return { word: state, text: sentence, hint: `skep app approve ${name}` };
@@ -64,7 +64,7 @@ export function headNews({ name, head }: Pick<FollowStatus, 'name' | 'head'>): F
   return {
     word: state,
     text: sentence,
-    hint: `push a fix, or remove the cause and type: skep app sync ${name}`,
+    hint: `push a fix, or fix the cause and run: skep app sync ${name}`,
   };
 }
 
@@ -73,13 +73,13 @@ export function followNews(view: FollowStatus): FollowNews[] {
   const { name, paused, failure } = view;
   const pause = paused && {
     word: 'paused',
-    text: `the following is paused, because ${pauseText(paused)}`,
+    text: `Git deployments are paused because ${pauseText(paused)}`,
     hint: `skep app resume ${name}`,
   };
   const problem = failure && {
     word: 'failing',
     text: failure.text,
-    hint: `Skep tries again by itself. To try now: skep app sync ${name}`,
+    hint: `Skep retries automatically. To retry now: skep app sync ${name}`,
   };
   const first = pause ?? problem;
   if (first === undefined) return [headNews(view)];
@@ -92,7 +92,7 @@ export function followNews(view: FollowStatus): FollowNews[] {
 /** It stands beside the commit in force, so it names the commit that it is about. */
 function problemOf({ paused, failure, head }: FollowStatus): string[] {
   if (paused !== undefined) return ['paused'];
-  if (failure !== undefined) return ['git fails'];
+  if (failure !== undefined) return ['git error'];
   if (head === undefined) return ['new'];
   return head.state === 'applied' ? [] : [`${shortCommit(head.commit)} ${head.state}`];
 }
@@ -101,7 +101,7 @@ function problemOf({ paused, failure, head }: FollowStatus): string[] {
 export function commitCell(view: FollowView): string {
   const notes = [
     ...problemOf(view),
-    ...(view.staleVolumes?.length ? ['in part'] : []),
+    ...(view.staleVolumes?.length ? ['partial'] : []),
     ...(view.byHand.length > 0 ? ['edited'] : []),
   ];
   const commit = view.current === undefined ? '-' : shortCommit(view.current.commit);
@@ -119,17 +119,17 @@ export function followLines(view: FollowView): FollowLine[] {
   const news = followNews(view).filter(({ word }) => word !== 'applied');
   const isHeld = isBusy && paused === undefined && view.head?.state !== 'applying';
   return [
-    { text: `follows ${sourceText(view)}${at}`, needsLook: false },
+    { text: `tracking ${sourceText(view)}${at}`, needsLook: false },
     ...news.map(({ text, hint }) => ({
       text: hint ? `${text}; ${hint}` : text,
       needsLook: hint !== undefined,
     })),
     ...staleLines(view).map((text) => ({ text, needsLook: true })),
     ...(isHeld
-      ? [{ text: 'new commits wait until the change in progress has ended', needsLook: false }]
+      ? [{ text: 'new commits are queued until the current deployment finishes', needsLook: false }]
       : []),
     ...(byHand.length > 0
-      ? [{ text: `changed by hand since: ${someOf(byHand, 8, ';')}`, needsLook: true }]
+      ? [{ text: `manual changes since then: ${someOf(byHand, 8, ';')}`, needsLook: true }]
       : []),
   ];
 }

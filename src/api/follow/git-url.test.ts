@@ -10,8 +10,8 @@ test.each([
 ])('takes %s', (url, kind, host, port) => expect(parseGitUrl(url)).toEqual({ kind, host, port }));
 
 test.each([
-  ['--upload-pack=x', 'begins with a dash'],
-  ['-oProxyCommand=x:a', 'begins with a dash'],
+  ['--upload-pack=x', 'must not start with a dash'],
+  ['-oProxyCommand=x:a', 'must not start with a dash'],
   ['/var/lib/skep', 'local path'],
   ['../a:b', 'local path'],
   ['shop.git', 'local path'],
@@ -29,7 +29,7 @@ test.each([
     'a:b\n',
     'ftp://a/b',
     'ssh://a:0/b',
-  ].map((url) => [url, 'a form that Skep does not take']),
+  ].map((url) => [url, 'unsupported format']),
 ])('refuses %j', (url, reason) => {
   expect(() => parseGitUrl(url)).toThrow(reason);
   expect(() => parseGitUrl(url)).not.toThrow('hunter2');

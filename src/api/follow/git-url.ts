@@ -20,10 +20,13 @@ const forms = [
 ] as const;
 
 const refusals: readonly (readonly [RegExp, string])[] = [
-  [/^-/, 'begins with a dash'],
-  [/^(file:|[./~])|^[^:]*$/i, 'names a local path, and a server reads none of its own'],
-  [/^(http|git):\/\//i, 'is not encrypted, so anybody on the line could change what runs'],
-  [/^https:\/\/[^/]*@|^[\w+]+:\/\/[^/@]*:[^/@]*@/i, 'holds a login. Give a token with --token-stdin'],
+  [/^-/, 'must not start with a dash'],
+  [/^(file:|[./~])|^[^:]*$/i, 'is a local path, which is not supported'],
+  [/^(http|git):\/\//i, 'is not encrypted, so anyone on the network could tamper with deployments'],
+  [
+    /^https:\/\/[^/]*@|^[\w+]+:\/\/[^/@]*:[^/@]*@/i,
+    'must not contain credentials. Pass a token with --token-stdin',
+  ],
 ];
 
 /** A refusal does not repeat the URL, because it may hold a password. */
@@ -35,14 +38,10 @@ export function parseGitUrl(url: string): GitAddress {
     if (found?.['host'] !== undefined && number >= 1 && number <= 65_535)
       return { kind, host: found['host'].replace(/^\[|\]$/g, '').toLowerCase(), port: number };
   }
-  throw new SkepError(
-    'InvalidRequest',
-    `the URL of the repository ${refusal ?? 'has a form that Skep does not take'}`,
-    {
-      field: 'url',
-      hint: 'use git@HOST:PATH, ssh://git@HOST:PORT/PATH or https://HOST/PATH',
-    },
-  );
+  throw new SkepError('InvalidRequest', `the repository URL ${refusal ?? 'has an unsupported format'}`, {
+    field: 'url',
+    hint: 'use git@HOST:PATH, ssh://git@HOST:PORT/PATH or https://HOST/PATH',
+  });
 }
 
 /** A key, a token and the keys of a host count only for the server that they were given for. */

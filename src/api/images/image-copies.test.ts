@@ -8,5 +8,7 @@ const holder = (cellId: string, layers: string[]) =>
 test('a cell whose store has an image only in part does not stop the copy from another one', () => {
   const whole = holder('h1', ['sha256:a']);
   expect(doubtAbout(offer, undefined, [whole, holder('h2', [])])).toBeUndefined();
-  expect(doubtAbout(offer, undefined, [whole, holder('h2', ['sha256:b'])])).toContain('cell h2 has other');
+  expect(doubtAbout(offer, undefined, [whole, holder('h2', ['sha256:b'])])).toContain(
+    'host h2 has a different',
+  );
 });

@@ -69,12 +69,12 @@ export function pushTargets(
   const named = [cell].flat();
   const asked = cells.filter(({ cellId }) => named.length === 0 || named.includes(cellId));
   if (asked.length === 0)
-    throw new SkepError('InsufficientResources', 'no cell is present', { hint: 'see: skep hosts' });
+    throw new SkepError('InsufficientResources', 'no hosts are available', { hint: 'see: skep hosts' });
   const fit = asked.filter((one) => platformText(one) === platform);
   const unfit = asked.find((one) => platformText(one) !== platform);
   if (unfit !== undefined && (fit.length === 0 || named.length > 0)) {
-    const message = `image ${image} is made for ${platform}, but cell ${unfit.cellId} has ${platformText(unfit)}`;
-    const hint = `build it for the cells: docker build --platform ${platformText(unfit).replace('x64', 'amd64')}`;
+    const message = `image ${image} is built for ${platform}, but host ${unfit.cellId} is ${platformText(unfit)}`;
+    const hint = `build it for the hosts' platform: docker build --platform ${platformText(unfit).replace('x64', 'amd64')}`;
     throw new SkepError('InvalidRequest', message, { field: 'platform', hint });
   }
   const chosen = fit.filter(({ runsIt }) => all || named.length > 0 || runsIt);
@@ -106,7 +106,7 @@ export function doubtAbout(
   id: string | undefined,
   holders: readonly Holder[],
 ): string | undefined {
-  if (id !== undefined) return offer.id === id ? undefined : 'it has other content than was pushed';
+  if (id !== undefined) return offer.id === id ? undefined : 'its content differs from the pushed image';
   // The containerd store names no layers of an image that it has only in part.
   const knowing = holders.filter((one) => one.id !== undefined || one.layers.length > 0);
   const running = knowing.filter(({ runsIt }) => runsIt);
@@ -114,5 +114,5 @@ export function doubtAbout(
   const other = (running.length > 0 ? running : knowing).find(
     (one) => (one.id ?? offer.id) !== offer.id || one.layers.join() !== layers,
   );
-  return other && `cell ${other.cellId} has other content under this name`;
+  return other && `host ${other.cellId} has a different image with this name`;
 }

@@ -16,7 +16,7 @@ export function changedRegistry(
   const { host } = stamp;
   const { login, mirrors = before?.mirrors ?? [] } = change;
   if (change.ca && change.plainHttp) {
-    throw new SkepError('InvalidRequest', 'plain HTTP has no certificate, so it needs no CA', {
+    throw new SkepError('InvalidRequest', 'a CA cannot be used with plain HTTP', {
       field: 'ca',
     });
   }
@@ -24,7 +24,7 @@ export function changedRegistry(
     throw new SkepError('InvalidRequest', `${host} cannot be its own mirror`, { field: 'mirrors' });
   }
   if (hostOfPlace(host) !== host && (mirrors.length > 0 || (login ?? before) === undefined)) {
-    throw new SkepError('InvalidRequest', `${host} is a path, which takes only a login`, {
+    throw new SkepError('InvalidRequest', `${host} includes a path, so only credentials can be set for it`, {
       hint: `skep registry set ${hostOfPlace(host)}`,
     });
   }
@@ -34,10 +34,14 @@ export function changedRegistry(
   const trustsMore = plainHttp ? before?.plainHttp !== true : ca !== undefined && ca !== before?.ca;
   // Otherwise somebody who does not know the password could have it sent where they can read it.
   if (trustsMore && before?.username !== undefined && login === undefined) {
-    throw new SkepError('InvalidRequest', `${host} has a login, so this change needs its password again`, {
-      field: 'login',
-      hint: `skep registry login ${host} ${plainHttp ? '--plain-http' : '--ca FILE'}`,
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `${host} has stored credentials, so this change requires the password again`,
+      {
+        field: 'login',
+        hint: `skep registry login ${host} ${plainHttp ? '--plain-http' : '--ca FILE'}`,
+      },
+    );
   }
   const username = login?.username ?? before?.username;
   return { v: 1, ...stamp, username, ca, plainHttp, mirrors: [...new Set(mirrors)] };
@@ -46,7 +50,7 @@ export function changedRegistry(
 /** `the login of ann, a private CA`. '': nothing is set. */
 export function registryText({ username, ca, plainHttp, mirrors }: Registry): string {
   return [
-    ...(username === undefined ? [] : [`the login of ${username}`]),
+    ...(username === undefined ? [] : [`the credentials for ${username}`]),
     ...(ca === undefined ? [] : ['a private CA']),
     ...(plainHttp ? ['plain HTTP'] : []),
     ...mirrors.map((mirror) => `mirror ${mirror}`),

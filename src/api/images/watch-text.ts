@@ -15,15 +15,15 @@ export function watchText(watch: WatchImage | undefined): string {
     watch.autoUpdate === undefined
       ? 'report new images'
       : `${watch.rehearse ? 'rehearse and ' : ''}update at ${hoursText(watch)}`;
-  return watch.everyMs === undefined ? what : `${what}, ask every ${spanOf(watch.everyMs)}`;
+  return watch.everyMs === undefined ? what : `${what}, check every ${spanOf(watch.everyMs)}`;
 }
 
 /** A tag without a number, such as `latest`, moves. Any other may stay for ever while new versions come. */
 export function withoutNewsText(image: string, highestTag: string | undefined): string {
   const { tag = 'latest' } = splitImage(image);
   if (highestTag === tag || !/\d/.test(tag)) return 'up to date';
-  if (highestTag === undefined) return 'the tag has not moved; other tags were not compared';
-  return `the newest of its series; the registry also has ${highestTag}`;
+  if (highestTag === undefined) return 'the tag is unchanged; other tags were not checked';
+  return `latest in its series; ${highestTag} is also available`;
 }
 
 type Watching = Pick<DesiredLrp, 'watchImage'>;

@@ -6,7 +6,7 @@ export const rehearsalLabel = ({ purpose }: Pick<Rehearsal, 'purpose'>): string 
   purpose === 'drill' ? 'drill' : 'rehearsal';
 
 export const outcomeWords = {
-  passed: 'has passed',
-  failed: 'has FAILED',
+  passed: 'passed',
+  failed: 'FAILED',
   cancelled: 'was cancelled',
 } as const;

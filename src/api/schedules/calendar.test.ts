@@ -59,7 +59,7 @@ test('CRON_TZ names the zone', () => {
   expect(stored('CRON_TZ=Asia/Tokyo 0 3 * * *')).toEqual({ schedule: '0 3 * * *', timeZone: 'Asia/Tokyo' });
 });
 
-test('a sixth field is named', () => expect(() => runs('0 0 4 * * *')).toThrow('six fields'));
+test('a sixth field is named', () => expect(() => runs('0 0 4 * * *')).toThrow('but got six'));
 
 test('a list of hours runs once in the hour that comes twice', () => {
   const times = runs('30 2,14 * * *', 'Europe/Berlin', Date.parse('2027-10-30T20:00Z'));

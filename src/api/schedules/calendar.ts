@@ -74,7 +74,7 @@ export function nextRun({ schedule, timeZone }: Calendar, after: number): number
   if (schedule === 'never') return undefined;
   const pattern = patternOf(schedule);
   let why = /^[\d*]\S*(\s+\S+){5}$/.test(pattern)
-    ? ': it has six fields, and cron has five. If the first one is the second of the minute, leave it out'
+    ? ': expected five cron fields, but got six. If the first field is seconds, remove it'
     : '';
   try {
     // The library would also take seconds, and a date.
@@ -84,14 +84,14 @@ export function nextRun({ schedule, timeZone }: Calendar, after: number): number
         new Date(after),
       );
       if (next !== null) return next.getTime();
-      why = ': its day never comes';
+      why = ': that date never occurs';
     }
   } catch (error) {
     why = `: ${messageOf(error).replace(/^CronPattern: /, '')}`;
   }
-  throw new SkepError('InvalidRequest', `${JSON.stringify(schedule)} is no schedule${why}`, {
+  throw new SkepError('InvalidRequest', `invalid schedule ${JSON.stringify(schedule)}${why}`, {
     field: 'schedule',
-    hint: 'for example hourly, "daily 02:30", "sunday 04:00", "every 6h" (it must divide the day) or "30 2 * * 1-5"',
+    hint: 'for example hourly, "daily 02:30", "sunday 04:00", "every 6h" (must divide evenly into 24h) or "30 2 * * 1-5"',
   });
 }
 

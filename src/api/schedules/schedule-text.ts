@@ -45,9 +45,9 @@ export const scheduleText = (spec: ScheduleSpec): string =>
 
 /** `the run of 2027-10-31 02:30 UTC failed: …` */
 export function runText(timeZone: string, run: Run): string {
-  const [what, was] = run.until === undefined ? ['run of', 'was'] : ['runs from', 'were'];
+  const [what, was] = run.until === undefined ? ['run at', 'was'] : ['runs from', 'were'];
   const end = run.result === 'missed' || run.result === 'cancelled' ? `${was} ${run.result}` : run.result;
-  const text = `the ${what} ${slotsText(timeZone, run)} ${timeZone} ${end ?? 'starts'}`;
+  const text = `the ${what} ${slotsText(timeZone, run)} ${timeZone} ${end ?? 'started'}`;
   return run.reason === undefined ? text : `${text}: ${run.reason}`;
 }
 
@@ -56,7 +56,7 @@ export function nextText({ next: [at], timeZone }: ScheduleView): string {
 }
 
 export const resultText = ({ state, by, reason }: RunView): string =>
-  `${state}${by === undefined ? '' : ' (by hand)'}${reason === undefined ? '' : `: ${reason}`}`;
+  `${state}${by === undefined ? '' : ' (manual)'}${reason === undefined ? '' : `: ${reason}`}`;
 
 /** What somebody should know at a glance. */
 export function scheduleProblemText(schedule: ScheduleView): string | undefined {
@@ -74,5 +74,5 @@ export const newestLog = ({ runs }: ScheduleView): string | undefined =>
 export function endedJobText(task: Task): string | undefined {
   const { guid, schedule = guid, inside } = task;
   if (inside === undefined || !isOpenTask(task)) return undefined;
-  return `job ${schedule} runs inside ${inside.instance}, and fails when that instance stops. To see its end: skep task wait ${guid}`;
+  return `job ${schedule} is running inside ${inside.instance} and will fail if that instance stops. To wait for it: skep task wait ${guid}`;
 }

@@ -11,7 +11,7 @@ export function resolveZone(timeZone: string, field = 'timeZone'): string {
   try {
     return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   } catch {
-    throw new SkepError('InvalidRequest', `${JSON.stringify(timeZone)} is no time zone`, { field, hint });
+    throw new SkepError('InvalidRequest', `invalid time zone ${JSON.stringify(timeZone)}`, { field, hint });
   }
 }
 
@@ -22,8 +22,12 @@ export const isUnclearZone = (timeZone: string): boolean =>
 export function refuseUnclearZone(timeZone: string, stored: string | undefined, field = 'timeZone'): void {
   const name = resolveZone(timeZone, field);
   if (timeZone === stored || !isUnclearZone(timeZone)) return;
-  throw new SkepError('InvalidRequest', `the time zone "${timeZone}" is unclear: it would mean ${name}`, {
-    field,
-    hint: `name a city, such as Europe/London or ${name}`,
-  });
+  throw new SkepError(
+    'InvalidRequest',
+    `time zone "${timeZone}" is ambiguous: it would be interpreted as ${name}`,
+    {
+      field,
+      hint: `specify a city, such as Europe/London or ${name}`,
+    },
+  );
 }

@@ -22,9 +22,9 @@ test.each<[Partial<DesiredLrpInput>, Partial<DesiredLrpInput>, string[]]>([
   [
     {},
     { action: { kind: 'run', args: ['sh', '-c', "echo it's"] } },
-    ["command the image's own → sh -c 'echo it'\\''s'"],
+    ["command image default → sh -c 'echo it'\\''s'"],
   ],
-  [{}, { entrypoint: ['/start'] }, ["entrypoint the image's own → /start"]],
+  [{}, { entrypoint: ['/start'] }, ['entrypoint image default → /start']],
   [
     { checks: [{ kind: 'http', port: 80 }] },
     {
@@ -38,10 +38,10 @@ test.each<[Partial<DesiredLrpInput>, Partial<DesiredLrpInput>, string[]]>([
   [
     {},
     { startTimeoutMs: 90_000, stopGraceMs: 1 },
-    ['start timeout 1 min → 90 s', 'time to stop 10 s → 1 ms'],
+    ['start timeout 1 min → 90 s', 'stop grace period 10 s → 1 ms'],
   ],
   [{}, { logLinesPerSecond: 5, logBytesPerSecond: 0 }, ['log limit no limit → 5 lines and 0 bytes a second']],
-  [{}, { placement: { sticky: true, maxPerCell: 1 } }, ['sticky no → yes', 'most per cell no limit → 1']],
+  [{}, { placement: { sticky: true, maxPerCell: 1 } }, ['sticky no → yes', 'max per host no limit → 1']],
   [{ expose: [{ port: 53, protocol: 'udp' }] }, { expose: [{ port: 80 }] }, ['exposed ports 53/udp → 80']],
   [{}, { fixedPorts: [{ containerPort: 80, hostPort: 8_080 }] }, ['host ports none → 80:8080']],
 ])('from %j to %j', (before, after, expected) => {

@@ -89,6 +89,10 @@ const fieldTexts = new Map([
   ['searched domains', 'search domains'],
   ['rights', 'permissions'],
   ['one on every cell', 'one per host'],
+  ['time to stop', 'stop grace period'],
+  ['when it ends', 'on exit'],
+  ['same cell as', 'same host as'],
+  ['most per cell', 'max per host'],
 ]);
 
 /** The `field` of a difference, for people. Programs read it too, so the answer keeps its first name. */
@@ -186,15 +190,15 @@ function endText({ completes, restart, noRestart }: Defined): string {
   if (completes === undefined) return 'restarted';
   if (completes === 'may')
     return noRestart
-      ? 'not restarted, unless its host is lost or restarts'
-      : 'restarted unless its status is 0';
-  return restart ? 'restarted after a failure, but not when its cell is lost' : 'not restarted';
+      ? 'not restarted unless its host fails or reboots'
+      : 'restarted unless it exits with status 0';
+  return restart ? 'restarted on failure, but not if its host is lost' : 'not restarted';
 }
 
 const noLimit = 'no limit';
 const none = 'none';
 const any = 'any';
-const ofImage = "the image's own";
+const ofImage = 'image default';
 
 function restartText({ delayMs, maxAttempts, windowMs }: RestartPolicy = {}): string {
   const parts = [
@@ -202,7 +206,7 @@ function restartText({ delayMs, maxAttempts, windowMs }: RestartPolicy = {}): st
     maxAttempts && `max attempts ${maxAttempts}`,
     windowMs && `window ${timeText(windowMs)}`,
   ];
-  return parts.filter(Boolean).join(', ') || 'the usual';
+  return parts.filter(Boolean).join(', ') || 'default';
 }
 
 const yesOrNo = (is: boolean): string => (is ? 'yes' : 'no');

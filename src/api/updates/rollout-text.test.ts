@@ -24,37 +24,37 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
     {},
     undefined,
-    'the update to definition 3 is in progress: 1 of 3 instances are new. To watch it: skep update --watch web',
+    'the update to definition 3 is in progress: 1 of 3 instances replaced. To watch it: skep update --watch web',
   ],
   [
     { phase: 'preparing', before: 'web-before-3' },
     undefined,
-    'the update to definition 3 waits for the command that runs before it. To see its output: skep task logs web-before-3',
+    'the update to definition 3 is waiting for its pre-update command. To see the output: skep task logs web-before-3',
   ],
   [
     { phase: 'watching', until: Date.UTC(2026, 0) },
     undefined,
-    'the update to definition 3 has replaced all instances and watches them; it ends at 2026-01-01T00:00:00.000Z',
+    'the update to definition 3 has replaced all instances and is monitoring them; monitoring ends at 2026-01-01T00:00:00.000Z',
   ],
   [
     { phase: 'canary' },
     'waits',
-    `the update to definition 3 waits for you: 1 of 3 instances are new. ${steer}`,
+    `the update to definition 3 is awaiting approval: 1 of 3 instances replaced. ${steer}`,
   ],
   [
     { phase: 'paused', problem: crashed },
     'waits',
-    `the update to definition 3 is paused, because web/0 crashed: 1 of 3 instances are new. ${steer}`,
+    `the update to definition 3 is paused because web/0 crashed: 1 of 3 instances replaced. ${steer}`,
   ],
   [
     { phase: 'returning', problem: crashed },
     'failed',
-    'the LRP returns to definition 2, because web/0 crashed. To watch it: skep update --watch web',
+    'the service is rolling back to definition 2 because web/0 crashed. To watch it: skep update --watch web',
   ],
   [
     { phase: 'ended', problem: crashed },
     'failed',
-    'the update to definition 3 has failed, because web/0 crashed. The LRP is back at definition 2. What differs: skep diff web 2 3',
+    'the update to definition 3 failed because web/0 crashed. The service was rolled back to definition 2. To compare them: skep diff web 2 3',
   ],
   [{ phase: 'ended', problem: { code: 'aborted', text: 'ann went back' } }, undefined, ''],
   [{ phase: 'ended' }, undefined, ''],
@@ -66,9 +66,9 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
 test('a restart has no definitions', () => {
   const { from: _from, to: _to, ...restart } = { ...view, kind: 'restart' };
   expect(rolloutText('web', restart)).toBe(
-    'the restart is in progress: 1 of 3 instances are new. To end it: skep cancel web',
+    'the restart is in progress: 1 of 3 instances replaced. To cancel it: skep cancel web',
   );
   expect(rolloutText('web', { ...restart, phase: 'ended', problem: crashed })).toBe(
-    'the restart has stopped, because web/0 crashed: 1 of 3 instances are new',
+    'the restart stopped because web/0 crashed: 1 of 3 instances replaced',
   );
 });

@@ -23,32 +23,32 @@ export function needOf({ phase, problem }: Pick<RolloutView, 'phase' | 'problem'
 }
 
 export const preparingText = (cells: readonly string[]): string =>
-  `the old instance runs on until the image is on ${cells.join(', ')}`;
+  `the old instance keeps running until the image is available on ${cells.join(', ')}`;
 
 /** One sentence. '' when it has ended as somebody wished. */
 export function rolloutText(guid: string, rollout: RolloutView): string {
   const { phase, from, to, done, of, problem, before, until } = rollout;
   const name = rolloutName(rollout);
-  const count = `${done} of ${of} instances are new`;
-  const because = problem === undefined ? '' : `, because ${problem.text}`;
+  const count = `${done} of ${of} instances replaced`;
+  const because = problem === undefined ? '' : ` because ${problem.text}`;
   const steer = `To continue: skep resume ${guid}. To roll back to definition ${from}: skep cancel ${guid}`;
   const watch = `To watch it: skep update --watch ${guid}`;
   switch (phase) {
     case 'preparing':
-      return `${name} waits for the command that runs before it. To see its output: skep task logs ${before}`;
+      return `${name} is waiting for its pre-update command. To see the output: skep task logs ${before}`;
     case 'canary':
-      return `${name} waits for you: ${count}. ${steer}`;
+      return `${name} is awaiting approval: ${count}. ${steer}`;
     case 'paused':
       return `${name} is paused${because}: ${count}. ${steer}`;
     case 'returning':
-      return `the LRP returns to definition ${from}${because}. ${watch}`;
+      return `the service is rolling back to definition ${from}${because}. ${watch}`;
     case 'watching':
-      return `${name} has replaced all instances and watches them${until === undefined ? '' : `; it ends ${atText(until)}`}`;
+      return `${name} has replaced all instances and is monitoring them${until === undefined ? '' : `; monitoring ends ${atText(until)}`}`;
     case 'ended':
       if (needOf(rollout) === undefined) return '';
-      if (from === undefined) return `${name} has stopped${because}: ${count}`;
-      return `${name} has failed${because}. The LRP is back at definition ${from}. What differs: skep diff ${guid} ${from} ${to}`;
+      if (from === undefined) return `${name} stopped${because}: ${count}`;
+      return `${name} failed${because}. The service was rolled back to definition ${from}. To compare them: skep diff ${guid} ${from} ${to}`;
     default:
-      return `${name} is in progress: ${rollout.preparingOn ? preparingText(rollout.preparingOn) : count}. ${from === undefined ? `To end it: skep cancel ${guid}` : watch}`;
+      return `${name} is in progress: ${rollout.preparingOn ? preparingText(rollout.preparingOn) : count}. ${from === undefined ? `To cancel it: skep cancel ${guid}` : watch}`;
   }
 }

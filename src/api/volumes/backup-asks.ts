@@ -137,7 +137,8 @@ export async function* dataOf(
   const { peer } = from;
   for (let message = await from.next(); message !== undefined; message = await from.next()) {
     const frame = typeof message === 'string' ? undefined : unpackFrame(message);
-    if (frame === undefined) throw new SkepError('InvalidRequest', `${peer} sent a message that is no frame`);
+    if (frame === undefined)
+      throw new SkepError('InvalidRequest', `${peer} sent a message that is not a valid frame`);
     if (frame.channel === 'stderr') onProgress?.(from.text(frame.payload));
     else if (frame.channel !== 'control') yield frame.payload;
     else if (isEnd(from.text(frame.payload), peer)) return;
@@ -150,7 +151,7 @@ function isEnd(json: string, peer: string): boolean {
   try {
     control = controlSchema.parse(JSON.parse(json));
   } catch {
-    throw new SkepError('InvalidRequest', `${peer} sent a frame that cannot be read`);
+    throw new SkepError('InvalidRequest', `${peer} sent a malformed frame`);
   }
   if (control.kind !== 'error') return control.kind === 'exit' || control.kind === 'endInput';
   throw new SkepError(isErrorCode(control.code) ? control.code : 'Unavailable', control.message, {

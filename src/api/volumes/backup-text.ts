@@ -37,15 +37,15 @@ export function backupLine({ backup, noBackup, drill, lastDrill }: Volume, now: 
       ? `none yet in ${target}`
       : `${last.id}, ${roughSpan(now - last.at)} old, in ${target}`,
     ...(verifiedAt === undefined ? [] : [`verified ${roughSpan(now - verifiedAt)} ago`]),
-    ...(ofCluster === undefined ? [] : ['with each backup of the cluster']),
+    ...(ofCluster === undefined ? [] : ['included in cluster backups']),
     ...(ofCluster !== undefined && schedule === 'never'
       ? []
-      : [schedule === 'never' ? 'no schedule' : `${schedule} (${timeZone})`, `keeps ${keepText(keep)}`]),
+      : [schedule === 'never' ? 'no schedule' : `${schedule} (${timeZone})`, `retention ${keepText(keep)}`]),
     ...(before ? [`before: ${before}`] : []),
     ...(after ? [`after: ${after}`] : []),
-    ...(drill ? [`drills ${drill.schedule} (${drill.timeZone})`] : []),
+    ...(drill ? [`restore drills ${drill.schedule} (${drill.timeZone})`] : []),
     ...(lastDrill
-      ? [`a drill ${lastDrill.hasPassed ? 'passed' : 'failed'} ${roughSpan(now - lastDrill.at)} ago`]
+      ? [`last drill ${lastDrill.hasPassed ? 'passed' : 'failed'} ${roughSpan(now - lastDrill.at)} ago`]
       : []),
   ].join('; ');
 }
@@ -58,9 +58,9 @@ export function targetWarning(volume: Volume, homeAddress: string | undefined): 
   if (backup === undefined || backup.ofCluster !== undefined || target === undefined || home === undefined)
     return undefined;
   if (backup.localTo === home || (target.kind !== 'folder' && target.host === homeAddress))
-    return `its backups lie on its own host ${home}: if that host is lost, they are lost too`;
+    return `its backups are on the same host (${home}) and would be lost with it`;
   if (target.kind === 'folder' && backup.localTo !== undefined)
-    return `its backups lie in a directory of ${backup.localTo}, which its new home ${home} does not reach`;
+    return `its backups are in a directory on ${backup.localTo}, which its new host ${home} cannot access`;
   return undefined;
 }
 
@@ -78,7 +78,7 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
     problems.push({
       severity: 'warning',
       text: warning,
-      hint: `choose another host: ${command} --to TARGET`,
+      hint: `choose a target on another host: ${command} --to TARGET`,
     });
   return problems;
 }
@@ -94,7 +94,7 @@ export function chosenBackup(all: readonly Backup[], volume: string, id: string 
       : all.find((one) => id.startsWith(one.id));
   if (found !== undefined) return found;
   const message =
-    id === undefined ? 'the repository holds no backup' : `there is no backup ${JSON.stringify(id)}`;
+    id === undefined ? 'the repository has no backups' : `backup ${JSON.stringify(id)} not found`;
   throw new SkepError('ResourceNotFound', message, {
     field: 'backup',
     hint: `to list them: skep volume backups ${volume}`,
@@ -112,11 +112,11 @@ function otherImages(then: readonly Writer[], now: readonly Writer[]) {
 }
 
 const imagesText = ({ guid, old, image }: ReturnType<typeof otherImages>[number]): string =>
-  `The backup was written by ${old.image} (definition ${old.definition} of ${old.guid}), but ${guid} runs ${image}.`;
+  `The data in this backup was written by ${old.image} (definition ${old.definition} of ${old.guid}), but ${guid} is running ${image}.`;
 
 export const imageWarnings = (backup: Backup, now: readonly Writer[]): string[] =>
   otherImages(backup.writers, now).map(
-    (other) => `${imagesText(other)} A database often cannot read the data of another version.`,
+    (other) => `${imagesText(other)} Databases often cannot read data from a different version.`,
   );
 
 /**
@@ -127,13 +127,12 @@ export function oldCopyText(
   volume: (Volume & { homeState?: string | undefined }) | undefined,
   backup?: Backup,
 ): string {
-  if (volume?.home === undefined || volume.isNew === true) return 'The volume holds no data yet.';
-  const what =
-    backup === undefined ? 'All data that it holds now is' : `All writes ${sinceText(backup.at)} are`;
-  const kept = `${what} kept as an old copy on ${volume.home}, until you remove it.`;
+  if (volume?.home === undefined || volume.isNew === true) return 'The volume has no data yet.';
+  const what = backup === undefined ? 'The current data is' : `All writes ${sinceText(backup.at)} are`;
+  const kept = `${what} kept as an old copy on ${volume.home} until you remove it.`;
   return volume.homeState === 'away'
-    ? `${kept} ${volume.home} is away, and may still be writing.`
-    : `${kept} What mounts the volume stops for a moment.`;
+    ? `${kept} ${volume.home} is unreachable and may still be writing.`
+    : `${kept} Containers that mount the volume will stop briefly.`;
 }
 
 /** Why an LRP may crash after its volume was restored, and the ways out. Undefined: the restore is no suspect. */
@@ -144,11 +143,14 @@ export function restoreBehindCrash(volume: Volume, lrp: string, writers: readonl
   const other = otherImages(backup?.writers ?? [], writers).find(({ guid }) => guid.split(':')[0] === lrp);
   if (other === undefined && now - at > 86_400_000) return undefined;
   const text = volumeText(volume);
-  const what = backup === undefined ? 'got imported data' : `was restored from backup ${backup.id}`;
+  const what =
+    backup === undefined ? 'was imported from an archive' : `was restored from backup ${backup.id}`;
   const ways = [
-    ...(other ? [`run the image of the backup: skep update ${other.guid} --image ${other.old.image}`] : []),
+    ...(other
+      ? [`use the image that matches the backup: skep update ${other.guid} --image ${other.old.image}`]
+      : []),
     ...(volume.sets.some(({ id }) => id === aside)
-      ? [`return to the data from before: skep volume use ${text} ${aside}`]
+      ? [`switch back to the previous data: skep volume use ${text} ${aside}`]
       : []),
   ];
   return { text: `Its volume ${text} ${what} ${atText(at)}.${other ? ` ${imagesText(other)}` : ''}`, ways };
@@ -188,9 +190,9 @@ export function refuseOlderCell(
 ): void {
   const isOwn = volume !== undefined && !isForeign && backup.at >= volume.createdAt;
   if (cellKnows(words, capabilities.provedCopies) || (isOwn && volume.adopted === undefined)) return;
-  const message = `cell ${to} runs an older release, which may restore this backup as an empty volume`;
+  const message = `host ${to} is running an older release that may restore this backup as an empty volume`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'cell',
-    hint: 'upgrade it first with `skep upgrade`, or name another cell with --host HOST',
+    hint: 'upgrade it first with `skep upgrade`, or choose another host with --host HOST',
   });
 }

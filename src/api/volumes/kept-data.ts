@@ -4,7 +4,7 @@ import { cellIdSchema } from '../../model/ids.ts';
 import { keptDays } from '../../model/image-data.ts';
 
 /** The container engine names the volumes that it makes itself like this. */
-const idSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be the whole id of kept data');
+const idSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a full anonymous volume ID');
 
 export const keptParams = z.object({ cell: cellIdSchema, id: idSchema });
 
@@ -45,10 +45,10 @@ export const keptAskSchema = z.discriminatedUnion('action', [
 ]);
 export type KeptAsk = z.infer<typeof keptAskSchema>;
 
-const keptText = `The cell keeps that data for ${keptDays} days: skep volume kept`;
+const keptText = `The host keeps that data for ${keptDays} days: skep volume kept`;
 
 export const leavesText = (name: string, folders: readonly string[]): string =>
-  `${name} leaves its data in ${folders.join(', ')} behind. ${keptText}`;
+  `${name} will leave behind its data in ${folders.join(', ')}. ${keptText}`;
 
 /** For a row of `listDataBeside`. */
 export const besideText = ({
@@ -60,14 +60,14 @@ export const besideText = ({
 }): string => (expires ? `${text}. ${keptText}` : text);
 
 export const savingText = (name: string): string =>
-  `The cell keeps it for ${keptDays} days. To bring it into a volume instead: skep stop ${name}, then skep volume kept ID --to VOLUME, and mount that volume.`;
+  `The host keeps it for ${keptDays} days. To move it to a named volume instead, run skep stop ${name}, then skep volume kept ID --to VOLUME, and mount that volume.`;
 
 export const unkeptText = (name: string, folders: readonly string[]): string =>
-  `${name} has data in ${folders.join(', ')}, a VOLUME of its image that is in no volume. After an update or on another cell it starts without that data. Mount a volume there, or a tmpfs if the data does not matter`;
+  `${name} stores data in an anonymous volume at ${folders.join(', ')}. It will start without that data after an update or on another host. Mount a named volume there, or a tmpfs if the data is disposable`;
 
 export const joinedText = (name: string, folders: readonly string[]): string =>
-  `${name} has data in ${folders.join(', ')}, a VOLUME of its image. Skep stores it in the volume that is mounted above it`;
+  `${name} has data in the image VOLUME ${folders.join(', ')}. Skep stores it in the volume mounted at the parent path`;
 
 /** For the `startsWithout` of a plan. */
 export const startsWithoutText = (name: string, folders: readonly string[]): string =>
-  `${name} would start without its data in ${folders.join(', ')}. The warning of the plan says how to keep it.`;
+  `${name} would start without its data in ${folders.join(', ')}. To keep the data, see the warning in the plan.`;

@@ -3,7 +3,7 @@ import { applicationZone, fullName, isHostName, type Named, serviceNames } from 
 
 type InApplication = Named & { readonly domain: string };
 
-export const dnsLimits = 'the DNS allows 1 to 63 characters between two dots, and 253 in all';
+export const dnsLimits = 'DNS allows 1 to 63 characters per label, and 253 in total';
 
 export const isInDns = (name: string, { domain }: InApplication): boolean =>
   isHostName(fullName(name, applicationZone(domain)));

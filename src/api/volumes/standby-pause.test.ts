@@ -9,7 +9,7 @@ const commandsOf = (facts: Partial<PauseFacts>) =>
 
 test('a volume that is too large for its limit gets the figure and the ways that work', () => {
   expect(outlook({}).text).toBe(
-    'If all 5G change between two refreshes, as in a database, the pause takes about 17 s. That is above its limit of 5 s.',
+    'If all 5G changes between syncs, as is typical for a database, the pause takes about 17 s. This exceeds the limit of 5 s.',
   );
   expect(commandsOf({ betterHome: 'b' })).toEqual([
     'volume standby data --pause-limit 26s --now',
@@ -24,10 +24,10 @@ test.each<[string, Partial<PauseFacts>, string, boolean]>([
   ['the size, when no container ran', { pause: { at: 0, ms: 0 } }, 'about 17 s', true],
   ['a pause that ran out', { pause: { at: 0, ms: 5_000, ranOut: true } }, 'may take 17 s or more', true],
   ['what the home expected', { pause: { at: 0, ms: 400 }, expectedMs: 9_000 }, 'about 9.0 s', true],
-  ['a home with snapshots', { canSnapshot: true }, 'not with their size', false],
-  ['a home that is away', { canSnapshot: undefined }, '17 s, unless its home has XFS or btrfs', true],
+  ['a home with snapshots', { canSnapshot: true }, 'rather than their size', false],
+  ['a home that is away', { canSnapshot: undefined }, '17 s, unless the host uses XFS or btrfs', true],
   ['a small volume', { bytes: 4_096 }, 'less than 1 s', false],
-  ['the limit alone', { bytes: undefined }, 'About 1.5G fit into its limit of 5 s', false],
+  ['the limit alone', { bytes: undefined }, 'About 1.5G can be read within the limit of 5 s', false],
 ])('the estimate comes from %s', (_name, facts, words, isTooLong) => {
   const { text, advice } = outlook(facts);
   expect([text, advice !== undefined]).toEqual([expect.stringContaining(words), isTooLong]);

@@ -37,17 +37,18 @@ export interface PauseOutlook {
 
 const limitText = (ms: number): string => `${ms / 1_000} s`;
 
+/** Stored job results are matched against this message, so its wording must not change. */
 export const ranOutText = (limitMs: number): string => `the pause reached its limit of ${limitText(limitMs)}`;
 
 export const declinedText = (expectedMs: number, limitMs: number): string =>
-  `the pause would take about ${secondsText(expectedMs)}, and its limit is ${limitText(limitMs)}, so Skep did not pause the containers`;
+  `the estimated pause of ${secondsText(expectedMs)} exceeds the limit of ${limitText(limitMs)}, so the containers were not paused`;
 
 export function pauseOutlook(facts: PauseFacts): PauseOutlook {
   const { limitMs } = facts;
   const { text, ms } = estimate(facts);
   if (ms === undefined) return { text };
-  if (ms <= limitMs) return { text: `${text} Its limit is ${limitText(limitMs)}.` };
-  return { text: `${text} That is above its limit of ${limitText(limitMs)}.`, advice: pauseAdvice(facts) };
+  if (ms <= limitMs) return { text: `${text} The limit is ${limitText(limitMs)}.` };
+  return { text: `${text} This exceeds the limit of ${limitText(limitMs)}.`, advice: pauseAdvice(facts) };
 }
 
 /** What has happened says more than the size. Without `ms` there is no figure. */
@@ -57,7 +58,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
 } {
   if (expectedMs !== undefined)
     return {
-      text: `At the last try, the pause would have taken about ${secondsText(expectedMs)}.`,
+      text: `On the last attempt, the pause would have taken about ${secondsText(expectedMs)}.`,
       ms: expectedMs,
     };
   const readMs =
@@ -65,7 +66,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
   if (pause?.ranOut === true) {
     const ms = Math.max(ranOutFactor * pause.ms, readMs ?? 0);
     return {
-      text: `The last pause was given up after ${secondsText(pause.ms)}, and a whole one may take ${secondsText(ms)} or more.`,
+      text: `The last pause was aborted after ${secondsText(pause.ms)}; completing it may take ${secondsText(ms)} or more.`,
       ms,
     };
   }
@@ -74,18 +75,18 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
     return { text: `The last pause took ${secondsText(pause.ms)}.`, ms: pause.ms };
   if (canSnapshot === true)
     return {
-      text: `Its home can make snapshots, so the pause grows with the number of files, and not with their size. Its limit is ${limitText(limitMs)}.`,
+      text: `The host supports snapshots, so the pause depends on the number of files rather than their size. The limit is ${limitText(limitMs)}.`,
     };
-  const unless = canSnapshot === undefined ? ', unless its home has XFS or btrfs' : '';
+  const unless = canSnapshot === undefined ? ', unless the host uses XFS or btrfs' : '';
   if (bytes === undefined || readMs === undefined) {
     const fitting = formatBytes((limitMs / 1_000) * pauseBytesPerSecond);
     return {
-      text: `Its size is not known yet. The pause reads each changed file whole${unless}. About ${fitting} fit into its limit of ${limitText(limitMs)}.`,
+      text: `The volume's size is not known yet. Each changed file is read in full during the pause${unless}. About ${fitting} can be read within the limit of ${limitText(limitMs)}.`,
     };
   }
   const takes = readMs < 1_000 ? 'less than 1 s' : `about ${secondsText(readMs)}`;
   return {
-    text: `If all ${formatBytes(bytes)} change between two refreshes, as in a database, the pause takes ${takes}${unless}.`,
+    text: `If all ${formatBytes(bytes)} changes between syncs, as is typical for a database, the pause takes ${takes}${unless}.`,
     ms: readMs,
   };
 }
@@ -93,16 +94,16 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
 /** The ways on from a pause that does not fit. */
 export function pauseAdvice(facts: PauseFacts): Advice {
   const { volume, canSnapshot, betterHome, isInFile } = facts;
-  const replication = 'for a database, use its own replication, and keep no standby copy';
+  const replication = 'for a database, use its built-in replication instead of a standby copy';
   return advice(
     ...longerPause(facts),
     ...(canSnapshot === true
       ? []
       : [
           betterHome === undefined
-            ? { text: 'give it a home with XFS or btrfs, where the pause does not grow with the size' }
+            ? { text: 'store it on a host with XFS or btrfs, where the pause does not depend on size' }
             : {
-                text: 'move it to a home with XFS or btrfs, where the pause does not grow with the size',
+                text: 'move it to a host with XFS or btrfs, where the pause does not depend on size',
                 command: ['volume', 'move', volume, betterHome],
               },
         ]),
@@ -118,7 +119,7 @@ function longerPause(facts: PauseFacts): Way[] {
   const neededMs = Math.max(estimate(facts).ms ?? 0, limitMs);
   if (neededMs >= pauseLimitMaxMs) return [];
   const seconds = Math.ceil(Math.min(pauseLimitMaxMs, limitMargin * neededMs) / 1_000);
-  const text = `allow a longer pause, which puts about ${spanOf(restFactor * neededMs)} between two refreshes`;
+  const text = `allow a longer pause, which spaces syncs about ${spanOf(restFactor * neededMs)} apart`;
   return [
     isInFile === true
       ? { text: `${text}, with "pauseLimitMs: ${seconds * 1_000}" in its x-skep.standby` }

@@ -111,6 +111,6 @@ export function rankCells(volume: Volume, homeZone: string, cells: readonly Cand
 
 /** Why an LRP with so many volumes cannot have standby copies. Undefined: it can. */
 export function whyNoStandby(volumes: number, everyCell: boolean | undefined): string | undefined {
-  if (volumes === 0) return 'mounts no volume that lies on a cell';
-  return everyCell === true ? 'runs on every cell, so no other cell could take over' : undefined;
+  if (volumes === 0) return 'does not mount any local volumes';
+  return everyCell === true ? 'runs on every host, so there is no host to fail over to' : undefined;
 }

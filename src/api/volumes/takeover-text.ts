@@ -13,10 +13,10 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
   const asides = copies.map(({ volume, epoch }) => `${volume}@${epoch}`).join(', ');
   const loss =
     lostAt === undefined
-      ? [`Writes since ${timeOf(oldest)} will be missing. ${from} no longer finds the data on its disk.`]
+      ? [`Writes since ${timeOf(oldest)} will be missing. The data is no longer on ${from}'s disk.`]
       : [
           `Writes from ${timeOf(oldest)} until ${from} was lost at ${timeOf(lostAt)} (${spanOf(lostAt - oldest)}) will be missing.`,
-          `${from} may only be cut off, and may still be writing. Those writes will be missing too. Turn it off if you can.`,
+          `${from} may just be unreachable and still writing. Those writes will be missing too. Power it off if you can.`,
         ];
   return [
     ...copies.flatMap((copy) => [
@@ -24,13 +24,17 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
       ...sizeLines(copy, from),
     ]),
     ...loss,
-    `If the data on ${from} returns, Skep keeps it as the old copy ${asides}. It merges nothing.`,
+    `If the data on ${from} becomes available again, Skep keeps it as old copy ${asides}. The copies are not merged.`,
     ...warnings,
   ];
 }
 
 function sizeLines({ bytes, homeBytes }: Takeover['copies'][number], home: string): string[] {
   if (bytes === undefined || homeBytes === undefined) return [];
-  const sizes = `It has ${sizeText(bytes)}, and ${home} last reported ${sizeText(homeBytes)}.`;
-  return [isMuchSmaller(bytes, homeBytes) ? `${sizes} WARNING: the copy may lack most of the data.` : sizes];
+  const sizes = `It contains ${sizeText(bytes)}; ${home} last reported ${sizeText(homeBytes)}.`;
+  return [
+    isMuchSmaller(bytes, homeBytes)
+      ? `${sizes} WARNING: most of the data may be missing from the copy.`
+      : sizes,
+  ];
 }

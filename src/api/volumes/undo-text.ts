@@ -10,17 +10,17 @@ export function undoLines({ guid, from, to, volumes, warnings }: UndoPlan, now: 
   const ofVolumes = volumes.flatMap(({ snapshot, others, ...id }) => [
     snapshot === undefined
       ? `Volume ${volumeText(id)} keeps its data.`
-      : `Volume ${volumeText(id)} returns to ${moment(snapshot.at)}. All writes of the ${spanOf(now - snapshot.at)} since then stay only in an old copy.`,
+      : `Volume ${volumeText(id)} will be rolled back to ${moment(snapshot.at)}. Writes from the last ${spanOf(now - snapshot.at)} will be kept only in an old copy.`,
     ...(others.length === 0
       ? []
       : [
-          `  It is also used by ${others.join(', ')}: they stop meanwhile${snapshot ? ', and their writes are undone too' : ''}.`,
+          `  It is also used by ${others.join(', ')}, which will be stopped during the rollback${snapshot ? '. Their writes will be rolled back too' : ''}.`,
         ]),
   ]);
   return [
-    `${guid} stops, and starts again with definition ${to}${from === to ? '' : ` instead of ${from}`}.`,
+    `${guid} will stop, then restart with definition ${to}${from === to ? '' : ` instead of ${from}`}.`,
     ...ofVolumes,
-    'The newer data stays on the disk until you remove it.',
+    'The newer data stays on disk until you remove it.',
     ...warnings.map((text) => `Warning: ${text}`),
   ];
 }

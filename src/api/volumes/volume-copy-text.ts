@@ -8,7 +8,7 @@ import { refreshAt, secondsText, standbyCopyOf } from './standby.ts';
 import type { VolumeView } from './volume-routes.ts';
 
 export function progressText({ progress, tries, cancelledBy }: VolumeJob): string {
-  if (cancelledBy !== undefined) return 'being cancelled';
+  if (cancelledBy !== undefined) return 'cancelling';
   if (progress === undefined) return tries === undefined ? 'queued' : 'beginning';
   const mb = (progress.bytes ?? 0) / 2 ** 20;
   return mb < 1 ? progress.text : `${progress.text} (${formatMb(mb)} so far)`;
@@ -22,10 +22,11 @@ export function jobText({ job }: VolumeView): string {
 /** The job that runs, or else the last move. Copies and backups have lines of their own. */
 export function jobAtLength(volume: VolumeView, now: Millis): string {
   const { job, ended } = volume;
-  if (job !== undefined) return `${jobText(volume)}, for ${calmSpan(now - job.since)}: ${progressText(job)}`;
+  if (job !== undefined)
+    return `${jobText(volume)}, running for ${calmSpan(now - job.since)}: ${progressText(job)}`;
   const move = ended?.['move'];
   if (move === undefined) return '';
-  return `none. ${calmSpan(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'a move did not end well: '}${move.text}`;
+  return `none. ${calmSpan(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'a move did not complete: '}${move.text}`;
 }
 
 export function copyAge(volume: VolumeView, now: Millis): string {

@@ -13,8 +13,8 @@ export function withoutJob(volume: Volume): Volume {
   const { job, ...idle } = volume;
   if (job === undefined || job.kind === 'copy' || (job.kind === 'move' && job.switched)) return idle;
   const text = volumeText(volume);
-  throw new SkepError('ResourceConflict', `volume ${text} is busy with a ${jobLabels[job.kind]}`, {
-    hint: `wait for it: skep volume show ${text}; or end it: skep volume cancel ${text}`,
+  throw new SkepError('ResourceConflict', `volume ${text} has a ${jobLabels[job.kind]} in progress`, {
+    hint: `check its progress: skep volume show ${text}; or cancel it: skep volume cancel ${text}`,
   });
 }
 
@@ -28,9 +28,9 @@ export function refuseMoreOldCopies(volume: Volume): void {
   const text = volumeText(volume);
   throw new SkepError(
     'InvalidRequest',
-    `volume ${text} keeps ${length} old copies, and the limit is ${oldCopiesMax}`,
+    `volume ${text} has ${length} old copies (the limit is ${oldCopiesMax})`,
     {
-      hint: `find those that you no longer need with \`skep volume show ${text}\`, and remove them: skep volume rm ${text}@EPOCH`,
+      hint: `list them with \`skep volume show ${text}\`, and remove any you no longer need: skep volume rm ${text}@EPOCH`,
     },
   );
 }
@@ -51,7 +51,7 @@ export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
   const { job, hold: _lifted, ...rest } = volume;
   if (job === undefined) return volume;
   const lacksData = job.kind === 'restore' && end.outcome === 'failed' && volume.isNew === true;
-  const text = `its restore failed. Restore it again, or let it begin empty: skep volume cancel ${volumeText(volume)}`;
+  const text = `its restore failed. Retry the restore, or start with an empty volume: skep volume cancel ${volumeText(volume)}`;
   return {
     ...rest,
     ...(lacksData && { hold: { text, since: end.at } }),

@@ -1,7 +1,7 @@
 /** The facts of a volume in words, for the command line and the terminal UI. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { formatBytes, plural } from '../../base/core/text.ts';
+import { formatBytes } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
@@ -30,7 +30,7 @@ export function sizeText(bytes: number | undefined): string {
 }
 
 function homeText({ home, homeState, driver }: VolumeView): string {
-  if (driver !== undefined) return `any cell (${driver.options['type'] ?? driver.name})`;
+  if (driver !== undefined) return `any host (${driver.options['type'] ?? driver.name})`;
   if (home === undefined) return 'none yet';
   return homeState === 'present' ? home : `${home} (${homeState})`;
 }
@@ -63,14 +63,14 @@ export function setName(volume: Volume, set: DataSet): string {
 }
 
 export function setPlace({ kind, cellId, before }: DataSet): string {
-  const snapshot = before ? `snapshot from before definition ${before.to} of ${before.lrp}` : 'snapshot';
-  const what = { standby: 'standby copy', snapshot, aside: 'an old copy' }[kind];
-  return `${what}, on ${cellId}`;
+  const snapshot = before ? `snapshot taken before definition ${before.to} of ${before.lrp}` : 'snapshot';
+  const what = { standby: 'standby copy', snapshot, aside: 'old copy' }[kind];
+  return `${what} on ${cellId}`;
 }
 
 export function setText(set: DataSet, now: Millis): string {
   const size = set.bytes === undefined ? '' : `, ${sizeText(set.bytes)}`;
-  return `${setPlace(set)}${size}, with the writes until ${spanOf(now - set.at)} ago`;
+  return `${setPlace(set)}${size}, with data as of ${spanOf(now - set.at)} ago`;
 }
 
 /**
@@ -88,10 +88,10 @@ export function inUse(
     first?.kind === 'task'
       ? `skep ${first.isSchedule ? 'schedule rm' : 'task cancel'} ${first.guid}`
       : `skep rm ${first?.guid}, or skep update ${first?.guid} --volume-rm ${first?.path}`;
-  const usual = first === undefined ? 'try again when it has stopped' : `first: ${end}`;
-  return new SkepError('ResourceConflict', `volume ${text} is used by ${names.join(', ')}`, {
+  const usual = first === undefined ? 'try again when it has stopped' : `first run: ${end}`;
+  return new SkepError('ResourceConflict', `volume ${text} is in use by ${names.join(', ')}`, {
     hint: isAway
-      ? `if its data is gone for good, and they are to begin empty: skep volume rm --lost ${text}`
+      ? `if the data is permanently lost, start over with an empty volume: skep volume rm --lost ${text}`
       : usual,
   });
 }
@@ -108,23 +108,21 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
   const older = sets.filter(({ kind }) => kind !== 'standby').length;
   const { adopted } = volume;
   const sentences = [
-    `This removes volume ${text}${home === undefined || adopted?.set === volume.data ? '' : `, and deletes ${data} on ${home}`}${isAway ? ' if that cell returns' : ''}.`,
+    `This removes volume ${text}${home === undefined || adopted?.set === volume.data ? '' : ` and deletes ${data} on ${home}`}${isAway ? ' if that host reconnects' : ''}.`,
     adopted &&
-      `The Docker volume ${adopted.name} on ${adopted.cellId} stays with its files, and \`skep up\` would adopt it again. To delete it there: docker volume rm ${adopted.name}`,
-    driver && 'Its files stay where the driver keeps them.',
+      `Docker volume ${adopted.name} on ${adopted.cellId} keeps its files, and \`skep up\` would adopt it again. To delete it, run on that host: docker volume rm ${adopted.name}`,
+    driver && "The files on the driver's storage are not deleted.",
     copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
-    copy && isLost && `To continue with that copy instead: skep volume takeover ${text}`,
+    copy && isLost && `To fail over to that copy instead: skep volume takeover ${text}`,
     volume.backup &&
       (volume.backup.ofCluster === undefined
-        ? `Its backups stay in ${volume.backup.target}, but Skep forgets their password.`
-        : `Its backups stay in ${volume.backup.target}. Only the backups of the cluster until now have their password.`),
-    volume.backup?.last &&
-      isLost &&
-      `To continue with a backup instead: skep volume restore ${text} --host HOST`,
-    older > 0 && `It also deletes ${plural(older, 'set')} of older data.`,
+        ? `Its backups remain in ${volume.backup.target}, but Skep deletes their stored password.`
+        : `Its backups remain in ${volume.backup.target}. Their password is kept only in existing cluster backups.`),
+    volume.backup?.last && isLost && `To restore a backup instead: skep volume restore ${text} --host HOST`,
+    older > 0 && `It also deletes ${older} old ${older === 1 ? 'copy' : 'copies'}.`,
     isLost &&
       users.length > 0 &&
-      `Then ${users.map(({ guid }) => guid).join(', ')} will start on an EMPTY volume.`,
+      `${users.map(({ guid }) => guid).join(', ')} will then start with an EMPTY volume.`,
   ];
   return sentences.filter((one) => typeof one === 'string');
 }

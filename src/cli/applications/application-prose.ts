@@ -14,7 +14,7 @@ export function applicationPlanLines(plan: ApplicationPlan, paint: Paint): strin
   const { name, revision } = plan;
   const { entries, unchanged } = planEntries(plan);
   return [
-    revision === undefined ? `${name} is new:` : `${name} changes:`,
+    revision === undefined ? `New application ${name}:` : `Changes to ${name}:`,
     ...entries.flatMap(([sign, title, ...details]) => [
       `  ${paint(colours[sign] ?? 'yellow', `${sign} ${escapeText(title)}`)}`,
       ...details.map((detail) => `      ${escapeText(detail)}`),

@@ -4,6 +4,7 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import type { RouteInput } from '../../api/endpoints.ts';
 import { startsWithoutText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { keptDays } from '../../model/image-data.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -82,7 +83,7 @@ export async function planAndApply(
   const finalRequest = hooks?.applied?.(plan) ?? request;
   const { basis } = hooks?.isReplanned === true ? await fetchPlan(cli, name, finalRequest) : plan;
   const body = { ...finalRequest, basis, message: flags.message };
-  const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
+  const { id } = await whileAnswering(cli, `Submitting ${name}`, ({ signal }) =>
     cli.client.call('applyApplication', { params: { name }, body }, { signal, deadlineMs: applyDeadlineMs }),
   );
   if (id === undefined) return await waitForCurrentRevision(cli, name, request, wait);
@@ -100,11 +101,7 @@ function formatPlan(
   { remarks = [], lines = [] }: Partial<DeployHooks> = {},
 ) {
   if (plan.hasChanges) return [...applicationPlanLines(plan, paint).map(painted), ...remarks, ...lines];
-  return [
-    `${plan.name} runs this already: there is nothing to do.`,
-    ...warningLines(plan, paint).map(painted),
-    ...lines,
-  ];
+  return [`${plan.name} is up to date.`, ...warningLines(plan, paint).map(painted), ...lines];
 }
 
 const waitOptions = (cli: Cli, flags: ApplyFlags) => ({
@@ -137,17 +134,21 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
   if (error instanceof SkepError && (error.field === 'only' || error.field === 'keep'))
     throw new SkepError(
       'Unavailable',
-      'the server has an older release, which cannot leave services as they are',
+      'the server is running an older release that cannot update only some services',
       {
-        hint: 'upgrade it: skep upgrade. Until then, name no service, and give the --profile of each one that runs',
+        hint: 'upgrade it: skep upgrade. Until then, omit service names and pass --profile for every profile that is running',
       },
     );
   if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
   await client.call('listApplications', {}, { signal }).catch((cause: unknown) => {
     if (!(cause instanceof SkepError) || cause.code !== 'ResourceNotFound') return;
-    throw new SkepError('Unavailable', 'the server has an older release, which does not know applications', {
-      hint: 'upgrade it: skep upgrade',
-    });
+    throw new SkepError(
+      'Unavailable',
+      'the server is running an older release that does not support applications',
+      {
+        hint: 'upgrade it: skep upgrade',
+      },
+    );
   });
   throw error;
 }
@@ -166,7 +167,7 @@ export async function askAboutPlan(
   for (const text of missing) cli.warn(text);
   for (const { name, deletes } of losing)
     cli.warn(
-      `This deletes the data of ${name} in ${deletes.join(', ')}: its image keeps data there, and no volume is mounted.`,
+      `${name} will start without its data in ${deletes.join(', ')}, which is in an anonymous volume. The host keeps the old data for up to ${keptDays} days: skep volume kept`,
     );
   await confirmName(cli, plan.name, { flag: '--delete-data' });
 }

@@ -71,7 +71,7 @@ const rowColumns = (now: number, hasCommits: boolean): Column<ApplicationRow>[] 
 
 async function listAll(cli: Cli): Promise<undefined> {
   const { rows } = await cli.client.call('listApplications', {}, { signal: cli.signal });
-  const none = 'There is no application yet: skep up -f docker-compose.yml';
+  const none = 'No applications found. To deploy one: skep up -f docker-compose.yml';
   await printListing(cli, {
     columns: rowColumns(
       cli.io.clock.now(),
@@ -87,7 +87,7 @@ async function listAll(cli: Cli): Promise<undefined> {
   const waiting =
     follows?.rows.flatMap(({ name }) => (rows.some((row) => row.name === name) ? [] : name)) ?? [];
   if (waiting.length > 0)
-    cli.note(`No commit runs yet for ${someOf(waiting, 5)}. To see why: skep app status`);
+    cli.note(`No commit has been deployed yet for ${someOf(waiting, 5)}. To see why: skep app status`);
   return undefined;
 }
 
@@ -116,14 +116,14 @@ const withSidecarRows = (service: ApplicationServiceView): ApplicationServiceVie
 ];
 
 export async function listServices(cli: Cli, given: string): Promise<undefined> {
-  const name = given === here ? await requireApplicationHere(cli, 'name an application') : given;
+  const name = given === here ? await requireApplicationHere(cli, 'specify an application') : given;
   const view = await findApplication(cli, name);
   if (isData(cli)) {
     await printData(cli, view);
     return undefined;
   }
   const { services, state, apply, revision, addresses } = view;
-  const none = state === 'down' ? `${name} is down. To run it again: skep up` : `${name} has no service`;
+  const none = state === 'down' ? `${name} is down. To start it again: skep up` : `${name} has no services`;
   // Scripts give these names to commands that want an LRP.
   const rows = cli.format === 'name' ? services : services.flatMap(withSidecarRows);
   await printListing(cli, { columns: serviceColumns, rows, nameOf: ({ guid }) => guid, none });

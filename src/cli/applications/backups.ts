@@ -69,9 +69,9 @@ export async function setBackups(cli: Cli, domain: string, due: readonly DueBack
       await setUp(aside, await findVolume(cli, text), { ...same, to, in: runIn, pauseLimit });
     } catch (error) {
       if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
-      cli.warn(`skep: volume ${text} did not get its backup settings: ${messageOf(error)}`);
+      cli.warn(`skep: could not apply the backup settings for volume ${text}: ${messageOf(error)}`);
       cli.warn(
-        `  hint: ${error.hint ?? 'repeat `skep up`'}. Keys for a target: skep volume backup ${text} --help`,
+        `  hint: ${error.hint ?? 'run `skep up` again'}. To set the target's credentials, see: skep volume backup ${text} --help`,
       );
       code = exitCodes.partial;
     }

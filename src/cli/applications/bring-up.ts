@@ -40,12 +40,12 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
   // Reject invalid input before the build, which can take minutes.
   const { reading } = selected;
   if (selected.spec === undefined || reading === undefined)
-    throw new SkepError('InvalidRequest', 'nothing was changed, because of what is refused above');
+    throw new SkepError('InvalidRequest', 'nothing was changed because of the errors above');
   const only = selected.only?.map(({ name }) => name);
   if (only !== undefined && flags.takeOver === true)
-    throw new SkepError('InvalidRequest', '--take-over takes a whole application', {
+    throw new SkepError('InvalidRequest', '--take-over applies to a whole application', {
       field: '--take-over',
-      hint: 'leave the names of services out',
+      hint: 'remove the service names',
     });
   const uploads = { spec: selected.spec, fills: selected.fills };
   const refill = [...(flags.refill ?? [])];
@@ -110,7 +110,7 @@ function withBuilds(
 ): ApplicationPlan {
   const lost = plan.hasChanges
     ? []
-    : missing.map((image) => `no cell has image ${image}. skep up builds it again`);
+    : missing.map((image) => `image ${image} is not on any host. skep up will rebuild it`);
   return {
     ...plan,
     hasChanges: plan.hasChanges || lost.length > 0,
@@ -144,7 +144,7 @@ async function keptByProfile(cli: Cli, { project, inactive }: Reading): Promise<
   const kept =
     view?.services.filter(({ name, image }) => inactive.includes(name) && image !== undefined) ?? [];
   for (const { name, guid } of kept)
-    cli.note(`${name} stays as it is, because its profile is off. To remove it: skep rm ${guid}`);
+    cli.note(`${name} is left unchanged because its profile is not enabled. To remove it: skep rm ${guid}`);
   return some(kept.map(({ name }) => name));
 }
 
@@ -164,10 +164,14 @@ function parseAdoptFlags(texts: readonly string[] | undefined): Record<string, C
   const pairs = texts?.map((text) => {
     const [, volume, cell] = /^([^=]+)=([^=]+)$/.exec(text) ?? [];
     if (volume !== undefined) return [volume, cell as CellId] as const;
-    throw new SkepError('InvalidRequest', `--adopt: ${JSON.stringify(text)} is not VOLUME=CELL`, {
-      field: '--adopt',
-      hint: 'for example --adopt data=host-b',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `invalid --adopt value ${JSON.stringify(text)}: expected VOLUME=HOST`,
+      {
+        field: '--adopt',
+        hint: 'for example --adopt data=host-b',
+      },
+    );
   });
   return pairs && Object.fromEntries(pairs);
 }

@@ -26,14 +26,14 @@ function callOf(build: Build, { folder, platform = dockerPlatform(process.arch) 
 export function commandWarning(build: Build, where: Where): string {
   const { words, directory } = callOf(build, where);
   const line = words.map(shellWord).join(' ');
-  return `to build ${build.service}, skep up runs a command of the file on this machine, as you, in ${directory}: ${line}`;
+  return `to build ${build.service}, skep up will run this command from the Compose file on your machine, as your user, in ${directory}: ${line}`;
 }
 
 export async function runBuildCommand(cli: Cli, build: Build, where: Where): Promise<void> {
   const { words, platform, directory } = callOf(build, where);
   const { service, tags } = build;
   if ((await stat(directory).catch(() => undefined))?.isDirectory() !== true)
-    throw new SkepError('InvalidRequest', `${directory}, the build context of ${service}, is no directory`);
+    throw new SkepError('InvalidRequest', `build context ${directory} for ${service} is not a directory`);
   // No newline of the file may begin a line that looks like one of ours.
   cli.warn(`Warning: ${commandWarning(build, where)}`);
   await confirm(cli, 'Run it?');
@@ -42,13 +42,13 @@ export async function runBuildCommand(cli: Cli, build: Build, where: Where): Pro
   await ask(cli, ['image', 'rm', '--force', '--no-prune', '--', output]);
   const env = { DOCKER_DEFAULT_PLATFORM: platform };
   const { code } = await runBuilder(cli, words, { folder: directory, env });
-  if (code !== 0) throw failedBuild(`the build command of ${service}`, code);
+  if (code !== 0) throw failedBuild(`the build command for ${service}`, code);
   for (const tag of tags) {
     if ((await ask(cli, ['image', 'tag', '--', output, tag])) !== undefined) continue;
     throw new SkepError(
       'InvalidRequest',
-      `the build command of ${service} succeeded, but Docker on this machine cannot tag ${output} as ${tag}`,
-      { hint: 'the command must put the image {image} into the Docker of this machine, not into a registry' },
+      `the build command for ${service} succeeded, but Docker on this machine cannot tag ${output} as ${tag}`,
+      { hint: 'the command must load {image} into the local Docker engine, not push it to a registry' },
     );
   }
 }

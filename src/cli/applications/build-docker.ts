@@ -60,22 +60,22 @@ export async function runBuilder(
 }
 
 export function failedBuild(what: string, code: number | null, hint?: string): SkepError {
-  const how = code === null ? 'was stopped, or took more than 6 hours' : `exited with status ${code}`;
-  return new SkepError('Internal', `${what} ${how}, so the application stays as it is`, { hint });
+  const how = code === null ? 'was interrupted or timed out after 6 hours' : `exited with status ${code}`;
+  return new SkepError('Internal', `${what} ${how}; the application was not changed`, { hint });
 }
 
-async function hintFor(cli: Cli, said: string, release: number, platform = 'the cells') {
+async function hintFor(cli: Cli, said: string, release: number, platform = "the hosts' platform") {
   if (/Dockerfile: no such file|Cannot locate specified Dockerfile/.test(said))
-    return 'write a Dockerfile, or let another builder such as pack make the image: x-skep.build.command';
+    return 'add a Dockerfile, or set x-skep.build.command to use another builder such as pack';
   if (/exec format error/.test(said))
-    return `this machine cannot run programs for ${platform}: apt-get install qemu-user-static, or build on such a machine`;
+    return `this machine cannot run binaries for ${platform}: run apt-get install qemu-user-static, or build on that platform`;
   if (!/requires BuildKit|buildx component is missing|unknown flag/.test(said)) return undefined;
   if (release >= buildxRelease)
     return (await ask(cli, ['buildx', 'version'])) === undefined
-      ? 'this build needs BuildKit: apt-get install docker-buildx (from docker.com: docker-buildx-plugin)'
+      ? 'this build requires BuildKit: apt-get install docker-buildx (from docker.com: docker-buildx-plugin)'
       : undefined;
   return release < buildxRelease
-    ? `this build needs Docker ${buildxRelease} or later, with buildx`
+    ? `this build requires Docker ${buildxRelease} or later with buildx`
     : undefined;
 }
 
@@ -142,15 +142,11 @@ async function run(
 
 function notStarted(program: string, error: unknown): SkepError {
   if (errnoOf(error) !== 'ENOENT')
-    return new SkepError(
-      'InvalidRequest',
-      `\`build\` cannot start the program ${program}: ${messageOf(error)}`,
-      {
-        hint: 'check that it is a program, and that you may run it: chmod +x',
-      },
-    );
-  return new SkepError('InvalidRequest', `\`build\` needs the program ${program} on this machine`, {
-    hint: `install ${program === 'docker' ? 'Docker' : 'it'}, or build elsewhere and name the result under \`image\``,
+    return new SkepError('InvalidRequest', `cannot run ${program} for the build: ${messageOf(error)}`, {
+      hint: 'check that the file is executable: chmod +x',
+    });
+  return new SkepError('InvalidRequest', `\`build\` requires ${program} on this machine`, {
+    hint: `install ${program === 'docker' ? 'Docker' : 'it'}, or build the image elsewhere and set \`image\``,
   });
 }
 

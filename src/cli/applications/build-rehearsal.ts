@@ -16,9 +16,9 @@ export async function forRehearsal(cli: Cli, build: Build, bases: readonly Build
   if (base !== undefined && (await ask(cli, ['buildx', 'version'])) === undefined)
     throw new SkepError(
       'InvalidRequest',
-      `${build.service} is built on ${base.image}, and a rehearsal needs buildx to leave that tag alone`,
+      `${build.service} is based on ${base.image}, so a rehearsal requires buildx to avoid overwriting that tag`,
       {
-        hint: 'use Docker 23 or later, and: apt-get install docker-buildx (from docker.com: docker-buildx-plugin)',
+        hint: 'use Docker 23 or later, and run: apt-get install docker-buildx (from docker.com: docker-buildx-plugin)',
       },
     );
   const replaced = bases.flatMap((one) =>

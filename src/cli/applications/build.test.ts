@@ -124,7 +124,10 @@ test('a plan has changes while no cell has a built image', async () => {
     cluster.runsIt = false;
   });
   const { code, out } = await up('--plan');
-  expect([code, out]).toEqual([11, expect.stringMatching(/no cell has image shop-web:built-\w+\. skep up/)]);
+  expect([code, out]).toEqual([
+    11,
+    expect.stringMatching(/image shop-web:built-\w+ is not on any host\. skep up/),
+  ]);
 });
 
 test('an image that no cell has any more is built again, after its base', async () => {
@@ -194,7 +197,7 @@ test('a build that needs the missing buildx says how to get it', async () => {
 
 test('the banner of the old builder does not make a failed step a fault of BuildKit', async () => {
   const SAID = 'DEPRECATED: Install the buildx component to build images with BuildKit';
-  expect((await up('--yes', { RELEASE: '28', SAID })).err).not.toContain('needs BuildKit');
+  expect((await up('--yes', { RELEASE: '28', SAID })).err).not.toContain('requires BuildKit: apt-get');
 });
 
 test('a missing Dockerfile is a reason to name other builders', async () => {
@@ -205,7 +208,7 @@ test('a missing Dockerfile is a reason to name other builders', async () => {
 test('a command of the file is in the plan, and runs only when somebody agrees', async () => {
   write(withBuilder(`[/bin/sh, -c, 'echo "$$0 $$1" >../ran; exit 3', '{image}', '{platform}', "\\e[2J\\n"]`));
   const warning =
-    /runs a command of the file on this machine, as you, in .*\/web: \/bin\/sh -c .* shop-web:skep-build/;
+    /run this command from the Compose file on your machine, as your user, in .*\/web: \/bin\/sh -c .* shop-web:skep-build/;
   const args = ['up', '--plan', '-o', 'json', '-f', at('compose.yml'), 'shop'];
   const { warnings } = JSON.parse((await fixture.skep(args, { env: { PATH: top } })).out);
   expect(warnings).toContainEqual(expect.stringMatching(warning));
@@ -215,13 +218,13 @@ test('a command of the file is in the plan, and runs only when somebody agrees',
   expect(unasked).toMatchObject({ code: 2, err: expect.stringMatching(warning) });
   expect(unasked.err).not.toContain('\x1b');
   expect(fs.existsSync(at('ran'))).toBe(false);
-  expect((await up('--yes')).err).toContain('the build command of web exited with status 3');
+  expect((await up('--yes')).err).toContain('the build command for web exited with status 3');
   expect(fs.readFileSync(at('ran'), 'utf8')).toBe('shop-web:skep-build linux/amd64\n');
 });
 
 test.each([
-  ['[pack, "{image}"]', 'needs the program pack on this machine'],
-  ['[/bin/true, "{image}"]', 'must put the image {image} into the Docker of this machine'],
+  ['[pack, "{image}"]', 'requires pack on this machine'],
+  ['[/bin/true, "{image}"]', 'must load {image} into the local Docker engine'],
 ])('the builder %s makes no image', async (command, said) => {
   write(withBuilder(command));
   expect(await up('--yes')).toMatchObject({ code: 2, err: expect.stringContaining(said) });
@@ -241,7 +244,7 @@ test.each(['./nosuch.sh', './main.js'])(
     expect(
       timers.filter(({ _idleTimeout: ms = 0, _destroyed: isOver }) => ms > 3_600_000 && !isOver),
     ).toHaveLength(0);
-    expect(result).toMatchObject({ code: 2, err: expect.stringContaining(`the program ${program}`) });
+    expect(result).toMatchObject({ code: 2, err: expect.stringMatching(`(requires|cannot run) ${program}`) });
   },
 );
 
@@ -262,7 +265,7 @@ test('it builds for the processor of the cells', async () => {
   expect((await up('--yes')).err).toContain('build --platform=linux/arm64 ');
   await fixture.seed({ cells: [knowingCell('c-2'), knowingCell('c-3')] });
   const { out, err } = await up('--plan');
-  expect(err).toContain('Skep builds web for linux/amd64, so it runs only on such cells');
+  expect(err).toContain('web is built for linux/amd64 and will run only on matching hosts');
   expect(out).not.toContain('c-1');
 });
 
@@ -294,12 +297,12 @@ RUN --mount=type=bind,from=d,target=/d echo --from`;
 
 test.each([
   [compose('', 'image: web, pull_policy: always'), /warning.*never builds it/s],
-  [compose('', `image: "web@sha256:${'1'.repeat(64)}"`), /warning.*no digest/s],
-  [compose('additional_contexts: {a: "service:gone"}'), /refused.*builds no service gone/s],
-  [withBuilder('[pack, "{image}"]', 'target: a'), /warning.*makes the image without this/s],
-  [withBuilder('[pack]'), /refused.*must have \{image\}/s],
+  [compose('', `image: "web@sha256:${'1'.repeat(64)}"`), /warning.*tagged with a digest/s],
+  [compose('additional_contexts: {a: "service:gone"}'), /refused.*Service gone is not being built/s],
+  [withBuilder('[pack, "{image}"]', 'target: a'), /warning.*ignored when x-skep.build.command is set/s],
+  [withBuilder('[pack]'), /refused.*must contain the \{image\}/s],
   [withBuilder('"pack {image}"'), /refused/],
-  [withBuilder('["", "{image}"]'), /refused.*must name a program/s],
+  [withBuilder('["", "{image}"]'), /refused.*must specify an executable/s],
 ])('a line that is not honoured is no note', async (files, finding) => {
   write(files);
   const { code, err } = await up('--check');

@@ -67,7 +67,7 @@ export async function buildImages(
 }> {
   const { spec, builds, reading } = loaded;
   if (spec === undefined || reading === undefined)
-    throw new SkepError('InvalidRequest', 'the files were refused');
+    throw new SkepError('InvalidRequest', 'the Compose files contain errors');
   if (builds.length === 0) return { spec, warnings: [], missing: [] };
   const { client, signal } = cli;
   const cells = await cellsOf(cli);
@@ -135,7 +135,7 @@ function platformOf(cli: Cli, { service, platforms }: Build, { arch, isPinned }:
   const platform = fitting ?? platforms[0] ?? wanted;
   if (!isPinned || (platforms.length > 0 && fitting === undefined)) return { platform, arch: undefined };
   cli.note(
-    `Skep builds ${service} for ${platform}, so it runs only on such cells. To choose another CPU architecture, set "platform".`,
+    `${service} is built for ${platform} and will run only on matching hosts. To choose another CPU architecture, set "platform".`,
   );
   return { platform, arch };
 }
@@ -159,7 +159,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
       if (pushed?.isOnCells === false) site.missing.add(name);
       for (const one of [...inputs.bases, build])
         if (one.command) site.warnings.add(commandWarning(one, { folder: site.folder, platform }));
-      cli.note(`skep up builds ${image} first. If that changes the image, it updates ${service} too.`);
+      cli.note(`skep up will build ${image} first, and update ${service} if the image changes.`);
     } else {
       await make(site, build, inputs, platform);
       // If a file has changed meanwhile, nobody knows which version is in the image. No later sources get this name.
@@ -176,7 +176,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   if (pushed?.id !== undefined && pushed.id === (await pushedAs(cli, before))?.id) return before;
   if (/:built-[a-f\d]{12}$/.test(before))
     cli.note(
-      `An older release built the image of ${service}, and kept no hash of its sources. So a new build may replace it once, even if they are the same.`,
+      `The image for ${service} was built by an older release that did not record a source hash. It may be replaced once even if the sources are unchanged.`,
     );
   return name;
 }
@@ -203,11 +203,14 @@ async function send(cli: Cli, image: string, name: string): Promise<void> {
   const aside: Cli = { ...cli, format: 'table', print: cli.note };
   const code = await pushAll(aside, { image }, { as: name }).catch((error: unknown) => {
     if (!(error instanceof SkepError) || error.field !== 'platform') throw error;
-    const hint = 'remove "platform" and "build.platforms" from the service: Skep then builds for the cells';
+    const hint = 'remove "platform" and "build.platforms" from the service to build for the hosts\' platform';
     throw new SkepError(error.code, error.message, { hint });
   });
   if (code !== exitCodes.done)
-    throw new SkepError('Unavailable', `some cells did not get ${name}, so the application stays as it is`);
+    throw new SkepError(
+      'Unavailable',
+      `could not send ${name} to some hosts; the application was not changed`,
+    );
 }
 
 /** Undefined: the server has an older release, and cannot say. */

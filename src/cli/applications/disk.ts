@@ -25,7 +25,7 @@ export async function itemAt(path: string, signal: AbortSignal): Promise<DiskIte
   try {
     if ('error' in found) throw found.error;
     if (found.isDirectory()) return await folderAt(path, signal);
-    if (!found.isFile()) return { kind: 'unreadable', why: 'it is no file or directory' };
+    if (!found.isFile()) return { kind: 'unreadable', why: 'not a regular file or directory' };
     const bytes = await buffer(createReadStream(path, { end: secretMaxBytes, signal }));
     const content = bytes.length <= secretMaxBytes && { base64: bytes.toString('base64') };
     return {

@@ -53,13 +53,13 @@ export function downCommand(host: Host): Command {
 }
 
 async function nameOf(cli: Cli, name = '.'): Promise<string> {
-  if (name === '.') return await requireApplicationHere(cli, 'name an application');
+  if (name === '.') return await requireApplicationHere(cli, 'specify an application');
   const here = await applicationHere(cli);
   if (here === undefined || here === name || (await applicationIfAny(cli, name)) !== undefined) return name;
   const service = (await applicationIfAny(cli, here))?.services.find((one) => one.name === name);
   if (service === undefined) return name;
-  throw new SkepError('ResourceNotFound', `${name} is a service, and skep down takes a whole application`, {
-    hint: `skep stop ${name} stops it, and skep rm ${name} removes it until the next skep up`,
+  throw new SkepError('ResourceNotFound', `${name} is a service, but skep down expects an application`, {
+    hint: `use skep stop ${name} to stop it, or skep rm ${name} to remove it until the next skep up`,
   });
 }
 
@@ -77,22 +77,22 @@ async function takeDown(
   await tellLostSchedules(cli, name, guids);
   if (follow !== undefined)
     cli.note(
-      `${name} follows a repository, and gets no commit after this. To end that for good: skep app unfollow ${name}`,
+      `This pauses Git deployments for ${name}. To disable them permanently: skep app unfollow ${name}`,
     );
   if (plan === true) return await printPlan(cli, view, forget);
   if (state !== 'down')
-    await confirm(cli, `Take ${name} down (${runs})${forget ? ', and delete its history and secrets' : ''}?`);
-  else if (forget) await confirm(cli, `Delete the history and the secrets of ${name}?`);
+    await confirm(cli, `Take down ${name} (${runs})${forget ? ' and delete its history and secrets' : ''}?`);
+  else if (forget) await confirm(cli, `Delete the history and secrets for ${name}?`);
   const { rows } = await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal });
   const hasRoutes = rows.some((route) => addresses.includes(route.name));
   const request = { params: { name }, query: { forget: String(forget) } };
   const { id } = await cli.client.call('removeApplication', request, { signal: cli.signal });
-  if (id === undefined) cli.note(`${name} is down already.`);
+  if (id === undefined) cli.note(`${name} is already down.`);
   const code =
     id === undefined ? exitCodes.done : await followApply(cli, name, id, { detach, timeout, isDown: true });
   const names = volumes.map((volume) => volumeText({ domain: name, name: volume.name }));
   if (code === exitCodes.done && names.length > 0)
-    cli.note(`Its volumes stay: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);
+    cli.note(`Volumes kept: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);
   return code === exitCodes.done && hasRoutes && !detach ? await edgeInForce(cli, { revokes: true }) : code;
 }
 
@@ -102,7 +102,7 @@ async function printPlan(cli: Cli, view: ApplicationView, forget: boolean): Prom
   const addresses = state === 'down' ? [] : view.addresses;
   const keptVolumes = view.volumes.map((volume) => volumeText({ domain: name, name: volume.name }));
   const lines = [
-    ...(state === 'down' ? [`${name} is down already.`] : []),
+    ...(state === 'down' ? [`${name} is already down.`] : []),
     ...addresses.map((address) => `closes   ${address}`),
     ...services.map((guid) => `removes  ${guid}`),
     `${forget ? 'deletes' : 'keeps  '}  its history, secrets and files`,

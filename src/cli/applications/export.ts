@@ -51,11 +51,13 @@ async function write(cli: Cli, name: string): Promise<undefined> {
   let text = spec === undefined ? exportLrps(name, byHand) : exportApplication(await withBackups(cli, spec));
   if (spec === undefined) {
     cli.warn(
-      `No file made ${names}. \`skep up\` of this file makes LRPs named ${name}_SERVICE, so remove the old ones first. Their routes are not in the file.`,
+      `These services were created manually: ${names}. Deploying this file creates services named ${name}_SERVICE, so remove the old ones first. Their routes are not exported.`,
     );
   } else if (byHand.length > 0) {
-    cli.warn(`No file made ${names}, so they are only a comment in the file. \`skep up\` leaves them alone.`);
-    text += `\n# These LRPs were made by hand:\n${describe(name, byHand).replace(/^(?=.)/gm, '# ')}`;
+    cli.warn(
+      `These services were created manually and are exported only as comments: ${names}. \`skep up\` does not change them.`,
+    );
+    text += `\n# These services were created manually:\n${describe(name, byHand).replace(/^(?=.)/gm, '# ')}`;
   }
   if (isData(cli) && cli.format !== 'yaml') await printData(cli, parse(text));
   else cli.io.stdout.write(escapeData(text));

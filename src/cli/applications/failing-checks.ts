@@ -29,7 +29,7 @@ export function failingChecks(cli: Cli): (view: ApplicationView) => Promise<Appl
       const isStarting = step.kind === 'service' && starting.some(({ name }) => name === step.name);
       const error = isStarting ? errors.get(step.name) : undefined;
       if (error === undefined || step.text?.includes(error)) return step;
-      return { ...step, text: [step.text, `its check fails: ${error}`].filter(Boolean).join('; ') };
+      return { ...step, text: [step.text, `health check failing: ${error}`].filter(Boolean).join('; ') };
     });
     return { ...view, apply: { ...apply, steps } };
   };

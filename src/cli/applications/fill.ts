@@ -16,9 +16,9 @@ export function refuseUnknownRefill({ fills }: Filling, refill: readonly string[
   const name = refill.find((one) => !fills.some(({ volume }) => volume === one));
   if (name === undefined) return;
   const names = fills.map(({ volume }) => volume).join(', ');
-  throw new SkepError('InvalidRequest', `--refill: no directory fills a volume "${name}"`, {
+  throw new SkepError('InvalidRequest', `--refill: no volume named "${name}" is populated from a directory`, {
     field: '--refill',
-    hint: names === '' ? 'leave it out' : `these are filled from directories: ${names}`,
+    hint: names === '' ? 'remove --refill' : `volumes populated from directories: ${names}`,
   });
 }
 
@@ -40,7 +40,7 @@ export async function fillVolumes(
   }
   for (const { volume, path, isReplaced } of due) {
     const id = { domain: spec.name, name: volume };
-    cli.note(`Filling volume ${volumeText(id)} from ${path}`);
+    cli.note(`Populating volume ${volumeText(id)} from ${path}`);
     await fillVolume(cli, id, path, { cell: cellFor(spec, plan, volume), isReplaced });
   }
   return due.map(({ volume }) => volume);
@@ -49,10 +49,10 @@ export async function fillVolumes(
 /** `--yes` is no answer here, because the volume may hold what users have written since. */
 async function wantsRefill(cli: Cli, domain: string, name: string, path: string): Promise<boolean> {
   const text = volumeText({ domain, name });
-  const question = `Replace the data of volume ${text} by ${path}? The old data is kept as an old copy. [y/N]`;
+  const question = `Replace the data in volume ${text} with ${path}? The previous data is kept as an old copy. [y/N]`;
   if (cli.flags.yes !== true && mayAsk(cli) && /^y(es)?$/i.test(await askFor(cli, question, '--refill')))
     return true;
-  cli.warn(`Volume ${text} keeps its data. To replace that by ${path}: skep up --refill ${name}`);
+  cli.warn(`Volume ${text} keeps its data. To replace it with ${path}: skep up --refill ${name}`);
   return false;
 }
 

@@ -35,7 +35,7 @@ export async function meantApplication(
   { app, lrp }: KindFlags,
 ): Promise<ApplicationView | undefined> {
   if (app === true && lrp === true)
-    throw new SkepError('InvalidRequest', '--app and --lrp exclude each other', { field: '--app' });
+    throw new SkepError('InvalidRequest', '--app and --lrp cannot be used together', { field: '--app' });
   if (app === true) return await findApplication(cli, name);
   if (lrp === true || !/^[a-z0-9][a-z0-9_-]{0,62}$/.test(name)) return undefined;
   const application = await applicationIfAny(cli, name);
@@ -44,7 +44,7 @@ export async function meantApplication(
     cli.client.call('getLrp', { params: { guid: name as ProcessGuid } }, { signal: cli.signal }),
   );
   if (same === undefined) return application;
-  throw new SkepError('InvalidRequest', `"${name}" is the name of an application and of an LRP`, {
-    hint: 'say which one you mean: add --app or --lrp',
+  throw new SkepError('InvalidRequest', `"${name}" matches both an application and a service`, {
+    hint: 'add --app for the application, or --lrp for the service',
   });
 }

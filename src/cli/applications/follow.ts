@@ -14,7 +14,7 @@ import { applicationIfAny, ifAny } from './find.ts';
 const lookEveryMs = 400;
 
 const applyOf = (name: string): Change => ({
-  what: `the change of ${name}`,
+  what: `the deployment of ${name}`,
   howToWatch: `skep apps ${name}`,
 });
 
@@ -34,7 +34,7 @@ function stepNews({ reloading }: FollowFlags): (view: ApplicationView | undefine
 }
 
 const removedMeanwhile = (name: string): SkepError =>
-  new SkepError('ResourceNotFound', `somebody has just removed ${name}`);
+  new SkepError('ResourceNotFound', `${name} was removed by another command`);
 
 interface FollowFlags extends WaitFlags {
   /** Only `skep down` expects that the application may be gone at the end. */
@@ -50,7 +50,7 @@ interface FollowFlags extends WaitFlags {
 export async function followApply(cli: Cli, name: string, id: string, flags: FollowFlags): Promise<number> {
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, { name, id });
-    cli.note(`The cluster continues with ${name}. To see how far it is: skep apps ${name}`);
+    cli.note(`The operation on ${name} continues in the background. To check progress: skep apps ${name}`);
     return exitCodes.done;
   }
   const withChecks = failingChecks(cli);
@@ -70,9 +70,9 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Fol
         );
       throw new SkepError(
         'ResourceConflict',
-        `another command by ${now.by} has replaced this change of ${name}`,
+        `this deployment of ${name} was superseded by a command from ${now.by}`,
         {
-          hint: `to see how far it is: skep apps ${name}`,
+          hint: `to check progress: skep apps ${name}`,
         },
       );
     },
@@ -81,7 +81,7 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Fol
   });
   if (view !== undefined) return await tellEnd(cli, view, flags);
   if (flags.isDown !== true) throw removedMeanwhile(name);
-  cli.note(`${name} is down and forgotten.`);
+  cli.note(`${name} is down, and its history was deleted.`);
   return exitCodes.done;
 }
 
@@ -101,23 +101,26 @@ async function tellEnd(
   if (failed === undefined) {
     const code = (await inForce?.()) ?? exitCodes.done;
     if (code !== exitCodes.done) return code;
-    const where = addresses.length === 0 ? '' : `, at ${addresses.join(', ')}`;
-    cli.note(apply.kind === 'down' ? `${name} is down.` : `${name} is up: revision ${revision}${where}.`);
+    const where = addresses.length === 0 ? '' : ` at ${addresses.join(', ')}`;
+    cli.note(
+      apply.kind === 'down' ? `${name} is down.` : `${name} is up: deployed revision ${revision}${where}.`,
+    );
     if (watchedUntil !== undefined) tellWatch(cli, watchedUntil, `skep apps ${name}`);
     return exitCodes.done;
   }
-  const what = apply.kind === 'down' ? `${name} is not down` : `revision ${revision} of ${name} failed`;
+  const what =
+    apply.kind === 'down' ? `could not take down ${name}` : `revision ${revision} of ${name} failed`;
   cli.warn(`skep: ${what}: ${failed.name}: ${failed.text}`);
   const guid = failed.kind === 'service' ? services.find((one) => one.name === failed.name)?.guid : undefined;
   if (guid !== undefined)
     cli.warn(
-      `  hint: skep why ${guid}, and skep logs ${guid}${failed.action === 'update' ? ' --previous' : ''}`,
+      `  hint: run skep why ${guid} and skep logs ${guid}${failed.action === 'update' ? ' --previous' : ''}`,
     );
   const lrp = guid && (await ifAny(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
   if (lrp?.rollout?.data !== undefined) cli.warn(`Warning: ${lrp.rollout.data}`);
   const isMixed = apply.steps.some(({ state, action }) => state === 'done' && action !== 'keep');
   if (apply.kind !== 'down' && isMixed && history.some(({ outcome }) => outcome === 'done'))
-    cli.warn(`  hint: what was done stays. To undo that too: skep rollback --app ${name}`);
+    cli.warn(`  hint: completed steps remain in effect. To undo them: skep rollback --app ${name}`);
   return exitCodes.failed;
 }
 
@@ -134,13 +137,13 @@ export async function untilHealthy(
     const open = view.services
       .filter((one) => only?.includes(one.name) ?? true)
       .filter(({ wanted, ready, completed }) => ready + completed < wanted);
-    const why = open.map((one) => `${one.name}: ${one.why || 'starts'}`).join('; ');
+    const why = open.map((one) => `${one.name}: ${one.why || 'starting'}`).join('; ');
     const isBroken = open.some(({ health }) => health !== 'ok');
     return { view, open, why, isBroken, isDone: open.length === 0 || isBroken || detach === true };
   };
   const { view, open, why, isBroken } = await follow(cli, {
     ...applyOf(name),
-    what: `the start of ${name}`,
+    what: `the startup of ${name}`,
     timeoutMs: timeout,
     everyMs: lookEveryMs,
     ask: look,

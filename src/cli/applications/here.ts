@@ -34,8 +34,8 @@ export const here = '.';
 export async function requireApplicationHere(cli: Cli, otherwise: string): Promise<string> {
   const name = await applicationHere(cli);
   if (name !== undefined) return name;
-  throw new SkepError('InvalidRequest', 'NAME is missing', {
-    hint: `${otherwise}; in the directory of a Compose file that Skep can read, no name means its application`,
+  throw new SkepError('InvalidRequest', 'NAME is required', {
+    hint: `${otherwise}, or run the command in a directory with a valid Compose file`,
   });
 }
 
@@ -46,7 +46,7 @@ export async function meantHere(
   flags: KindFlags,
 ): Promise<ApplicationView | string> {
   if (name !== undefined && name !== here) return (await meantApplication(cli, name, flags)) ?? name;
-  const own = await requireApplicationHere(cli, 'name an LRP or an application');
+  const own = await requireApplicationHere(cli, 'specify a service or application');
   return (await meantApplication(cli, own, { ...flags, app: true })) ?? own;
 }
 
@@ -58,7 +58,7 @@ export async function wholeApplication(
   const [name = here, ...more] = names;
   if (more.length > 0) return undefined;
   if (name === here)
-    return await findApplication(cli, await requireApplicationHere(cli, 'name an LRP or an application'));
+    return await findApplication(cli, await requireApplicationHere(cli, 'specify a service or application'));
   if (!/^[a-z0-9][a-z0-9_-]{0,62}$/.test(name)) return undefined;
   const lrp = await ifAny(cli.client.call('getLrp', { params: { guid: name as ProcessGuid } }, cli));
   return lrp === undefined ? await applicationIfAny(cli, name) : undefined;
@@ -70,7 +70,8 @@ export async function wholeApplication(
  */
 export async function orApplication(cli: Cli, name: string, error: unknown): Promise<string> {
   const isUnclear = error instanceof SkepError && ['InvalidRequest', 'ResourceNotFound'].includes(error.code);
-  if (isUnclear && name === here) return await requireApplicationHere(cli, 'name an LRP or an application');
+  if (isUnclear && name === here)
+    return await requireApplicationHere(cli, 'specify a service or application');
   const application = isUnclear ? await wholeApplication(cli, [name]) : undefined;
   if (application === undefined) throw error;
   return application.name;

@@ -76,8 +76,8 @@ test('it says which files it reads, and chooses none by a broken .env', async ()
       {},
     );
   expect(notes).toEqual([
-    'Skep reads compose.yml. Like Compose, it leaves out docker-compose.yml.',
-    'Skep reads docker-compose.yml, as COMPOSE_FILE in the env file says.',
+    'Using compose.yml. Ignoring docker-compose.yml, as Compose does.',
+    'Using docker-compose.yml, as set by COMPOSE_FILE in the env file.',
   ]);
   writeFileSync('.env', 'COMPOSE_FILE="prod.yml');
   expect(await load()).toMatchObject({ findings: [{ file: '.env', line: 1, severity: 'refused' }] });
@@ -132,7 +132,7 @@ test('it refuses what is missing, too large, or no file', async () => {
     'dir/x': '',
   });
   const said = async (file: string) => (await load({ file: [file] })).findings.map(lineOf).join('\n');
-  await expect(load()).rejects.toThrow('there is no compose.yaml');
+  await expect(load()).rejects.toThrow('no compose.yaml');
   await expect(load({ file: ['-'] }, 'x'.repeat(2 ** 20 + 1))).rejects.toThrow('larger than 1 MiB');
   expect(await said('a.yml')).toContain('1 refused services.a.volumes[0]: big is larger than 500 KiB');
   expect(await said('big')).toContain('larger than 1 MiB');

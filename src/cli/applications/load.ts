@@ -178,14 +178,14 @@ function chosen(given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>, name: stri
   const choice = filesHere(given);
   if (choice.files.length + choice.refusals.length > 0) return choice;
   refuseOddName(name);
-  const message = 'there is no compose.yaml or docker-compose.yml in this directory or above it';
-  throw new SkepError('InvalidRequest', message, { hint: 'name the file: -f docker-stack.yml' });
+  const message = 'no compose.yaml or docker-compose.yml found in this directory or any parent';
+  throw new SkepError('InvalidRequest', message, { hint: 'specify a file: -f docker-stack.yml' });
 }
 
 async function readInput({ io: { stdin }, signal }: Surroundings): Promise<string> {
   if (stdin.isTTY === true)
-    throw new SkepError('InvalidRequest', 'the input is a terminal', {
-      hint: 'name a file, or type: skep up -f - < FILE',
+    throw new SkepError('InvalidRequest', 'standard input is a terminal', {
+      hint: 'specify a file, or run: skep up -f - < FILE',
     });
   const { promise, resolve: end } = Promise.withResolvers<void>();
   const chunks: Buffer[] = [];
@@ -204,6 +204,6 @@ async function readInput({ io: { stdin }, signal }: Surroundings): Promise<strin
   stdin.off('end', end);
   stdin.pause();
   signal.throwIfAborted();
-  if (bytes > maxFileBytes) throw new SkepError('TooLarge', `Skep cannot read the input: ${tooLarge}`);
-  return decodeText(Buffer.concat(chunks), 'the input');
+  if (bytes > maxFileBytes) throw new SkepError('TooLarge', `cannot read standard input: ${tooLarge}`);
+  return decodeText(Buffer.concat(chunks), 'standard input');
 }

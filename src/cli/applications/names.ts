@@ -35,18 +35,18 @@ export async function meantBy(
   if (runs && isService) return { services: [name, ...services] };
   if (!runs && !isService) return { name, services };
   const why = isService
-    ? `because ${project.name} does not run. For the service: skep up ${project.name} ${name}`
-    : `beside ${project.name}, because the file has no service of this name`;
-  return { name, services, remark: `${name} means a new application with all services, ${why}` };
+    ? `because ${project.name} is not running. To deploy only the service: skep up ${project.name} ${name}`
+    : `alongside ${project.name}, because the file has no service with that name`;
+  return { name, services, remark: `${name} is treated as a new application with all services, ${why}` };
 }
 
 /** The name of a directory is made to fit. A name that somebody has typed may be a mistake, such as a file without -f. */
 export function refuseOddName(name: string | undefined): void {
   if (name === undefined || /^[a-z\d][\w-]*$/i.test(name)) return;
-  throw new SkepError('InvalidRequest', `${JSON.stringify(name)} cannot be the name of an application`, {
+  throw new SkepError('InvalidRequest', `invalid application name ${JSON.stringify(name)}`, {
     hint: /\.(ya?ml|json)$/i.test(name)
-      ? `to name a file: skep up -f ${name}`
-      : 'use letters, digits, "_" and "-", and begin with a letter or digit',
+      ? `to specify a file: skep up -f ${name}`
+      : 'use letters, digits, "_" and "-", starting with a letter or digit',
   });
 }
 
@@ -60,7 +60,11 @@ export function chosenServices({ name, services }: ApplicationSpec, typed: reado
       services,
       meant.map((one) => one.name),
     );
-  throw new SkepError('InvalidRequest', `${name} has no service ${JSON.stringify(unknown)} that Skep runs`, {
-    hint: didYouMean(unknown, names) ?? `its services: ${names.join(', ')}`,
-  });
+  throw new SkepError(
+    'InvalidRequest',
+    `${name} has no deployable service named ${JSON.stringify(unknown)}`,
+    {
+      hint: didYouMean(unknown, names) ?? `available services: ${names.join(', ')}`,
+    },
+  );
 }

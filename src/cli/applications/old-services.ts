@@ -78,8 +78,8 @@ export class OldServices {
       const [late] = await this.#again(up, ({ isUp }) => isUp);
       if (late === undefined) return;
       if (io.clock.monotonic() > until)
-        throw new SkepError('Timeout', `the old ${titleOf(late)} has not stopped`, {
-          hint: `see why: docker service ps ${late.names[0]}`,
+        throw new SkepError('Timeout', `timed out waiting for the old ${titleOf(late)} to stop`, {
+          hint: `for details: docker service ps ${late.names[0]}`,
         });
     }
   }

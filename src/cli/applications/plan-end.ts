@@ -16,17 +16,17 @@ export function defaultLines(project: Project, { services }: ApplicationSpec): s
   );
   return [
     services.length > 1 &&
-      'Unlike Compose, Skep closes undeclared ports between services. To open one: expose: [PORT]',
+      'Unlike Compose, Skep blocks undeclared ports between services. To open one: expose: [PORT]',
     isRestarted &&
-      'Unlike Compose, Skep restarts a failed instance that has no policy. To stop that: restart: "no"',
+      'Unlike Compose, Skep restarts failed instances by default. To disable this: restart: "no"',
     services.some(({ lrp }) => lrp.noRestart) &&
-      'Unlike Compose, Skep starts a service with restart: "no" again when its host is lost or restarts. For at most one run: deploy: {mode: replicated-job}',
+      'Unlike Compose, Skep restarts a service with restart: "no" if its host fails or reboots. To run it at most once: deploy: {mode: replicated-job}',
     ofSwarm.length > 0 &&
-      'Unlike Compose, Skep restarts a service with "deploy" after status 0 too. To stop that: restart: on-failure',
+      'Unlike Compose, Skep restarts a service with "deploy" even after exit status 0. To disable this: restart: on-failure',
     services.some(({ lrp }) => !lrp.noRestart) &&
-      'Unlike Compose, Skep makes a new container at each restart. To keep files, put them into a volume',
+      'Unlike Compose, Skep creates a new container on every restart. To keep files, store them in a volume',
     services.length > 1 &&
-      'The address of a service routes only to healthy instances, answers no ping, and may hide who dials it.',
+      "A service's address routes only to healthy instances, does not respond to ping, and may hide the client's IP.",
     'Each container also gets the environment variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*.',
   ].filter((line) => line !== false);
 }

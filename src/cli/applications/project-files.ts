@@ -40,7 +40,7 @@ export function textAt(path: string): string | undefined {
     if (found.isDirectory()) throw new Error('it is a directory');
     if (found.size > maxFileBytes) throw new Error(tooLarge);
     // A device may have no end. A pipe is how a shell passes `<(sops -d .env)`.
-    if (!found.isFile() && !found.isFIFO() && path !== '/dev/null') throw new Error('it is no ordinary file');
+    if (!found.isFile() && !found.isFIFO() && path !== '/dev/null') throw new Error('not a regular file');
     return readText(path);
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return undefined;

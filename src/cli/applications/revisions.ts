@@ -19,9 +19,8 @@ export async function printRevisions(
 ): Promise<undefined> {
   const now = cli.io.clock.now();
   const stateOf = ({ number, outcome }: RevisionFacts): string => {
-    if (outcome !== 'done')
-      return outcome ?? (watchedUntil === undefined ? 'being applied' : 'being watched');
-    return number !== revision ? '' : state === 'up' ? 'runs now' : 'down';
+    if (outcome !== 'done') return outcome ?? (watchedUntil === undefined ? 'deploying' : 'monitoring');
+    return number !== revision ? '' : state === 'up' ? 'current' : 'down';
   };
   await printListing<RevisionFacts>(cli, {
     columns: [
@@ -33,13 +32,13 @@ export async function printRevisions(
       {
         title: 'CHANGES',
         cell: ({ from, changes }) =>
-          [...(from === undefined ? [] : [`back to ${from}`]), ...changes].join('; '),
+          [...(from === undefined ? [] : [`rollback to ${from}`]), ...changes].join('; '),
       },
       { title: 'WHY', cell: ({ text = '' }) => text },
     ],
     rows: history,
     nameOf: ({ number }) => String(number),
-    none: `${name} has no revision`,
+    none: `${name} has no revisions`,
   });
   for (const { text } of follow ? followLines(follow) : []) cli.note(`Git: ${text}`);
   return undefined;
@@ -58,7 +57,7 @@ function oneServiceText({ services }: ApplicationView): string | undefined {
   const changed = services.filter(({ definition = 1 }) => definition > 1).map(({ guid }) => guid);
   if (changed.length === 0) return undefined;
   const which = changed.length === 1 ? changed[0] : `NAME (${someOf(changed, 5)})`;
-  return `to undo the last change of one service: skep rollback ${which}`;
+  return `to undo the last change to a single service: skep rollback ${which}`;
 }
 
 export async function rollBackApplication(
@@ -72,7 +71,7 @@ export async function rollBackApplication(
     if (key in flags)
       throw new SkepError(
         'InvalidRequest',
-        `${flag} is for LRPs: each service of ${name} follows the update policy of its revision`,
+        `${flag} applies only to a single service: the services in ${name} use the update policies from the revision`,
         { field: flag },
       );
   }
@@ -83,17 +82,17 @@ export async function rollBackApplication(
   if (target === undefined) {
     const message =
       number === undefined
-        ? `no revision of ${name} before ${revision} has worked`
+        ? `${name} has no successful revision before ${revision}`
         : `${name} has no revision ${number}`;
-    const hint = ofOne ?? `to see all: skep history --app ${name}`;
+    const hint = ofOne ?? `to list revisions: skep history --app ${name}`;
     throw new SkepError('ResourceNotFound', message, { hint });
   }
-  if (ofOne !== undefined && flags.plan === true) cli.note(`All of ${name} would return; ${ofOne}`);
+  if (ofOne !== undefined && flags.plan === true) cli.note(`This would roll back all of ${name}; ${ofOne}`);
   const said = target.message === '' ? '' : `, "${target.message}"`;
   cli.note(
-    `Revision ${target.number} is ${formatAge(target.at, cli.io.clock.now())} old, by ${target.by}${said}.`,
+    `Revision ${target.number} was created ${formatAge(target.at, cli.io.clock.now())} ago by ${target.by}${said}.`,
   );
-  if (target.text !== undefined) cli.warn(`It failed before: ${target.text}`);
+  if (target.text !== undefined) cli.warn(`It failed previously: ${target.text}`);
   const hooks = flags.data === true ? await prepareDataRollback(cli, view, target) : undefined;
   return await planAndApply(cli, name, { to: target.number, ...waiverOf(flags) }, flags, hooks);
 }

@@ -15,10 +15,10 @@ export async function servicesOf(
   { name, state, services, watchedUntil }: ApplicationView,
 ): Promise<DesiredLrp[]> {
   if (state === 'down')
-    throw new SkepError('InvalidStateTransition', `${name} is down`, { hint: 'to run it again: skep up' });
+    throw new SkepError('InvalidStateTransition', `${name} is down`, { hint: 'to start it again: skep up' });
   if ((state === 'changing' && watchedUntil === undefined) || state === 'stopping')
-    throw new SkepError('InvalidStateTransition', `${name} is changing`, {
-      hint: `wait until that has ended: skep apps ${name}. Or name its services`,
+    throw new SkepError('InvalidStateTransition', `${name} has a deployment in progress`, {
+      hint: `specify individual services, or wait for it to finish: skep apps ${name}`,
     });
   const lrps = new Map((await listLrps(cli, name)).map(({ desired }) => [desired.guid, desired]));
   return services.flatMap(({ guid, wanted, completed }) =>

@@ -34,7 +34,7 @@ async function surroundings({ client, signal, warn }: Cli, engine: LocalEngine) 
     engine.get<Network[]>('/networks'),
     engine.get<{ Volumes?: EngineVolume[] | null }>('/volumes'),
   ]);
-  for (const { cellId, why } of silent) warn(`Cell ${cellId} does not answer: ${why}`);
+  for (const { cellId, why } of silent) warn(`Host ${cellId} is not responding: ${why}`);
   return { cells, networks, volumes: listed.Volumes ?? [] };
 }
 
@@ -56,7 +56,7 @@ export async function importSwarm(cli: Cli, names: readonly string[], { to }: Im
   for (const { ID, Description } of swarm.nodes)
     if (!facts.cells.some(({ nodeId }) => nodeId === ID))
       cli.warn(
-        `Node ${Description?.Hostname ?? ID} is no cell of Skep, so Skep cannot reach its volumes and secrets.`,
+        `Node ${Description?.Hostname ?? ID} is not in the Skep cluster, so Skep cannot access its volumes or secrets.`,
       );
   const files = stacks.map((stack) => importStack(facts, stack));
   return await finish(cli, files, to, secretsOf(facts, stacks));
@@ -73,7 +73,8 @@ export async function importDocker(cli: Cli, names: readonly string[], { to }: I
   for (const id of new Set(running.map(({ Image }) => Image)))
     images.set(id, (await engine.get<{ Config?: ContainerConfig }>(`/images/${id}/json`)).Config ?? {});
   const cellId = cells.find(({ hostname }) => hostname === Name)?.cellId;
-  if (cellId === undefined) cli.warn('This host is no cell of Skep, so Skep cannot reach its volumes.');
+  if (cellId === undefined)
+    cli.warn('This host is not in the Skep cluster, so Skep cannot access its volumes.');
   const facts = { ...around, containers, images, cellId };
   return await finish(
     cli,
@@ -89,15 +90,18 @@ function chosen(found: readonly string[], names: readonly string[], what: string
   if (unknown !== undefined || all.length === 0)
     throw new SkepError(
       'ResourceNotFound',
-      `Docker runs no ${what}${unknown === undefined ? '' : ` ${unknown}`} here`,
+      `no running ${what}${unknown === undefined ? '' : ` ${unknown}`} found in Docker on this host`,
       {
-        hint: all.length === 0 ? 'type it on the host that runs them' : `it has ${all.join(', ')}`,
+        hint:
+          all.length === 0
+            ? 'run the command on the host where they are running'
+            : `available: ${all.join(', ')}`,
       },
     );
   const meant = names.length === 0 ? all : [...new Set(names)];
   const twins = refuseTwins(meant);
   if (twins !== undefined)
-    throw new SkepError('InvalidRequest', twins, { hint: 'name one of them at a time' });
+    throw new SkepError('InvalidRequest', twins, { hint: 'import them one at a time' });
   return meant;
 }
 
@@ -119,7 +123,7 @@ async function finish(
     files.flatMap(({ externalNetworks }) => externalNetworks),
   );
   const hasSecrets = await takeSecrets(cli, secrets);
-  cli.note(`Review each file. Then move one at a time: skep up -f ${results[0]?.path} --take-over`);
+  cli.note(`Review each file, then migrate them one at a time: skep up -f ${results[0]?.path} --take-over`);
   return networks && hasSecrets && results.every(({ isWritten }) => isWritten)
     ? exitCodes.done
     : exitCodes.partial;
@@ -134,7 +138,7 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
   ];
   const taken = all.findLast((one) => existsSync(one.path));
   if (taken !== undefined) {
-    cli.warn(`${taken.path} exists, so ${application} was not written. Move that away, or add --to DIR.`);
+    cli.warn(`${taken.path} already exists, so ${application} was skipped. Move the file, or use --to DIR.`);
     return { path, isWritten: false };
   }
   for (const one of all) {
@@ -165,7 +169,7 @@ async function declareNetworks(
     return true;
   } catch (error) {
     signal.throwIfAborted();
-    warn(`The networks ${fresh.join(', ')} were not declared: ${messageOf(error)}`);
+    warn(`Could not declare networks ${fresh.join(', ')}: ${messageOf(error)}`);
     return false;
   }
 }
@@ -180,15 +184,16 @@ async function takeSecrets(cli: Cli, secrets: readonly SwarmSecret[]): Promise<b
   );
   const fresh = secrets.filter(({ name }) => !rows.some((row) => row.name === name));
   for (const { name } of secrets.filter((one) => !fresh.includes(one)))
-    cli.note(`Skep has a secret ${name} already, and keeps its value.`);
+    cli.note(`Secret ${name} already exists in Skep; keeping its value.`);
   const readable = fresh.flatMap(({ name, holders }) => (holders.length > 0 ? name : []));
-  const question = `Read the values of ${readable.join(', ')} from running containers, and keep them as secrets of Skep?`;
+  const question = `Read the values of ${readable.join(', ')} from running containers and store them as Skep secrets?`;
   const refusal =
     readable.length === 0
       ? undefined
       : await confirm(cli, question).then(
           () => undefined,
-          (error: SkepError) => (error.code === 'Cancelled' ? 'you said no' : 'nobody agreed; add --yes'),
+          (error: SkepError) =>
+            error.code === 'Cancelled' ? 'you declined' : 'confirmation is required; add --yes',
         );
   cli.signal.throwIfAborted();
   let hasAll = true;
@@ -197,7 +202,7 @@ async function takeSecrets(cli: Cli, secrets: readonly SwarmSecret[]): Promise<b
     if (why === undefined) continue;
     hasAll = false;
     cli.warn(
-      `Secret ${secret.name} was not read: ${why}. To set it yourself: skep secret set ${secret.name} < FILE`,
+      `Secret ${secret.name} was not imported: ${why}. To set it manually: skep secret set ${secret.name} < FILE`,
     );
   }
   return hasAll;
@@ -208,12 +213,12 @@ async function take(
   { client, signal, note }: Cli,
   { name, holders }: SwarmSecret,
 ): Promise<string | undefined> {
-  let why = 'no running container on a cell has it';
+  let why = 'no running container on a Skep host uses it';
   for (const holder of holders.slice(0, 3)) {
     try {
       const body = { ...holder, cellId: holder.cellId as CellId };
       await client.call('importSecret', { params: { name }, body }, { signal, deadlineMs: askDeadlineMs });
-      note(`Read secret ${name} on ${holder.cellId}.`);
+      note(`Imported secret ${name} from ${holder.cellId}.`);
       return undefined;
     } catch (error) {
       signal.throwIfAborted();

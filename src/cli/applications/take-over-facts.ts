@@ -63,14 +63,14 @@ export async function gatherTakeOverFacts(
 /** For `skep up` without the flag. A machine without Docker has nothing to say. */
 export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
   const { spec } = move.request;
-  const late = () => new SkepError('Timeout', 'the engine does not answer');
+  const late = () => new SkepError('Timeout', 'the container engine is not responding');
   const found = await withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
     new OldServices({ ...cli, signal }, move.project, spec).look(),
   ).catch(() => undefined);
   const names = found?.own.filter(({ isUp }) => isUp).map(titleOf) ?? [];
   if (found === undefined || (names.length === 0 && found.elsewhere === undefined)) return;
   cli.warn(
-    `Docker still runs ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over both would run, and a new service waits while an old one has its volume.`,
+    `Docker is still running ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over, both versions would run, and a new service cannot start while an old one is using its volume.`,
   );
   if (names.length > 0) await ifAllowed(gatherTakeOverFacts(cli, move, found));
 }

@@ -55,8 +55,8 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
   if (flags.detach === true)
     throw new SkepError(
       'InvalidRequest',
-      '--take-over cannot return at once, because this command stops the old services',
-      { field: '--detach', hint: 'leave --detach out' },
+      '--take-over cannot run in the background, because this command has to stop the old services',
+      { field: '--detach', hint: 'remove --detach' },
     );
   const olds = new OldServices(cli, project, request.spec);
   const found = await olds.look();
@@ -64,9 +64,9 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
   if (found.own.length === 0)
     throw new SkepError(
       'ResourceNotFound',
-      `Docker has no stack, project or container ${name} with these services here`,
+      `no Docker stack, project or container named ${name} with these services was found on this host`,
       {
-        hint: 'type it on a manager of the Swarm or on the host of the project, with the name that it has there',
+        hint: "run the command on a Swarm manager or the project's host, using the name shown by Docker",
       },
     );
   const { scene, hasWorked } = await gatherTakeOverFacts(cli, move, found);
@@ -146,10 +146,10 @@ class TakeOver {
     await this.#olds.stop(rest);
     // The order and the pace of the move are not in the file, so the next plan would show them as changes.
     const quiet: Cli = { ...this.#cli, flags: { ...this.#cli.flags, quiet: true }, note: () => undefined };
-    if ((await this.#applyAgain(this.#scene.spec, 'the end of the move', [], quiet)) !== exitCodes.done)
+    if ((await this.#applyAgain(this.#scene.spec, 'finish the migration', [], quiet)) !== exitCodes.done)
       return exitCodes.partial;
     this.#cli.note(
-      `Skep runs ${this.#spec.name} now. Do not deploy the old one again: it would write to the same volumes.`,
+      `${this.#spec.name} is now running on Skep. Do not redeploy the old version: it would write to the same volumes.`,
     );
     this.#tellWayBack(this.#cli.note);
     return await applicationInForce(this.#cli, { name: this.#spec.name, routes: [] });
@@ -221,8 +221,7 @@ class TakeOver {
         await this.#olds.stop(due);
         open = open.filter((old) => !due.includes(old));
       } catch (error) {
-        if (!signal.aborted && said !== messageOf(error))
-          cli.warn(`Skep tries again: ${(said = messageOf(error))}`);
+        if (!signal.aborted && said !== messageOf(error)) cli.warn(`Retrying: ${(said = messageOf(error))}`);
       }
     }
   }
@@ -233,7 +232,7 @@ class TakeOver {
     const request = { params: { name: this.#spec.name }, body };
     const limits = { signal: cli.signal, deadlineMs: surveyDeadlineMs };
     await follow(cli, {
-      what: 'the stop of the old services',
+      what: 'the shutdown of the old services',
       howToWatch: 'docker ps',
       everyMs: lookEveryMs,
       ask: () => cli.client.call('planApplication', request, limits).then(() => undefined, refusalOf),
@@ -254,13 +253,13 @@ class TakeOver {
     const obstacle = await follow(
       { ...cli, note: cli.warn },
       {
-        what: 'the set-up of the routes',
+        what: 'route setup',
         howToWatch: 'skep routes',
         everyMs: 1_000,
         ask: async () =>
           obstacleOf(names, await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal })),
         isDone: (why, waitedMs) => why === '' || waitedMs > certificateMs,
-        news: whenChanged((why: string) => why && `The old services run on, because ${why}`),
+        news: whenChanged((why: string) => why && `The old services are still running because ${why}`),
       },
     );
     if (obstacle !== '') return false;
@@ -275,7 +274,12 @@ class TakeOver {
     if (holders.length === 0) return exitCodes.done;
     const steady: Cli = { ...this.#cli, signal: new AbortController().signal };
     await new OldServices(steady, this.#move.project, this.#spec).stop(holders);
-    return await this.#applyAgain(inOneStep(this.#spec), 'the ports of the old services', holders, steady);
+    return await this.#applyAgain(
+      inOneStep(this.#spec),
+      'take over ports from the old services',
+      holders,
+      steady,
+    );
   }
 
   async #applyAgain(
@@ -326,7 +330,7 @@ class TakeOver {
       if (id !== undefined && (await followApply(asideOf(cli), name, id, waiting)) !== exitCodes.done)
         return this.tellOpen();
       await this.#olds.start(own, since);
-      cli.warn(`Docker starts the old ${name} again. Mend the file, and repeat the command.`);
+      cli.warn(`Docker is restarting the old ${name}. Fix the file and run the command again.`);
     } catch (error) {
       this.tellOpen();
       throw error;
@@ -337,7 +341,7 @@ class TakeOver {
   async #tellOutput(guid: ProcessGuid | undefined): Promise<void> {
     if (guid === undefined) return;
     const { io, warn } = this.#cli;
-    warn(`The last output of ${guid}:`);
+    warn(`Last output from ${guid}:`);
     const aside = { ...asideOf(this.#cli), io: { ...io, stdout: io.stderr } };
     // One that never crashed has no previous container.
     for (const previous of [true, false])
@@ -349,7 +353,7 @@ class TakeOver {
   }
 
   tellOpen(): void {
-    this.#cli.warn(`The move of ${this.#spec.name} is not finished. The same command continues with it.`);
+    this.#cli.warn(`The migration of ${this.#spec.name} is incomplete. Run the same command to resume.`);
     this.#tellWayBack(this.#cli.warn);
   }
 

@@ -39,10 +39,10 @@ test('a stack finds what the stack of Traefik defines', async () => {
   await fixture.seed({ cells: [knowingCell('c-1')] });
   expect(await up('shop --plan', shop)).toMatchObject({
     code: 2,
-    said: expect.stringMatching(/:7: refused: .*middleware admins/),
+    said: expect.stringMatching(/:7: refused: .*Middleware admins/),
   });
   const first = await up('proxy --yes -d', proxy);
-  expect(first).toMatchObject({ code: 0, said: expect.stringContaining('Skep leaves it out') });
+  expect(first).toMatchObject({ code: 0, said: expect.stringContaining('does not deploy Traefik') });
   const { code, said } = await up('shop --plan', shop);
   expect(code).toBe(11);
   expect(said).toMatch(/shop.test\/admin\*.*password for ann/s);

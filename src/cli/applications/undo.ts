@@ -27,9 +27,9 @@ export async function prepareDataRollback(
   if (undos.length === 0) {
     throw new SkepError(
       'ResourceNotFound',
-      `no volume of ${view.name} has a snapshot from the time of revision ${target.number}`,
+      `no volume in ${view.name} has a snapshot from revision ${target.number}`,
       {
-        hint: 'an update of a service makes one of its volumes, on XFS or btrfs. Leave --data out, or restore a backup: skep volume restore --help',
+        hint: 'snapshots are taken before service updates, on XFS or btrfs. Remove --data, or restore a backup: skep volume restore --help',
       },
     );
   }
@@ -56,16 +56,16 @@ export async function prepareDataRollback(
         ),
         ...(kept.length === 0
           ? []
-          : [
-              `These volumes keep their newer data, because no update made a snapshot of them: ${kept.join(', ')}`,
-            ]),
+          : [`These volumes have no snapshot and will keep their current data: ${kept.join(', ')}`]),
         ...(othersOf(plan).length === 0
           ? []
-          : [`These stop before the data returns: ${othersOf(plan).join(', ')}`]),
+          : [`These services will stop before the data is rolled back: ${othersOf(plan).join(', ')}`]),
       ],
     }),
     async onConfirmed(plan) {
-      cli.warn(`If this is interrupted, repeat it: skep rollback --app ${view.name} ${target.number} --data`);
+      cli.warn(
+        `If this is interrupted, run it again: skep rollback --app ${view.name} ${target.number} --data`,
+      );
       await remove(cli, view.name, othersOf(plan));
       for (const undo of undos) await carryOutUndo(cli, undo);
     },
@@ -120,7 +120,7 @@ async function remove(cli: Cli, name: string, guids: readonly ProcessGuid[]): Pr
     isDone: (one, waitedMs) => one === undefined || waitedMs > defaults.stopDeadlineMs,
   });
   if (left === undefined) return;
-  throw new SkepError('Timeout', `${left.desired.guid} has not stopped, so no data has returned`, {
+  throw new SkepError('Timeout', `${left.desired.guid} did not stop, so no data was rolled back`, {
     hint: `skep why ${left.desired.guid}`,
   });
 }

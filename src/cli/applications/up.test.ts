@@ -44,7 +44,7 @@ test('--plan ends with 11 and changes nothing, and without a terminal it needs -
 
 test('the plan says once that undeclared ports are closed, and that changes no status', async () => {
   const text = 'services: { web: { image: "web:1" }, db: { image: "db:1" } }';
-  const line = /Skep closes undeclared ports/g;
+  const line = /Skep blocks undeclared ports/g;
   expect((await up('--plan', text)).out.match(line)).toHaveLength(1);
   expect(await up('--check', text)).toMatchObject({ code: 0, err: expect.stringMatching(line) });
 });
@@ -65,36 +65,36 @@ test('the plan and --check end with the lines for agent.yaml, until a cell has t
 test('after the time is over or Ctrl-C, it says that the cluster goes on', async () => {
   expect(await up('--yes --timeout 1s')).toMatchObject({
     code: 6,
-    err: expect.stringMatching(/web +waiting.*the change of shop continues: skep apps shop/s),
+    err: expect.stringMatching(/web +waiting.*the deployment of shop continues: skep apps shop/s),
   });
-  expect((await fixture.skep(['apps'])).out).toMatch(/shop +changing .*0 of 1 steps are done/);
+  expect((await fixture.skep(['apps'])).out).toMatch(/shop +changing .*0 of 1 steps completed/);
   const down = fixture.start(['down', 'shop', '--yes']);
   await expect.poll(() => down.err.text).toContain('waiting');
   down.signal('SIGINT');
   expect([await down.code, down.err.text]).toEqual([
     130,
-    expect.stringContaining('Stopped watching; the change of shop continues'),
+    expect.stringContaining('Stopped watching; the deployment of shop continues'),
   ]);
 });
 
 test('the plan says that restart: "no" does not outlast its host', async () => {
   const { out } = await up('--plan', 'services: { mail: { image: a, restart: "no" } }');
-  expect(out).toContain('again when its host is lost or restarts. For at most one run:');
+  expect(out).toContain('if its host fails or reboots. To run it at most once:');
 });
 
 test('a name of an application and of an LRP needs --app or --lrp', async () => {
   expect((await up('--yes -d --message first')).code).toBe(0);
-  expect((await fixture.skep(['history', 'shop'])).out).toMatch(/1 +being applied .*first +web added/);
+  expect((await fixture.skep(['history', 'shop'])).out).toMatch(/1 +deploying .*first +web added/);
   await fixture.seed({ desired: [buildDesired({ guid: 'shop' })] });
   for (const verb of ['history', 'rollback'])
     expect(await fixture.skep([verb, 'shop'])).toMatchObject({
       code: 2,
-      err: expect.stringContaining('add --app or --lrp'),
+      err: expect.stringContaining('add --app for the application, or --lrp'),
     });
   expect((await fixture.skep(['history', 'shop', '--lrp'])).out).toMatch(/^NUMBER/);
   expect(await fixture.skep(['rollback', 'shop', '--app'])).toMatchObject({
     code: 3,
-    err: expect.stringContaining('no revision of shop before 1 has worked'),
+    err: expect.stringContaining('shop has no successful revision before 1'),
   });
 });
 
@@ -127,7 +127,7 @@ test('it does not end well when somebody forgets the application meanwhile', asy
   await fixture.api.bbs.commit([{ compare: [], puts: [], deletes: [applicationKey('shop')] }], { signal });
   expect([await run.code, run.err.text]).toEqual([
     3,
-    expect.stringContaining('somebody has just removed shop'),
+    expect.stringContaining('shop was removed by another command'),
   ]);
 });
 
@@ -153,7 +153,7 @@ test('a network that nobody has is refused with its line, and the hint is a way 
   const { code, err } = await up('--yes', stack);
   expect([code, err]).toEqual([
     3,
-    expect.stringMatching(/:4: the network public is external, but no application has it/),
+    expect.stringMatching(/:4: network public is declared as external, but was not found/),
   ]);
   const way = /skep (settings \S+)/.exec(err)?.[1] ?? '';
   expect((await fixture.skep(way.split(' '))).code).toBe(0);
@@ -193,13 +193,13 @@ services:
   test('NAME is a service only without -f, while the application runs and none has that name', async () => {
     const all = 'db my.worker web';
     expect(await planned('web')).toBe(`web: ${all}`);
-    expect((await skep('up --plan web')).err).toContain('For the service: skep up shop web');
+    expect((await skep('up --plan web')).err).toContain('only the service: skep up shop web');
     expect(await planned('shop web')).toBe('shop: db web');
     await skep('up --yes -d', '1');
     expect(await planned('web')).toBe('shop: db web');
     expect(await planned('my.worker tool')).toBe('shop: my.worker tool');
     expect(await planned('-f FILE web')).toBe(`web: ${all}`);
-    expect((await skep('up --plan wbe')).err).toContain('wbe means a new application');
+    expect((await skep('up --plan wbe')).err).toContain('wbe is treated as a new application');
     expect(await skep('up --plan web wbe')).toMatchObject({ code: 2, err: expect.stringContaining('"web"') });
     await skep('up -f FILE web --yes -d', '1');
     expect(await planned('web')).toBe(`web: ${all}`);
@@ -215,14 +215,14 @@ services:
 
   test('nothing is built for the other services', async () => {
     expect((await skep('up shop web --yes -d')).code).toBe(0);
-    expect((await skep('up my.worker --yes -d')).err).toContain('needs the program docker');
+    expect((await skep('up my.worker --yes -d')).err).toContain('requires docker');
   });
 
   test('a service stays when its profile is off', async () => {
     await skep('up --profile tools --yes -d', '1');
     await fixture.seed({ desired: [buildDesired({ guid: 'shop_tool', domain: 'shop' })] });
     const { out, err } = await skep('up --plan');
-    expect(err).toContain('tool stays as it is, because its profile is off');
+    expect(err).toContain('tool is left unchanged because its profile is not enabled');
     expect(out).toContain('unchanged: tool');
   });
 });
@@ -237,6 +237,6 @@ test('down names the schedules that go with it, and those that will fail', async
   const own = schedule('shop_web_night', 'shop_web', { application: 'shop' });
   await fixture.api.seed({ puts: [own, schedule('dump', 'shop_web'), schedule('other', 'mail')] });
   const { err } = await fixture.skep(['down', 'shop', '--yes', '-d']);
-  expect(err).toContain('results: shop_web_night\n');
+  expect(err).toContain('removed: shop_web_night\n');
   expect(err).toMatch(/will fail.*: dump\. /);
 });

@@ -124,18 +124,18 @@ function projectOf({ project }: Cli, flags: Flags): Partial<Flags> {
 function parseWithin(flag: string, text: string, most: string): number {
   const ms = parseDurationMs(flag, text);
   if (ms >= 1_000 && ms <= parseDurationMs(flag, most)) return ms;
-  throw new SkepError('InvalidRequest', `${flag} takes a time from 1s to ${most}`, { field: flag });
+  throw new SkepError('InvalidRequest', `${flag} must be a duration from 1s to ${most}`, { field: flag });
 }
 
 function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check, noSnapshot }: Flags): void {
   if (rehearse === true && noSnapshot === true)
-    throw new SkepError('InvalidRequest', '--rehearse does not go with --no-snapshot');
+    throw new SkepError('InvalidRequest', '--rehearse cannot be used with --no-snapshot');
   if (rehearse !== true && (keep ?? pauseLimit) !== undefined)
-    throw new SkepError('InvalidRequest', '--keep and --pause-limit need --rehearse');
+    throw new SkepError('InvalidRequest', '--keep and --pause-limit require --rehearse');
   if (rehearse === true && (takeOver ?? adopt ?? refill ?? check) !== undefined)
     throw new SkepError(
       'InvalidRequest',
-      '--rehearse does not go with --take-over, --adopt, --refill or --check',
+      '--rehearse cannot be used with --take-over, --adopt, --refill or --check',
     );
 }
 
@@ -143,7 +143,7 @@ function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check,
 async function refusePullPolicy(cli: Cli, { pull, check, name = '', projectName }: Flags): Promise<void> {
   if (!pull || check || projectName !== undefined || !['always', 'missing', 'never'].includes(name)) return;
   if (await applicationIfAny(cli, name)) return;
-  throw new SkepError('InvalidRequest', `there is no application "${name}"`, { hint: pullAlone });
+  throw new SkepError('InvalidRequest', `application "${name}" not found`, { hint: pullAlone });
 }
 
 async function up(cli: Cli, flags: Flags): Promise<number> {
@@ -153,7 +153,7 @@ async function up(cli: Cli, flags: Flags): Promise<number> {
   const loaded = await loadApplication(cli, { ...flags, input: undefined });
   if (flags.check === true) return await printCheck(cli, loaded);
   if (flags.removeOrphans && loaded.only)
-    cli.warn('--remove-orphans: with the name of a service, Skep removes nothing. Type skep up without one.');
+    cli.warn('--remove-orphans has no effect when you specify services. Run skep up without service names.');
   // --check needs none of this, and starts faster without it.
   const { bringUp } = await import('./bring-up.ts');
   return await bringUp(cli, loaded, flags.wait ? { ...flags, detach: false } : flags);

@@ -54,7 +54,7 @@ function followRun(
   cli: Cli,
   isDone: (backup: ClusterBackup | undefined) => boolean,
 ): Promise<ClusterBackupView> {
-  const line = ({ doing }: ClusterBackupView): string => (doing === undefined ? '' : `Skep ${doing}`);
+  const line = ({ doing }: ClusterBackupView): string => (doing === undefined ? '' : `Backup: ${doing}`);
   return follow(cli, {
     what: 'the backup',
     howToWatch: 'skep backup show',
@@ -72,7 +72,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
   const before = await followRun(cli, (backup) => backup?.run === undefined);
   const { runId } = await cli.client.call('startClusterBackup', { body: { check } }, { signal: cli.signal });
   if (detach) {
-    cli.note('The backup has begun. To watch it: skep backup show');
+    cli.note('Backup started. To watch it: skep backup show');
     if (isData(cli)) await printData(cli, await view(cli));
     return exitCodes.done;
   }
@@ -85,7 +85,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
   );
   if (isData(cli)) await printData(cli, after);
   if (after.backup?.ended?.id === runId) return tellEnd(cli, after.backup);
-  throw new SkepError('Cancelled', 'somebody has changed the target meanwhile, so the backup was given up');
+  throw new SkepError('Cancelled', 'the backup was cancelled because the target changed');
 }
 
 function tellEnd(cli: Cli, { ended, last, checked }: ClusterBackup): number {
@@ -96,18 +96,18 @@ function tellEnd(cli: Cli, { ended, last, checked }: ClusterBackup): number {
   }
   const { id, volumes, images, bytes, gaps } = last;
   cli.note(
-    `Backup ${id} holds the store, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)}).`,
+    `Backup ${id} contains the cluster state, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)}).`,
   );
   const isChecked = checked !== undefined && checked.at >= last.at;
   if (isChecked && checked.faults.length === 0)
-    cli.note('Skep has opened it as a restore would, and nothing is missing.');
+    cli.note('Check passed: the backup can be opened for a restore, and nothing is missing.');
   const faults = [...gaps.filter(isFailure).map(({ text }) => text), ...(isChecked ? checked.faults : [])];
   for (const text of faults) fail(text);
   return faults.length === 0 ? exitCodes.done : exitCodes.partial;
 }
 
 export const nextText = (cli: Cli, { nextAt }: ClusterBackupView): string =>
-  nextAt === undefined ? 'There is no schedule.' : `The next backup is due at ${timeText(cli, nextAt)}.`;
+  nextAt === undefined ? 'No backups are scheduled.' : `The next backup is due at ${timeText(cli, nextAt)}.`;
 
 export function showCommand(host: Host): Command {
   const command: Command = new Command('show')
@@ -135,25 +135,25 @@ async function show(cli: Cli): Promise<number> {
   if (isData(cli)) await printData(cli, { ...seen, rows });
   else if (rows !== undefined && seen.backup !== undefined) await printRows(cli, rows, isText);
   if (rows !== undefined) return exitCodes.done;
-  cli.warn(`skep: the backups are not listed: ${messageOf(failure)}`);
+  cli.warn(`skep: cannot list backups: ${messageOf(failure)}`);
   return exitCodes.partial;
 }
 
 function factLines(cli: Cli, seen: ClusterBackupView): string[] {
   const { backup, doing, loss } = seen;
-  const cost = `Loss       of all hosts would cost ${loss}`;
-  if (backup === undefined) return ['Target     none. To choose one: skep backup to TARGET', cost];
+  const cost = `At risk    if all hosts failed, you would lose ${loss}`;
+  if (backup === undefined) return ['Target     none. To set one: skep backup to TARGET', cost];
   const { target, schedule, timeZone, keep, ended, checked, last } = backup;
   const result = checked?.faults.join('; ') || 'nothing was missing';
   return [
     `Target     ${target}`,
     `Schedule   ${schedule} (${timeZone}). ${nextText(cli, seen)}`,
-    `Keeps      ${keepText(keep)}`,
+    `Retention  ${keepText(keep)}`,
     cost,
-    ...(doing === undefined ? [] : [`Now        Skep ${doing}`]),
+    ...(doing === undefined ? [] : [`Status     ${doing}`]),
     ...(ended?.failure === undefined ? [] : [`Failed     ${timeText(cli, ended.at)}: ${ended.failure}`]),
     ...(checked === undefined ? [] : [`Checked    ${timeText(cli, checked.at)}: ${result}`]),
-    ...(last?.gaps ?? []).map(({ text }) => `Left out   ${text}`),
+    ...(last?.gaps ?? []).map(({ text }) => `Excluded   ${text}`),
   ];
 }
 
@@ -170,12 +170,12 @@ async function printRows(cli: Cli, rows: ClusterBackupRow[], isText: boolean): P
       { title: 'SIZE', cell: ({ bytes }) => sizeText(bytes), align: 'right' },
       {
         title: 'STATE',
-        cell: ({ failures }) => (failures === 0 ? 'whole' : `${plural(failures, 'part')} failed`),
+        cell: ({ failures }) => (failures === 0 ? 'complete' : `${plural(failures, 'part')} failed`),
       },
     ],
     rows,
     nameOf: ({ id }) => id,
-    none: 'The target holds no backup yet. To make one: skep backup now',
+    none: 'The target has no backups yet. To create one: skep backup now',
   });
 }
 
@@ -192,12 +192,12 @@ export function offCommand(host: Host): Command {
 async function turnOff(cli: Cli): Promise<undefined> {
   const { backup } = await view(cli);
   if (backup !== undefined) {
-    const kept = `The backups stay in ${backup.target}, and the passphrase opens them.`;
+    const kept = `Existing backups remain in ${backup.target} and can be restored with the passphrase.`;
     await confirm(
       cli,
-      `Make no more backups of the cluster? ${kept} Volumes with their own target keep it, and their retention may then delete data that cluster backups refer to.`,
+      `Disable cluster backups? ${kept} Volumes with their own target keep it, and their retention may then delete data that cluster backups refer to.`,
     );
   }
   await cli.client.call('removeClusterBackup', {}, { signal: cli.signal });
-  cli.note('Skep makes no more backups of the cluster.');
+  cli.note('Cluster backups are disabled.');
 }

@@ -16,15 +16,15 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
   const named = (all: readonly string[], word: string) =>
     `${plural(all.length, word)}${all.length === 0 ? '' : ` (${someOf(all, namedMax)})`}`;
   return [
-    `Each backup in ${target} holds:`,
-    '  the store, with the secrets and the CAs',
-    `  ${named(here, 'volume')}, and those that come later`,
+    `Each backup in ${target} includes:`,
+    '  the cluster state, including secrets and CAs',
+    `  ${named(here, 'volume')}, plus any added later`,
     ...someLines(own, namedMax),
-    `  ${named(images, 'image')} that no registry has, and those that come later`,
+    `  ${named(images, 'image')} not available from a registry, plus any added later`,
     ...(gaps.length === 0
       ? []
       : [
-          'It does not hold:',
+          'Not included:',
           ...someLines(
             gaps.map(({ text }) => `  ${text}`),
             2 * namedMax,
@@ -32,11 +32,11 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
         ]),
     ...(plan.retention?.keep === undefined ? [] : [`Retention: ${keepText(plan.retention.keep)}`]),
     ...(plan.holds === 'locked'
-      ? ['The target holds backups already. Their passphrase becomes that of this cluster.']
+      ? ['The target already contains backups. This cluster will use their passphrase.']
       : []),
     ...(takesOver
       ? [
-          'Warning: the cluster that owns the target now makes no more backups, and new ones push its old ones out.',
+          'Warning: the cluster that currently owns this target will stop backing up, and retention will eventually delete its backups.',
         ]
       : []),
     ...warnings.map((text) => `Warning: ${text}.`),
@@ -60,14 +60,17 @@ export function recoverySheet(
       flags: ` --ssh-key ${shellWord(sshKey)} --host-key ${shellWord(hostKey)}`,
     },
     s3: { keep: ['the access key, for AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'], flags: '' },
-    folder: { keep: ['the disk with that directory. Mount it at the same path on the new hosts'], flags: '' },
+    folder: {
+      keep: ['the disk containing that directory. Mount it at the same path on the new hosts'],
+      flags: '',
+    },
   }[kind];
   return [
-    'Recovery sheet. Keep these away from the hosts, and not only on this machine:',
+    'Recovery details. Store these outside the cluster, and not only on this machine:',
     ...[`the target ${target}`, 'the passphrase. Skep does not store it', ...keep].map(
       (line) => `  - ${line}`,
     ),
-    'When all hosts are lost, type:',
+    'If you lose all hosts, run:',
     `  skep host add --restore ${shellWord(target)}${flags} root@HOST...`,
   ];
 }

@@ -20,7 +20,7 @@ async function fetchPlan(cli: Cli, { name, head }: FollowView) {
   const isSeen = head?.commit === commit;
   const more = isSeen ? head.details.filter((line) => !plan.warnings.includes(line)) : [];
   for (const line of new Set([...details, ...more])) cli.warn(line);
-  if (isSeen) cli.note(`Commit ${commitText(head)} waits: ${head.text}.`);
+  if (isSeen) cli.note(`Commit ${commitText(head)} is awaiting approval: ${head.text}.`);
   return { commit, plan, lines: applicationPlanLines(plan, cli.paint).map(painted) };
 }
 

@@ -78,7 +78,7 @@ export function appCommand(host: Host): Command {
     ).plannable(),
   ];
   const group = new Command('app')
-    .description('Makes a push to a git repository the deployment of an application.')
+    .description('Deploys applications automatically when you push to a Git repository.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(followCommand(host))
     .addCommand(statusCommand(host));
@@ -93,14 +93,14 @@ async function steer(cli: Cli, name: string, order: 'pause' | 'resume' | 'sync')
 async function pause(cli: Cli, name: string): Promise<undefined> {
   const follow = await steer(cli, name, 'pause');
   if (isData(cli)) await printData(cli, follow);
-  cli.note(`${name} gets no new commit until: skep app resume ${name}`);
+  cli.note(`Git deployments for ${name} are paused. To resume: skep app resume ${name}`);
 }
 
 async function unfollow(cli: Cli, name: string): Promise<undefined> {
   const view = await findFollow(cli, name);
-  const login = view.login === 'none' ? '' : `, and delete its ${view.login}`;
-  await confirm(cli, `Stop following ${sourceText(view)} for ${name}${login}?`);
+  const login = view.login === 'none' ? '' : ` and delete its ${view.login}`;
+  await confirm(cli, `Stop deploying ${name} from ${sourceText(view)}${login}?`);
   const { revision } = await cli.client.call('removeFollow', { params: { name } }, cli);
   if (isData(cli)) await printData(cli, { name, revision });
-  cli.note(`${name} follows no repository any more. What runs stays as it is.`);
+  cli.note(`${name} no longer tracks a repository. Running services are not affected.`);
 }

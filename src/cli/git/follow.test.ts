@@ -35,7 +35,7 @@ test.each([
 
 test('skep apps points to an application that has no commit in force', async () => {
   await follow(url);
-  expect((await fixture.skep(['apps'])).err).toContain('No commit runs yet for shop');
+  expect((await fixture.skep(['apps'])).err).toContain('No commit has been deployed yet for shop');
   expect(await fixture.skep(['apps', '-o', 'name'])).toMatchObject({ out: '', err: '' });
 });
 
@@ -44,7 +44,7 @@ test('the history calls a person what the status does', async () => {
   run.stdin.type('services: { web: { image: "web:1" } }');
   run.stdin.type(undefined);
   expect(await run.code, run.err.text).toBe(0);
-  expect((await fixture.skep(['history', '--app', 'shop'])).out).toMatch(/being applied +(root|uid \d+) +\d/);
+  expect((await fixture.skep(['history', '--app', 'shop'])).out).toMatch(/deploying +(root|uid \d+) +\d/);
 });
 
 test('a sync names the commit that is being applied already', async () => {
@@ -53,7 +53,7 @@ test('a sync names the commit that is being applied already', async () => {
   const value = JSON.stringify({ ...fixture.api.replica.state.follows.get('shop')?.value, head });
   await fixture.api.seed({ puts: [{ key: followKey('shop'), value }] });
   const run = fixture.start(['app', 'sync', 'shop']);
-  await expect.poll(() => run.err.text).toContain('commit aaaaaaa is being applied');
+  await expect.poll(() => run.err.text).toContain('commit aaaaaaa is being deployed');
   run.signal('SIGINT');
   await run.code;
 });
@@ -63,14 +63,14 @@ test('an error about a token does not print it', async () => {
   run.stdin.type('Bearer hunter2');
   run.stdin.type(undefined);
   expect(await run.code).toBe(2);
-  expect(run.err.text).toContain('the token: must be one line');
+  expect(run.err.text).toContain('the token: must be a single line');
   expect(run.err.text).not.toContain('hunter2');
 });
 
 test('a repeated command asks before it drops a setting', async () => {
   await follow(url, 'a', '--branch', 'live', '--env-file', 'b', '--profile', 'c', '--every', '9s');
   const { code, err } = await follow(url, '--every', '20s');
-  expect(err).toContain('leaves out what shop has now: a --branch live --env-file b --profile c\n');
+  expect(err).toContain('omits options that shop currently uses: a --branch live --env-file b --profile c\n');
   expect([code, stored()?.branch]).toEqual([2, 'live']);
   expect((await follow(url, '--yes')).code).toBe(0);
   expect(stored()?.branch).toBe('main');

@@ -100,10 +100,10 @@ function fileText(flag: string, path: string | undefined): string | undefined {
   if (path === undefined) return undefined;
   try {
     const text = textAt(path);
-    if (text === undefined) throw new Error('it does not exist');
+    if (text === undefined) throw new Error('file not found');
     return text;
   } catch (cause) {
-    throw new SkepError('InvalidRequest', `${flag}: Skep cannot read the file: ${messageOf(cause)}`, {
+    throw new SkepError('InvalidRequest', `${flag}: cannot read the file: ${messageOf(cause)}`, {
       field: flag,
       cause,
     });
@@ -116,24 +116,24 @@ async function trustedKeys(cli: Cli, url: string, wanted: readonly string[] | un
   const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
   const { keys } = await cli.client.call('scanGitHost', { body: { url } }, limits);
   if (wanted === undefined) {
-    cli.warn(`The git server ${host} shows these keys. Compare them with those that its owner publishes:`);
+    cli.warn(`Git server ${host} presented these host keys. Compare them with its published fingerprints:`);
     for (const { key, fingerprint } of keys) cli.warn(`  ${fingerprint} (${key.split(' ')[0]})`);
     if (cli.flags.yes !== true && !mayAsk(cli))
-      throw new SkepError('InvalidRequest', 'there is no terminal, so nobody can trust them', {
+      throw new SkepError('InvalidRequest', 'cannot confirm the host keys without a terminal', {
         field: '--host-key',
-        hint: 'name the key that its owner publishes: --host-key SHA256:…',
+        hint: "specify the server's published fingerprint: --host-key SHA256:…",
       });
-    await confirm(cli, 'Trust them?');
+    await confirm(cli, 'Trust these keys?');
     return keys.map(({ key }) => key);
   }
   const trusted = keys.filter(({ fingerprint }) => wanted.includes(fingerprint));
   if (trusted.length > 0) return trusted.map(({ key }) => key);
   throw new SkepError(
     'InvalidRequest',
-    `${host} shows no such key, but ${keys.map((one) => one.fingerprint).join(', ')}`,
+    `host key mismatch: ${host} presented ${keys.map((one) => one.fingerprint).join(', ')}`,
     {
       field: '--host-key',
-      hint: 'ask the owner of the git server which one is right. Nothing was changed',
+      hint: "ask the Git server's administrator for the correct fingerprint. Nothing was changed",
     },
   );
 }
@@ -158,8 +158,8 @@ async function confirmDefaults(cli: Cli, before: FollowView, settings: Readonly<
     settings[field] === undefined && String(before[field]) !== String(usual[field]) ? words : [],
   );
   if (dropped.length === 0) return;
-  cli.warn(`This command leaves out what ${before.name} has now: ${dropped.join(' ')}`);
-  await confirm(cli, 'Return to the defaults for that?');
+  cli.warn(`This command omits options that ${before.name} currently uses: ${dropped.join(' ')}`);
+  await confirm(cli, 'Reset them to their defaults?');
 }
 
 async function setUp(
@@ -169,7 +169,7 @@ async function setUp(
 ): Promise<number> {
   const isSsh = parseGitUrl(url).kind === 'ssh';
   if (flags.user !== undefined && flags.tokenStdin !== true)
-    throw new SkepError('InvalidRequest', '--user needs --token-stdin', { field: '--user' });
+    throw new SkepError('InvalidRequest', '--user requires --token-stdin', { field: '--user' });
   const [key, ca] = [fileText('--key', flags.key), await readCa(cli, flags.ca)];
   const before = (await followsOf(cli)).find((one) => one.name === name);
   const isKnown = before !== undefined && isSameServer(before.url, url);
@@ -204,12 +204,12 @@ async function setUp(
     throw error;
   });
   const { follow } = await inFlags(sent, fieldFlags);
-  cli.note(`${name} follows ${sourceText(follow)}.`);
+  cli.note(`${name} now tracks ${sourceText(follow)}.`);
   if (key !== undefined || follow.publicKey === undefined || follow.publicKey === before?.publicKey)
     return await settleFirstCommit(cli, follow, flags);
-  cli.note('Add this deploy key to the repository. It needs only the right to read:');
+  cli.note('Add this deploy key to the repository. It only needs read access:');
   if (isData(cli)) await printData(cli, follow);
   else cli.print(follow.publicKey);
-  cli.note(`Skep reads the newest commit as soon as the key works. To watch that: skep app sync ${name}`);
+  cli.note(`Skep will fetch the latest commit once the key is accepted. To watch it: skep app sync ${name}`);
   return exitCodes.done;
 }

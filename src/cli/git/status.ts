@@ -21,9 +21,13 @@ export interface WatchFlags {
 export async function followsOf(cli: Cli): Promise<FollowView[]> {
   const { rows } = await cli.client.call('listFollows', {}, cli).catch((error: unknown) => {
     if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-    throw new SkepError('Unavailable', 'the server has an older release, which follows no repositories', {
-      hint: 'upgrade it: skep upgrade',
-    });
+    throw new SkepError(
+      'Unavailable',
+      'the server is running an older release that does not support Git deployments',
+      {
+        hint: 'upgrade it: skep upgrade',
+      },
+    );
   });
   return rows;
 }
@@ -31,8 +35,8 @@ export async function followsOf(cli: Cli): Promise<FollowView[]> {
 export async function findFollow(cli: Cli, name: string): Promise<FollowView> {
   const view = (await followsOf(cli)).find((one) => one.name === name);
   if (view !== undefined) return view;
-  throw new SkepError('ResourceNotFound', `${name} follows no repository`, {
-    hint: '`skep app status` lists those that do, and `skep app follow` adds one',
+  throw new SkepError('ResourceNotFound', `${name} does not track a Git repository`, {
+    hint: 'list tracked repositories with `skep app status`, or add one with `skep app follow`',
   });
 }
 
@@ -59,7 +63,7 @@ async function listAll(cli: Cli): Promise<undefined> {
     ],
     rows: await followsOf(cli),
     nameOf: ({ name }) => name,
-    none: 'No application follows a repository: skep app follow NAME URL',
+    none: 'No applications are deployed from Git. To add one: skep app follow NAME URL',
   });
   return undefined;
 }
@@ -76,10 +80,10 @@ async function showOne(cli: Cli, name: string): Promise<undefined> {
     `${name} ${first}`,
     ...[...news, ...(head?.details ?? [])].map((text) => `  ${text}`),
     '',
-    `Reads: ${[...paths, ...envFiles].join(', ')}${profiles.length > 0 ? `, with the profiles ${profiles.join(', ')}` : ''}`,
-    `Asks: every ${formatDuration(everyMs)}`,
-    ...(rehearse ? ['Rehearses: each update'] : []),
-    publicKey === undefined ? `Login: ${login}` : `Deploy key: ${publicKey}`,
+    `Paths: ${[...paths, ...envFiles].join(', ')}${profiles.length > 0 ? `, with profiles ${profiles.join(', ')}` : ''}`,
+    `Poll interval: ${formatDuration(everyMs)}`,
+    ...(rehearse ? ['Rehearsal: before every update'] : []),
+    publicKey === undefined ? `Credentials: ${login}` : `Deploy key: ${publicKey}`,
   ];
   for (const line of lines) cli.print(line);
 }
@@ -97,7 +101,7 @@ export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlag
   const { name } = begun;
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, begun);
-    cli.note(`The cluster continues with ${name}. To see how far it is: ${howToWatch(name)}`);
+    cli.note(`The deployment of ${name} continues in the background. To check progress: ${howToWatch(name)}`);
     return exitCodes.done;
   }
   return await reportResult(cli, await waitForResult(cli, name, flags));
@@ -105,7 +109,7 @@ export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlag
 
 export function waitForResult(cli: Cli, name: string, flags: WatchFlags): Promise<FollowView> {
   return follow(cli, {
-    what: `the following of ${name}`,
+    what: `the Git deployment of ${name}`,
     howToWatch: howToWatch(name),
     timeoutMs: flags.timeout ?? applyTimeoutMs,
     everyMs: 500,
@@ -114,7 +118,9 @@ export function waitForResult(cli: Cli, name: string, flags: WatchFlags): Promis
     news: whenChanged((now) => {
       if (isSettled(now)) return '';
       if (!now.isDue || isApplying(now)) return `${name}: ${headNews(now).text}`;
-      return now.isBusy ? `${name}: another change must end first` : `${name}: Skep asks the repository`;
+      return now.isBusy
+        ? `${name}: waiting for another deployment to finish`
+        : `${name}: checking the repository`;
     }),
   });
 }
@@ -130,7 +136,7 @@ export async function reportResult(
   const [{ word, text, hint } = headNews(view)] = followNews(view);
   if (word === view.head?.state) for (const line of details) cli.warn(line);
   if (word === 'applied' && view.current !== undefined) {
-    cli.note(`${name} runs commit ${commitText(view.current)}: revision ${view.current.revision}.`);
+    cli.note(`${name} is running commit ${commitText(view.current)}: revision ${view.current.revision}.`);
     for (const line of staleLines(view)) cli.warn(`Warning: ${line}`);
     return exitCodes.done;
   }

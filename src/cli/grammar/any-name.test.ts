@@ -106,7 +106,7 @@ test.each([
   ['pause web', 3, 'skep stop shop_web stops its instances'],
   ['events --app shpo', 3, 'did you mean "shop"'],
   ['down --plan -y', 11, 'removes  shop_web'],
-  ['ui --plain -o json', 0, 'Ask the list itself, such as: skep ps -o json'],
+  ['ui --plain -o json', 0, 'Use a list command instead, such as: skep ps -o json'],
 ])('skep %s changes nothing, and says what would', async (line, status, said) => {
   const before = state().revision;
   const { code, out, err } = await skep(line);
@@ -129,7 +129,7 @@ test('pause, resume and cancel steer an update, a schedule and a task', async ()
   expect(paused()).toEqual([true, true]);
   for (const name of ['web', 'dump']) await skep(`resume ${name} -d`);
   expect(paused()).toEqual([false, false]);
-  expect((await skep('cancel web -d')).err).toContain('rolls back to definition 1');
+  expect((await skep('cancel web -d')).err).toContain('rolling back to definition 1');
   expect((await skep('cancel dump-1')).err).toContain('dump-1 was cancelled');
 });
 

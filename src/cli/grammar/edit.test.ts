@@ -31,7 +31,7 @@ test('the edited fields of an LRP become its update', async () => {
     's/^image:.*/image: web:2/; s/^instances:.*/instances: 3/; s/^annotation:.*/annotation: new/';
   const { code, err, kept } = await edit('web -y -d --message why', script);
   expect([code, kept], err).toEqual([0, []]);
-  expect(err).toMatch(/web changes:.*web:2/s);
+  expect(err).toMatch(/Changes to web:.*web:2/s);
   expect(web()).toMatchObject({ image: 'web:2', instances: 3, annotation: 'new', generation: 2 });
 });
 
@@ -75,7 +75,9 @@ test('an application is edited as its Compose file', async () => {
       }),
     },
   });
-  expect((await edit('shop -y', 's/image: api:1/build: ./')).err).toContain('An edit builds no image');
+  expect((await edit('shop -y', 's/image: api:1/build: ./')).err).toContain(
+    'Images cannot be built when editing',
+  );
   const { code, err } = await edit('shop -y -d', 's/api:1/api:2/');
   expect([code, err]).toEqual([0, expect.stringMatching(/api:1.*api:2/)]);
   expect(state().applications.get('shop')?.value.apply.id).not.toBe(record.apply.id);

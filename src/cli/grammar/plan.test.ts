@@ -51,7 +51,7 @@ test.each([
   ['restart web/0 --max-parallel 2', 0, /2 at a time.*\n\n.*\nweb\/0 +c-1\n$/],
   ['rm web idle', 0, /web and its 2 instances would be removed.*web\/1 +c-1.*idle and .* would be removed/s],
   ['rm wbe', 3, /did you mean "web"/],
-  ['volume rm data', 0, /^Skep would ask: .*data.*You cannot undo it/s],
+  ['volume rm data', 0, /^Skep would ask: .*data.*This cannot be undone/s],
   ['route rm a.test', 0, /^Skep would ask: Remove a.test/],
   [
     'host cordon c-1',

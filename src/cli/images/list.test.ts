@@ -56,7 +56,7 @@ async function skep(line: string) {
 test('the list names the users, and the cell that did not answer', async () => {
   const { code, out, err } = await skep('image ls');
   expect(out).toMatch(/c-1 +web:4 +4{12} +5\S+ +kept for web\n.*web:5 .* {2}web\n.*web:6 .* a container\n/);
-  expect({ code, err }).toEqual({ code: 9, err: 'Cell c-2 is missing from this list: no engine\n' });
+  expect({ code, err }).toEqual({ code: 9, err: 'Host c-2 is missing from this list: no engine\n' });
 });
 
 test('the refusal names a schedule that needs the image', async () => {
@@ -72,17 +72,17 @@ test('the refusal names a schedule that needs the image', async () => {
     runs: [],
   };
   await fixture.api.seed({ puts: [put(scheduleKey('night'), scheduleSchema.parse(record))] });
-  expect((await skep('image rm web:2 --yes')).err).toContain('needed by web, schedule night');
+  expect((await skep('image rm web:2 --yes')).err).toContain('required by web, schedule night');
 });
 
 test.each([
-  ['web:1', 'no registry is known'],
-  ['web:2', 'no registry is known'],
-  ['444444444444', 'it is needed by web'],
-  ['docker.io/library/web:5', 'it is needed by web'],
-  ['web:6', 'a container on c-1 has it'],
-  ['web:8', 'cell c-2 did not answer'],
-  ['web:8 --cell c-1', 'cell c-1 has no image web:8'],
+  ['web:1', 'may not be available from a registry'],
+  ['web:2', 'may not be available from a registry'],
+  ['444444444444', 'it is required by web'],
+  ['docker.io/library/web:5', 'it is required by web'],
+  ['web:6', 'used by a container on c-1'],
+  ['web:8', 'host c-2 did not respond'],
+  ['web:8 --cell c-1', 'image web:8 not found on host c-1'],
   ['web:3 --cell c-9', 'there is no cell'],
 ])('rm %s removes nothing', async (words, reason) => {
   expect(await skep(`image rm -y ${words}`)).toMatchObject({

@@ -37,7 +37,7 @@ async function list(cli: Cli, { cell }: CellFlag): Promise<number> {
     { query: { cell } },
     { signal: cli.signal, deadlineMs },
   );
-  await printImages(cli, rows, 'No images were found.');
+  await printImages(cli, rows, 'No images found.');
   return tellCells(cli, 'is missing from this list', silent);
 }
 
@@ -57,7 +57,7 @@ async function printImages(cli: Cli, rows: readonly ImageRow[], none: string): P
 }
 
 function tellCells(cli: Cli, what: string, cells: ImageList['silent']): number {
-  for (const { cellId, reason } of cells) cli.warn(`Cell ${cellId} ${what}: ${reason}`);
+  for (const { cellId, reason } of cells) cli.warn(`Host ${cellId} ${what}: ${reason}`);
   return cells.length === 0 ? exitCodes.done : exitCodes.partial;
 }
 
@@ -81,7 +81,7 @@ export function removeCommand(host: Host): Command {
 }
 
 async function remove(cli: Cli, image: string, { cell }: CellFlag): Promise<number> {
-  await confirm(cli, `Remove image ${image} from ${cell ?? 'all cells'}?`);
+  await confirm(cli, `Remove image ${image} from ${cell ?? 'all hosts'}?`);
   const answer = await cli.client.call(
     'removeImage',
     { body: { image, cell } },
@@ -117,9 +117,9 @@ async function prune(cli: Cli, { cell, plan }: PruneFlags): Promise<number> {
   const limits = { signal: cli.signal, deadlineMs };
   const { rows, silent } = await cli.client.call('listUnusedImages', { query: { cell } }, limits);
   const onlyLists = plan === true || rows.length === 0;
-  const none = silent.length === 0 ? 'No unused images were found.' : 'No image can be removed now.';
+  const none = silent.length === 0 ? 'No unused images found.' : 'No images can be removed right now.';
   if (onlyLists || !isData(cli)) await printImages(cli, rows, none);
-  const exitCode = tellCells(cli, 'is left out', silent);
+  const exitCode = tellCells(cli, 'was skipped', silent);
   if (onlyLists) return exitCode;
   await confirm(cli, `Remove ${plural(rows.length, 'image')}?`);
   const removed: ImageRow[] = [];
@@ -128,12 +128,12 @@ async function prune(cli: Cli, { cell, plan }: PruneFlags): Promise<number> {
       const ids = left.splice(0, prunedAtOnce).map(({ id }) => id);
       const answer = await cli.client.call('pruneImages', { body: { cell: cellId, ids } }, limits);
       removed.push(...answer.rows);
-      if (tellCells(cli, 'may still have some', answer.silent) !== exitCodes.done) break;
+      if (tellCells(cli, 'may still have unused images', answer.silent) !== exitCodes.done) break;
     }
   }
   if (isData(cli)) await printData(cli, removed);
   cli.note(`Removed ${plural(removed.length, 'image')}.`);
   if (removed.length === rows.length) return exitCode;
-  cli.warn('The others may be needed by now, or have several tags. To see them: skep image ls');
+  cli.warn('The remaining images may now be in use, or have multiple tags. To list them: skep image ls');
   return exitCodes.partial;
 }

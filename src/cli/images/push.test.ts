@@ -39,7 +39,7 @@ test.each([
   ['OCI with several platforms', oci],
 ])('%s reaches two cells, and leaves no file there', async (_, archive) => {
   const { a, b, c, load } = await imageWorld();
-  expect(await load(archive)).toEqual({ code: 0, said: expect.stringContaining('is on 2 cells.') });
+  expect(await load(archive)).toEqual({ code: 0, said: expect.stringContaining('is on 2 hosts.') });
   const layers = one.layers.map(digestOf);
   expect([a, b, c].map(({ engine }) => engine.find('web:1')?.layers.map(digestOf))).toEqual([
     layers,
@@ -54,10 +54,10 @@ test('each cell gets only the layers that it lacks, also when its engine wants a
   b.engine.wantsAllLayers = true;
   await load(first);
   expect((await load(second, '--all')).said).toContain(
-    '  a got 3B of 2M\n  b got 3B of 2M\n  c got 2M of 2M\n',
+    '  a received 3B of 2M\n  b received 3B of 2M\n  c received 2M of 2M\n',
   );
   expect([a, b, c].map(({ engine }) => engine.find('web:1')?.id)).toEqual([two.id, two.id, two.id]);
-  expect((await load(second)).said).toContain('a had all layers');
+  expect((await load(second)).said).toContain('a already had all layers');
 });
 
 test('a cell that runs another version gets it, and what is started then pins it', async () => {
@@ -88,10 +88,10 @@ test('an interrupted push resumes within the layer, and the other cell does not 
   const broken = await load(first);
   expect(broken).toEqual({
     code: 1,
-    said: expect.stringMatching(/a failed: the connection to cell a was lost.*is on 1 of 2 cells/s),
+    said: expect.stringMatching(/a failed: the connection to host a was lost.*is on 1 of 2 hosts/s),
   });
   expect(a.engine.find('web:1')).toBeUndefined();
-  expect(await load(first)).toEqual({ code: 0, said: expect.stringMatching(/a got \d+K of 2M/) });
+  expect(await load(first)).toEqual({ code: 0, said: expect.stringMatching(/a received \d+K of 2M/) });
   expect(a.engine.find('web:1')?.layers.map(digestOf)).toEqual(one.layers.map(digestOf));
 });
 
@@ -109,7 +109,7 @@ test('a cell keeps what has arrived when its engine goes away, and asks for no m
     base.length,
   );
   away.mockRestore();
-  expect(await load(second)).toEqual({ code: 0, said: expect.stringContaining('a had all layers') });
+  expect(await load(second)).toEqual({ code: 0, said: expect.stringContaining('a already had all layers') });
 });
 
 test('a disk that fills during a push is named', async () => {
@@ -135,7 +135,7 @@ test('a push begins again when the server has stopped waiting for a slow engine'
   });
   expect(await load(first)).toEqual({
     code: 0,
-    said: expect.stringContaining('Trying again: the client made no progress'),
+    said: expect.stringContaining('Retrying: the client made no progress'),
   });
 });
 
@@ -147,7 +147,7 @@ test('a damaged beginning from an earlier push is replaced', async () => {
 });
 
 test.each([
-  ['does not have the hash', pieceBytes],
+  ['does not match the digest', pieceBytes],
   ['was corrupted in transit', 100 * pieceBytes],
 ])('a cell refuses a layer that %s, and the name does not count as pushed', async (reason, bytes) => {
   const { a, load, server } = await imageWorld();
@@ -158,7 +158,7 @@ test.each([
 });
 
 test.each([
-  ['is made for linux/arm64, but cell a has linux/x64', await tarOf(oldLayout(arm, 'web:1')), []],
+  ['is built for linux/arm64, but host a is linux/x64', await tarOf(oldLayout(arm, 'web:1')), []],
   ['it is truncated', first.subarray(0, 100_000), []],
   ['it is truncated', gzipSync(first).subarray(0, 100_000), []],
   ['it is truncated', inFrames(first).subarray(0, 100_000), []],
@@ -176,7 +176,7 @@ test.each([
     [],
   ],
   ['has no name in the archive', await tarOf(oldLayout(one)), []],
-  ['needs a name with a tag', first, ['--as', `web@${one.id}`]],
+  ['requires a name and tag', first, ['--as', `web@${one.id}`]],
   ['has uppercase letters', first, ['--as', 'Web:1']],
   ['nobody', first, ['--cell', 'nobody']],
 ])('refused: %s', async (reason, archive, flags) => {

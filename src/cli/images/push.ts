@@ -84,7 +84,7 @@ export async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Prom
     }
     if (isData(cli)) await printData(cli, results);
     const hasFailed = results.some(({ cells }) => cells.some(({ error }) => error !== undefined));
-    if (hasFailed) cli.warn('To try these cells again, repeat the command. It sends only what is missing.');
+    if (hasFailed) cli.warn('To retry these hosts, run the command again. Only missing layers are sent.');
     return hasFailed ? exitCodes.failed : exitCodes.done;
   } finally {
     await archive.close();
@@ -96,17 +96,21 @@ function checkSource({ io }: Cli, source: ImageSource): void {
     const problem = imageProblem(source.image);
     if (problem !== undefined) throw new SkepError('InvalidRequest', `image "${source.image}" ${problem}`);
   } else if (source.file === '-' && io.stdin.isTTY === true) {
-    throw new SkepError('InvalidRequest', 'the input is a terminal', {
-      hint: 'name a file, or type: docker save IMAGE | skep image load -',
+    throw new SkepError('InvalidRequest', 'standard input is a terminal', {
+      hint: 'specify a file, or run: docker save IMAGE | skep image load -',
     });
   }
 }
 
-const nameIt = { hint: 'name it: --as web:2' };
+const nameIt = { hint: 'specify a name: --as web:2' };
 
 function queryOf(image: string, { cell = [], all = false }: Flags): PushQuery {
   if (isExact(image) || /^[a-f0-9]{12,}$/.test(image)) {
-    throw new SkepError('InvalidRequest', `image ${image} needs a name with a tag in the cluster`, nameIt);
+    throw new SkepError(
+      'InvalidRequest',
+      `image ${image} requires a name and tag to be used in the cluster`,
+      nameIt,
+    );
   }
   return validate(pushQuerySchema, { image, cell, all: String(all) }, 'push');
 }
@@ -116,8 +120,8 @@ function byName(images: readonly SavedImage[], given: string | undefined): [stri
   if (given !== undefined) {
     const count = new Set(images.map(({ id }) => id)).size;
     if (count === new Set(images.map(({ platform }) => platform)).size) return [[given, images]];
-    throw new SkepError('InvalidRequest', `--as names one image, but the archive has ${count}`, {
-      hint: 'leave it out, or save one image alone',
+    throw new SkepError('InvalidRequest', `--as requires a single image, but the archive contains ${count}`, {
+      hint: 'remove --as, or save only one image',
     });
   }
   const nameless = images.find(({ names }) => names.length === 0);
@@ -164,7 +168,7 @@ async function pushFitting(
         if (error.field === 'platform') break;
         // The server stops waiting when the engine needs long for a layer that was left out. By now it is read.
         if (!['Unavailable', 'Timeout'].includes(error.code) || tries >= triesMax) throw error;
-        cli.note(`Trying again: ${error.message}`);
+        cli.note(`Retrying: ${error.message}`);
         await cli.io.clock.sleep(retryMs, cli.signal);
       }
     }
@@ -185,7 +189,7 @@ async function push(cli: Cli, query: PushQuery, image: SavedImage, archive: Imag
     const line =
       bytes < total
         ? `Sending ${formatBytes(bytes)} of ${formatBytes(total)}`
-        : `Sent ${formatBytes(total)}; the cells unpack it`;
+        : `Sent ${formatBytes(total)}; extracting on the hosts`;
     if (isLive) draw(line);
     else cli.note(line);
   };
@@ -204,14 +208,14 @@ function tell(cli: Cli, { image, id, bytes, cells }: Pushed): void {
     if (error !== undefined) cli.warn(`  ${cellId} failed: ${error}`);
     else
       cli.note(
-        `  ${cellId} ${got === 0 ? 'had all layers' : `got ${formatBytes(got)} of ${formatBytes(bytes)}`}`,
+        `  ${cellId} ${got === 0 ? 'already had all layers' : `received ${formatBytes(got)} of ${formatBytes(bytes)}`}`,
       );
   }
   const done = cells.filter(({ error }) => error === undefined).length;
-  if (done === 0) cli.warn(`No cell got ${image}. Its name means what it meant before.`);
+  if (done === 0) cli.warn(`No host received ${image}. The tag is unchanged.`);
   else if (cli.format === 'name') cli.print(image);
   else if (!isData(cli))
     cli.print(
-      `${image} (${id.slice(7, 19)}) is on ${done < cells.length ? `${done} of ` : ''}${plural(cells.length, 'cell')}.`,
+      `${image} (${id.slice(7, 19)}) is on ${done < cells.length ? `${done} of ` : ''}${plural(cells.length, 'host')}.`,
     );
 }

@@ -43,10 +43,10 @@ test('only a cell that needs the registry gets the newest password, and the stor
     { host: 'near.example.org', mirror: 'near.example.org/hub' },
     { host, plainHttp: false, login: { username: 'ann', password: ' second-password' } },
   ]);
-  await expect(told('c-2')).rejects.toThrow('has nothing to run');
+  await expect(told('c-2')).rejects.toThrow('no workload on host');
   expect((await stored()) + (await skep('registry ls -o json')).out).not.toContain('-password');
   expect((await skep(`registry logout ${host}`)).err).toContain(
-    'Cells still use mirror near.example.org/hub',
+    'Hosts still use mirror near.example.org/hub',
   );
   expect(await stored()).not.toContain('sealed/');
   await skep(`registry set ${host} --no-mirror`);
@@ -60,7 +60,7 @@ test('a second login says whose it replaces', async () => {
     return run.err.text;
   };
   expect((await said('ann')) + (await said('ann'))).not.toContain('replaces');
-  expect(await said('bob')).toContain('replaces the login of ann');
+  expect(await said('bob')).toContain('replaces the credentials for ann');
 });
 
 test('the login of the longest path counts, and only a cell that runs an image of that path gets it', async () => {
@@ -88,8 +88,8 @@ test('the login of the longest path counts, and only a cell that runs an image o
   });
   expect((await sourceFor('a/b'))?.login?.username).toBe('a/b');
   expect(await sourceFor('ab/web')).toMatchObject({ plainHttp: true, login: { username: 'ann' } });
-  await expect(told('c-1', `${host}/a/web`)).rejects.toThrow('has nothing to run');
-  expect((await skep(`registry set ${host}/a --plain-http`)).err).toContain('needs its password again');
+  await expect(told('c-1', `${host}/a/web`)).rejects.toThrow('no workload on host');
+  expect((await skep(`registry set ${host}/a --plain-http`)).err).toContain('requires the password again');
   await skep(`registry logout ${host}/a/b`);
   expect((await sourceFor('a/b'))?.login?.username).toBe('a');
   expect((await skep('registry ls -o name')).out).toBe(`${host}\n${host}/a\n`);
@@ -115,7 +115,7 @@ test('a terminal does not show the password, and another cell tests it when the 
     source: { host: 'docker.io', login: { username: 'ann', password: 'hidden' } },
   });
   expect(run.stdin.rawModes).toEqual([true, false]);
-  expect(run.err.text).toContain('Cell c-2 has tested it');
+  expect(run.err.text).toContain('Tested from host c-2');
 });
 
 test('a refused login is tried once, and the old one stays', async () => {
@@ -145,18 +145,18 @@ test('a key in the file of the CA is not stored', async () => {
 });
 
 test.each([
-  [`set ${host} --plain-http`, 'needs its password again'],
-  [`set ${host} --ca ca.pem`, 'needs its password again'],
-  [`set ${host} --ca junk.pem`, 'not a certificate'],
-  [`set ${host} --ca ca.pem --plain-http`, 'needs no CA'],
+  [`set ${host} --plain-http`, 'requires the password again'],
+  [`set ${host} --ca ca.pem`, 'requires the password again'],
+  [`set ${host} --ca junk.pem`, 'not a valid PEM certificate'],
+  [`set ${host} --ca ca.pem --plain-http`, 'a CA cannot be used'],
   [`set ${host} --mirror ${host}`, 'its own mirror'],
   [`set ${host} --mirror https://a.example.org`, '--mirror: must be HOST'],
-  [`set ${host}/a --plain-http`, 'takes only a login'],
-  [`set ${host}`, 'name what to set'],
+  [`set ${host}/a --plain-http`, 'only credentials can be set'],
+  [`set ${host}`, 'specify at least one of'],
   [`login ${image}`, 'a registry such as'],
   [`login ${host} -u ann`, '--password-stdin'],
-  ['set a.example.org --plain-http', 'no cell is there to test'],
-  ['logout a.example.org', 'has no login'],
+  ['set a.example.org --plain-http', 'no host is available to test'],
+  ['logout a.example.org', 'not logged in'],
 ])('registry %s is refused', async (line, reason) => {
   await login('good', '--no-test').code;
   const { code, err } = await skep(`registry ${line}`);

@@ -99,7 +99,7 @@ async function loginOf(cli: Cli, flags: LoginFlags): Promise<RegistryChange['log
   const username = flags.username ?? (await askFor(cli, 'Username:', '--username'));
   if (flags.passwordStdin === true || cli.io.stdin.isTTY === true)
     return { username, password: await readPassword(cli) };
-  throw new SkepError('InvalidRequest', 'there is no terminal to ask for the password', {
+  throw new SkepError('InvalidRequest', 'cannot prompt for the password without a terminal', {
     hint: 'add --password-stdin < FILE',
   });
 }
@@ -113,7 +113,7 @@ function setCommand(host: Host): Command {
       runCli(host, command, async (cli) => {
         if ((flags.ca ?? flags.plainHttp ?? flags.mirror) !== undefined)
           return save(cli, registry, await settingsOf(cli, flags));
-        throw new SkepError('InvalidRequest', 'name what to set: --ca, --plain-http or --mirror');
+        throw new SkepError('InvalidRequest', 'specify at least one of --ca, --plain-http or --mirror');
       }),
     );
   return withSettings(command);
@@ -135,15 +135,15 @@ async function save(cli: Cli, host: string, body: RegistryChange): Promise<undef
     cli.client.call('setRegistry', { params: { host }, body }, limits),
   );
   if (isData(cli)) await printData(cli, registry);
-  const used = registryText(registry) || 'the settings of their hosts';
-  const tested = testedBy === undefined ? '' : ` Cell ${testedBy} has tested it.`;
-  cli.note(`Saved.${tested} For ${host}, cells now use ${used}.`);
+  const used = registryText(registry) || 'their own settings';
+  const tested = testedBy === undefined ? '' : ` Tested from host ${testedBy}.`;
+  cli.note(`Saved.${tested} For ${host}, hosts now use ${used}.`);
   if (replaced !== undefined)
     cli.warn(
-      `This replaces the login of ${replaced}. To keep both, give each its path: skep registry login ${host}/PATH`,
+      `This replaces the credentials for ${replaced}. To keep both, use a separate path for each: skep registry login ${host}/PATH`,
     );
   if (registry.plainHttp && registry.username !== undefined)
-    cli.warn('Without TLS, everybody on the way to the registry can read the password.');
+    cli.warn('Without TLS, the password is sent to the registry in plaintext.');
 }
 
 function listCommand(host: Host): Command {
@@ -169,7 +169,7 @@ async function list(cli: Cli): Promise<undefined> {
     ],
     rows,
     nameOf: (row) => row.host,
-    none: 'The cluster has no login yet: skep registry login HOST',
+    none: 'No registries are configured. To add one: skep registry login HOST',
   });
 }
 
@@ -189,7 +189,7 @@ function logoutCommand(host: Host): Command {
 async function logout(cli: Cli, host: string): Promise<undefined> {
   const { registry } = await cli.client.call('logoutRegistry', { params: { host } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, registry);
-  cli.note(`The login for ${host} is deleted.`);
+  cli.note(`Removed the credentials for ${host}.`);
   const rest = registryText(registry);
-  if (rest !== '') cli.note(`Cells still use ${rest}. To change that: skep registry set --help`);
+  if (rest !== '') cli.note(`Hosts still use ${rest}. To change that: skep registry set --help`);
 }

@@ -19,9 +19,10 @@ export function watchedCommand(host: Host): Command {
 }
 
 function findingOf({ image, askedAt, failure, newer, highestTag }: WatchedImage): string {
-  const news = newer && (newer.image === image ? 'the tag has moved' : `${newer.image} exists`);
-  const parts = [news, newer?.outlook, failure && `cannot ask: ${failure}`].filter(Boolean);
-  return parts.join('. ') || (askedAt === undefined ? 'not asked yet' : withoutNewsText(image, highestTag));
+  const news =
+    newer && (newer.image === image ? 'the tag points to a new image' : `${newer.image} is available`);
+  const parts = [news, newer?.outlook, failure && `check failed: ${failure}`].filter(Boolean);
+  return parts.join('. ') || (askedAt === undefined ? 'not checked yet' : withoutNewsText(image, highestTag));
 }
 
 async function list(cli: Cli): Promise<number> {
@@ -43,7 +44,7 @@ async function list(cli: Cli): Promise<number> {
     ],
     rows,
     nameOf: (row) => row.guid,
-    none: 'No image is watched. To watch one: skep update NAME --watch-image',
+    none: 'No images are being watched. To watch one: skep update NAME --watch-image',
   });
   return exitCodes.done;
 }

@@ -17,7 +17,7 @@ test('each flag changes only its part, and none makes a new definition', async (
   ] as const;
   await skep(['run', 'web', 'app:1', '-d', '--watch-image']);
   expect(web()?.watchImage).toEqual({});
-  expect((await skep(['image', 'watched'])).out).toMatch(/web +app:1 .*not asked yet/);
+  expect((await skep(['image', 'watched'])).out).toMatch(/web +app:1 .*not checked yet/);
   for (const [flags, setting] of steps) {
     const { code, err } = await skep(['update', 'web', '-d', '-y', ...flags.split(' ')]);
     expect([code, web()?.watchImage, web()?.generation], err).toEqual([0, setting, 1]);
@@ -26,7 +26,7 @@ test('each flag changes only its part, and none makes a new definition', async (
 
 test.each([
   ['--auto-update 2-5', /--auto-update: .*such as 02:00-05:00/],
-  ['--auto-update 02:00-05:00 --time-zone Mars/Base', /is no time zone/],
+  ['--auto-update 02:00-05:00 --time-zone Mars/Base', /invalid time zone/],
   ['--time-zone UTC', /requires --auto-update/],
   ['--watch-image-every 5s', /at least a minute/],
 ])('%s is refused', async (flags, words) => {

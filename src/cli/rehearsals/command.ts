@@ -27,7 +27,7 @@ export function rehearsalCommand(host: Host): Command {
     .alias('list')
     .summary('list rehearsals and drills')
     .description('Lists rehearsals and drills, newest first.')
-    .argument('[application]', 'only list services in this application')
+    .argument('[application]', 'only list rehearsals for this application')
     .watchable()
     .action((domain: string | undefined) => runCli(host, ls, (cli) => list(cli, domain)));
   const show: Command = new Command('show')
@@ -65,7 +65,7 @@ export const toRemove = (rows: readonly Rehearsal[], name: string): Rehearsal =>
 function find(rows: readonly Rehearsal[], name: string): Rehearsal {
   const found = rows.find((one) => one.name === name) ?? rows.find(({ application }) => application === name);
   if (found !== undefined) return found;
-  throw new SkepError('ResourceNotFound', `there is no rehearsal "${name}"`, { hint: 'skep rehearsal ls' });
+  throw new SkepError('ResourceNotFound', `rehearsal "${name}" not found`, { hint: 'skep rehearsal ls' });
 }
 
 async function showOne(cli: Cli, name: string): Promise<undefined> {
@@ -88,7 +88,7 @@ async function list(cli: Cli, domain: string | undefined): Promise<undefined> {
     ],
     rows,
     nameOf: ({ name }) => name,
-    none: 'There is no rehearsal yet: skep up --rehearse',
+    none: 'No rehearsals found. To start one: skep up --rehearse',
   });
   return undefined;
 }
@@ -96,13 +96,13 @@ async function list(cli: Cli, domain: string | undefined): Promise<undefined> {
 async function remove(cli: Cli, typed: string): Promise<undefined> {
   const rows = await everyOne(cli);
   const { name: id, application: name, phase } = toRemove(rows, typed);
-  if (phase !== 'over') await confirm(cli, `End ${id}, and delete its copy of the data?`);
+  if (phase !== 'over') await confirm(cli, `Stop ${id} and delete its copy of the data?`);
   const ending = await cli.client.call('endRehearsal', { params: { name, id } }, { signal: cli.signal });
   const ended = await watch(cli, ending);
   if (isData(cli)) await printData(cli, ended);
   for (const note of ended.notes.slice(ending.notes.length)) cli.warn(`Warning: ${note}.`);
-  cli.note(`The copy ${id} ${phase === 'over' ? 'was removed before' : 'is removed'}.`);
+  cli.note(`Test copy ${id} ${phase === 'over' ? 'was already removed' : 'was removed'}.`);
   const left = rows.filter((one) => hasCopy(one) && one.application === typed && one.name !== id);
-  for (const one of left) cli.note(`${name} has another copy: skep rehearsal rm ${one.name}`);
+  for (const one of left) cli.note(`${name} has another test copy: skep rehearsal rm ${one.name}`);
   return undefined;
 }

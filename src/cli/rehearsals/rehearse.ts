@@ -48,7 +48,7 @@ export function rehearseRequest(
 
 /** Returns the exit status. */
 export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Promise<number> {
-  const plan = await whileAnswering(cli, 'Measuring the volumes', ({ signal }) =>
+  const plan = await whileAnswering(cli, 'Calculating volume sizes', ({ signal }) =>
     calls.plan({ signal, deadlineMs }),
   );
   const lines = planLines(plan);
@@ -63,7 +63,7 @@ export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Pr
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, begun);
     else cli.print(begun.name);
-    cli.note(`The cluster continues. To see how far it is: skep rehearsal show ${begun.name}`);
+    cli.note(`Continuing in the background. To check progress: skep rehearsal show ${begun.name}`);
     return exitCodes.done;
   }
   const ended = await watch(cli, begun, flags.timeout);
@@ -76,14 +76,14 @@ export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promi
   const { name: id, application: name } = rehearsal;
   const linesOf = (now: Rehearsal): string[] => [
     ...progressLines(now),
-    ...(now.phase === 'watching' ? ['Watching whether all stay healthy'] : []),
-    ...(now.phase === 'removing' ? ['Removing the copy'] : []),
+    ...(now.phase === 'watching' ? ['Checking that all services stay healthy'] : []),
+    ...(now.phase === 'removing' ? ['Removing the test copy'] : []),
   ];
   const told = new Set(linesOf(rehearsal));
   return follow(cli, {
     what: `the ${rehearsalLabel(rehearsal)}`,
     howToWatch: `skep rehearsal show ${id}`,
-    afterInterrupt: `To end it now: skep rehearsal rm ${id}`,
+    afterInterrupt: `To cancel it: skep rehearsal rm ${id}`,
     ...(timeoutMs !== undefined && { timeoutMs }),
     everyMs: 400,
     ask: () => cli.client.call('getRehearsal', { params: { name, id } }, { signal: cli.signal }),
@@ -99,11 +99,12 @@ export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void>
   if (isData(cli)) await printData(cli, rehearsal);
   else if (cli.format === 'name') cli.print(name);
   else for (const line of reportLines(rehearsal)) cli.print(line);
-  if (phase === 'over') cli.note('The copy is removed. The real services and their data were not changed.');
+  if (phase === 'over') cli.note('Removed the test copy. The live services and their data were not changed.');
   if (phase !== 'kept') return;
-  const { guid = 'LRP' } = services.find(({ state, goal }) => state === 'done' && goal !== 'completed') ?? {};
+  const { guid = 'SERVICE' } =
+    services.find(({ state, goal }) => state === 'done' && goal !== 'completed') ?? {};
   cli.note(
-    `The copy stays until ${timeText(cli, since + keepMs)}. An operator of the cluster can look inside:`,
+    `The test copy is kept until ${timeText(cli, since + keepMs)}. Cluster operators can inspect it with:`,
   );
   for (const command of [`exec -it ${guid} sh`, `forward ${guid} PORT`, `logs --app ${name}`])
     cli.note(`  skep ${command}`);

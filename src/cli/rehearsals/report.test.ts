@@ -14,7 +14,7 @@ test('a report has the last output once', () => {
     result: { outcome: 'failed', at: 0, text: 'migrate: Exited with status 1; last output: no such table' },
   } as unknown as Rehearsal);
   expect(lines.filter((line) => line.includes('no such table'))).toHaveLength(1);
-  expect(lines.at(-1)).toBe('The rehearsal shop-rehearsal-a has FAILED: migrate: exit 1');
+  expect(lines.at(-1)).toBe('The rehearsal shop-rehearsal-a FAILED: migrate: exit 1');
 });
 
 test('the report of a newer image names the images, because nobody has seen its plan', () => {

@@ -9,46 +9,46 @@ import { formatDuration } from '../core/format.ts';
 const tookText = (ms: number): string => (ms < 60_000 ? `${(ms / 1_000).toFixed(1)}s` : formatDuration(ms));
 
 function sourceText({ from }: Pick<CopiedVolume, 'from'>): string {
-  if (from === undefined) return 'empty, because it holds no data yet';
+  if (from === undefined) return 'empty (no data yet)';
   const what = from.backup === undefined ? `a ${from.how}` : `backup ${from.backup.id}`;
-  return `${what} of ${sizeText(from.bytes)} on ${from.cellId}`;
+  return `${what} (${sizeText(from.bytes)}) on ${from.cellId}`;
 }
 
 export function planLines(plan: RehearsalPlan): string[] {
   const { application, services, volumes, room, pauses, pauseLimitMs, lastPauseMs, notes } = plan;
   const last = lastPauseMs === undefined ? '' : ` (last time ${tookText(lastPauseMs)})`;
   return [
-    `A copy of ${application} runs, and reaches only its own services:`,
+    `A test copy of ${application} will run, with access only to its own services:`,
     ...services.map(
       ({ name, image, instances }) =>
         `  service ${name}: ${image}${instances > 1 ? `, ${instances} instances` : ''}`,
     ),
     ...volumes.map((one) => `  volume ${one.name}: ${sourceText(one)}`),
     ...room.map(({ cellId, neededBytes, freeBytes }) => {
-      const needed = neededBytes === 0 ? 'only what changes after the snapshot' : sizeText(neededBytes);
-      return `Room on ${cellId}: ${needed}, of ${sizeText(freeBytes)} that are free.`;
+      const needed = neededBytes === 0 ? 'only changes made after the snapshot' : sizeText(neededBytes);
+      return `Disk space required on ${cellId}: ${needed} (${sizeText(freeBytes)} free).`;
     }),
     pauses.length === 0
       ? 'Pause: none.'
-      : `Pause: ${pauses.join(', ')}, for at most ${formatDuration(pauseLimitMs)}${last}. Connections wait, and stay open.`,
+      : `Pause: ${pauses.join(', ')}, for at most ${formatDuration(pauseLimitMs)}${last}. Connections stay open during the pause.`,
     ...notes.map((note) => `Note: ${note}.`),
   ];
 }
 
-const doneWords = { completed: 'completed in', healthy: 'healthy after', running: 'runs after' } as const;
+const doneWords = { completed: 'completed in', healthy: 'healthy after', running: 'running after' } as const;
 
 function serviceText({ state, goal, since, tookMs = 0, text }: RehearsedService): string {
   switch (state) {
     case 'waiting':
-      return 'waits';
+      return 'waiting';
     case 'going':
-      return goal === 'completed' ? 'runs' : 'starts';
+      return goal === 'completed' ? 'running' : 'starting';
     case 'done':
-      return `${doneWords[goal]} ${tookText(tookMs)}${goal === 'running' ? '; it names no health check' : ''}`;
+      return `${doneWords[goal]} ${tookText(tookMs)}${goal === 'running' ? '; no health check defined' : ''}`;
     case 'failed':
       return `FAILED after ${tookText(tookMs)}: ${text}`;
     case 'skipped':
-      return since === undefined ? 'not started' : 'not judged';
+      return since === undefined ? 'not started' : 'not evaluated';
   }
 }
 
@@ -57,7 +57,7 @@ function volumeText(volume: CopiedVolume, { phase }: Rehearsal): string {
   if (from === undefined || isFilled)
     return `${sourceText(volume)}${pauseMs ? `, with a pause of ${tookText(pauseMs)}` : ''}`;
   if (phase !== 'copying' && phase !== 'preparing') return 'not copied';
-  return set === undefined ? 'waits' : `gets ${sourceText(volume)}`;
+  return set === undefined ? 'waiting' : `receiving ${sourceText(volume)}`;
 }
 
 /** One line for each volume and service. */
@@ -80,7 +80,7 @@ export function reportLines(rehearsal: Rehearsal): string[] {
   return [
     ...progressLines(rehearsal),
     ...services.flatMap(({ name: own, log = [] }) =>
-      log.length === 0 ? [] : ['', `The last lines of ${own}:`, ...log.map((line) => `  ${line}`), ''],
+      log.length === 0 ? [] : ['', `Last output from ${own}:`, ...log.map((line) => `  ${line}`), ''],
     ),
     ...(namesImages ? [`Images: ${services.map((one) => `${one.name}=${one.image}`).join(', ')}`] : []),
     ...notes.map((note) => `Note: ${note}.`),

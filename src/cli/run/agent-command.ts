@@ -101,7 +101,7 @@ export function agentCommand(host: Host): Command {
 
 function parsePid(text: string): number {
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('It must be the id of a process, such as 4711.');
+  throw new InvalidArgumentError('Expected a process ID, such as 4711.');
 }
 
 function parseServer(text: string): boolean | 'auto' {

@@ -31,9 +31,9 @@ import { stepCommand } from './restore/step-command.ts';
 
 /** Enough for 250,000 instances on a busy machine. */
 const saveDeadlineMs = 10 * 60_000;
-const saving = 'Making the backup';
+const saving = 'Creating the backup';
 const noPassphrase =
-  'skep: only the servers can open the secrets in this backup. If all are lost, so are the secrets. To prevent that: skep backup passphrase';
+  "skep: only this cluster's servers can decrypt the secrets in this backup. If you lose all servers, you lose the secrets too. To prevent this, run: skep backup passphrase";
 
 export function backupCommand(host: Host): Command {
   return new Command('backup')
@@ -79,9 +79,9 @@ async function saveThere(cli: Cli): Promise<number> {
 async function saveHere(cli: Cli, file: string): Promise<number> {
   const path = resolve(file);
   if (existsSync(path)) {
-    throw new SkepError('InvalidRequest', `${path}: this file exists already`, {
+    throw new SkepError('InvalidRequest', `${path}: file already exists`, {
       field: 'file',
-      hint: 'name a new file',
+      hint: 'specify a different file name',
     });
   }
   await whileAnswering(cli, saving, ({ signal }) =>
@@ -89,13 +89,13 @@ async function saveHere(cli: Cli, file: string): Promise<number> {
   ).catch((error: unknown) => {
     if (error instanceof SkepError) throw error;
     const isLost = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const said = isLost ? `there is no directory ${dirname(path)}` : messageOf(error);
+    const said = isLost ? `directory ${dirname(path)} does not exist` : messageOf(error);
     throw new SkepError('InvalidRequest', `${path}: ${said}`, { field: 'file', cause: error });
   });
   const backup = await verifyBackup(path, cli.signal);
   const { trailer, bytes, corrupt, header } = backup;
   if (cli.format !== 'table') await printData(cli, { path, bytes, header, trailer, corrupt });
-  else cli.print(`${plural(trailer.records, 'record')}, ${formatBytes(bytes)}, checked: ${path}`);
+  else cli.print(`${plural(trailer.records, 'record')}, ${formatBytes(bytes)}, verified: ${path}`);
   warnOfSecrets(cli, await secretsIn(backup));
   if (corrupt.length > 0) {
     cli.warn(
@@ -109,7 +109,7 @@ function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
   const closed = secrets === undefined ? [] : secretsNeedingServerKey(secrets);
   if (closed.length === 0) return;
   if (secrets?.ring.passphrase === undefined) cli.warn(noPassphrase);
-  else cli.warn(`skep: the passphrase does not open ${namesText(closed)}. To see why: skep doctor`);
+  else cli.warn(`skep: the passphrase cannot decrypt ${namesText(closed)}. To see why: skep doctor`);
 }
 
 function listCommand(host: Host): Command {
@@ -126,7 +126,7 @@ function listCommand(host: Host): Command {
           columns: columns(cli.io.clock.now()),
           rows,
           nameOf: ({ name }) => name,
-          none: `server ${server} has no backup yet. It makes the first one within minutes. To make one now: skep backup save`,
+          none: `server ${server} has no backups yet. The first is created within a few minutes. To create one now: skep backup save`,
         });
         return 0;
       }),
@@ -168,12 +168,12 @@ async function verify(cli: Cli, file: string, flags: PassphraseFlags): Promise<n
     cli.print(`complete: ${formatBytes(bytes)}, ${plural(trailer.records, 'record')}`);
     cli.print(`cluster   ${header.clusterId}, written by ${header.server}, skep ${header.version}`);
     cli.print(
-      `made      ${new Date(header.at).toISOString()}, ${formatAge(header.at, now)} ago, revision ${header.revision}`,
+      `created   ${new Date(header.at).toISOString()}, ${formatAge(header.at, now)} ago, revision ${header.revision}`,
     );
     for (const [kind, count] of Object.entries(trailer.counts))
       cli.print(`${String(count).padStart(9)} ${kind}`);
   }
-  for (const { key, reason } of corrupt) cli.warn(`skep: cannot be read: ${key}: ${reason}`);
+  for (const { key, reason } of corrupt) cli.warn(`skep: cannot read ${key}: ${reason}`);
   await verifySecrets(cli, await secretsIn(backup), flags);
   return corrupt.length === 0 ? 0 : 1;
 }
@@ -186,11 +186,13 @@ async function verifySecrets(
   warnOfSecrets(cli, secrets);
   const passphrase = flags.passphraseFile === undefined ? undefined : await readPassphrase(cli, flags);
   if (passphrase === undefined) {
-    if (secrets?.ring.passphrase) cli.note('It has a passphrase. To test yours, add --passphrase-file FILE');
-  } else if (secrets === undefined) cli.note('It holds no secrets, so the passphrase was not tested.');
+    if (secrets?.ring.passphrase)
+      cli.note('The backup has a passphrase. To test yours, add --passphrase-file FILE');
+  } else if (secrets === undefined)
+    cli.note('The backup contains no secrets, so the passphrase was not tested.');
   else {
     unlock(secrets, passphrase);
-    cli.note('The passphrase is right.');
+    cli.note('The passphrase is correct.');
   }
 }
 
@@ -221,7 +223,7 @@ function restoreCommand(host: Host): Command {
 }
 
 const restoreSteps =
-  'copy the file to a server, and type there: systemctl stop skep; skep backup restore FILE. If all hosts are lost: skep host add --restore FILE USER@HOST';
+  'copy the file to a server, and run on that server: systemctl stop skep; skep backup restore FILE. If all hosts are lost: skep host add --restore FILE USER@HOST';
 
 async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<number> {
   const { force = false, skipCorrupt = false, withoutSecrets = false } = flags;
@@ -242,7 +244,7 @@ async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<
       const made = new Date(header.at).toISOString();
       await confirm(
         cli,
-        `Replace the state on ${config.name} with the state of ${made}? Skep keeps a copy of the old one.`,
+        `Replace the cluster state on ${config.name} with the backup from ${made}? A copy of the current state is kept.`,
       );
     },
     say: cli.note,
@@ -261,9 +263,9 @@ function removeCommand(host: Host): Command {
     .example('NAME')
     .action((name: string) =>
       runCli(host, command, async (cli) => {
-        await confirm(cli, `Remove the backup ${name}?`);
+        await confirm(cli, `Remove backup ${name}?`);
         await cli.client.call('removeBackup', { params: { name } }, { signal: cli.signal });
-        cli.note(`${name} is removed.`);
+        cli.note(`Removed ${name}.`);
         return 0;
       }),
     );

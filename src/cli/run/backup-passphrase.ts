@@ -43,11 +43,11 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined
   );
   cli.note('The passphrase is set. Skep does not store it, so keep it outside the cluster.');
   if (target === undefined) {
-    cli.note('It opens only new backups. Make one now: skep backup save FILE');
+    cli.note('It applies only to new backups. Create one now: skep backup save FILE');
     return undefined;
   }
   cli.note(
-    `From now on it opens ${target}. The secrets in earlier backups still need the old one, so keep that too.`,
+    `It now unlocks ${target}. Keep the old passphrase too: you need it to decrypt the secrets in earlier backups.`,
   );
   return await backUpNow(cli, {});
 }
@@ -62,11 +62,11 @@ async function targetIfAny({ client, signal }: Cli): Promise<string | undefined>
 export async function knownPassphrase(
   cli: Cli,
   flags: PassphraseFlags,
-  question = 'Passphrase of the backups',
+  question = 'Backup passphrase',
 ): Promise<string> {
   const passphrase = await readPassphrase(cli, flags, question);
   if (passphrase !== undefined) return passphrase;
-  throw new SkepError('InvalidRequest', 'there is no terminal to ask for the passphrase', {
+  throw new SkepError('InvalidRequest', 'cannot prompt for the passphrase without a terminal', {
     hint: 'add --passphrase-file FILE',
   });
 }
@@ -74,17 +74,27 @@ export async function knownPassphrase(
 export async function newPassphrase(cli: Cli, flags: PassphraseFlags): Promise<string> {
   const passphrase = await knownPassphrase(cli, flags, 'New passphrase');
   if (passphrase.length < passphraseMinChars) {
-    throw new SkepError('InvalidRequest', `the passphrase needs at least ${passphraseMinChars} characters`, {
-      hint: 'use five or more random words',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `the passphrase must be at least ${passphraseMinChars} characters long`,
+      {
+        hint: 'use five or more random words',
+      },
+    );
   }
-  if (flags.passphraseFile === undefined && passphrase !== (await readPassphrase(cli, flags, 'Once more')))
-    throw new SkepError('InvalidRequest', 'the two passphrases differ: nothing was changed');
+  if (
+    flags.passphraseFile === undefined &&
+    passphrase !== (await readPassphrase(cli, flags, 'Confirm passphrase'))
+  )
+    throw new SkepError('InvalidRequest', 'the passphrases do not match: nothing was changed');
   return passphrase;
 }
 
 async function remove(cli: Cli): Promise<undefined> {
-  await confirm(cli, 'Remove the passphrase? Then only the servers can open the secrets in new backups.');
+  await confirm(
+    cli,
+    "Remove the passphrase? Only this cluster's servers will be able to decrypt the secrets in new backups.",
+  );
   await cli.client.call('setBackupPassphrase', { body: { lock: null } }, { signal: cli.signal });
-  cli.note('The passphrase is removed. It still opens older backups.');
+  cli.note('Removed the passphrase. It still applies to existing backups.');
 }

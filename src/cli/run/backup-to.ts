@@ -69,7 +69,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   };
   tell(planLines(target, plan, takeOver === true));
   if (flags.plan) return isData(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
-  await confirm(cli, `Back the cluster up to ${target}?`);
+  await confirm(cli, `Back up the cluster to ${target}?`);
   const passphrase = entered ?? (await passphraseFor(cli, plan, flags));
   const timeZone =
     flags.timeZone ??
@@ -88,7 +88,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
 /** Plans in two steps: the first shows whether the target needs the passphrase, and whether the server can plan retention. */
 async function requestPlan(cli: Cli, place: RouteInput<'planClusterBackup'>['body'], flags: Flags) {
   const request = (body: typeof place) =>
-    whileAnswering(cli, 'Trying the target', ({ signal }) =>
+    whileAnswering(cli, 'Testing the target', ({ signal }) =>
       cli.client.call('planClusterBackup', { body }, { signal, deadlineMs }),
     );
   const plan = await request(place);
@@ -96,8 +96,7 @@ async function requestPlan(cli: Cli, place: RouteInput<'planClusterBackup'>['bod
 
   const { keep } = flags;
   if (plan.holds === 'empty') return { plan: { ...plan, ...(keep && { retention: { keep } }) } };
-  const entered =
-    plan.holds === 'locked' ? await readPassphrase(cli, flags, 'Passphrase of the backups') : undefined;
+  const entered = plan.holds === 'locked' ? await readPassphrase(cli, flags, 'Backup passphrase') : undefined;
   if (keep === undefined && entered === undefined) return { plan };
   return { plan: await request({ ...place, keep, passphrase: entered }), entered };
 }

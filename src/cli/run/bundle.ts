@@ -150,11 +150,11 @@ async function gather(
 
 function readme(at: number, isUnsure: boolean): string {
   const left = isUnsure
-    ? '\nThe environments of LRPs could not be read (or hold too many values), so logs and events,\nwhich might repeat a value of theirs, were left out.\n'
+    ? "\nLogs and events were omitted because they could not be redacted: the services' environment\nvariables were unreadable or too numerous.\n"
     : '';
-  return `Made by "skep doctor --bundle" at ${new Date(at).toISOString()}.
-No definition or environment of an LRP or task is in here. Values of environments, and what
-is called a password, secret, token or key, were replaced by [removed] in every file.
+  return `Created by "skep doctor --bundle" at ${new Date(at).toISOString()}.
+This bundle contains no service or task definitions. In every file, environment variable values
+and anything labelled as a password, secret, token or key were replaced with [removed].
 ${left}`;
 }
 
@@ -163,7 +163,7 @@ async function attempt(work: () => Promise<string>): Promise<string> {
   try {
     return await work();
   } catch (error) {
-    return `(not there: ${messageOf(error)})\n`;
+    return `(unavailable: ${messageOf(error)})\n`;
   }
 }
 

@@ -70,7 +70,7 @@ function say(line: string): void {
 /** Resolves with the cluster's id when every cell is present and a server leads. */
 async function untilReady(cluster: LocalCluster, signal: AbortSignal): Promise<string> {
   const deadline = systemClock.monotonic() + readyWithinMs;
-  let reason = 'no answer yet';
+  let reason = 'no response yet';
   while (systemClock.monotonic() < deadline) {
     signal.throwIfAborted();
     throwIfEnded(cluster);
@@ -97,10 +97,10 @@ function missingOf(cluster: LocalCluster, { leader, cells, servers, problems }: 
   const serving = servers.filter(({ apiAddress }) => apiAddress !== '');
   const votes = serving.filter(({ health }) => health === 'leader' || health === 'follower').length;
   if (votes < wanted)
-    return `${votes} of ${wanted} servers vote; they join one by one, and each takes some seconds`;
-  if (leader === undefined) return problems[0] ?? 'no server leads yet';
+    return `${votes} of ${wanted} servers have joined; they join one at a time, taking a few seconds each`;
+  if (leader === undefined) return problems[0] ?? 'no leader has been elected yet';
   if (cells.present < cluster.agents.length) {
-    return `${cells.present} of ${cluster.agents.length} cells are present`;
+    return `${cells.present} of ${cluster.agents.length} hosts are connected`;
   }
   return undefined;
 }
@@ -122,7 +122,7 @@ function throwIfEnded(cluster: LocalCluster): void {
     if (child === undefined || (child.exitCode === null && child.signalCode === null)) continue;
     throw new SkepError(
       'Unavailable',
-      `${agent.name} ended (${child.exitCode ?? child.signalCode}):\n${cluster.logTail(agent)}`,
+      `${agent.name} exited (${child.exitCode ?? child.signalCode}):\n${cluster.logTail(agent)}`,
     );
   }
 }
@@ -132,7 +132,7 @@ function announce(cluster: LocalCluster, options: DevOptions): void {
   say(`Ready: ${cells}`);
   say('In another terminal:');
   say(`  export SKEP_SERVER=127.0.0.1:${options.port}`);
-  say(`  ${commandOf(process.argv[1] ?? '')} cells`);
+  say(`  ${commandOf(process.argv[1] ?? '')} hosts`);
   say('Ctrl-C stops the cluster and removes its containers.');
 }
 
@@ -150,10 +150,10 @@ async function untilEnd(cluster: LocalCluster, signal: AbortSignal): Promise<voi
     agent.process?.once('exit', (code, name) => {
       running.delete(agent);
       if (signal.aborted) return;
-      say(`${agent.name} ended (${code ?? name}); its log: ${join(agent.folder, 'agent.log')}`);
+      say(`${agent.name} exited (${code ?? name}); see its log: ${join(agent.folder, 'agent.log')}`);
       if (running.size > 0) return;
       const log = cluster.logTail(agent);
-      reject(new SkepError('Unavailable', `no agent runs any more; ${agent.name} wrote at its end:\n${log}`));
+      reject(new SkepError('Unavailable', `all agents have exited; last output from ${agent.name}:\n${log}`));
     });
   }
   await promise;
@@ -166,7 +166,7 @@ async function cleanUp(cluster: LocalCluster, folder: string, clusterId: string 
   const volumes = await volumesIn(cluster);
   if (volumes.length === 0) return rmSync(folder, { recursive: true, force: true });
   say(
-    `The directory stays, because it holds volumes:\n${volumes.join('\n')}\nTo delete them: rm -r ${folder}`,
+    `The directory was kept because it contains volumes:\n${volumes.join('\n')}\nTo delete them: rm -r ${folder}`,
   );
 }
 

@@ -61,7 +61,7 @@ async function doctor(cli: Cli, { config, json, bundle }: Flags): Promise<number
   if (bundle !== undefined) {
     const { files, bytes } = await writeBundle(cli, examination, resolve(bundle));
     cli.note(
-      `${plural(files, 'file')}, ${bytes} bytes: ${resolve(bundle)}. Look through it before you send it.`,
+      `${plural(files, 'file')}, ${bytes} bytes: ${resolve(bundle)}. Review the contents before sharing it.`,
     );
   }
   return counts.bad > 0 ? 1 : 0;

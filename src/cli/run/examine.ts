@@ -100,7 +100,7 @@ async function portChecks({ client, signal }: Cli): Promise<readonly Check[]> {
     return (await client.call('tryPorts', {}, { signal, deadlineMs: doctorDeadlineMs })).checks;
   } catch (error) {
     signal.throwIfAborted();
-    return [check('ports', 'unknown', `the hosts have not tried each other's ports: ${messageOf(error)}`)];
+    return [check('ports', 'unknown', `could not test the ports between hosts: ${messageOf(error)}`)];
   }
 }
 
@@ -193,7 +193,7 @@ async function serverGroup(
   if (record.apiAddress === '') return { name, checks: [unjoinedCheck(server)], offset: undefined };
   const apiAddress = addressFrom(record, all, cli.client.isOnHost);
   if (apiAddress === undefined) {
-    const value = 'it is behind NAT, so only a host of the cluster can ask about its etcd';
+    const value = 'it is behind NAT, so its etcd can only be checked from a host in the cluster';
     return {
       name,
       checks: [check('agent', 'unknown', value, 'run on a server: skep doctor')],
@@ -242,14 +242,7 @@ async function hostGroup({ cli, config, problem, failure, isCellOnly }: HostQues
   else if (failure !== '')
     checks.push(check('agent', 'bad', failure, 'systemctl start skep; journalctl -u skep -n 50'));
   if (config === undefined) {
-    checks.push(
-      check(
-        'config',
-        'bad',
-        problem,
-        'correct the settings: docs/reference/settings.md describes each of them',
-      ),
-    );
+    checks.push(check('config', 'bad', problem, 'fix the settings; see docs/reference/settings.md'));
     return { name: 'this host', checks };
   }
   if (!existsSync(config.dataDir)) {
@@ -257,7 +250,7 @@ async function hostGroup({ cli, config, problem, failure, isCellOnly }: HostQues
       check(
         'agent',
         failure === '' ? 'ok' : 'warn',
-        `no agent has run on this host: there is no ${config.dataDir}`,
+        `no agent has run on this host: ${config.dataDir} does not exist`,
       ),
     );
     return { name: 'this host', checks };

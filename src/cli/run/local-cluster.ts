@@ -58,7 +58,7 @@ export interface LocalCluster {
 export function createLocalCluster(options: LocalClusterOptions): LocalCluster {
   const agents = Array.from({ length: options.cells }, (_, index) => layOut(options, index));
   const first = agents[0];
-  if (first === undefined) throw new SkepError('InvalidRequest', 'a cluster needs at least one cell');
+  if (first === undefined) throw new SkepError('InvalidRequest', 'a cluster requires at least one host');
   for (const agent of agents) writeFileSync(agent.configPath, stringify(settingsOf(agent, first, options)));
 
   async function kill(agent: LocalAgent, signal: NodeJS.Signals): Promise<void> {
@@ -126,7 +126,7 @@ function settingsOf(agent: LocalAgent, first: LocalAgent, options: LocalClusterO
 
 function startAgent(agent: LocalAgent, program: readonly string[]): void {
   const [command, ...args] = program;
-  if (command === undefined) throw new SkepError('Internal', 'no program to start agents with');
+  if (command === undefined) throw new SkepError('Internal', 'no executable was specified for the agents');
   const log = openSync(join(agent.folder, 'agent.log'), 'a', 0o600);
   try {
     agent.process = spawn(command, [...args, 'agent', '--config', agent.configPath], {

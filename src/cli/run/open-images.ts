@@ -19,7 +19,7 @@ export const openImages: Io['openImages'] = async (from, signal) => {
   // The reader gets the error too, but may not have begun.
   addAbortSignal(signal, stream).on('error', () => undefined);
   try {
-    return await readArchive(stream, isInput ? 'the input' : from.file, folder);
+    return await readArchive(stream, isInput ? 'standard input' : from.file, folder);
   } finally {
     stream.destroy();
   }
@@ -34,10 +34,10 @@ async function fromEngine(image: string, folder: string, signal: AbortSignal): P
 
 async function openFile(path: string): Promise<Readable> {
   try {
-    if ((await stat(path)).isDirectory()) throw new Error('it is a directory, and no archive');
+    if ((await stat(path)).isDirectory()) throw new Error('it is a directory, not an archive');
     return (await open(path)).createReadStream({ highWaterMark: 1_048_576 });
   } catch (error) {
-    const reason = errnoOf(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
+    const reason = errnoOf(error) === 'ENOENT' ? 'no such file' : messageOf(error);
     throw new SkepError('InvalidRequest', `cannot read ${path}: ${reason}`);
   }
 }

@@ -23,28 +23,28 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
   const api = own.startsWith('[') ? `'${own}'` : own;
   const start = [
     '',
-    'Start the agent here. The cells come back by themselves and adopt what runs:',
+    'Start the agent on this host. The other hosts reconnect automatically and adopt their containers:',
     '  systemctl start skep',
   ];
   if (others.length === 0) return start;
   return [
     ...start,
     '',
-    `Then type this on ${others.join(', ')}, one host after the other, if it should be a server again:`,
+    `To rejoin as a server, run this on ${others.join(', ')}, one host at a time:`,
     '  systemctl stop skep',
     `  mv ${config.dataDir}/etcd ${config.dataDir}/etcd.old`,
     `  # in /etc/skep/agent.yaml:  join: [${api}]`,
     '  systemctl start skep',
     '',
-    'These lines are not for a new host. Add that with: skep host add USER@HOST',
-    `For the next ${formatDuration(serversRejoinMs)} the cluster makes no other host a server in their place.`,
+    'These steps do not apply to new hosts. To add one: skep host add USER@HOST',
+    `For the next ${formatDuration(serversRejoinMs)}, the cluster will not promote other hosts to replace them.`,
   ];
 }
 
 const trustWarnings = {
-  open: 'this backup is from the middle of a CA rotation. If that has finished since, the other hosts trust only the new CAs. Then finish it again before you start the other servers: skep cert rotate-ca finish',
+  open: 'this backup was taken during a CA rotation. If the rotation has since finished, the other hosts trust only the new CAs. In that case, finish it again before you start the other servers: skep cert rotate-ca finish',
   replaced:
-    'the CAs were replaced after this backup, and its old ones count again. Each other host must move its directory pki away and join with a new token, and each user needs a new context. Then replace the CAs again: skep cert rotate-ca start',
+    'the CAs were rotated after this backup, so the old CAs are active again. On every other host, move the pki directory aside and rejoin with a new token. Each user needs a new context. Then rotate the CAs again: skep cert rotate-ca start',
 };
 
 export async function printRestoration(cli: Cli, config: AgentConfig, done: Restoration): Promise<void> {
@@ -60,19 +60,19 @@ export async function printRestoration(cli: Cli, config: AgentConfig, done: Rest
   cli.print(
     `${plural(records, 'record')} restored${onPurpose(leftOut)}. The state is ${age} old (revision ${backup.header.revision}).`,
   );
-  for (const { key, reason } of skipped) cli.print(`left out: ${key}: ${reason}`);
+  for (const { key, reason } of skipped) cli.print(`skipped: ${key}: ${reason}`);
   if (unreadable.length > 0) {
-    cli.print(`This host has no key for ${namesText(unreadable)}.`);
+    cli.print(`This host cannot decrypt ${namesText(unreadable)}.`);
     cli.print(`New containers that need them cannot start. Set them again: ${howToSetAgain}`);
   }
-  if (movedTo !== undefined) cli.print(`The old store is now in ${movedTo}`);
+  if (movedTo !== undefined) cli.print(`The previous cluster state was moved to ${movedTo}`);
   const until = new Date(restored.keepUntil).toISOString();
-  cli.print(`Containers that started after the backup run on until ${until}. To see them: skep events`);
-  cli.print('Users who were added after the backup are locked out. Add them again: skep user add');
+  cli.print(`Containers started after the backup keep running until ${until}. To list them: skep events`);
+  cli.print('Users added after the backup no longer have access. Add them again: skep user add');
   for (const line of rejoinLines({ config, others })) cli.print(line);
 }
 
 function onPurpose(leftOut: Restoration['leftOut']): string {
   const count = Object.values(leftOut).reduce((sum, one) => sum + one, 0);
-  return count === 0 ? '' : `; ${count} left out on purpose (${Object.keys(leftOut).sort().join(', ')})`;
+  return count === 0 ? '' : `; ${count} intentionally skipped (${Object.keys(leftOut).sort().join(', ')})`;
 }

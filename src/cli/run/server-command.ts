@@ -63,7 +63,7 @@ function recoverCommand(host: Host): Command {
 async function run(cli: Cli, flags: Flags): Promise<number> {
   const config = loadHostConfig(
     flags,
-    'log in to a server that survived, and type there: systemctl stop skep; skep server recover',
+    'log in to a surviving server and run: systemctl stop skep; skep server recover',
   );
   const recovery = await recover({
     config,
@@ -80,7 +80,7 @@ async function run(cli: Cli, flags: Flags): Promise<number> {
     return 0;
   }
   const { records, revision, dropped, copiedTo } = recovery;
-  cli.print(`${config.name} is now the only server: ${plural(records, 'record')} of revision ${revision}.`);
+  cli.print(`${config.name} is now the only server: ${plural(records, 'record')} at revision ${revision}.`);
   cli.print(`A copy of the old data is in ${copiedTo}`);
   for (const line of rejoinLines({ config, others: dropped })) cli.print(line);
   return 0;

@@ -31,9 +31,9 @@ async function openSsh({ io, signal }: Cli, program: string, args: readonly stri
   };
   const { status, stderr } = await runProgram(program, args, { clock: io.clock, signal, onOutput });
   if (status === 0) return output;
-  const reason = stderr.trim().split('\n').at(-1) || 'the server does not answer';
+  const reason = stderr.trim().split('\n').at(-1) || 'the server is not responding';
   throw new SkepError('Unavailable', `${program} failed: ${reason}`, {
-    hint: 'or give the files: --ssh-key FILE --host-key FILE',
+    hint: 'or specify the key files: --ssh-key FILE --host-key FILE',
   });
 }
 
@@ -48,31 +48,32 @@ async function confirmedHostKey(cli: Cli, { host, port }: Sftp, folder: string):
   const file = join(folder, `skep-backup-${host}-${port}.pub`);
   if (cli.io.exists(file)) return file;
   if (!mayAsk(cli))
-    throw new SkepError('InvalidRequest', `nobody can confirm the host key of ${host} without a terminal`, {
+    throw new SkepError('InvalidRequest', `cannot confirm the host key for ${host} without a terminal`, {
       field: '--host-key',
-      hint: 'add --host-key with a copy of /etc/ssh/ssh_host_ed25519_key.pub of that server',
+      hint: "add --host-key with a copy of that server's /etc/ssh/ssh_host_ed25519_key.pub",
     });
   const scanned = await openSsh(cli, 'ssh-keyscan', ['-T', '15', '-p', String(port), host]);
   const lines = scanned.split('\n').filter((line) => /^[^#\s]\S* (ssh|ecdsa)-/.test(line));
-  if (lines.length === 0) throw new SkepError('Unavailable', `${host} shows no host key on port ${port}`);
-  cli.warn(`${host} shows these host keys:`);
+  if (lines.length === 0)
+    throw new SkepError('Unavailable', `${host} did not present a host key on port ${port}`);
+  cli.warn(`${host} presented these host keys:`);
   for (const line of lines) cli.warn(`  ${fingerprintOf(line)}`);
-  cli.warn('To compare them, type on that server: for f in /etc/ssh/*.pub; do ssh-keygen -lf $f; done');
-  if (!/^y(es)?$/i.test(await askFor(cli, 'Are they the same? [y/N]', '--host-key')))
+  cli.warn('To verify them, run on that server: for f in /etc/ssh/*.pub; do ssh-keygen -lf $f; done');
+  if (!/^y(es)?$/i.test(await askFor(cli, 'Do the fingerprints match? [y/N]', '--host-key')))
     throw new SkepError('Cancelled', 'nothing was changed');
   cli.io.writeSecret(file, `${lines.join('\n')}\n`);
   return file;
 }
 
 async function offerKey(cli: Cli, { user, host, port }: Sftp, file: string): Promise<void> {
-  if (cli.io.exists(file)) return cli.note(`The SSH key is ${file}.`);
+  if (cli.io.exists(file)) return cli.note(`Using SSH key ${file}.`);
   await openSsh(cli, 'ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'skep-backup', '-f', file]);
-  cli.warn(`Skep has made the SSH key ${file}. Add this line to .ssh/authorized_keys of ${user} on ${host}:`);
+  cli.warn(`Generated SSH key ${file}. Add this line to .ssh/authorized_keys for ${user} on ${host}:`);
   cli.warn(`  restrict ${cli.io.readFile(`${file}.pub`).trim()}`);
-  cli.warn(`Or type in another terminal: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`);
-  if (mayAsk(cli)) await askFor(cli, 'Press Enter when that is done.', '--ssh-key');
+  cli.warn(`Or run in another terminal: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`);
+  if (mayAsk(cli)) await askFor(cli, 'Press Enter when you are done.', '--ssh-key');
   else
-    throw new SkepError('InvalidRequest', `${host} does not know the new key yet`, {
-      hint: 'add it there, and repeat this command',
+    throw new SkepError('InvalidRequest', `the new key is not yet authorized on ${host}`, {
+      hint: 'add the key on that server, then run this command again',
     });
 }

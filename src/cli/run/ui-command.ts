@@ -60,8 +60,8 @@ async function open(cli: Cli, verbs: readonly Verb[], flags: Flags): Promise<num
   const { io } = cli;
   if (flags.plain !== undefined) return await plain(cli, flags);
   if (flags.watch === true)
-    throw new SkepError('InvalidRequest', '--watch goes with --plain', {
-      hint: 'the UI itself always shows changes',
+    throw new SkepError('InvalidRequest', '--watch requires --plain', {
+      hint: 'the terminal UI always updates live',
     });
   const files = operatorFiles(io.env, () => io.clock.now());
   const { parse, stringify } = await import('../yaml.ts');
@@ -90,7 +90,7 @@ async function open(cli: Cli, verbs: readonly Verb[], flags: Flags): Promise<num
 async function plain(cli: Cli, { plain: view, watch }: Flags): Promise<number> {
   if (isData(cli))
     cli.warn(
-      `--plain prints text, and no ${cli.format}. Ask the list itself, such as: skep ps -o ${cli.format}`,
+      `--plain does not support ${cli.format} output. Use a list command instead, such as: skep ps -o ${cli.format}`,
     );
   const { parse, stringify } = await import('../yaml.ts');
   (await import('./ui-access.ts')).refuseLimited(cli.context);

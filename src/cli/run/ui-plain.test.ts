@@ -76,7 +76,7 @@ test.each([
   ['logs web', /skep logs/],
   ['scale web 3', /skep scale web 3/],
   ['celsl', /did you mean|lists/],
-  ['shell web/0', /these can be printed/],
+  ['shell web/0', /available views/],
 ])('"%s" is refused, with what to use instead', async (view, hint) => {
   await expect(printed(view)).rejects.toMatchObject({
     code: 'InvalidRequest',

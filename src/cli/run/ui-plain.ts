@@ -51,7 +51,7 @@ export async function runPlain(options: PlainOptions): Promise<number> {
   if (list !== undefined && watch) return await watchList(cli, list);
   if (watch)
     throw new SkepError('InvalidRequest', `--watch works only with lists, and "${options.view}" is not one`, {
-      hint: `the lists are ${viewKinds.join(', ')}; to follow events: skep events -f`,
+      hint: `available lists: ${viewKinds.join(', ')}; to follow events: skep events -f`,
     });
   if (list !== undefined) await printList(cli, list);
   else for (const line of await linesOf(cli, page)) await say(cli, line);
@@ -105,10 +105,7 @@ async function pageOf({ cli, view, yaml }: PlainOptions): Promise<Page> {
       throw refused(view, command === '' ? 'skep --help lists the commands' : `use: ${command}`);
     if (effect.do === 'flash') throw new SkepError('InvalidRequest', effect.text, { hint: effect.hint });
   }
-  throw refused(
-    view,
-    `these can be printed: ${viewKinds.join(', ')}, pulses, brain, 'describe NAME', 'why NAME'`,
-  );
+  throw refused(view, `available views: ${viewKinds.join(', ')}, pulses, brain, 'describe NAME', 'why NAME'`);
 }
 
 const refused = (view: string, hint: string): SkepError =>
@@ -215,10 +212,10 @@ async function watchList(cli: Cli, { kind, query }: List): Promise<number> {
     signal,
     onStatus: () => undefined,
     onConnection: ({ state, server, reason }) => {
-      if (state !== 'connected') void say(cli, `no server answers, trying again: ${reason}`);
-      else if (reason !== '') void say(cli, `${server}: this may be old: ${reason}`);
+      if (state !== 'connected') void say(cli, `no server is reachable, retrying: ${reason}`);
+      else if (reason !== '') void say(cli, `${server}: data may be stale: ${reason}`);
     },
-    onMoved: (from, to) => void say(cli, `now on ${to}: ${from} does not answer`),
+    onMoved: (from, to) => void say(cli, `switched to ${to}: ${from} is not responding`),
   });
   const reporter = createReporter(cli, kind);
   return await new Promise<number>((resolve, reject) => {
@@ -228,7 +225,7 @@ async function watchList(cli: Cli, { kind, query }: List): Promise<number> {
       rng,
       ownConsoles: () => [],
       openLogs: () => {
-        throw new SkepError('Internal', 'a list wants no logs');
+        throw new SkepError('Internal', 'list views do not support logs');
       },
       deliver(_page, _want, data) {
         if (data.kind !== 'view') return;
@@ -263,7 +260,7 @@ function createReporter(cli: Cli, kind: ViewKind): { take(message: ViewRows): vo
     before = after;
     const isWhole = matched <= after.size;
     if (known !== undefined) return changeLines(kind, known, after, clock.now(), isWhole);
-    const partly = isWhole ? [] : [`this watches only the first ${after.size}: use a filter to see others`];
+    const partly = isWhole ? [] : [`watching only the first ${after.size} rows: use a filter to see others`];
     const all = [...after.values()].map((row) => rowLine(kind, row, clock.now()));
     return [totalsLine(kind, { matched, total, counts }), ...all, ...partly];
   }

@@ -30,7 +30,7 @@ async function findUserEngine(signal: AbortSignal): Promise<EngineAddress> {
       return findEngine(undefined);
     throw new SkepError(
       'InvalidConfig',
-      `docker cannot say which engine it uses: ${reasonIn(context.stderr)}`,
+      `cannot determine which engine Docker is using: ${reasonIn(context.stderr)}`,
       { hint },
     );
   }
@@ -44,7 +44,9 @@ async function findUserEngine(signal: AbortSignal): Promise<EngineAddress> {
 function throughDocker(host: string): EngineAddress {
   const name = cleanLine(host, 200);
   const failure = (stderr: string) =>
-    new SkepError('Unavailable', `docker cannot reach its engine at ${name}: ${reasonIn(stderr)}`, { hint });
+    new SkepError('Unavailable', `cannot connect to the Docker engine at ${name}: ${reasonIn(stderr)}`, {
+      hint,
+    });
   return {
     kind: 'program',
     name,
@@ -55,7 +57,7 @@ function throughDocker(host: string): EngineAddress {
 /** The last line, without the command line of ssh that Docker puts before it. */
 function reasonIn(stderr: string): string {
   const last = stderr.trim().split('\n').at(-1) ?? '';
-  return cleanLine(last.replace(/^.*\bstderr=(?=\S)/, ''), 400) || 'it gave no reason';
+  return cleanLine(last.replace(/^.*\bstderr=(?=\S)/, ''), 400) || 'unknown error';
 }
 
 /** Both texts are empty when `docker` is not installed. */

@@ -111,7 +111,7 @@ const refusal = (message: string, hint: string): SkepError =>
 /** Without quotes, the shell makes five words of it, and file names of its stars. */
 function refuseSplitCron(cron: string): void {
   if (/^[\d*,/-]+$/.test(cron))
-    throw refusal(`"${cron}" is only the first field of a schedule`, "put all five in quotes: '0 3 * * *'");
+    throw refusal(`"${cron}" is only the first field of a schedule`, "quote all five fields: '0 3 * * *'");
 }
 
 function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job'] {
@@ -119,28 +119,28 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
   const fields = (args: readonly string[]) => ({ ...specOf(cli, flags, args), ...placementOf(flags) });
   if (like !== undefined && inside !== undefined)
     throw refusal(
-      '--like and --in exclude each other',
-      '--like starts a new container, and --in uses one that runs',
+      '--like and --in cannot be used together',
+      '--like starts a new container, while --in uses a running one',
     );
   if ((like ?? inside) !== undefined && app !== undefined)
-    throw refusal('the job belongs to the application of its service', 'leave --app out');
+    throw refusal('the job belongs to the same application as its service', 'remove --app');
   if (like?.includes(':') === true) throw likeSidecar(like);
   if (like !== undefined) return { kind: 'like', service: like, change: fields(words) };
   if (inside !== undefined) {
     const { action, ...others } = fields(words);
     if (Object.keys(others).length > 0 || action?.dir !== undefined)
       throw refusal(
-        '--in uses a container that runs, so only --user can change it',
+        '--in uses a running container, so --user is the only container option allowed',
         'use --like for other settings',
       );
     if (words.length === 0)
-      throw refusal('--in needs a command', `name it after "--": --in ${inside} -- COMMAND`);
+      throw refusal('--in requires a command', `specify it after "--": --in ${inside} -- COMMAND`);
     const [service, sidecar] = splitSidecar(inside);
     return { kind: 'in', service, sidecar, args: [...words], user: flags.user };
   }
   const [image, ...args] = words;
   if (image === undefined)
-    throw refusal('nothing says what to run', 'add --like SERVICE, --in SERVICE or an image');
+    throw refusal('no service or image specified', 'add --like SERVICE, --in SERVICE or an image');
   return { kind: 'image', task: { image, ...(app !== undefined && { domain: app }), ...fields(args) } };
 }
 
@@ -164,7 +164,7 @@ export function scheduleSetCommand(host: Host): Command {
         const change = { ...timingOf(flags), ...(flags.cron !== undefined && { cron: flags.cron }) };
         if (flags.cron !== undefined) refuseSplitCron(flags.cron);
         if (Object.keys(change).length + args.length === 0 && flags.image === undefined)
-          throw refusal('nothing says what to change', 'see: skep schedule set --help');
+          throw refusal('no changes specified', 'see: skep schedule set --help');
         const before = await getSchedule(cli, name);
         const job = withCommand(withImage(before.job, flags.image), args);
         const spec = { ...specOfSchedule(before), ...change, job };
@@ -178,7 +178,7 @@ function withImage(job: Job, image: string | undefined): Job {
   if (image === undefined) return job;
   if (job.kind === 'image') return { ...job, task: { ...job.task, image } };
   throw refusal(
-    `the job has the image of ${job.service}`,
+    `the job uses the same image as ${job.service}`,
     `to change that: skep update ${job.service} --image IMAGE`,
   );
 }
@@ -193,7 +193,7 @@ function withCommand(job: Job, args: string[]): Job {
 async function store(cli: Cli, name: string, body: Body): Promise<undefined> {
   const call = cli.client.call('setSchedule', { params: { name }, body }, { signal: cli.signal });
   const { schedule, notes } = await inFlags(call);
-  await printChanged(cli, schedule, 'is stored');
+  await printChanged(cli, schedule, 'is saved');
   for (const note of notes) cli.warn(`${name}: ${note}`);
   return undefined;
 }

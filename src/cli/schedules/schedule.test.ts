@@ -18,7 +18,7 @@ test('add takes the flags of task run, and set changes only what it names', asyn
   const added = await skep(
     'add night hourly app:1 -e A=1 -m 1G --time-zone Asia/Tokyo --time-limit 1h --overlap -- job -x',
   );
-  expect(added.err).toContain('night is stored. Next runs (Asia/Tokyo): ');
+  expect(added.err).toContain('night is saved. Next runs (Asia/Tokyo): ');
   expect((await skep('set night --image app:2 --time-limit 0 --no-overlap --cron', '0 4 * * *')).code).toBe(
     0,
   );
@@ -36,26 +36,24 @@ test('a run by hand is listed, and a removal names it', async () => {
   await withWeb();
   await skep('add night daily --like web -- report');
   await skep('set night -- report --full');
-  expect((await skep('pause night')).err).toContain(
-    'night is paused. To continue: skep schedule resume night',
-  );
+  expect((await skep('pause night')).err).toContain('night is paused. To resume: skep schedule resume night');
   const task = (await skep('run night -d -o name')).out.trim();
   expect((await skep('ls')).out).toMatch(/night +daily +\S+ +paused +[\d-]+ [\d:]+ +waiting +like web/);
-  expect((await skep('show night')).out).toMatch(/like web: report --full\n.*waiting \(by hand\)/s);
-  expect((await skep('logs night')).err).toContain('no run of night has a log');
+  expect((await skep('show night')).out).toMatch(/like web: report --full\n.*waiting \(manual\)/s);
+  expect((await skep('logs night')).err).toContain('no logs found for any run of night');
   expect(JSON.parse((await skep('resume night -o json')).out).next).toHaveLength(3);
   expect((await skep('rm night --yes')).err).toContain(`skep task cancel ${task}`);
   expect(stored()).toBeUndefined();
 });
 
 test.each([
-  ['add night 0 3 * * * --like web', 'put all five in quotes'],
-  ['add night daily', 'nothing says what to run'],
-  ['add night daily --like web --in web -- x', 'exclude each other'],
-  ['add night daily --in web', '--in needs a command'],
-  ['add night daily --in web -e A=1 -- x', 'only --user can change it'],
+  ['add night 0 3 * * * --like web', 'quote all five fields'],
+  ['add night daily', 'no service or image specified'],
+  ['add night daily --like web --in web -- x', 'cannot be used together'],
+  ['add night daily --in web', '--in requires a command'],
+  ['add night daily --in web -e A=1 -- x', '--user is the only container option'],
   ['add night daily app:1 --start-within 1s', '--start-within'],
-  ['set nigth --overlap', 'there is no schedule "nigth"'],
+  ['set nigth --overlap', 'schedule "nigth" not found'],
 ])('%s is refused', async (line, words) => {
   await withWeb();
   const { code, err } = await skep(line);

@@ -33,8 +33,8 @@ export async function printChanged(cli: Cli, schedule: ScheduleView, done: strin
   if (cli.format === 'name') cli.print(name);
   const times = next.map((at) => timeIn(timeZone, at)).join(', ');
   const rest =
-    next.length > 0 ? `Next runs (${timeZone}): ${times}` : `To continue: skep schedule resume ${name}`;
-  cli.note(`${name} ${done}${next.length === 0 && done !== 'is paused' ? ', and paused' : ''}. ${rest}`);
+    next.length > 0 ? `Next runs (${timeZone}): ${times}` : `To resume: skep schedule resume ${name}`;
+  cli.note(`${name} ${done}${next.length === 0 && done !== 'is paused' ? ', but paused' : ''}. ${rest}`);
   if (obstacle !== undefined) cli.warn(`${name} cannot run now: ${obstacle}`);
 }
 
@@ -60,7 +60,7 @@ export function scheduleListCommand(host: Host): Command {
       "Lists schedules with their last and next runs. Times are shown in each schedule's time zone.",
     )
     .details('\nExample:\n  $ skep schedule ls')
-    .option('--app <name>', 'only list services in this application')
+    .option('--app <name>', 'only list schedules in this application')
     .watchable()
     .action(({ app }: { readonly app?: string }) =>
       runCli(host, command, async (cli) => {
@@ -70,8 +70,8 @@ export function scheduleListCommand(host: Host): Command {
         );
         const none =
           app !== undefined
-            ? 'This application has no schedule.'
-            : "There is no schedule: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND";
+            ? 'This application has no schedules.'
+            : "No schedules found. To create one: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND";
         await printListing(cli, { columns: listColumns, rows, nameOf: ({ name }) => name, none });
         return undefined;
       }),
@@ -105,14 +105,14 @@ function scheduleLines(schedule: ScheduleView, now: number): string[] {
     ['When', `${cron} (${timeZone})`],
     ['Job', jobText(job)],
     ['Rules', rulesText(schedule)],
-    ['From', application && `the Compose file of ${application}`],
+    ['From', application && `the Compose file for ${application}`],
     ['Changed', `${timeIn(timeZone, schedule.changedAt)} by ${schedule.changedBy}`],
     ['Paused', paused && `${timeIn(timeZone, paused.at)} by ${paused.by}`],
     ['Next', next.map((at) => timeIn(timeZone, at)).join(', ') || undefined],
     ['Cannot run', schedule.obstacle],
   ];
   const lines = facts.flatMap(([title, text]) => (text === undefined ? [] : `${title.padEnd(11)} ${text}`));
-  if (runs.length === 0) return [...lines, '', 'It has not run yet.'];
+  if (runs.length === 0) return [...lines, '', 'No runs yet.'];
   const columns: Column<RunView>[] = [
     { title: 'RUN', cell: (run) => slotsText(timeZone, run) },
     {
@@ -124,7 +124,7 @@ function scheduleLines(schedule: ScheduleView, now: number): string[] {
     { title: 'LOG', cell: ({ hasLog, task }) => (hasLog && task) || '-' },
     { title: 'RESULT', cell: resultText },
   ];
-  const hint = runs.some(({ hasLog }) => hasLog) ? ['', 'To read a log: skep task logs LOG'] : [];
+  const hint = runs.some(({ hasLog }) => hasLog) ? ['', "To view a run's logs: skep task logs LOG"] : [];
   return [...lines, '', ...renderTable(columns, runs, { headers: true, wide: false }), ...hint];
 }
 
@@ -148,10 +148,10 @@ export function scheduleLogsCommand(host: Host): Command {
     if (isSearch && runs.length > 0) return await printStoredTasks(cli, runs, flags);
     const task = newestLog(schedule);
     if (task === undefined)
-      throw new SkepError('NotRunning', `no run of ${name} has a log`, {
+      throw new SkepError('NotRunning', `no logs found for any run of ${name}`, {
         hint: `skep schedule show ${name}`,
       });
-    if (schedule.runs[0]?.task !== task) cli.note(`The last run has no log. This is the log of ${task}.`);
+    if (schedule.runs[0]?.task !== task) cli.note(`The latest run has no logs. Showing logs from ${task}.`);
     return await printTaskLog(cli, task, flags);
   };
   withLogFlags(command)

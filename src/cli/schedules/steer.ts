@@ -37,7 +37,7 @@ async function run(cli: Cli, name: string, flags: WaitFlags): Promise<number | u
     return await awaitTask(cli, task, flags.timeout, options);
   }
   if (isData(cli)) await printData(cli, { task });
-  else cli.note(`${task} was accepted: skep task wait ${task} waits for its end.`);
+  else cli.note(`Submitted ${task}. To wait for it: skep task wait ${task}`);
   return undefined;
 }
 
@@ -80,18 +80,19 @@ export function scheduleRmCommand(host: Host): Command {
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const { application } = await getSchedule(cli, name);
-        await confirm(cli, `Remove the schedule ${name} with its results?`);
+        await confirm(cli, `Remove schedule ${name} and its results?`);
         const { running } = await cli.client.call(
           'removeSchedule',
           { params: { name } },
           { signal: cli.signal },
         );
         if (isData(cli)) await printData(cli, { name, running });
-        cli.note(`${name} was removed.`);
-        for (const task of running) cli.warn(`Its run continues. To end it: skep task cancel ${task}`);
+        cli.note(`Removed ${name}.`);
+        for (const task of running)
+          cli.warn(`A run is still in progress. To cancel it: skep task cancel ${task}`);
         if (application !== undefined)
           cli.warn(
-            `The next skep up of ${application} adds it again, unless you remove it from the Compose file.`,
+            `The next skep up for ${application} will recreate it unless you remove it from the Compose file.`,
           );
         return undefined;
       }),

@@ -27,7 +27,7 @@ const scenarios: Scenarios = { ...hostScenarios, ...workScenarios, ...volumeScen
 
 /** What the operator chooses where a hint leaves it open. */
 const chosen: Readonly<Record<string, string>> = {
-  CELL: 'b',
+  HOST: 'b',
   HOST: 'b',
   'HOST…': 'b',
   FILE: join(tmpdir(), `skep-state-${process.pid}.json`),
@@ -120,7 +120,7 @@ test('a lost host is one problem, with what it broke and the ways out', async ()
     const run = runCli(words.split(' '), { server: api.socketPath });
     expect([await run.code, run.err.text]).toEqual([0, '']);
     expect(run.out.text).toMatch(
-      /PROBLEM {2}1 host is away: b .*\n +- db is down.*\n +- volume data: its home b is away\n +Try: start that host/,
+      /PROBLEM {2}1 host is away: b .*\n +- db is down.*\n +- volume data: its host b is down\n +Try: start that host/,
     );
     expect(run.out.text.match(/skep volume takeover data.*\n.*/g)).toEqual([
       expect.stringMatching(/data\n +loses the writes since .* ago$/),

@@ -44,7 +44,7 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
     return await watchUpdate(cli, guid, { id, skipsWatch: skipsWatch(cli, flags) });
   if (isData(cli)) await printData(cli, { guid, id, ...begun });
   if (id !== undefined) {
-    cli.note(`The update of ${guid} continues by itself. To watch it: skep update --watch ${guid}`);
+    cli.note(`The update of ${guid} continues in the background. To watch it: skep update --watch ${guid}`);
     return exitCodes.done;
   }
   return flags.detach === true ? exitCodes.done : await untilScaled(cli, guid, flags);
@@ -52,7 +52,7 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
 
 /** An earlier command may have begun this very update. A script that is repeated needs its result. */
 async function leaveAsItIs(cli: Cli, guid: ProcessGuid, plan: Plan, flags: PolicyFlags): Promise<number> {
-  cli.note(`${guid} runs this already: nothing was changed`);
+  cli.note(`${guid} is up to date: nothing was changed`);
   const data = { definition: plan.definition, fields: [] };
   const rollout = flags.detach === true ? undefined : (await findLrp(cli, guid)).rollout;
   if (rollout?.phase === 'watching')
@@ -77,10 +77,14 @@ async function planOf(cli: Cli, guid: ProcessGuid, request: Body): Promise<Plan>
   } catch (error) {
     refuseUnknownWaiver(error);
     if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
-    throw new SkepError('Unavailable', 'the server has an older release, which cannot update an LRP', {
-      hint: 'upgrade it: skep upgrade',
-      cause: error,
-    });
+    throw new SkepError(
+      'Unavailable',
+      'the server is running an older release that does not support service updates',
+      {
+        hint: 'upgrade it: skep upgrade',
+        cause: error,
+      },
+    );
   }
 }
 
@@ -102,7 +106,7 @@ async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Prom
   if (startsWithout.length > 0) cli.warn(startsWithoutText(guid, startsWithout));
   if (deletes.length > 0) {
     cli.warn(
-      `This deletes the data of ${guid} in ${deletes.join(', ')}: the new instances start without it.`,
+      `${guid} will start without its data in ${deletes.join(', ')}, which is in an anonymous volume.`,
     );
     cli.warn(savingText(guid));
   }

@@ -30,9 +30,9 @@ export function definitionWith({ lrp, definitions }: History, number: number): D
   if (found !== undefined) return found;
   const { guid } = lrp.desired;
   const numbers = definitions.map((one) => one.number).join(', ');
-  throw new SkepError('ResourceNotFound', `${guid} has no definition ${number}; it has ${numbers}`, {
+  throw new SkepError('ResourceNotFound', `${guid} has no definition ${number}; available: ${numbers}`, {
     field: 'NUMBER',
-    hint: `to see them: skep history ${guid}`,
+    hint: `to list them: skep history ${guid}`,
   });
 }
 
@@ -47,8 +47,10 @@ export function earlierDefinition({ lrp, definitions }: History, number: number)
   const { guid } = lrp.desired;
   const [newest] = definitions;
   const failed =
-    newest?.failed === undefined ? '' : `; what the failed one changed: skep diff ${guid} ${newest.number}`;
-  throw new SkepError('ResourceNotFound', `${guid} ran nothing before definition ${number}`, {
-    hint: `to see all: skep history ${guid}${failed}`,
+    newest?.failed === undefined
+      ? ''
+      : `; to see what the failed update changed: skep diff ${guid} ${newest.number}`;
+  throw new SkepError('ResourceNotFound', `${guid} has no successful definition before ${number}`, {
+    hint: `to list definitions: skep history ${guid}${failed}`,
   });
 }

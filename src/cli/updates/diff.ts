@@ -50,5 +50,5 @@ async function compare(cli: Cli, name: string, number?: number, other?: number):
   }
   cli.note(`${guid}, from definition ${before.number} to ${after.number}:`);
   for (const one of differences) cli.print(differenceText(one));
-  if (differences.length === 0) cli.note('Both run the same.');
+  if (differences.length === 0) cli.note('No differences.');
 }

@@ -36,7 +36,7 @@ export async function followRollout(cli: Cli, rollout: Rollout): Promise<Rollout
   });
   if (end?.rollout?.id === id) return end.rollout;
   const what =
-    end === undefined || end.desired.removedAt !== undefined ? 'removed it' : `began another ${kind}`;
-  cli.warn(`${guid}: somebody else ${what} while this command waited: skep events ${guid}`);
+    end === undefined || end.desired.removedAt !== undefined ? 'removed it' : `started another ${kind}`;
+  cli.warn(`${guid}: someone else ${what} while this command was waiting: skep events ${guid}`);
   return undefined;
 }

@@ -40,7 +40,7 @@ test('history: what ran, what failed and why', async () => {
   const { code, out } = await skep(['history', 'web']);
   expect(code).toBe(0);
   expect(out).toMatch(/^NUMBER +STATE +RUNS +IMAGE +BY +AGE +MESSAGE +WHY$/m);
-  expect(out).toMatch(/^ +3 +runs now +0 +busybox:latest .* larger \^\[\[2J +-$/m);
+  expect(out).toMatch(/^ +3 +current +0 +busybox:latest .* larger \^\[\[2J +-$/m);
   expect(out).toMatch(/^ +2 +failed +0 .* smaller +web\/0 crashed: exit 3$/m);
   expect(out).toMatch(/^ +1 +- +1 /m);
   expect(JSON.parse((await skep(['history', 'web', '-o', 'json'])).out)).toMatchObject([
@@ -54,7 +54,7 @@ test.each([
   [['web'], 'memory 128 MiB → 256 MiB\n', 'web, from definition 1 to 3:\n'],
   [['web', '2'], 'memory 128 MiB → 64 MiB\n', 'web, from definition 1 to 2:\n'],
   [['web', '3', '2'], 'memory 64 MiB → 256 MiB\n', 'web, from definition 2 to 3:\n'],
-  [['web', '1', '1'], '', 'web, from definition 1 to 1:\nBoth run the same.\n'],
+  [['web', '1', '1'], '', 'web, from definition 1 to 1:\nNo differences.\n'],
 ])('diff %j', async (args, out, err) => {
   expect(await skep(['diff', ...args])).toEqual({ code: 0, out, err });
 });
@@ -70,18 +70,18 @@ test('diff as JSON', async () => {
 
 test('rollback: the newest one before that did not fail, unless a number is given', async () => {
   const back = await skep(['rollback', 'web', '-yd']);
-  expect(back.err).toMatch(/^Definition 1 is .* old, by /);
+  expect(back.err).toMatch(/^Definition 1 was created .* ago by /);
   expect([back.code, desired()?.generation, desired()?.memoryMb]).toEqual([0, 1, 128]);
   await end();
   const failed = await skep(['rollback', 'web', '2', '-yd']);
-  expect(failed.err).toMatch(/It failed before: web\/0 crashed: exit 3/);
+  expect(failed.err).toMatch(/It failed previously: web\/0 crashed: exit 3/);
   expect([failed.code, desired()?.generation]).toEqual([0, 2]);
 });
 
 test('rollback during an update aborts it', async () => {
   await skep(['update', 'web', '-m', '32', '-yd']);
   const run = start(['rollback', 'web', '-y']);
-  await eventually(() => expect(run.err.text).toMatch(/web rolls back to definition 3/));
+  await eventually(() => expect(run.err.text).toMatch(/web is rolling back to definition 3/));
   expect(desired()).toMatchObject({ generation: 3, memoryMb: 256 });
   await end();
   expect(await run.code).toBe(0);
@@ -91,13 +91,17 @@ test.each([
   [
     ['diff', 'web', '9'],
     3,
-    /web has no definition 9; it has 3, 2, 1\n {2}hint: to see them: skep history web/,
+    /web has no definition 9; available: 3, 2, 1\n {2}hint: to list them: skep history web/,
   ],
-  [['diff', 'web', '1'], 3, /web ran nothing before definition 1\n {2}hint: to see all: skep history web\n/],
+  [
+    ['diff', 'web', '1'],
+    3,
+    /web has no successful definition before 1\n {2}hint: to list definitions: skep history web\n/,
+  ],
   [['diff', 'web', 'x'], 2, /NUMBER: "x" is not a whole number/],
-  [['history', 'nothing'], 3, /no LRP "nothing"/],
+  [['history', 'nothing'], 3, /service "nothing" not found/],
   [['rollback', 'web', '9'], 3, /web has no definition 9/],
-  [['rollback', 'web', '3'], 2, /web runs definition 3 already/],
+  [['rollback', 'web', '3'], 2, /web is already running definition 3/],
   [['rollback', 'we'], 2, /use the full name: web/],
 ])('%j is refused', async (args, code, said) => {
   const refused = await skep([...args, '-y']);

@@ -42,7 +42,7 @@ export function historyCommand(host: Host): Command {
           columns: columnsOf(lrp, cli.io.clock.now()),
           rows: definitions,
           nameOf: ({ number }) => String(number),
-          none: `${lrp.desired.guid} has no definition`,
+          none: `${lrp.desired.guid} has no definitions`,
         });
         return undefined;
       }),
@@ -70,12 +70,12 @@ const columnsOf = (lrp: LrpView, now: number): Column<DefinitionView>[] => [
 
 function stateOf({ rollout }: LrpView, { number, isWanted, failed }: DefinitionView): string {
   if (rollout?.phase === 'watching') {
-    if (number === rollout.to) return 'being watched';
+    if (number === rollout.to) return 'monitoring';
   } else if (rollout?.to !== undefined && rollout.endedAt === undefined) {
     const isReturning = rollout.phase === 'returning';
-    if (number === rollout.from) return isReturning ? 'returning' : 'being replaced';
+    if (number === rollout.from) return isReturning ? 'restoring' : 'being replaced';
     if (number === rollout.to && !isReturning) return updateWord(rollout.phase);
   }
-  if (isWanted) return 'runs now';
+  if (isWanted) return 'current';
   return failed === undefined ? '' : 'failed';
 }

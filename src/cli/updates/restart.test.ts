@@ -60,7 +60,7 @@ test.each([
   expect(await run.code).toBe(status);
   expect(run.err.text).toContain('crashed: skep events web\n');
   expect(run.err.text).not.toContain('\u001b[31m');
-  expect(run.err.text).toContain('web: 0 of 2 instances replaced; the others stay as they are');
+  expect(run.err.text).toContain('web: 0 of 2 instances replaced; the rest are unchanged');
 });
 
 test('a restart of a stopped LRP says how to start it', async () => {
@@ -78,19 +78,19 @@ test('Ctrl-C ends only the command, which says how to end the restart', async ()
   await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
-  expect(run.err.text).toContain('the restart continues: skep ps -w web\nTo end it: skep cancel web');
+  expect(run.err.text).toContain('the restart continues: skep ps -w web\nTo cancel it: skep cancel web');
   expect(rollout()?.ended).toBeUndefined();
   const stopped = await fixture.skep(['restart', '--stop', 'web']);
   expect(stopped).toMatchObject({
     code: 0,
-    err: 'The restart of web has stopped: 0 of 2 instances are new.\n',
+    err: 'Cancelled the restart of web: 0 of 2 instances replaced.\n',
   });
   expect(rollout()?.ended?.problem?.code).toBe('stopped');
 });
 
 test.each([
-  [['web', 'web/7'], 3, 'its indexes are 0 to 1'],
-  [['web/7'], 3, 'its indexes are 0 to 1'],
+  [['web', 'web/7'], 3, 'valid indexes: 0 to 1'],
+  [['web/7'], 3, 'valid indexes: 0 to 1'],
   [['web', 'nothing'], 3, 'nothing'],
   [['--stop', 'web'], 3, 'no restart of "web" is in progress'],
 ])('%j is refused before anything begins', async (names, code, said) => {

@@ -88,15 +88,17 @@ async function namesOf(cli: Cli, names: readonly string[], { stop }: Flags): Pro
       )
     : (await servicesOf(cli, application)).flatMap(({ guid, instances }) => (instances > 0 ? guid : []));
   if (guids.length > 0) return guids;
-  const [what, hint] = stop ? ['is restarting', `skep apps ${application.name}`] : ['runs', 'skep start'];
-  throw new SkepError('NotRunning', `no service of ${application.name} ${what}`, { hint });
+  const [what, hint] = stop
+    ? ['is restarting', `skep apps ${application.name}`]
+    : ['is running', 'skep start'];
+  throw new SkepError('NotRunning', `no service in ${application.name} ${what}`, { hint });
 }
 
 const stopsFirstText = (guid: string, folders: readonly string[]): string =>
-  `An instance of ${guid} stops first, so that the new one gets its data in ${folders.join(', ')}. On a cordoned cell the data stays behind: skep volume kept`;
+  `An instance of ${guid} stops first so that its replacement can reuse the data in ${folders.join(', ')}. On a cordoned host, the data is left behind: skep volume kept`;
 
 const endsWatchText = (guid: string, from: number): string =>
-  `Warning: this restart ends the watch of ${guid}, so its update no longer rolls back by itself. If it fails: skep rollback ${guid} ${from}`;
+  `Warning: this restart ends the monitoring period for ${guid}, so its update will not roll back automatically. If it fails: skep rollback ${guid} ${from}`;
 
 interface Options {
   readonly lrps: { readonly guid: ProcessGuid; readonly indexes?: number[] }[];
@@ -115,9 +117,9 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
   const tellWatches = (): void => watched.forEach((from, guid) => cli.warn(endsWatchText(guid, from)));
   if (flags.plan === true) {
     tellWatches();
-    const pace = `${flags.maxParallel} at a time. A new instance starts first, if both can run. One that writes to a volume stops first`;
+    const pace = `${flags.maxParallel} at a time. Replacements start first where possible. Instances that write to a volume stop first`;
     return await printPlans(cli, lrps, ({ guid, indexes }) =>
-      planEnd(cli, guid, `Skep would replace the instances of ${guid} below, ${pace}.`, indexes),
+      planEnd(cli, guid, `Skep would replace the following instances of ${guid}, ${pace}.`, indexes),
     );
   }
   const begun = await begin(cli, body);
@@ -160,10 +162,14 @@ async function begin(cli: Cli, body: RouteInput<'restart'>['body']) {
   } catch (error) {
     const isUnknown = error instanceof SkepError && error.code === 'ResourceNotFound';
     if (!isUnknown || (await client.call('status', {}, { signal })).changes !== undefined) throw error;
-    throw new SkepError('Unavailable', 'the server has an older release, which cannot restart by itself', {
-      hint: 'upgrade it: skep upgrade. Until then, `skep stop NAME/INDEX` replaces one instance',
-      cause: error,
-    });
+    throw new SkepError(
+      'Unavailable',
+      'the server is running an older release that does not support rolling restarts',
+      {
+        hint: 'upgrade it: skep upgrade. Until then, `skep stop NAME/INDEX` replaces one instance',
+        cause: error,
+      },
+    );
   }
 }
 
@@ -178,7 +184,7 @@ async function watchRestart(cli: Cli, guid: string, id: string, rest: readonly s
       guid,
       id,
       howToWatch: `skep ps -w ${guid}`,
-      afterInterrupt: `To end it: ${rest.map((guid) => `skep cancel ${guid}`).join('; ')}`,
+      afterInterrupt: `To cancel it: ${rest.map((guid) => `skep cancel ${guid}`).join('; ')}`,
       isDone: ({ endedAt }) => endedAt !== undefined,
       news(before, now) {
         last = now;
@@ -197,7 +203,7 @@ function turnNews(guid: string, before: Rollout | undefined, now: Rollout): stri
   const ended = now.problem === undefined ? known.filter((one) => !now.turns.includes(one)) : [];
   const begun = now.turns.filter((one) => !known.includes(one));
   return [
-    ...ended.map((index) => `${instanceName(guid, index)} is new (${now.done} of ${now.of})`),
+    ...ended.map((index) => `${instanceName(guid, index)} replaced (${now.done} of ${now.of})`),
     ...begun.map((index) => `${instanceName(guid, index)} is being replaced`),
   ];
 }
@@ -215,13 +221,13 @@ async function tellEnd(cli: Cli, guid: string, ended: Rollout): Promise<number> 
   const { done, of, skipped, problem } = ended;
   if (isData(cli)) await printData(cli, resultOf(guid, ended));
   if (problem === undefined) {
-    if (of === 0) cli.note(`${guid} has no instance to restart. If it is stopped: skep start ${guid}`);
+    if (of === 0) cli.note(`${guid} has no instances to restart. If it is stopped: skep start ${guid}`);
     if (skipped > 0) cli.note(`${plural(skipped, 'instance')} of ${guid} had no container to restart`);
     if (!isData(cli)) cli.print(`${guid}: ${done} of ${of} replaced`);
     return exitCodes.done;
   }
   cli.warn(`${problem.text}: skep events ${guid}`);
-  cli.warn(`${guid}: ${done} of ${plural(of, 'instance')} replaced; the others stay as they are`);
+  cli.warn(`${guid}: ${done} of ${plural(of, 'instance')} replaced; the rest are unchanged`);
   return codes[problem.code] ?? exitCodes.failed;
 }
 
@@ -232,7 +238,7 @@ export async function stopRestarts(cli: Cli, names: readonly string[]): Promise<
   for (const guid of guids) {
     const stopped = await client.call('stopRestart', { params: { guid } }, { signal });
     if (isData(cli)) await printData(cli, { guid, ...stopped });
-    cli.note(`The restart of ${guid} has stopped: ${stopped.done} of ${stopped.of} instances are new.`);
+    cli.note(`Cancelled the restart of ${guid}: ${stopped.done} of ${stopped.of} instances replaced.`);
   }
   return exitCodes.done;
 }

@@ -67,8 +67,8 @@ async function rollBack(
   flags: RollbackFlags,
 ): Promise<number> {
   if (flags.data === true && flags.noSnapshot === true)
-    throw new SkepError('InvalidRequest', '--no-snapshot does not work with --data', {
-      hint: 'leave it out',
+    throw new SkepError('InvalidRequest', '--no-snapshot cannot be used with --data', {
+      hint: 'remove --no-snapshot',
     });
   const name = await meantHere(cli, typed, flags);
   if (typeof name !== 'string') return await rollBackApplication(cli, name, number, flags);
@@ -98,12 +98,12 @@ function tellTarget(cli: Cli, history: History, number: number): void {
   const { by, at, message, failed, isWanted } = definitionWith(history, number);
   const { guid } = history.lrp.desired;
   if (isWanted && history.lrp.rollout?.endedAt !== undefined) {
-    throw new SkepError('InvalidRequest', `${guid} runs definition ${number} already`, {
-      hint: `to see what it ran before: skep history ${guid}`,
+    throw new SkepError('InvalidRequest', `${guid} is already running definition ${number}`, {
+      hint: `to list earlier definitions: skep history ${guid}`,
     });
   }
   const said = message === '' ? '' : `, "${message}"`;
   const age = formatAge(at, cli.io.clock.now());
-  cli.note(`Definition ${number} is ${age} old, by ${by === '' ? 'nobody known' : by}${said}.`);
-  if (failed !== undefined) cli.warn(`It failed before: ${failed.text}`);
+  cli.note(`Definition ${number} was created ${age} ago by ${by === '' ? 'an unknown user' : by}${said}.`);
+  if (failed !== undefined) cli.warn(`It failed previously: ${failed.text}`);
 }

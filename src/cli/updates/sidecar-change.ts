@@ -18,8 +18,8 @@ export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: Upd
   if (fields.length === 0) return {};
   const shared = fields.find((field) => !Object.hasOwn(sidecarShape, field));
   if (shared !== undefined)
-    throw new SkepError('InvalidRequest', `a sidecar has no "${shared}" of its own`, {
-      hint: `change that for the whole instance: skep update ${desired.guid}`,
+    throw new SkepError('InvalidRequest', `"${shared}" cannot be set on a sidecar`, {
+      hint: `set it for the whole instance: skep update ${desired.guid}`,
     });
   // Null removes a field. Without its digest, the server pins the image again.
   const unpinned = (change.image ?? change.pull) !== undefined && { imageDigest: null };
@@ -38,7 +38,7 @@ export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: Upd
 /** A change has all sidecars whole, and a viewer got them without their values. */
 export function refuseHidden(guid: string, { sidecars }: UpdatedFields): void {
   if (sidecars?.some((one) => 'envHidden' in one) !== true) return;
-  throw new SkepError('Unauthorized', `a viewer may not change the sidecars of ${guid}, or plan that`, {
+  throw new SkepError('Unauthorized', `viewers cannot make or preview changes to the sidecars of ${guid}`, {
     hint: 'ask an operator',
   });
 }
@@ -46,8 +46,8 @@ export function refuseHidden(guid: string, { sidecars }: UpdatedFields): void {
 export const beforeOfSidecar = (guid: string, name: string): SkepError =>
   new SkepError(
     'InvalidRequest',
-    `--before runs with the main image of ${guid}, and not with that of sidecar ${name}`,
+    `--before uses the main image of ${guid}, not the image of sidecar ${name}`,
     {
-      hint: `leave it out, and run the command afterwards: skep exec ${guid}:${name} -- COMMAND`,
+      hint: `remove --before, and run the command afterwards: skep exec ${guid}:${name} -- COMMAND`,
     },
   );

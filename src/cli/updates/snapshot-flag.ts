@@ -23,8 +23,12 @@ export const waiverOf = ({ noSnapshot }: SnapshotFlag) => (noSnapshot === true ?
 /** Throws if the error is an older server's refusal of the field. */
 export function refuseUnknownWaiver(error: unknown): void {
   if (!(error instanceof SkepError) || error.field !== 'noSnapshot') return;
-  throw new SkepError('Unavailable', 'the server has an older release, which does not know --no-snapshot', {
-    hint: 'upgrade it: skep upgrade',
-    cause: error,
-  });
+  throw new SkepError(
+    'Unavailable',
+    'the server is running an older release that does not support --no-snapshot',
+    {
+      hint: 'upgrade it: skep upgrade',
+      cause: error,
+    },
+  );
 }

@@ -53,10 +53,10 @@ export async function steer(
   if (changes) {
     throw new SkepError(
       'InvalidRequest',
-      `--${order} is for an update in progress, and changes nothing else`,
+      `--${order} applies to an update in progress and cannot be combined with other changes`,
       {
         field: `--${order}`,
-        hint: `leave out the other options: skep ${commands[order]} ${guid}`,
+        hint: `remove the other options: skep ${commands[order]} ${guid}`,
       },
     );
   }
@@ -87,9 +87,9 @@ export async function steerUpdate(
 }
 
 function steeredText(guid: string, order: Order, { done, of, from, to }: RolloutView): string {
-  if (order === 'continue') return `The update of ${guid} continues: skep update --watch ${guid}`;
-  if (order === 'abort') return `${guid} rolls back to definition ${from}: skep update --watch ${guid}`;
-  return `The update of ${guid} is paused: ${done} of ${of} run definition ${to}. To continue: skep resume ${guid}`;
+  if (order === 'continue') return `Resumed the update of ${guid}: skep update --watch ${guid}`;
+  if (order === 'abort') return `${guid} is rolling back to definition ${from}: skep update --watch ${guid}`;
+  return `The update of ${guid} is paused: ${done} of ${of} running definition ${to}. To continue: skep resume ${guid}`;
 }
 
 /** An update that has just ended counts, too: the answer is how it ended. */
@@ -98,6 +98,6 @@ async function join(cli: Cli, guid: ProcessGuid, { until }: UntilFlag): Promise<
   if (rollout?.to !== undefined)
     return await watchUpdate(cli, guid, { id: rollout.id, skipsWatch: until === 'healthy' });
   throw new SkepError('ResourceNotFound', `no update of ${guid} is in progress`, {
-    hint: `what ran before: skep history ${guid}`,
+    hint: `to list past updates: skep history ${guid}`,
   });
 }

@@ -27,6 +27,6 @@ export function skipsWatch(cli: Cli, { until }: UntilFlag): boolean {
 
 export function tellWatch(cli: Cli, until: number, howToWatch: string): void {
   const left = Math.max(1, Math.round((until - cli.io.clock.now()) / 1_000)) * 1_000;
-  cli.note(`The cluster keeps watching the new instances for ${formatDuration(left)}: ${howToWatch}`);
-  cli.note('If one fails, Skep rolls back, and says so in skep status and in an alert.');
+  cli.note(`The cluster will monitor the new instances for ${formatDuration(left)}: ${howToWatch}`);
+  cli.note('If one fails, Skep rolls back automatically and reports it in skep status and in an alert.');
 }

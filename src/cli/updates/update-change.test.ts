@@ -85,9 +85,6 @@ describe('what skep update sends', () => {
 
   test('a name that is not there is probably a typing mistake', () => {
     const lines = unknownNames(web, { ...nothing, envRm: ['A', 'NOPE'], labelRm: ['taem'] });
-    expect(lines).toEqual([
-      '--env-rm: there is no NOPE to remove',
-      '--label-rm: there is no taem to remove; did you mean "team"?',
-    ]);
+    expect(lines).toEqual(['--env-rm: NOPE not found', '--label-rm: taem not found; did you mean "team"?']);
   });
 });

@@ -94,9 +94,7 @@ export function unknownNames(desired: DesiredLrp, named: NamedFields): string[] 
   const missing = (flag: string, names: readonly string[], known: readonly string[]): string[] =>
     names
       .filter((name) => !known.includes(name))
-      .map((name) =>
-        `${flag}: there is no ${name} to remove; ${didYouMean(name, known) ?? ''}`.replace(/; $/, ''),
-      );
+      .map((name) => `${flag}: ${name} not found; ${didYouMean(name, known) ?? ''}`.replace(/; $/, ''));
   return [
     ...missing('--env-rm', envRm, namesOf(env)),
     ...missing('--secret-rm', secretRm, namesOf(secrets)),

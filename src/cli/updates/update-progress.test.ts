@@ -25,7 +25,7 @@ describe('the lines of an update', () => {
   test('instances begin and end', () => {
     expect(news(undefined, { turns: [0] })).toEqual(['web/0 is being replaced']);
     expect(news(view({ turns: [0] }), { turns: [1], done: 1 })).toEqual([
-      'web/0 is new (1 of 3)',
+      'web/0 updated (1 of 3)',
       'web/1 is being replaced',
     ]);
     expect(news(view({ turns: [1] }), { turns: [1] })).toEqual([]);
@@ -34,21 +34,21 @@ describe('the lines of an update', () => {
   test('the last instance is told before the watching', () => {
     const now = { phase: 'watching', done: 3, until: 61_000 };
     expect(news(view({ turns: [2] }), now)).toEqual([
-      'web/2 is new (3 of 3)',
-      '3 instances of web run definition 2. Skep watches them for 1m',
+      'web/2 updated (3 of 3)',
+      '3 instances of web are running definition 2. Monitoring them for 1m',
     ]);
   });
 
   test('the command before it, and the way back', () => {
     expect(news(undefined, { phase: 'preparing', before: 'web-before-2' })).toEqual([
-      'The command before the update runs. What it writes: skep task logs web-before-2',
+      'Running the pre-update command. To see its output: skep task logs web-before-2',
     ]);
     const returning = { phase: 'returning', problem: crashed, turns: [0] };
     expect(news(view({ turns: [0, 1] }), returning)).toEqual([
-      'web rolls back to definition 1: web/0 crashed',
+      'web is rolling back to definition 1: web/0 crashed',
     ]);
     expect(news(view(returning), { ...returning, turns: [1], done: 2 })).toEqual([
-      'web/0 is old again (2 of 3)',
+      'web/0 rolled back (2 of 3)',
       'web/1 is being replaced',
     ]);
   });
@@ -64,30 +64,34 @@ describe('how an update ended', () => {
   });
 
   test.each<[Partial<RolloutView>, number, string]>([
-    [{ phase: 'ended', endedAt: 1, done: 3 }, 0, 'web: 3 of 3 run definition 2'],
+    [{ phase: 'ended', endedAt: 1, done: 3 }, 0, 'web: 3 of 3 running definition 2'],
     [
       { phase: 'canary', done: 1, problem: { code: 'canary', text: '' } },
       0,
-      'web: 1 of 3 run definition 2, and the update waits for you',
+      'web: 1 of 3 running definition 2; the update is awaiting approval',
     ],
     [
       { phase: 'ended', endedAt: 1, done: 3, problem: { code: 'before', text: '' } },
       1,
-      'web: nothing was replaced, and definition 1 runs on',
+      'web: no instances were replaced; definition 1 is still running',
     ],
     [
       { phase: 'paused', done: 1 },
       9,
       'web: the update is paused with 1 of 3 replaced: an operator paused it',
     ],
-    [{ phase: 'ended', endedAt: 1, done: 3, problem: crashed }, 1, 'web is back: 3 of 3 run definition 1'],
+    [
+      { phase: 'ended', endedAt: 1, done: 3, problem: crashed },
+      1,
+      'web was rolled back: 3 of 3 running definition 1',
+    ],
   ])('%j', (now, exit, result) => expect(verdict(now)).toMatchObject({ exit, result }));
 
   test('whoever asked for the old definition got it', () => {
     const problem = { code: 'aborted', text: 'ann went back' };
     expect(verdict({ phase: 'ended', endedAt: 1, done: 3, problem }, true)).toEqual({
       exit: 0,
-      result: 'web is back: 3 of 3 run definition 1',
+      result: 'web was rolled back: 3 of 3 running definition 1',
       advice: [],
     });
   });

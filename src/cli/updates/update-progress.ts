@@ -16,14 +16,14 @@ export function updateNews(
 ): string[] {
   const isSamePhase = now.phase === before?.phase;
   const known = before?.turns ?? [];
-  const word = now.phase === 'returning' ? 'old again' : 'new';
+  const word = now.phase === 'returning' ? 'rolled back' : 'updated';
   // After a problem, a turn may have ended without a replacement.
   const mayHaveFailed = now.problem !== undefined && !isSamePhase;
   const ended = mayHaveFailed ? [] : known.filter((index) => !now.turns.includes(index));
   const begun = now.turns.filter((index) => !known.includes(index));
   const preparing = (now.preparingOn ?? []).filter((cell) => before?.preparingOn?.includes(cell) !== true);
   return [
-    ...ended.map((index) => `${instanceName(guid, index)} is ${word} (${now.done} of ${now.of})`),
+    ...ended.map((index) => `${instanceName(guid, index)} ${word} (${now.done} of ${now.of})`),
     ...(isSamePhase || (skipsWatch && now.phase === 'watching') ? [] : phaseNews(guid, now, at)),
     ...begun.map((index) => `${instanceName(guid, index)} is being replaced`),
     ...(preparing.length === 0 ? [] : [`${guid}: ${preparingText(preparing)}`]),
@@ -33,17 +33,17 @@ export function updateNews(
 function phaseNews(guid: string, { phase, before, from, to, of, until, problem }: RolloutView, at: number) {
   switch (phase) {
     case 'preparing':
-      return [`The command before the update runs. What it writes: skep task logs ${before}`];
+      return [`Running the pre-update command. To see its output: skep task logs ${before}`];
     case 'watching': {
       const left = Math.ceil(((until ?? at) - at) / 1_000) * 1_000;
       const time = left <= 0 ? '' : ` for ${formatDuration(left)}`;
       return [
-        `${plural(of, 'instance')} of ${guid} ${of === 1 ? 'runs' : 'run'} definition ${to}. Skep watches ${of === 1 ? 'it' : 'them'}${time}`,
+        `${plural(of, 'instance')} of ${guid} ${of === 1 ? 'is' : 'are'} running definition ${to}. Monitoring ${of === 1 ? 'it' : 'them'}${time}`,
       ];
     }
     case 'returning': {
-      const what = problem?.code === 'before' ? 'stays as it is' : `rolls back to definition ${from}`;
-      return [`${guid} ${what}: ${problem?.text ?? 'somebody asked for it'}`];
+      const what = problem?.code === 'before' ? 'is unchanged' : `is rolling back to definition ${from}`;
+      return [`${guid} ${what}: ${problem?.text ?? 'requested by a user'}`];
     }
     default:
       return [];
@@ -75,7 +75,7 @@ export function updateOutcome(
   const data = now.data === undefined ? [] : [`Warning: ${now.data}`];
   const why = problem?.text ?? 'an operator paused it';
   if (phase === 'canary') {
-    const result = `${guid}: ${done} of ${of} run definition ${to}, and the update waits for you`;
+    const result = `${guid}: ${done} of ${of} running definition ${to}; the update is awaiting approval`;
     return { exit: exitCodes.done, result, advice: [steer] };
   }
   if (phase === 'paused') {
@@ -85,15 +85,15 @@ export function updateOutcome(
   const isHealthy = phase === 'watching' && now.turns.length === 0;
   if (now.endedAt === undefined && !(skipsWatch && isHealthy)) return undefined;
   if (problem === undefined) {
-    return { exit: exitCodes.done, result: `${guid}: ${done} of ${of} run definition ${to}`, advice: [] };
+    return { exit: exitCodes.done, result: `${guid}: ${done} of ${of} running definition ${to}`, advice: [] };
   }
   const isUntouched = problem.code === 'before';
   return {
     exit: wasAborted ? exitCodes.done : exitCodes.failed,
     result: isUntouched
-      ? `${guid}: nothing was replaced, and definition ${from} runs on`
-      : `${guid} is back: ${done} of ${of} run definition ${from}`,
+      ? `${guid}: no instances were replaced; definition ${from} is still running`
+      : `${guid} was rolled back: ${done} of ${of} running definition ${from}`,
     ...(wasAborted ? {} : { why }),
-    advice: wasAborted ? data : [...data, `For more: skep events ${guid}`],
+    advice: wasAborted ? data : [...data, `For details: skep events ${guid}`],
   };
 }

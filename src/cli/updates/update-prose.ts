@@ -16,8 +16,8 @@ export function updatePlanLines(guid: string, plan: Plan, options: PlanTextOptio
   return [
     // An earlier update may have left instances with another definition.
     differences.length === 0
-      ? `${guid} should run this already, but not all instances do`
-      : `${guid} changes:`,
+      ? `${guid} already has this definition, but some instances are not running it`
+      : `Changes to ${guid}:`,
     ...differences.map((one) => `  ${escapeText(changeText(one))}`),
     '',
     ...planLines(plan, options),
@@ -42,8 +42,10 @@ function snapshotLines(guid: string, { snapshots = [], snapshotsEarly }: Plan): 
   if (snapshots.length === 0) return [];
   const which =
     snapshots.length > stopsNamed ? `${snapshots.length} volumes` : escapeText(snapshots.join(', '));
-  const when = snapshotsEarly ? ' The cell makes it while the old instance runs.' : '';
-  return [`Keeps a snapshot of ${which} first.${when} To return to it later: skep rollback ${guid} --data`];
+  const when = snapshotsEarly ? ' It is taken while the old instance is running.' : '';
+  return [
+    `Takes a snapshot of ${which} first.${when} To roll back to it later: skep rollback ${guid} --data`,
+  ];
 }
 
 function stopFirstLines({ stopFirst = [] }: Plan): string[] {
@@ -51,6 +53,6 @@ function stopFirstLines({ stopFirst = [] }: Plan): string[] {
   const byReason = Map.groupBy(stopFirst, ({ reason }) => reason);
   return [...byReason].map(([reason, all]) => {
     const names = all.map(({ guid, index }) => instanceName(guid, index));
-    return `Stops before the new one starts: ${someOf(names, stopsNamed)} (${escapeText(reason)})`;
+    return `Stops before its replacement starts: ${someOf(names, stopsNamed)} (${escapeText(reason)})`;
   });
 }

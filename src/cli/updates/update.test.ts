@@ -48,14 +48,16 @@ describe('an update', () => {
       '3s',
     ]);
     const asked = await begun();
-    expect(run.err.text).toMatch(/^web changes:\n {2}env MODE added\n\n2 instances of web would be replaced/);
+    expect(run.err.text).toMatch(
+      /^Changes to web:\n {2}env MODE added\n\n2 instances of web would be replaced/,
+    );
     expect(run.err.text).not.toContain('secret');
     expect(asked).toMatchObject({ kind: 'update', atOnce: 2, change: { from: 1, to: 2, steadyMs: 3_000 } });
     await put({ ...asked, turns: [{ index: 0, since: 1 }] });
     await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
     await end(asked);
     expect(await run.code).toBe(0);
-    expect(run.out.text).toBe('web: 2 of 2 run definition 2\n');
+    expect(run.out.text).toBe('web: 2 of 2 running definition 2\n');
   });
 
   async function watched(flags: string[], options: Parameters<typeof start>[1]) {
@@ -71,7 +73,7 @@ describe('an update', () => {
   ])('with %j and %j it leaves the watch to the cluster', async (flags, options) => {
     const { run } = await watched(flags, options);
     expect(await run.code).toBe(0);
-    expect(run.err.text).toMatch(/The cluster keeps watching .*: skep update --watch web/);
+    expect(run.err.text).toMatch(/The cluster will monitor .*: skep update --watch web/);
   });
 
   test.each([
@@ -81,7 +83,7 @@ describe('an update', () => {
     [['--until', 'watched'], { terminal: true }],
   ])('with %j and %j its status covers the watch', async (flags, options) => {
     const { run, asked } = await watched(flags, options);
-    await eventually(() => expect(run.err.text).toContain('Skep watches them'));
+    await eventually(() => expect(run.err.text).toContain('Monitoring them'));
     await end(asked, 2, crash);
     expect(await run.code).toBe(1);
   });
@@ -96,7 +98,7 @@ describe('an update', () => {
     const early = await skep([...same, '--until', 'healthy', '-o', 'json']);
     expect(JSON.parse(early.out)).toMatchObject({ definition: 2, fields: [], phase: 'watching' });
     const again = start(same);
-    await eventually(() => expect(again.err.text).toContain('Skep watches them'));
+    await eventually(() => expect(again.err.text).toContain('Monitoring them'));
     await end(asked, 2, crash);
     expect(await again.code).toBe(1);
   });
@@ -104,7 +106,7 @@ describe('an update', () => {
   test('the history calls the watch by its name', async () => {
     await (await watched([], { terminal: true })).run.code;
     const { out } = await skep(['history', 'web']);
-    expect(out).toContain('being watched');
+    expect(out).toContain('monitoring');
     expect(out).not.toContain('being replaced');
   });
 
@@ -114,7 +116,7 @@ describe('an update', () => {
     await eventually(() => expect(rollout()?.kind).toBe('restart'));
     await end(rollout() as Rollout);
     expect(await run.code).toBe(0);
-    expect(run.err.text).toContain('this restart ends the watch of web');
+    expect(run.err.text).toContain('this restart ends the monitoring period for web');
     expect(run.err.text).toContain('skep rollback web 1');
   });
 
@@ -156,7 +158,7 @@ describe('an update', () => {
     const { code, out } = await skep(['update', 'web', '-m', '64', '--plan']);
     expect([code, out]).toEqual([0, expect.stringContaining('memory 128 MiB → 64 MiB')]);
     const same = await skep(['update', 'web', '-m', '128']);
-    expect(same).toEqual({ code: 0, out: '', err: 'web runs this already: nothing was changed\n' });
+    expect(same).toEqual({ code: 0, out: '', err: 'web is up to date: nothing was changed\n' });
     expect(rollout()).toBeUndefined();
   });
 
@@ -167,7 +169,9 @@ describe('an update', () => {
     const volumes = ['/var/lib/db'];
     fixture.api.heldImage = { id: 'i', isFromRegistry: false, platform, volumes, entrypoint: [] };
     const unasked = await skep(['update', 'db', '-m', '64', '-y']);
-    expect(unasked.err).toMatch(/deletes the data of db in \/var\/lib\/db[\s\S]*add --delete-data --yes/);
+    expect(unasked.err).toMatch(
+      /db will start without its data in \/var\/lib\/db[\s\S]*7 days[\s\S]*add --delete-data --yes/,
+    );
     expect(unasked.code).toBe(2);
     const typed = async (name: string): Promise<number> => {
       const run = start(['update', 'db', '-m', '64', '-d'], { terminal: true });
@@ -180,7 +184,12 @@ describe('an update', () => {
   });
 
   test.each([
-    ['returned', 1, /^web is back: 2 of 2 run definition 1$/m, /^Why: the new web\/0 crashed: exit 3$/m],
+    [
+      'returned',
+      1,
+      /^web was rolled back: 2 of 2 running definition 1$/m,
+      /^Reason: the new web\/0 crashed: exit 3$/m,
+    ],
     [
       'paused',
       9,
@@ -210,10 +219,10 @@ describe('an update', () => {
     expect((await skep(['update', '--continue', 'web', '-d'])).code).toBe(0);
     expect(rollout()?.change?.pause).toBeUndefined();
     const aborting = start(['update', '--abort', 'web']);
-    await eventually(() => expect(aborting.err.text).toMatch(/web rolls back to definition 1/));
+    await eventually(() => expect(aborting.err.text).toMatch(/web is rolling back to definition 1/));
     await end(rollout() as Rollout, 2, rollout()?.change?.back);
     expect(await aborting.code).toBe(0);
-    expect(aborting.out.text).toBe('web is back: 2 of 2 run definition 1\n');
+    expect(aborting.out.text).toBe('web was rolled back: 2 of 2 running definition 1\n');
   });
 
   test('a second operator learns of the first, and may take over', async () => {
@@ -225,25 +234,25 @@ describe('an update', () => {
     const third = await skep(['update', 'web', '-m', '65', '-yd', '--take-over']);
     expect([third.code, rollout()?.id === id]).toEqual([0, false]);
     expect(await first.code).toBe(4);
-    expect(first.err.text).toContain('somebody else began another update');
+    expect(first.err.text).toContain('someone else started another update');
   });
 });
 
 describe('refused before anything begins', () => {
   test.each([
-    [['web'], 2, /nothing to change: name what web should run[\s\S]*--image IMAGE/],
+    [['web'], 2, /no changes specified for web[\s\S]*--image IMAGE/],
     [['web', 'nginx:1.28'], 2, /"nginx:1.28" is an image[\s\S]*hint: skep update web --image nginx:1.28/],
     [['we', '-m', '64'], 2, /use the full name: web/],
-    [['nothing', '-m', '64'], 3, /no LRP "nothing"/],
+    [['nothing', '-m', '64'], 3, /service "nothing" not found/],
     [['web', '--before', ' ', '-m', '64'], 2, /--before: " " is not a command/],
     [['web', '--watch'], 3, /no update of web is in progress/],
     [['web', '--pause'], 3, /no update of "web" is in progress/],
     [['web', '--pause', '--abort'], 2, /'--pause' cannot be used with option '--abort'/],
-    [['web', '--abort', '-m', '64'], 2, /leave out the other options: skep cancel web/],
+    [['web', '--abort', '-m', '64'], 2, /remove the other options: skep cancel web/],
     [['web', '--memory', 'much'], 2, /-m: "much" is not a size/],
     [['web', '--canary', '0', '-m', '64'], 2, /--canary: "0"/],
     [['web', '--image', 'Bad Image'], 2, /^skep: --image: has an invalid path component "Bad Image"/],
-    [['web', '-p', '81', '--timeout', '5ms'], 2, /^skep: --timeout in ms: must be 1000 or more/],
+    [['web', '-p', '81', '--timeout', '5ms'], 2, /^skep: --timeout in ms: must be at least 1000/],
   ])('%j', async (args, code, said) => {
     const refused = await skep(['update', ...args, '-y']);
     expect(refused.err).toMatch(said);

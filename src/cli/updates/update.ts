@@ -171,9 +171,9 @@ async function update(
     });
   const routes = await checkRoutes(cli, guid, flags);
   if (request === undefined && routes.length === 0 && !standby) throw nothingNamed(guid);
-  for (const route of routes) cli.note(`The route ${route} will point to ${guid}.`);
+  for (const route of routes) cli.note(`Route ${route} will point to ${guid}.`);
   const work = request === undefined ? Promise.resolve(0) : carryOut(cli, guid, request, flags);
-  if (standby && flags.plan === true) cli.note(`The volumes of ${guid} are to get a standby copy.`);
+  if (standby && flags.plan === true) cli.note(`Standby copies will be enabled for the volumes of ${guid}.`);
   if (flags.plan === true) return await work;
   const code = await thenAddRoutes(
     cli,
@@ -243,13 +243,13 @@ function requestOf(
 /** `skep run` takes the image behind the name, so people type it here, too. It would become the command. */
 function refuseImage(guid: string, [first = '', ...rest]: readonly string[]): void {
   if (rest.length > 0 || !/^[\w./-]+:[\w.-]+$/.test(first)) return;
-  throw new SkepError('InvalidRequest', `${JSON.stringify(first)} is an image and not a command`, {
+  throw new SkepError('InvalidRequest', `${JSON.stringify(first)} is an image, not a command`, {
     field: 'command',
     hint: `skep update ${guid} --image ${first}`,
   });
 }
 
 const nothingNamed = (guid: string): SkepError =>
-  new SkepError('InvalidRequest', `nothing to change: name what ${guid} should run from now on`, {
+  new SkepError('InvalidRequest', `no changes specified for ${guid}`, {
     hint: `for example: skep update ${guid} --image IMAGE. To watch an update in progress: skep update --watch ${guid}`,
   });

@@ -39,7 +39,7 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
   const verdict = end && updateOutcome(guid, end, wasAborted, skipsWatch);
   if (end === undefined || verdict === undefined) return exitCodeOf('ResourceConflict');
   const code = await tell(cli, guid, { ...watched.data, ...end }, verdict);
-  if (verdict.why !== undefined && !isReasonTold) cli.warn(`Why: ${verdict.why}`);
+  if (verdict.why !== undefined && !isReasonTold) cli.warn(`Reason: ${verdict.why}`);
   for (const line of verdict.advice) cli.warn(line);
   if (end.until !== undefined) tellWatch(cli, end.until, howToWatch);
   return code;

@@ -37,7 +37,7 @@ function follow(cli: Cli, socket: Socket) {
   const from = incoming(socket, client.address, io.clock, silenceMaxMs);
   let [said, bytes, toldAt] = ['', 0, io.clock.monotonic()];
   const data = dataOf(from, (text) => {
-    if (text !== said) cli.note(`The cell ${text}.`);
+    if (text !== said) cli.note(`Status: ${text}`);
     said = text;
   });
   const count = (more: number): number => {
@@ -82,16 +82,18 @@ export function volumeExportCommand(host: Host): Command {
 async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<undefined> {
   const { stdout } = cli.io;
   if (file === '-' && stdout.isTTY === true)
-    throw new SkepError('InvalidRequest', 'a tar does not belong on a terminal', {
-      hint: 'name a file, or use a pipe',
+    throw new SkepError('InvalidRequest', 'refusing to write a tar archive to a terminal', {
+      hint: 'specify a file, or redirect the output',
     });
   if (file !== '-' && cli.io.exists(file))
-    throw new SkepError('ResourceExists', `${file} exists already`, { hint: 'name a new file' });
+    throw new SkepError('ResourceExists', `${file} already exists`, {
+      hint: 'specify a different file name',
+    });
   // The role console may export a volume, but not read its record.
   const volume = await volumeIfAny(cli, query).catch(() => undefined);
   if (volume?.isPartial === true)
     cli.warn(
-      `Warning: the export lacks a VOLUME of the image that lies below the mount of ${volumeText(query)}. See: skep status`,
+      `Warning: the export does not include an anonymous volume nested inside ${volumeText(query)}. See: skep status`,
     );
   let bytes = 0;
   async function* archive(): AsyncGenerator<Uint8Array> {
@@ -155,8 +157,8 @@ async function importFrom(
   { cell, allowMissing }: ImportFlags,
 ): Promise<number> {
   if (file === '-' && cli.io.stdin.isTTY === true)
-    throw new SkepError('InvalidRequest', 'the archive comes from standard input, but that is a terminal', {
-      hint: 'name a file',
+    throw new SkepError('InvalidRequest', 'cannot read an archive from a terminal', {
+      hint: 'specify a file',
     });
   const handle =
     file === '-'
@@ -165,7 +167,7 @@ async function importFrom(
   try {
     const volume = await volumeIfAny(cli, id);
     const ifNew = volume === undefined || volume.isNew === true;
-    if (!ifNew) await confirm(cli, `${oldCopyText(volume)} Replace the data of ${volumeText(id)}?`);
+    if (!ifNew) await confirm(cli, `${oldCopyText(volume)} Replace the data in ${volumeText(id)}?`);
     const isImported = await upload(cli, { ...id, cell, ifNew, allowMissing }, async (write, signal) => {
       try {
         for await (const chunk of handle?.createReadStream({ signal }) ?? inputOf(cli, signal))
@@ -230,5 +232,5 @@ export async function fillVolume(
       throw new SkepError('InvalidRequest', `cannot read all of ${folder}: ${stderr.split('\n')[0]}`);
   });
   if (isFilled) return true;
-  throw new SkepError('Unavailable', `volume ${volumeText(id)} did not get the files of ${folder}`);
+  throw new SkepError('Unavailable', `could not populate volume ${volumeText(id)} from ${folder}`);
 }

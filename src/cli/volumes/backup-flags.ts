@@ -81,17 +81,17 @@ export function keysOf(
   const { AWS_ACCESS_KEY_ID: keyId, AWS_SECRET_ACCESS_KEY: secret, AWS_DEFAULT_REGION: region } = cli.io.env;
   if (keyId && secret) return { s3: { keyId, secret, ...(region && { region }) } };
   if (!isNeeded) return {};
-  throw new SkepError('InvalidRequest', 'a target on S3 needs an access key', {
+  throw new SkepError('InvalidRequest', 'an S3 target requires an access key', {
     hint: 'set the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
   });
 }
 
 function sshKeys({ io }: Cli, { sshKey, hostKey }: KeyFlags): NonNullable<BackupKeys['ssh']> {
   const hint =
-    'give --ssh-key FILE, and --host-key with a copy of /etc/ssh/ssh_host_ed25519_key.pub of that server';
+    "use --ssh-key FILE, and --host-key with a copy of that server's /etc/ssh/ssh_host_ed25519_key.pub";
   const read = (flag: string, path: string | undefined): string => {
     if (path === undefined)
-      throw new SkepError('InvalidRequest', `a target on SFTP needs ${flag}`, { field: flag, hint });
+      throw new SkepError('InvalidRequest', `an SFTP target requires ${flag}`, { field: flag, hint });
     try {
       return io.readFile(path);
     } catch (cause) {
@@ -102,7 +102,7 @@ function sshKeys({ io }: Cli, { sshKey, hostKey }: KeyFlags): NonNullable<Backup
   const lines = read('--host-key', hostKey).replace(/^\s*[#@].*/gm, '');
   const hostKeys = lines.match(/(?<=^|\s)(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+/g) ?? [];
   if (hostKeys.length > 0) return { key, hostKeys };
-  throw new SkepError('InvalidRequest', `--host-key: ${hostKey} holds no public key`, {
+  throw new SkepError('InvalidRequest', `--host-key: no public key found in ${hostKey}`, {
     field: '--host-key',
     hint,
   });
@@ -114,13 +114,13 @@ export async function sourceOf(
 ): Promise<{ from?: Repository; cell?: string | undefined }> {
   const { cell } = flags;
   if (flags.from === undefined && (flags.sshKey ?? flags.hostKey) !== undefined)
-    throw new SkepError('InvalidRequest', '--ssh-key and --host-key need --from');
+    throw new SkepError('InvalidRequest', '--ssh-key and --host-key require --from');
   if (flags.from === undefined) return { cell };
   const target = checkedTarget('--from', flags.from);
   const keys = keysOf(cli, target, flags, true);
   return {
     cell,
-    from: { target, keys: { ...keys, password: await readPassword(cli, 'Password of the repository') } },
+    from: { target, keys: { ...keys, password: await readPassword(cli, 'Repository password') } },
   };
 }
 
@@ -130,7 +130,7 @@ export function parseKeep(text: string): Retention {
   const pairs = text.split(',').map((part) => {
     const [, unit = '', count = ''] = /^(\w+)=(.*)$/.exec(part) ?? [];
     if (!units.includes(unit))
-      throw wrongValue('--keep', text, `a list such as daily=7,weekly=4, with ${units.join(', ')}`);
+      throw wrongValue('--keep', text, `a list such as daily=7,weekly=4, using ${units.join(', ')}`);
     return [unit, parseWhole('--keep', count, 0, 10_000)] as const;
   });
   return Object.fromEntries(pairs);
@@ -138,6 +138,6 @@ export function parseKeep(text: string): Retention {
 
 export function parsePauseLimit(text: string): number {
   const ms = parseDurationMs('--pause-limit', text);
-  if (ms < 1_000 || ms > 3_600_000) throw wrongValue('--pause-limit', text, 'a time from 1s to 1h');
+  if (ms < 1_000 || ms > 3_600_000) throw wrongValue('--pause-limit', text, 'a duration from 1s to 1h');
   return ms;
 }

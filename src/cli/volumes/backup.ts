@@ -105,7 +105,10 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
     return await drill(cli, text, flags, hasOthers || isGiven(flags.off, flags.on, flags.verify));
   const isSetting = hasOthers || isGiven(schedule, timeZone);
   if ((flags.off || flags.on) && (isSetting || flags.verify || (flags.off && flags.on)))
-    throw new SkepError('InvalidRequest', `${flags.off ? '--off' : '--on'} takes no other option`);
+    throw new SkepError(
+      'InvalidRequest',
+      `${flags.off ? '--off' : '--on'} cannot be used with other options`,
+    );
   const volume = await findVolume(cli, text);
   if (flags.off) return await turnOff(cli, volume);
   if (flags.on) return await cover(cli, volume, true);
@@ -120,7 +123,7 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
     { signal },
   );
   if (flags.detach) {
-    cli.note(`The backup has begun. To watch it: skep volume show ${volume.text}`);
+    cli.note(`Backup started. To watch it: skep volume show ${volume.text}`);
     return;
   }
   if (!(await isDone(cli, params, jobId, 'backup'))) return exitCodes.failed;
@@ -131,13 +134,13 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
 async function turnOff(cli: Cli, volume: VolumeView): Promise<undefined> {
   const { domain, name, text, backup } = volume;
   if (backup === undefined || backup.ofCluster !== undefined) {
-    if (backup !== undefined) await confirm(cli, `Leave ${text} out of the backups of the cluster?`);
+    if (backup !== undefined) await confirm(cli, `Exclude ${text} from cluster backups?`);
     return await cover(cli, volume, false);
   }
-  const kept = `The backups stay in ${backup.target}, but only your own copy of the password opens them.`;
-  await confirm(cli, `Make no more backups of ${text}, and forget the password? ${kept}`);
+  const kept = `Existing backups remain in ${backup.target}, but you will need your own copy of the password to restore them.`;
+  await confirm(cli, `Disable backups for ${text} and delete the stored password? ${kept}`);
   await cli.client.call('removeVolumeBackup', { params: { domain, name } }, { signal: cli.signal });
-  cli.note(`Skep makes no more backups of ${text}.`);
+  cli.note(`Backups are disabled for ${text}.`);
 }
 
 async function cover(cli: Cli, { domain, name, text }: VolumeView, isCovered: boolean): Promise<undefined> {
@@ -146,7 +149,7 @@ async function cover(cli: Cli, { domain, name, text }: VolumeView, isCovered: bo
     { params: { domain, name }, body: { isCovered } },
     { signal: cli.signal },
   );
-  cli.note(`The backups of the cluster ${isCovered ? `hold ${text}` : `leave ${text} out`} from now on.`);
+  cli.note(`Cluster backups now ${isCovered ? `include ${text}` : `exclude ${text}`}.`);
 }
 
 export async function setUp(
@@ -172,9 +175,9 @@ export async function setUp(
     pauseLimitMs: flags.pauseLimit,
     timeZone: flags.timeZone ?? ownZone,
     ...keysOf(cli, target ?? '', flags, isOther),
-    password: flags.passwordStdin ? await readPassword(cli, 'Password of the repository') : undefined,
+    password: flags.passwordStdin ? await readPassword(cli, 'Repository password') : undefined,
   };
-  const set = await whileAnswering(cli, 'Trying the target', ({ signal }) =>
+  const set = await whileAnswering(cli, 'Testing the target', ({ signal }) =>
     cli.client.call(
       'setVolumeBackup',
       { params: { domain, name }, body },
@@ -188,19 +191,19 @@ export async function setUp(
 async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeBackup'>, isOther: boolean) {
   const { backup, password, nextAt, warnings, proposal } = set;
   const next =
-    nextAt === undefined ? 'There is no schedule' : `The next one is due at ${timeText(cli, nextAt)}`;
-  cli.note(`The backups of ${text} go to ${backup.target}. ${next}.`);
+    nextAt === undefined ? 'No backups are scheduled' : `The next backup is due at ${timeText(cli, nextAt)}`;
+  cli.note(`${text} will be backed up to ${backup.target}. ${next}.`);
   if (isData(cli)) await printData(cli, set);
-  else if (password !== undefined) cli.print(`Password of the repository: ${password}`);
+  else if (password !== undefined) cli.print(`Repository password: ${password}`);
   if (password !== undefined) {
     cli.warn(
-      'Skep shows the password only now. Keep it outside this cluster: without it and the cluster, the backups are lost.',
+      'This password is shown only once. Store it outside the cluster: if you lose both, the backups cannot be restored.',
     );
   }
   for (const warning of warnings) cli.warn(`Warning: ${warning}.`);
   if (proposal === undefined || !isOther) return;
   const after = proposal.after === undefined ? '' : ` --after '${proposal.after}'`;
-  cli.note('A database uses this volume. To put a dump of it into each backup too:');
+  cli.note('This volume is used by a database. To include a dump in each backup:');
   cli.note(`  skep volume backup ${text} --before '${proposal.before}'${after}`);
 }
 
@@ -245,7 +248,7 @@ async function list(cli: Cli, text: string, flags: SourceFlags): Promise<undefin
     ],
     rows,
     nameOf: (row) => row.id,
-    none: 'The repository holds no backup.',
+    none: 'The repository has no backups.',
   });
 }
 
@@ -258,7 +261,7 @@ async function warnOfInner(cli: Cli, { domain, text, users }: VolumeView): Promi
     );
     if (inner !== undefined)
       cli.warn(
-        `Warning: The backups of ${text} lack ${inner.path} of ${inner.guid}: that is volume ${other.text}, which has no backups.`,
+        `Warning: backups of ${text} do not include ${inner.path} in ${inner.guid}. That path is on volume ${other.text}, which is not backed up.`,
       );
   }
 }

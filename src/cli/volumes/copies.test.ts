@@ -42,16 +42,16 @@ describe('a move', () => {
     const key = taskKey('job' as TaskGuid);
     await world.put(key, buildTask({ state: 'RUNNING', cellId: 'a', mounts: [mountOf('data')] }));
     const run = world.start('volume move data b');
-    await until(() => run.err.text.includes('waiting for the task job'));
+    await until(() => run.err.text.includes('waiting for task job'));
     expect(world.volume().hold).toBeUndefined();
     expect(await world.skep('volume move wal c')).toMatchObject({
       code: 4,
-      text: expect.stringContaining('is busy with a move'),
+      text: expect.stringContaining('has a move in progress'),
     });
     world.write('12');
     await world.api.seed({ deletes: [key] });
     expect(await run.code).toBe(0);
-    expect(run.out.text).toMatch(/^data: moved 1K from a to b\. The service was away for [\d.]+ s\.\n$/);
+    expect(run.out.text).toMatch(/^data: moved 1K from a to b\. Downtime was [\d.]+ s\.\n$/);
     expect(run.err.text).toContain('skep volume rm data@1 wal@1');
     expect([rowsAtHome(world), world.volume('wal').home, world.runsOn()]).toEqual(['12', 'b', 'b']);
     expect(world.volume().sets.map(world.rowsOf)).toEqual(['12']);
@@ -69,7 +69,7 @@ describe('a move', () => {
     const key = taskKey('job' as TaskGuid);
     await world.put(key, buildTask({ state: 'RUNNING', cellId: 'a', inside }));
     const run = world.start('volume move data b');
-    await until(() => run.err.text.includes('waiting for the task job') || world.volume().home === 'b');
+    await until(() => run.err.text.includes('waiting for task job') || world.volume().home === 'b');
     expect(world.volume().home).toBe('a');
     await world.api.seed({ deletes: [key] });
     expect(await run.code).toBe(0);
@@ -79,27 +79,27 @@ describe('a move', () => {
     [
       'no rsync at the target',
       ({ cells }) => (cells.b.copier.state.isInstalled = false),
-      'cell b: rsync is not installed',
+      'host b: rsync is not installed',
     ],
     [
       'no rsync at the home',
       ({ cells }) => (cells.a.copier.state.isInstalled = false),
-      'cell a: rsync is not installed',
+      'host a: rsync is not installed',
     ],
     [
       'no room',
       ({ cells }) => (cells.b.folders.state.freeBytes = 2_048),
-      'cell b: it has 2K free, but the copy needs',
+      'host b: only 2K is free, but the copy requires',
     ],
     [
       'a joined directory under an older leader',
       ({ cells }) => Object.assign(cells.a.quirks, { hasJoined: true, isLeaderOlder: true }),
-      'the leader runs an older release',
+      'the leader is running an older release',
     ],
     [
       'a drained target',
       ({ put }) => put(cellSpecKey('b' as CellId), buildDrained('b')),
-      'cell b is drained',
+      'host b is drained',
     ],
     [
       'a copy that differs',
@@ -114,7 +114,7 @@ describe('a move', () => {
       'a target that knows a later epoch',
       ({ cells }) =>
         cells.b.folders.begin({ id: 'x', volumeId: 'id-data', domain: 'default', name: 'data', epoch: 2 }),
-      'takes no copy of epoch 1',
+      'rejected a copy from epoch 1',
     ],
   ])('fails with %s, and the old data counts', async (_name, spoil, said) => {
     const world = await copyWorld();
@@ -135,7 +135,7 @@ describe('a move', () => {
     const world = await copyWorld({ memoryMb: 5_000 });
     expect(await world.skep('volume move data b')).toMatchObject({
       code: 5,
-      text: expect.stringContaining('cell b cannot run db/0: it lacks'),
+      text: expect.stringContaining('host b cannot run db/0: it lacks'),
     });
   });
 
@@ -143,7 +143,7 @@ describe('a move', () => {
     const { world, run } = await heldMove();
     await world.lose(cell);
     expect(await run.code).toBe(1);
-    expect(run.err.text).toContain(`cell ${cell} is away`);
+    expect(run.err.text).toContain(`host ${cell} is down`);
     await expectUnmoved(world);
   });
 
@@ -155,7 +155,7 @@ describe('a move', () => {
     world.brain.isStuck = true;
     expect(await world.skep('volume cancel wal')).toMatchObject({
       code: 0,
-      text: expect.stringContaining('The move of wal is cancelled.'),
+      text: expect.stringContaining('The move of wal was cancelled.'),
     });
     await expectUnmoved(world);
     expect(world.api.replica.state.volumes.discards.get('b' as CellId)?.size).toBe(2);
@@ -241,8 +241,10 @@ describe('a standby copy', () => {
         /If all 5G .* about 17 s.*--pause-limit 26s/s,
       );
     const { text } = await world.skep('volume standby data --pause-limit 26s --plan');
-    expect([text.includes('Its limit is 26 s'), text.includes('Warning')]).toEqual([true, false]);
-    expect((await world.skep('run two img:1 -v new:/new --standby --plan')).text).toContain('1.5G fit');
+    expect([text.includes('The limit is 26 s'), text.includes('Warning')]).toEqual([true, false]);
+    expect((await world.skep('run two img:1 -v new:/new --standby --plan')).text).toContain(
+      '1.5G can be read',
+    );
     expect(world.volume().standby).toBeUndefined();
   });
 
@@ -259,9 +261,9 @@ describe('a standby copy', () => {
     for (const words of ['volume standby data --now', 'status', 'volume show data']) {
       const text = (await world.skep(words)).text.replace(/\s+/g, ' ');
       expect(text).toContain(
-        'would take about 17 s, and its limit is 5 s, so Skep did not pause the containers',
+        'estimated pause of 17 s exceeds the limit of 5 s, so the containers were not paused',
       );
-      expect(text).toMatch(/--pause-limit 26s --now.*skep volume move data b.*own replication/);
+      expect(text).toMatch(/--pause-limit 26s --now.*skep volume move data b.*built-in replication/);
       expect(text).not.toContain('Try: or');
     }
     expect(standby()).toMatchObject({ pause, failed: { expectedMs: 17_000 } });
@@ -283,7 +285,7 @@ describe('a standby copy', () => {
       .mockResolvedValueOnce({ lateMs: 0, expectedMs: 17_000 });
     await world.skep('volume standby data --now');
     expect((await world.skep('volume standby data --now')).text).toContain(
-      'without a snapshot, the pause would',
+      'without a snapshot, the estimated pause',
     );
     expect((world.volume().standby as Standby).failed).toEqual({ count: 2 });
   });
@@ -325,14 +327,14 @@ describe('a takeover', () => {
     const run = world.start('volume takeover data', true);
     await until(() => run.err.text.includes('[y/N]'));
     expect(run.err.text).toMatch(
-      /copy of wal on c is \d+ \w+ old.*Writes from .* until a was lost .* may still be writing.*data@1, wal@1/s,
+      /copy of wal on c is \d+ \w+ old.*Writes from .* until a was lost .* unreachable and still writing.*data@1, wal@1/s,
     );
     expect(world.volume().home).toBe('a');
     run.stdin.type('y\n');
     expect(await run.code).toBe(0);
     expect([rowsAtHome(world), world.volume('wal').home, offers().length]).toEqual(['1', 'c', 1]);
     await world.join('a');
-    await until(() => world.journal().some(({ message }) => message.includes('a is back. data@1 there')));
+    await until(() => world.journal().some(({ message }) => message.includes('a is back. Old copy data@1')));
     expect(
       world
         .volume()
@@ -350,7 +352,7 @@ describe('a takeover', () => {
           ...volume(),
           sets: volume().sets.map((set) => ({ ...set, id: 'other' })),
         }),
-      'no longer those that were shown',
+      'changed since the plan was shown',
     ],
     [
       'the copy is incomplete on its disk',
@@ -402,7 +404,7 @@ test('a new volume whose restore has failed starts nothing until an operator say
   await world.put(volumeKey(fresh), failed(fresh));
   expect(await world.skep('volume cancel fresh')).toMatchObject({
     code: 0,
-    text: expect.stringContaining('Volume fresh begins empty.'),
+    text: expect.stringContaining('Volume fresh will start empty.'),
   });
   expect(world.volume('fresh')).not.toHaveProperty('hold');
 });

@@ -55,7 +55,7 @@ function parseOption(text: string): [string, string] {
   const [, name, value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
   if (name !== undefined) return [name, value];
   // The text is not repeated, because it may hold a password.
-  throw new SkepError('InvalidRequest', '--opt takes NAME=VALUE', {
+  throw new SkepError('InvalidRequest', '--opt expects NAME=VALUE', {
     field: '--opt',
     hint: 'for example --opt type=nfs',
   });
@@ -74,12 +74,8 @@ async function create(
   if (standby === true) await cli.client.call('setStandby', { ...request, body: {} }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, standby === true ? await findVolume(cli, text) : volume);
   else if (cli.format === 'name') cli.print(volume.text);
-  const place = volume.home
-    ? ` on ${volume.home}`
-    : isPlain
-      ? '. It gets its home when it is first used'
-      : '';
+  const place = volume.home ? ` on ${volume.home}` : isPlain ? '. Its host is chosen on first use' : '';
   cli.note(
-    isNew ? `Created volume ${volume.text}${place}.` : `Volume ${volume.text} exists already${place}.`,
+    isNew ? `Created volume ${volume.text}${place}.` : `Volume ${volume.text} already exists${place}.`,
   );
 }

@@ -17,8 +17,8 @@ export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers
   const { client, signal } = cli;
   const { schedule, timeZone } = flags;
   if (hasOthers || (timeZone !== undefined && schedule === undefined))
-    throw new SkepError('InvalidRequest', '--drill changes no setting of the backups', {
-      hint: 'it takes only -d, or --schedule with --time-zone for the drills themselves',
+    throw new SkepError('InvalidRequest', '--drill cannot be combined with backup settings', {
+      hint: 'it accepts only -d, or --schedule and --time-zone to schedule drills',
     });
   const { domain, name, ...volume } = await findVolume(cli, text);
   const params = { domain, name };
@@ -31,8 +31,8 @@ export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers
   if (isData(cli)) await printData(cli, set);
   cli.note(
     set.nextAt === undefined
-      ? `Skep begins no drills of ${volume.text} by itself.`
-      : `The next drill of ${volume.text} is due at ${timeText(cli, set.nextAt)}. The backups keep their schedule.`,
+      ? `No restore drills are scheduled for ${volume.text}.`
+      : `The next restore drill for ${volume.text} is due at ${timeText(cli, set.nextAt)}. The backup schedule is unchanged.`,
   );
   return undefined;
 }

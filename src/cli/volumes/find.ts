@@ -11,15 +11,15 @@ export const volumeArgument = ['<volume>', 'NAME, or APPLICATION/NAME'] as const
 /** The `params` of a route about one volume. */
 export function parseVolume(text: string): VolumeId {
   if (text.startsWith('/'))
-    throw new SkepError('InvalidRequest', `${JSON.stringify(text)} is a directory of a host, and no volume`, {
-      hint: 'Skep does not move or back up a host directory. skep volumes lists the volumes',
+    throw new SkepError('InvalidRequest', `${JSON.stringify(text)} is a host directory, not a volume`, {
+      hint: 'Skep does not move or back up host directories. To list volumes: skep volumes',
     });
   const id = volumeIdOf(text);
   const issue = (domainNameSchema.safeParse(id.domain).error ?? volumeNameSchema.safeParse(id.name).error)
     ?.issues[0];
   if (issue === undefined) return id;
-  throw new SkepError('InvalidRequest', `the name of the volume ${JSON.stringify(text)} ${issue.message}`, {
-    hint: 'for example data, or shop/data for a volume of the application shop',
+  throw new SkepError('InvalidRequest', `volume name ${JSON.stringify(text)} ${issue.message}`, {
+    hint: 'for example data, or shop/data for a volume in the shop application',
   });
 }
 

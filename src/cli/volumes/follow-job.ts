@@ -32,7 +32,7 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
   const { end } = await follow(cli, {
     what: 'the job',
     howToWatch: `skep volume show ${text}`,
-    afterInterrupt: `To end it: skep volume cancel ${text}`,
+    afterInterrupt: `To cancel it: skep volume cancel ${text}`,
     everyMs: pollMs,
     ask,
     isDone(now, waitedMs) {
@@ -50,7 +50,7 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
     },
   });
   if (end !== undefined) return end;
-  throw new SkepError('ResourceConflict', `other work on volume ${text} came first`, {
+  throw new SkepError('ResourceConflict', `superseded by another operation on volume ${text}`, {
     hint: `see: skep volume show ${text}`,
   });
 }
@@ -78,8 +78,9 @@ async function cancel(cli: Cli, params: VolumeId): Promise<number> {
   const end = await followJob(cli, params, job);
   const subject = `The ${text} of ${volumeText(params)}`;
   if (isData(cli)) await printData(cli, end);
-  else if (beginsEmpty) cli.print(`Volume ${volumeText(params)} begins empty. What mounts it may start now.`);
-  else if (end.outcome === 'cancelled') cli.print(`${subject} is cancelled.`);
-  else cli.print(`${subject} had ended already: ${end.text}`);
+  else if (beginsEmpty)
+    cli.print(`Volume ${volumeText(params)} will start empty. Containers that mount it can now start.`);
+  else if (end.outcome === 'cancelled') cli.print(`${subject} was cancelled.`);
+  else cli.print(`${subject} had already finished: ${end.text}`);
   return end.outcome === 'done' ? exitCodes.failed : exitCodes.done;
 }

@@ -35,13 +35,13 @@ test.each([
 ])('run%s names the directory before anything starts: %s', async (flags, isNamed) => {
   fixture.api.heldImage = image;
   const { code, err } = await skep(`run db img:1 -d${flags}`);
-  expect([code, err.includes(`db has data in ${path}`)]).toEqual([0, isNamed]);
+  expect([code, err.includes(`db stores data in an anonymous volume at ${path}`)]).toEqual([0, isNamed]);
 });
 
 test('status notes it, and calls it no problem', async () => {
   await seedDb('container');
   const { notes, problems } = JSON.parse((await skep('status -o json')).out);
-  expect(notes.join()).toContain(`db has data in ${path}`);
+  expect(notes.join()).toContain(`db stores data in an anonymous volume at ${path}`);
   expect(problems.join()).not.toContain(path);
 });
 
@@ -56,14 +56,14 @@ test.each([
 ])('%s names it', async (line) => {
   await seedDb('container');
   expect(await said(line)).toContain(
-    `db leaves its data in ${path} behind. The cell keeps that data for 7 days`,
+    `db will leave behind its data in ${path}. The host keeps that data for 7 days`,
   );
 });
 
 test('an update asks for it also when no cell answers', async () => {
   await seedDb('container');
   const { code, err } = await skep('update db -m 64 -dy');
-  expect(err).toContain(`This deletes the data of db in ${path}`);
+  expect(err).toContain(`db will start without its data in ${path}`);
   expect(err).toMatch(/keeps it for 7 days.*skep stop db.*skep volume kept ID --to VOLUME/);
   expect(code).not.toBe(0);
 });
@@ -73,7 +73,7 @@ test('an update asks before it mounts the volume where the data is not', async (
   await seedDb('volume');
   const line = `update db --volume-rm /data -v data:${path} -dy`;
   const { code, err, out } = await skep(line);
-  expect(out + err).toMatch(/will not find its data .* add the subpath \w+ to the new one/);
+  expect(out + err).toMatch(/will not find its data .* add subpath \w+ to the new mount/);
   expect([code, err.includes(`db would start without its data in ${path}`)]).toEqual([2, true]);
   expect((await skep(`${line} --delete-data`)).code).toBe(0);
 });
@@ -92,7 +92,7 @@ test('a volume says that its copies lack what has not joined it', async () => {
   await skep('volume standby data');
   await seedDb('joining');
   expect(await said('volume show data')).toMatch(
-    /lack the data of db\/0 in \/data\/pg[^]*skep restart db\/0, then make a backup/,
+    /do not include db\/0's anonymous volume at \/data\/pg[^]*skep restart db\/0, then create a new backup/,
   );
   await seedDb('volume');
   expect(await said('volume show data')).not.toContain('lack');
@@ -105,7 +105,7 @@ test.each([
   // No cell would answer, and the server refuses a new volume at once.
   await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a', { isNew: true })) });
   await seedDb(place);
-  expect((await said('volume export data')).includes('the export lacks')).toBe(isLacking);
+  expect((await said('volume export data')).includes('the export does not include')).toBe(isLacking);
 });
 
 test('a backup names a volume that is mounted inside, and has no backups', async () => {
@@ -115,7 +115,7 @@ test('a backup names a volume that is mounted inside, and has no backups', async
     raw: volumeTexts(buildVolume('data', 'a'), buildVolume('inner', 'a')),
   });
   expect(await said('volume backup data')).toContain(
-    `The backups of data lack ${path} of db: that is volume inner`,
+    `backups of data do not include ${path} in db. That path is on volume inner`,
   );
   expect(await said('volume backup inner')).not.toContain('lack');
 });
@@ -124,7 +124,7 @@ test('a volume does not move to an older cell, which would hide what has joined 
   await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
   await seedDb('volume');
   expect(await said('volume move data b -dy')).toContain(
-    `older release, so db/0 would not find its data in ${path}`,
+    `older release, so db/0 would not find its data for ${path}`,
   );
 });
 
@@ -136,7 +136,7 @@ test('a move asks before it leaves a VOLUME behind', async () => {
     actual: [buildActual({ guid: 'db', cellId: 'a', state: 'RUNNING', imageData })],
   });
   const { code, err } = await skep('volume move data b -dy');
-  expect(err).toContain('db starts without its data in VOLUME /db, which stays on a');
+  expect(err).toContain('db will start without its data in VOLUME /db, which stays on a');
   expect(code).toBe(2);
   expect((await skep('volume move data b -dy --delete-data')).code).toBe(0);
 });

@@ -47,24 +47,25 @@ export function volumeKeptCommand(host: Host): Command {
 async function manageKeptData(cli: Cli, id: string, { to, rm }: Flags): Promise<undefined> {
   const { client, signal } = cli;
   const { rows: all, silent } = await client.call('listKeptData', {}, { signal });
-  for (const { cellId, why } of silent) cli.warn(`${cellId} did not say what it keeps: ${why}`);
+  for (const { cellId, why } of silent) cli.warn(`could not list anonymous volumes on ${cellId}: ${why}`);
   const rows = all.filter((row) => row.id.startsWith(id));
   if (to === undefined && rm !== true) return await list(cli, rows);
   const [row] = rows;
-  const hint = 'give one id of the list: skep volume kept';
+  const hint = 'specify an ID from: skep volume kept';
   if (id === '' || rows.length > 1)
-    throw new SkepError('InvalidRequest', 'which data do you mean?', { hint });
-  if (row === undefined) throw new SkepError('ResourceNotFound', `no kept data has the id ${id}`, { hint });
+    throw new SkepError('InvalidRequest', 'a unique ID is required', { hint });
+  if (row === undefined)
+    throw new SkepError('ResourceNotFound', `anonymous volume ${id} not found`, { hint });
   const params = { cell: row.cellId, id: row.id };
-  const what = `the data that ${row.of} had in ${row.path}`;
+  const what = `${row.of}'s data from ${row.path}`;
   if (to !== undefined) {
     const body = parseVolume(to);
     await client.call('recoverKeptData', { params, body }, { signal });
-    cli.note(`Volume ${to} on ${row.cellId} has ${what}.`);
-    cli.note(`To run on it: skep update NAME -v ${body.name}:${row.path}`);
+    cli.note(`Volume ${to} on ${row.cellId} now contains ${what}.`);
+    cli.note(`To mount it: skep update NAME -v ${body.name}:${row.path}`);
     return;
   }
-  await confirm(cli, [`This deletes ${what}.`, 'You cannot undo it. Continue?']);
+  await confirm(cli, [`This deletes ${what}.`, 'This cannot be undone. Continue?']);
   await client.call('removeKeptData', { params }, { signal });
   cli.note(`Deleted ${what}.`);
 }
@@ -84,6 +85,6 @@ async function list(cli: Cli, rows: readonly KeptData[]): Promise<undefined> {
     ],
     rows,
     nameOf: ({ id }) => id,
-    none: 'No cell keeps data that a container has left.',
+    none: 'No orphaned anonymous volumes found.',
   });
 }

@@ -80,9 +80,9 @@ describe('data of an earlier cluster', () => {
   test.each(starts)('%s stops, and goes on with the data', async (start) => {
     const said = await refused(
       start,
-      'volume data would start empty, but b has data of it from an earlier cluster, in /v/old/data',
+      'volume data would start empty, but b has data from a previous cluster in /v/old/data',
     );
-    await follow(said, 'to bring the data over');
+    await follow(said, 'to reuse the data');
     expect(volume('data')).toMatchObject({ id: 'v0', data: 'old', home: 'b' });
     await done(start);
   });
@@ -95,7 +95,7 @@ describe('data of an earlier cluster', () => {
 
   test('the lists name it, and tell the data from its copies', async () => {
     expect((await skep('volumes')).err).toContain(
-      'data: only cells know this volume. See: skep volume use data',
+      'data: found on a host, but not in the cluster state. See: skep volume use data',
     );
     const { out } = await skep('status');
     for (const [what, id] of [
@@ -104,14 +104,14 @@ describe('data of an earlier cluster', () => {
       ['older data', 'before'],
     ])
       expect(out).toMatch(
-        new RegExp(`b has ${what} of epoch \\d that the records do not name, in /v/${id}/`),
+        new RegExp(`b has ${what} from epoch \\d in /v/${id}/.* that the cluster state does not list`),
       );
   });
 
   test('a volume that was only created is no choice, and another application is not meant', async () => {
     await done('volume create data --cell a');
     await refused('run db img:1 -d -v data:/d', 'would start empty');
-    expect((await skep('volume show data')).out).toContain('so nothing starts on it');
+    expect((await skep('volume show data')).out).toContain('so it cannot be mounted');
     await done('run db img:1 -d --app shop -v data:/d');
   });
 
@@ -124,8 +124,11 @@ describe('data of an earlier cluster', () => {
 
   test('after an empty start both sets can be kept', async () => {
     await seedVolumes(buildVolume('data', 'a'));
-    await refused('volume create data --empty', 'holds data already');
-    await follow(await refused('volume use data old -y', 'has data of its own'), 'another name first');
+    await refused('volume create data --empty', 'already contains data');
+    await follow(
+      await refused('volume use data old -y', 'has its own data'),
+      'rename the current volume first',
+    );
     await done('volume use data old');
     expect([volume('data')?.data, volume('data-new')?.data]).toEqual(['old', 'set-data']);
   });
@@ -136,8 +139,8 @@ test('volumes of one name in two applications are strangers, but PROJECT_KEY is 
   await done('run one img:1 -d --app blog -v data:/d -v logs:/l');
   await done('run two img:1 -d -v data:/d');
   await follow(
-    await refused('run three img:1 -d -v shop_data:/d', 'volume shop/data has the same name'),
-    'data over',
+    await refused('run three img:1 -d -v shop_data:/d', 'volume shop/data has the same Docker name'),
+    'reuse the data',
   );
   expect(volume('shop_data')?.data).toBe('set-shop-data');
 });
@@ -170,7 +173,7 @@ describe('a rename', () => {
     const opened = ['blog/pg', 'shop/db'].map((text) => openSealed(keeping(), keyOf(text), signal));
     expect(await Promise.all(opened)).toEqual([undefined, repository]);
     expect(state().volumes.discards.size).toBe(0);
-    expect((await skep('events')).out).toMatch(/blog\/pg.*is now shop\/db/);
+    expect((await skep('events')).out).toMatch(/blog\/pg.*renamed to shop\/db/);
 
     await done('volume rename shop/db shop/third');
     expect(volume('shop/third')?.backedUpAs).toEqual(backedUpAs);
@@ -184,7 +187,7 @@ describe('a rename', () => {
       buildVolume('two', 'a'),
       buildVolume('new', 'b', { isNew: true, standby }),
     );
-    await refused('volume rename one two', 'volume two exists already');
+    await refused('volume rename one two', 'volume two already exists');
     await done('volume rename one new');
     expect(volume('new')).toMatchObject({ data: 'set-one', home: 'a', standby });
     expect([
@@ -205,7 +208,7 @@ describe('a rename', () => {
     await seedFound({ volumeId: 'id-data' });
     await done('volume rename data orders');
     expect((await skep('volume use orders')).out).toContain('/v/old/data');
-    await refused('run db img:1 -d -v data:/d', 'volume orders had that name before');
+    await refused('run db img:1 -d -v data:/d', 'volume orders previously had that name');
     await done('volume create data --empty');
     await done('run db img:1 -d -v data:/d');
   });
@@ -213,9 +216,9 @@ describe('a rename', () => {
   const db = (change = {}) => buildDesired({ guid: 'db', mounts: [mountOf('data')], ...change });
   const seedData = (change: Partial<Volume>) => seedVolumes(buildVolume('data', 'a', change));
   test.each<[string, () => Promise<unknown>]>([
-    ['used by db\n  hint: first: skep rm db', () => fixture.seed({ desired: [db({ instances: 0 })] })],
+    ['in use by db\n  hint: first run: skep rm db', () => fixture.seed({ desired: [db({ instances: 0 })] })],
     [
-      'used by db\n  hint: try again when it has stopped',
+      'in use by db\n  hint: try again when it has stopped',
       () =>
         fixture.seed({
           desired: [db({ removedAt: 1 })],
@@ -223,12 +226,15 @@ describe('a rename', () => {
         }),
     ],
     ['skep task cancel t', () => done('task run t img:1 -d -v data:/d')],
-    ['busy with a standby copy', () => seedData({ job: { kind: 'copy', id: 'j', since: 0 } })],
-    ['is held', () => seedData({ hold: { text: 'its restore failed', since: 0 } })],
-    ['finds the files of volume data by its name', () => seedData({ driver: { name: 'rbd', options: {} } })],
-    ['cannot decrypt the password', () => seedData({ backup })],
-    ['would forget the password', () => seedVolumes(buildVolume('orders', 'a', { isNew: true, backup }))],
-    ['exists already', () => seedVolumes(buildVolume('orders', undefined, { driver: nfs }))],
+    ['has a standby copy in progress', () => seedData({ job: { kind: 'copy', id: 'j', since: 0 } })],
+    ['is locked', () => seedData({ hold: { text: 'its restore failed', since: 0 } })],
+    ['locates its files by name', () => seedData({ driver: { name: 'rbd', options: {} } })],
+    ['cannot decrypt the backup password', () => seedData({ backup })],
+    [
+      'would delete the stored password',
+      () => seedVolumes(buildVolume('orders', 'a', { isNew: true, backup })),
+    ],
+    ['already exists', () => seedVolumes(buildVolume('orders', undefined, { driver: nfs }))],
     [
       'host b is running an older release',
       () => fixture.seed({ cells: [volumeCell('b', { knows: ['definitions', volumeRecords] })] }),
@@ -242,9 +248,9 @@ describe('a rename', () => {
 
   test('needs two good names', async () => {
     await seedData({});
-    await refused('volume rename data data', 'has that name already');
-    await refused('volume rename data ../x', 'the name of the volume');
-    await refused('volume rename dat orders', 'there is no volume');
+    await refused('volume rename data data', 'already has that name');
+    await refused('volume rename data ../x', 'volume name');
+    await refused('volume rename dat orders', 'volume "dat" not found');
   });
 });
 
@@ -283,7 +289,7 @@ describe('past a limit, what exists can be used, and nothing is added', () => {
   test('sets that are kept aside', async () => {
     const sets = [...names(oldCopiesMax + 1).map((id) => setOf(id, 'aside')), setOf('snap', 'snapshot')];
     await seedVolumes(buildVolume('data', 'a', { sets, epoch: 2 }));
-    await refused('volume use data snap -y', 'keeps 101 old copies, and the limit is 100');
+    await refused('volume use data snap -y', 'has 101 old copies (the limit is 100)');
     const request = { params: volumeIdOf('data'), body: { set: 'n0' } };
     expect(await fixture.api.client.call('useVolumeSet', request, fixture.api)).toHaveProperty('job');
     expect(volume('data')?.sets).toEqual(sets);

@@ -20,7 +20,7 @@ export function volumeListCommand(host: Host, name = 'volumes'): Command {
   const command: Command = new Command(name)
     .summary('list volumes with their hosts, sizes, copies and services')
     .description('Lists volumes with their host, size, available disk space and the workloads that use them.')
-    .option('--app <name>', 'only list services in this application')
+    .option('--app <name>', 'only list volumes in this application')
     .addOption(new Option('--host <name>', 'only list volumes stored on this host').formerly('--cell'))
     .watchable()
     .action((flags: ListFlags) => runCli(host, command, (cli) => list(cli, flags)));
@@ -43,8 +43,8 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
     nameOf: (row) => row.text,
     none:
       (domain ?? cell)
-        ? 'No volume matches.'
-        : 'No volumes. Skep creates one when it is first used: skep run NAME IMAGE --volume data:/data',
+        ? 'No matching volumes.'
+        : 'No volumes found. Volumes are created on first use: skep run NAME IMAGE --volume data:/data',
   });
   if (cli.format !== 'table' && cli.format !== 'wide') return;
   for (const {
@@ -54,7 +54,7 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
     if (worst !== undefined) cli.note(`${text}: ${worst.text}. See: skep volume show ${text}`);
   }
   for (const text of found.map(volumeText))
-    cli.note(`${text}: only cells know this volume. See: skep volume use ${text}`);
+    cli.note(`${text}: found on a host, but not in the cluster state. See: skep volume use ${text}`);
 }
 
 export function volumeShowCommand(host: Host): Command {
@@ -81,7 +81,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ['Volume', volume.text],
     ...volumeFacts.map((fact) => [fact.label, (fact.long ?? fact.cell)(volume, now)]),
     ['Mounted by', volume.mountedBy.join(', ')],
-    ['Held', hold && `${hold.text}. Nothing may mount it now`],
+    ['Locked', hold && `${hold.text}. It cannot be mounted right now`],
     // Somebody may be looking at the screen. `-o json` has the password.
     [
       'Driver',
@@ -97,7 +97,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ...facts.flatMap(([label, value]) =>
       value && value !== '-' ? [`${`${label}:`.padEnd(13)}${escapeText(value)}`] : [],
     ),
-    ...(older.length === 0 ? [] : ['', 'Older data, until you remove it with skep volume rm:']),
+    ...(older.length === 0 ? [] : ['', 'Old copies (kept until you remove them with skep volume rm):']),
     ...older.map((set) => escapeText(`  ${setName(volume, set)}  ${setText(set, now)}`)),
     ...problems.flatMap(({ severity, text, hint }) => [
       '',
@@ -109,4 +109,4 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
 
 const adoptedText = ({ adopted, data }: VolumeView): string | undefined =>
   adopted &&
-  `the Docker volume ${adopted.name} on ${adopted.cellId}${adopted.set === data ? '' : ', which has older data now'}`;
+  `Docker volume ${adopted.name} on ${adopted.cellId}${adopted.set === data ? '' : ', which is now out of date'}`;

@@ -51,7 +51,7 @@ test('the next leader gives up a job that has lost one of its volumes', async ()
     ],
   });
   expect([await run.code, standbyCopyOf(world.volume())]).toEqual([1, undefined]);
-  expect(run.err.text).toContain('other work on a volume came first');
+  expect(run.err.text).toContain('superseded by another volume operation');
 });
 
 test('the question of a takeover says when the copies do not belong together', async () => {
@@ -65,7 +65,7 @@ test('the question of a takeover says when the copies do not belong together', a
   expect(await question()).not.toContain('different times');
   const wal = world.volume('wal');
   await world.put(volumeKey(wal), { ...wal, sets: wal.sets.map((set) => ({ ...set, at: set.at - 60_000 })) });
-  expect(await question()).toContain('The copies of data, wal were made at different times');
+  expect(await question()).toContain('The copies of data, wal were synced at different times');
 });
 
 test('a set that a cell has found is not removed while it is about to count', async () => {
@@ -81,7 +81,7 @@ test('a set that a cell has found is not removed while it is about to count', as
   await world.put(volumeKey(world.volume()), { ...world.volume(), job: switchTo('later', b) });
   expect(await world.skep('volume rm data@later --yes')).toMatchObject({
     code: 4,
-    text: expect.stringContaining('is busy'),
+    text: expect.stringContaining('in progress'),
   });
 });
 

@@ -72,7 +72,7 @@ export async function moveVolume(
   cli.note(`Moving ${volumes.join(', ')} from ${from} to ${cell}.${together}`);
   if (isDetached) {
     if (isData(cli)) await printData(cli, begun);
-    cli.note(`To see how far it is: skep volume show ${text}`);
+    cli.note(`To check progress: skep volume show ${text}`);
     return exitCodes.done;
   }
   const end = await followJob(cli, params, job);
@@ -81,13 +81,13 @@ export async function moveVolume(
   if (isData(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
   else if (end.outcome === 'done') cli.print(`${text}: ${end.text}.`);
   if (end.outcome !== 'done') {
-    cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was given up`}: ${end.text}`);
-    if (!hasMoved) cli.warn(`The data on ${from} is still the active copy, and no write is lost.`);
+    cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was aborted`}: ${end.text}`);
+    if (!hasMoved) cli.warn(`The data on ${from} is still the active copy. No writes were lost.`);
   }
   if (!hasMoved) return exitCodes.failed;
   const asides = after.map((one) => `${one.text}@${one.epoch - 1}`);
   cli.note(
-    `The old data stays on ${from}. When all is well, free its room: skep volume rm ${asides.join(' ')}`,
+    `An old copy remains on ${from}. When you no longer need it, free up the space: skep volume rm ${asides.join(' ')}`,
   );
   return end.outcome === 'done' ? exitCodes.done : exitCodes.partial;
 }

@@ -46,11 +46,11 @@ function restored(homeOfDumps: string) {
 test('it says at the first look that another volume must follow', async () => {
   const { said, code } = restored('lost');
   expect(await code).toBe(1);
-  expect(said[0]).toContain('db also needs shop/dumps on the same cell');
+  expect(said[0]).toContain('db also needs shop/dumps on the same host');
 });
 
 test('a refusal from before the last volume has followed does not count', async () => {
   const { clock, said, code } = restored('new');
   await clock.advance(10_000);
-  expect([await code, said]).toEqual([0, ['db runs on the new data.']]);
+  expect([await code, said]).toEqual([0, ['db is running with the new data.']]);
 });

@@ -39,10 +39,10 @@ export async function isDone(cli: Cli, id: VolumeId, jobId: string, noun: string
     cli.warn(
       withLocalTimes(
         cli,
-        `skep: the ${noun} of ${volumeText(id)} ${outcome === 'failed' ? 'failed' : 'was given up'}: ${text}`,
+        `skep: the ${noun} of ${volumeText(id)} ${outcome === 'failed' ? 'failed' : 'was aborted'}: ${text}`,
       ),
     );
-  if (outcome !== 'done' && noun !== 'backup') cli.warn('The volume keeps the data that it had.');
+  if (outcome !== 'done' && noun !== 'backup') cli.warn("The volume's data is unchanged.");
   return outcome === 'done';
 }
 
@@ -75,7 +75,7 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
       };
     };
     const { why, behind, hasCrashed, hasCompleted, isSteady } = await follow(cli, {
-      what: `the start of ${guid} on the new data`,
+      what: `the startup of ${guid} with the new data`,
       howToWatch: `skep why ${guid}`,
       everyMs: pollMs,
       ask,
@@ -86,18 +86,18 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
         (readyAt === undefined && io.clock.monotonic() > giveUpAt),
     });
     if (behind.length > 0) {
-      cli.warn(`The new data is in place, but ${guid} also needs ${behind.join(', ')} on the same cell.`);
+      cli.warn(`The new data is in place, but ${guid} also needs ${behind.join(', ')} on the same host.`);
       printWhy(cli, why);
       return exitCodes.failed;
     }
     if (hasCrashed || !isSteady) {
-      cli.warn(`The new data is in place, but ${guid} ${hasCrashed ? 'crashes on it' : 'does not run yet'}.`);
+      cli.warn(`The new data is in place, but ${guid} ${hasCrashed ? 'is crashing' : 'is not running yet'}.`);
       printWhy(cli, why);
       return exitCodes.failed;
     }
     if (hasCompleted)
-      cli.note(`${guid} has completed earlier. If the new data lacks its work: skep restart ${guid}`);
-    else if (why.instances.length > 0) cli.note(`${guid} runs on the new data.`);
+      cli.note(`${guid} has already completed. To run it again on the new data: skep restart ${guid}`);
+    else if (why.instances.length > 0) cli.note(`${guid} is running with the new data.`);
   }
   return exitCodes.done;
 }

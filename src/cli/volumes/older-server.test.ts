@@ -23,12 +23,12 @@ async function skep(line: string, answers: Readonly<Record<string, object>> = {}
 }
 
 test('a command that the server does not know asks for an upgrade', async () => {
-  expect((await skep('volume rename one two')).err).toMatch(/runs an older release.*skep upgrade/s);
+  expect((await skep('volume rename one two')).err).toMatch(/an older release.*skep upgrade/s);
 });
 
 test.each([
   ['0.1.0', 'may restore this backup as an empty volume'],
-  ['0.2.0', 'The restore has begun'],
+  ['0.2.0', 'Restore started'],
 ])(
   'the backup of an adopted volume goes only to a cell that restores it whole: %#',
   async (version, said) => {

@@ -57,7 +57,7 @@ async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Prom
       set === undefined ? whole(await findVolume(cli, name), isLost, now) : await oneSet(cli, name, set),
     );
   }
-  await confirm(cli, [...all.flatMap(({ question }) => question), 'You cannot undo it. Continue?']);
+  await confirm(cli, [...all.flatMap(({ question }) => question), 'This cannot be undone. Continue?']);
   for (const { text, query, done } of all) {
     await cli.client.call('removeVolume', { params: parseVolume(text), query }, { signal: cli.signal });
     cli.note(done);
@@ -89,15 +89,15 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
   if (volume !== undefined && set !== undefined) {
     const question =
       volume.adopted?.set === set.id
-        ? `This gives up ${setName(volume, set)}. Its files stay in the Docker volume ${volume.adopted.name} on ${set.cellId}.`
+        ? `This removes ${setName(volume, set)} from Skep. Its files remain in Docker volume ${volume.adopted.name} on ${set.cellId}.`
         : `This deletes ${setName(volume, set)}: ${setText(set, cli.io.clock.now())}.`;
     return { text, question, done, query: { ifId: volume.id, set: set.id } };
   }
   if (volume === undefined || !isEpoch) {
-    return { text, question: `This deletes the data ${text}@${which}.`, done, query: { set: which } };
+    return { text, question: `This deletes copy ${text}@${which}.`, done, query: { set: which } };
   }
   const names = volume.sets.filter(({ kind }) => kind !== 'standby').map((one) => setName(volume, one));
-  throw new SkepError('ResourceNotFound', `volume ${text} has no older data ${text}@${which}`, {
-    hint: names.length === 0 ? 'it has none at all' : `it has ${names.join(', ')}`,
+  throw new SkepError('ResourceNotFound', `volume ${text} has no old copy ${text}@${which}`, {
+    hint: names.length === 0 ? 'it has no old copies' : `old copies: ${names.join(', ')}`,
   });
 }

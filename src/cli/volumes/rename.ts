@@ -38,10 +38,10 @@ async function rename(cli: Cli, from: string, to: string): Promise<undefined> {
   const { volume, isInFile } = await cli.client.call('renameVolume', request, { signal: cli.signal });
   if (isData(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);
-  cli.note(`Volume ${volumeText(request.params)} is now ${volume.text}.`);
+  cli.note(`Renamed volume ${volumeText(request.params)} to ${volume.text}.`);
   const { domain, name } = request.params;
   if (isInFile === true)
     cli.note(
-      `The last Compose file of ${domain} names ${name}. Change the name there too, or skep up refuses the file.`,
+      `The last deployed Compose file for ${domain} refers to ${name}. Rename it there too, or skep up will reject the file.`,
     );
 }

@@ -8,8 +8,12 @@ import type { CellId } from '../../model/ids.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 
 test.each([
-  [{ lacks: ['pg'] }, false, /has nothing in pg, .* The volume keeps its data; .*--allow-missing/],
-  [{ lacks: ['pg'] }, true, /as data@1\. Warning: it has nothing in pg, a VOLUME of the image/],
+  [
+    { lacks: ['pg'] },
+    false,
+    /has no files for the image VOLUME pg, .* The volume was not changed; .*--allow-missing/,
+  ],
+  [{ lacks: ['pg'] }, true, /as data@1\. Warning: it has no files for the image VOLUME pg/],
   [{}, false, /as data@1$/],
 ])('the cell answers %j, and missing data is allowed: %s', async (answer, allowMissing, text) => {
   const { cells, put, volume } = await copyWorld();

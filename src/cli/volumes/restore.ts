@@ -79,21 +79,21 @@ async function restore(
   if (presence.version.startsWith('0.1.'))
     refuseOlderCell(presence, volume, backup, source.from !== undefined);
   const age = formatAge(backup.at, cli.io.clock.now());
-  cli.warn(`Backup ${backup.id} of ${backup.volume} was made at ${timeText(cli, backup.at)}, ${age} ago.`);
+  cli.warn(`Backup ${backup.id} of ${backup.volume} was created at ${timeText(cli, backup.at)}, ${age} ago.`);
   cli.warn(withLocalTimes(cli, oldCopyText(volume, backup)));
   for (const warning of imageWarnings(backup, writers)) cli.warn(`Warning: ${warning}`);
   await warnOfDataBeside(cli, params, cell);
-  await confirm(cli, `Restore it into ${volumeText(params)} on ${cell}?`);
+  await confirm(cli, `Restore it to ${volumeText(params)} on ${cell}?`);
   const body = { ...source, cell, backup: backup.id, allowMissing: flags.allowMissing };
   const { jobId } = await whileAnswering(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call('restoreVolume', { params, body }, { signal, deadlineMs: repositoryDeadlineMs }),
   );
   if (source.from !== undefined && volume?.backup === undefined)
     cli.note(
-      `This volume has no backups here. To continue with these: skep volume backup ${text} --to TARGET --password-stdin`,
+      `Backups are not configured for this volume. To keep using this repository: skep volume backup ${text} --to TARGET --password-stdin`,
     );
   if (flags.detach) {
-    cli.note(`The restore has begun. To watch it: skep volume show ${text}`);
+    cli.note(`Restore started. To watch it: skep volume show ${text}`);
     return undefined;
   }
   if (!(await isDone(cli, params, jobId, 'restore'))) return exitCodes.failed;

@@ -100,7 +100,7 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   const end = job === undefined ? undefined : await followJob(cli, params, job);
   const hasFailed = end !== undefined && end.outcome !== 'done';
   const volume = await findVolume(cli, text);
-  if (hasFailed) cli.warn(`skep: the refresh of ${text} was given up: ${end.text}`);
+  if (hasFailed) cli.warn(`skep: the sync of ${text} was aborted: ${end.text}`);
   if (isData(cli)) await printData(cli, volume);
   else cli.print(`Standby copy of ${text}: ${copyAtLength(volume, cli.io.clock.now())}.`);
   if (hasFailed) return exitCodes.failed;
@@ -117,7 +117,7 @@ async function tellPause(cli: Cli, ids: readonly VolumeId[], pauseLimitMs?: numb
     throw error;
   });
   if (text === undefined) return;
-  const line = `Each refresh pauses the containers of ${ids.map(volumeText).join(', ')}. ${text}`;
+  const line = `Each sync pauses the containers that use ${ids.map(volumeText).join(', ')}. ${text}`;
   if (advice === undefined) return cli.note(line);
   cli.warn(`Warning: ${line}`);
   for (const [place, way] of advice.ways.entries())
@@ -130,7 +130,7 @@ async function turnOff(cli: Cli, params: VolumeId): Promise<number> {
   if (copy !== undefined) await confirm(cli, `Delete the standby copy of ${text} on ${copy.cellId}?`);
   const answer = await cli.client.call('removeStandby', { params }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, answer);
-  else cli.print(`Skep keeps no standby copy of ${answer.volumes.join(', ')}.`);
+  else cli.print(`Standby copies are disabled for ${answer.volumes.join(', ')}.`);
   return exitCodes.done;
 }
 
@@ -143,7 +143,7 @@ export const standbyFlag = [
 export async function planStandby(cli: Cli, lrp: { guid: string } & Mounting): Promise<void> {
   const why = whyNoStandby(volumeMounts(lrp).length, lrp.everyCell);
   if (why !== undefined)
-    throw new SkepError('InvalidRequest', `--standby: ${lrp.guid} ${why}`, { hint: 'leave --standby out' });
+    throw new SkepError('InvalidRequest', `--standby: ${lrp.guid} ${why}`, { hint: 'remove --standby' });
   await tellPause(cli, volumesOf(lrp, { index: 0 }));
 }
 
@@ -151,7 +151,7 @@ export async function planStandby(cli: Cli, lrp: { guid: string } & Mounting): P
 export async function keepStandby(cli: Cli, guid: string): Promise<void> {
   const { volumes } = await cli.client.call('setLrpStandby', { params: { guid } }, { signal: cli.signal });
   cli.note(
-    `Skep keeps a standby copy of ${volumes.join(', ')} on another cell. To see its age: skep volumes`,
+    `Skep will keep a standby copy of ${volumes.join(', ')} on another host. To see its age: skep volumes`,
   );
 }
 
@@ -164,7 +164,8 @@ export async function thenKeepStandby(cli: Cli, guid: string, update: Promise<nu
   try {
     code = await update;
   } finally {
-    if (code !== 0) cli.warn(`--standby was not applied. To do that alone: skep update ${guid} --standby`);
+    if (code !== 0)
+      cli.warn(`--standby was not applied. To apply it separately: skep update ${guid} --standby`);
   }
   if (code === 0) await keepStandby(cli, guid);
   return code;
@@ -199,14 +200,14 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
   const names = plan.copies.map(({ volume }) => volume).join(', ');
   for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(line);
   await warnOfDataBeside(cli, params, plan.to);
-  await confirm(cli, `Continue with the copy of ${names} on ${plan.to}?`);
+  await confirm(cli, `Fail over to the copy of ${names} on ${plan.to}?`);
   const done = await client.call(
     'takeOverVolume',
     { params, body: { copies: plan.copies.map(({ id }) => id) } },
     { signal },
   );
   if (isData(cli)) return await printData(cli, done).then(() => undefined);
-  cli.print(`${done.to} is now the home of ${names}.`);
+  cli.print(`Failed over ${names} to ${done.to}.`);
   const { users } = await findVolume(cli, volumeText(params));
-  for (const { guid } of users) cli.note(`${guid} starts there. To watch it: skep why ${guid}`);
+  for (const { guid } of users) cli.note(`${guid} will start on that host. To watch it: skep why ${guid}`);
 }

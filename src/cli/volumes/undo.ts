@@ -28,7 +28,9 @@ export async function rollBackWithData(
     .find((name) => flags[name] !== undefined)
     ?.replace(/[A-Z]/, (big) => `-${big.toLowerCase()}`);
   if (extra !== undefined)
-    throw new SkepError('InvalidRequest', `--${extra} does not work with --data`, { hint: 'leave it out' });
+    throw new SkepError('InvalidRequest', `--${extra} cannot be used with --data`, {
+      hint: `remove --${extra}`,
+    });
   const query = to === undefined ? {} : { to };
   const plan = await cli.client.call('planUndo', { params: { guid }, query }, { signal: cli.signal });
   const lines = undoLines(plan, cli.io.clock.now());
@@ -38,7 +40,7 @@ export async function rollBackWithData(
     return exitCodes.done;
   }
   for (const line of lines) cli.warn(line);
-  await confirm(cli, `Return ${guid} and its data?`);
+  await confirm(cli, `Roll back ${guid} and its data?`);
   await carryOutUndo(cli, plan, flags.detach === true);
   if (flags.detach === true) return exitCodes.done;
   const { desired } = await findLrp(cli, guid);
@@ -62,8 +64,8 @@ export async function carryOutUndo(
   const { job } = await cli.client.call('startUndo', request, { signal: cli.signal });
   const { domain = '', name = '' } = volumes.find(({ snapshot }) => snapshot !== undefined) ?? {};
   const show = `skep volume show ${volumeText({ domain, name })}`;
-  if (isDetached) return cli.note(`The undo continues by itself. To look: ${show}`);
+  if (isDetached) return cli.note(`The rollback continues in the background. To check progress: ${show}`);
   const { outcome, text } = await followJob(cli, { domain, name }, job);
   if (outcome === 'done') return cli.note(`${text}: ${show}`);
-  throw new SkepError('InvalidStateTransition', `${guid} keeps its definition and its data: ${text}`);
+  throw new SkepError('InvalidStateTransition', `${guid} and its data were not rolled back: ${text}`);
 }

@@ -51,15 +51,15 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   );
   const [set] = alike;
   if (set === undefined || alike.length > 1) {
-    const hint = `use an id from: skep volume use ${name}`;
-    throw new SkepError('ResourceNotFound', `volume ${name} has no data ${JSON.stringify(wanted)}`, { hint });
+    const hint = `use an ID from: skep volume use ${name}`;
+    throw new SkepError('ResourceNotFound', `volume ${name} has no copy ${JSON.stringify(wanted)}`, { hint });
   }
   const sentences = [
-    `Volume ${name} will have this data: ${set.text}.`,
+    `Volume ${name} will switch to: ${set.text}.`,
     rows.some(({ kind }) => kind === 'current') &&
-      'The active copy becomes an old copy, with all later writes.',
-    users.length > 0 && `These stop and start again: ${users.join(', ')}.`,
-    awayHome !== undefined && `Its home ${awayHome} is away, and may still be writing.`,
+      'The currently active copy, including all later writes, is kept as an old copy.',
+    users.length > 0 && `These will be restarted: ${users.join(', ')}.`,
+    awayHome !== undefined && `Its host ${awayHome} is unreachable and may still be writing.`,
   ].filter((sentence) => sentence !== false);
   // Where no data counts yet, nothing stops and nothing is set aside.
   const volume = await volumeIfAny(cli, params);
@@ -71,9 +71,9 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   const { job } = await client.call('useVolumeSet', { params, body: { set: set.id } }, { signal });
   const end = job === undefined ? undefined : await followJob(cli, params, job);
   if (end !== undefined && end.outcome !== 'done')
-    throw new SkepError('InvalidStateTransition', `volume ${name} keeps its data: ${end.text}`);
+    throw new SkepError('InvalidStateTransition', `volume ${name} was not switched: ${end.text}`);
   if (isData(cli)) await printData(cli, set);
-  else cli.print(`Volume ${name} has the data ${set.id} on ${set.cellId} now.`);
+  else cli.print(`Volume ${name} now uses copy ${set.id} on ${set.cellId}.`);
 }
 
 async function list(cli: Cli, name: string, rows: readonly SetRow[]): Promise<void> {
@@ -84,7 +84,7 @@ async function list(cli: Cli, name: string, rows: readonly SetRow[]): Promise<vo
   if (cli.format !== 'name')
     cli.note(
       isChoice
-        ? `To choose one: skep volume use ${name} SET. To delete one: skep volume rm ${name}@SET`
-        : `Volume ${name} has no older data.`,
+        ? `To switch to one: skep volume use ${name} ID. To delete one: skep volume rm ${name}@ID`
+        : `Volume ${name} has no old copies.`,
     );
 }

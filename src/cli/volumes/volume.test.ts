@@ -50,8 +50,8 @@ describe('mounts', () => {
     await seedVolumes(buildVolume('data', 'a'));
     const { out, err } = await skep('update db -dy --volume-each own:/data --volume-rm /etc/localtime');
     expect(mounts()).toEqual([{ kind: 'volume', volume: 'own', each: true, path: '/data' }]);
-    expect(out + err).toContain('volume own.* is new: what the old instances have in /data is not copied');
-    expect(out + err).toContain('db no longer mounts volume data at /data. That data stays on its cell');
+    expect(out + err).toContain('volume own.* is new: existing data in /data is not copied');
+    expect(out + err).toContain('db no longer mounts volume data at /data. The data remains on its host');
     expect((await skep('diff db')).out).toMatch(/mount \/data +volume data .*volume own for each instance/);
     await skep('update db -dy --take-over --volume-rm own');
     expect(mounts()).toBeUndefined();
@@ -59,12 +59,12 @@ describe('mounts', () => {
 
   test('a second instance on one volume gets a warning', async () => {
     await seedDb();
-    expect((await skep('scale db 2 -d')).err).toContain('run on one cell and write to volume data');
+    expect((await skep('scale db 2 -d')).err).toContain('run on the same host and write to volume data');
   });
 
   test.each([
-    ['-v /srv/db:/data', 'another directory on each cell'],
-    ['-v data:/data --volume-driver rbd', '--volume-driver only chooses cells'],
+    ['-v /srv/db:/data', 'each host has its own'],
+    ['-v data:/data --volume-driver rbd', '--volume-driver only affects placement'],
   ])('%s gets a warning', async (flags, said) => {
     expect((await skep(`run db img:1 -d ${flags}`)).err).toContain(said);
   });
@@ -72,16 +72,16 @@ describe('mounts', () => {
   test('a task has no volume for each instance', async () => {
     const body = { guid: 'job', image: 'img:1', mounts: [mountOf('data', { each: true })] };
     await expect(fixture.api.client.call('desireTask', { body }, fixture.api)).rejects.toThrow(
-      'a task has no instances',
+      'tasks cannot use per-instance volumes',
     );
   });
 
   test('with --every-cell each cell has its own, and the LRP cannot switch', async () => {
     await skep('run db img:1 -d --every-cell -v data:/data');
     expect(mounts()).toMatchObject([{ each: true }]);
-    await refused('update db -dy --no-every-cell', 'would get other names, and begin empty');
+    await refused('update db -dy --no-every-cell', 'would get new names and start empty');
     await seedVolumes(buildVolume('old', 'a'));
-    await refused('run two img:1 -d --every-cell -v old:/data', 'volume old lies on a');
+    await refused('run two img:1 -d --every-cell -v old:/data', 'volume old already exists on a');
   });
 
   test('tasks get them, and the command before an update gets the shared ones', async () => {
@@ -93,11 +93,11 @@ describe('mounts', () => {
     await seedDb();
     const { out, err } = await skep('update db -dy --volume-each own:/own --before migrate');
     expect(state().tasks.get('db-before-2' as TaskGuid)?.value.mounts).toEqual([mountOf('data')]);
-    expect(out + err).toContain('the command before the update has no volume at /own');
+    expect(out + err).toContain('the pre-update command runs without the volume at /own');
   });
 
   test.each([
-    ['run db img:1 -v a:/x -v b:/x', '--volume', 'each path once'],
+    ['run db img:1 -v a:/x -v b:/x', '--volume', 'duplicate paths'],
     ['run db img:1 -v a:/x/../y', '--volume path', 'without ":" and ".."'],
     ['run db img:1 -v a$b:/x', '--volume name', 'may only contain letters'],
     ['run db img:1 --app blog -v shop/data:/x', 'in its own application', '--app shop'],
@@ -106,7 +106,7 @@ describe('mounts', () => {
   test('an older cell is named', async () => {
     await fixture.seed({ cells: [volumeCell('old', { knows: ['definitions'] })] });
     for (const line of ['run db img:1 -v a:/x', 'task run t img:1 -v /srv:/x', 'volume create data'])
-      await refused(line, 'cell old runs an older release');
+      await refused(line, 'host old is running an older release');
   });
 
   test('two applications may not write to the same storage', async () => {
@@ -115,7 +115,7 @@ describe('mounts', () => {
     await skep('run shop img:1 -d --app shop -v media:/media');
     await refused(
       'run blog img:1 -d --app blog -v files:/m',
-      'same storage as shop/media, and shop of the application shop writes',
+      'same storage as shop/media, which shop in application shop writes',
     );
     expect((await skep('run blog img:1 -d --app blog -v files:/m:ro')).code).toBe(0);
     await refused('update blog -dy -v files:/m', 'same storage');
@@ -140,14 +140,14 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
   const { out, err } = await skep('volumes');
   expect(out).toMatch(/^data +a +1\.5G +20G +4m .* db\b/m);
   expect(out).toMatch(/^shop\/data +gone \(away\)/m);
-  expect(err).toContain('shop/data: its home gone is away');
+  expect(err).toContain('shop/data: its host gone is down');
   const shown = (await skep('volume show data')).out;
   expect(shown).toContain('Used by:     db at /data\nMounted by:  db/0');
-  expect(shown).toContain('data@1  an old copy, on b');
+  expect(shown).toContain('data@1  old copy on b');
   await fixture.seed({ cells: [volumeCell('a', disk(12))] });
   const status = (await skep('status')).out;
-  expect(status).toContain('volume data: the disk of its home a is full: 12M free');
-  expect(status).toContain('old copies stay until you remove them: data@1 on b');
+  expect(status).toContain('volume data: the disk on its host a is full: 12M free');
+  expect(status).toContain('old copies are kept until you remove them: data@1 on b');
   await refused('volume show dat', 'did you mean');
 });
 
@@ -180,19 +180,19 @@ test('a lost cell can be forgotten although an instance waits for its volume', a
 describe('create', () => {
   test('is the same when it is repeated, and refuses another volume of that name', async () => {
     expect((await skep('volume create data --cell b')).err).toBe('Created volume data on b.\n');
-    expect((await skep('volume create data --driver local')).err).toBe('Volume data exists already on b.\n');
-    await refused('volume create data --cell a', 'exists already, on b', 'skep volume move data a');
-    await refused('volume create data --driver rbd', 'exists already, without a driver');
+    expect((await skep('volume create data --driver local')).err).toBe('Volume data already exists on b.\n');
+    await refused('volume create data --cell a', 'already exists on b', 'skep volume move data a');
+    await refused('volume create data --driver rbd', 'already exists without a driver');
   });
 
   test.each([
-    ['--cell full', 'cell full takes no new volume: its disk is full'],
-    ['--cell b', 'cell b takes no new volume: it is drained'],
+    ['--cell full', 'host full is not accepting new volumes: its disk is full'],
+    ['--cell b', 'host b is not accepting new volumes: it is drained'],
     ['--cell nobody', 'there is no cell "nobody"'],
-    ['--cell a --driver rbd', 'has no home'],
-    ['--opt o=addr=nas', 'needs the options type and device'],
+    ['--cell a --driver rbd', 'cannot be assigned to a host'],
+    ['--opt o=addr=nas', 'requires the type and device options'],
     ['--opt type=none --opt o=bind --opt device=/srv/../etc', 'must be an absolute path'],
-    ['--opt nonsense', '--opt takes NAME=VALUE'],
+    ['--opt nonsense', '--opt expects NAME=VALUE'],
   ])('%s is refused', async (flags, said) => {
     await fixture.seed({ cells: [volumeCell('full', disk(3))], specs: [buildDrained('b')] });
     await refused(`volume create data ${flags}`, said);
@@ -216,12 +216,12 @@ describe('rm', () => {
   test('of an LRP keeps its volume; of the volume asks, and deletes every set', async () => {
     await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets: sets(), bytes: 2 ** 30 }));
     await seedDb();
-    await refused('volume rm data -y', 'volume data is used by db', 'skep update db --volume-rm /data');
+    await refused('volume rm data -y', 'volume data is in use by db', 'skep update db --volume-rm /data');
     await refused('volume rm data -y --lost', 'is not lost: it is on a');
     expect((await skep('rm db -dy')).err).toContain(
       'Volume data was kept. To delete its data: skep volume rm data',
     );
-    await refused('volume rm data -y', 'used by db/0', 'when it has stopped');
+    await refused('volume rm data -y', 'in use by db/0', 'when it has stopped');
     await fixture.seed({ actual: [buildActual({ guid: 'db' })] });
     await refused('volume rm data', 'deletes 1G of data on a', 'the copy on b from 4 min ago', '--yes');
     expect(discards()).toEqual([]);
@@ -232,8 +232,8 @@ describe('rm', () => {
   test('of older data leaves the rest, also while the volume is used', async () => {
     await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets: sets() }));
     await seedDb();
-    await refused('volume rm data@2 -y', 'no older data data@2', 'it has data@1');
-    await refused('volume rm data@ -y', 'no older data');
+    await refused('volume rm data@2 -y', 'no old copy data@2', 'old copies: data@1');
+    await refused('volume rm data@ -y', 'no old copy');
     await refused('volume rm data@set-data -y', 'is the active copy');
     await refused('volume rm data@copy -y', 'standby copy');
     await skep('volume rm data@1 -y');
@@ -257,7 +257,7 @@ describe('rm', () => {
     await refused('volume rm data -y', 'skep volume rm --lost data');
     await refused(
       'volume rm data --lost',
-      'db will start on an EMPTY volume',
+      'db will then start with an EMPTY volume',
       'instead: skep volume takeover data',
     );
     await skep('volume rm data --lost -y');
@@ -266,7 +266,7 @@ describe('rm', () => {
 
   test('of a volume with a driver deletes nothing', async () => {
     await seedVolumes(buildVolume('data', undefined, { driver: nfs }));
-    await refused('volume rm data', 'Its files stay');
+    await refused('volume rm data', 'storage are not deleted');
     await skep('volume rm data -y');
     expect([state().volumes.all.size, discards()]).toEqual([0, []]);
   });
@@ -276,7 +276,9 @@ test('a drain lists the volumes, and is refused while their instances would stay
   await seedVolumes(buildVolume('data', 'a', { bytes: 2 ** 30 }));
   await seedDb();
   expect((await skep('plan drain a')).out).toMatch(/^data +1G +a +b +db\/0$/m);
-  expect((await skep('plan drain a')).out).toMatch(/\n.*--move-volumes moves 1 of these with its volume/);
+  expect((await skep('plan drain a')).out).toMatch(
+    /\n.*--move-volumes would move 1 of these with its volume/,
+  );
   await refused('cell drain a -d', 'VOLUME TO MOVE', 'use --move-volumes to move their volumes first');
   expect(state().cellSpecs.size).toBe(0);
 });
@@ -290,7 +292,7 @@ test('a drain and a removal say how to move a host directory, which no room else
   await fixture.seed({
     actual: [buildActual({ guid: 'files', cellId: 'a', state: 'RUNNING', routable: true })],
   });
-  const advice = 'stop files, copy the directory to another host, and name that host in a constraint';
+  const advice = 'stop files, copy the directory to another host, and add a constraint for that host';
   await refused(
     'cell drain a -d',
     `${advice}; for the others, use --move-volumes to move their volumes first`,
@@ -298,8 +300,8 @@ test('a drain and a removal say how to move a host directory, which no room else
   expect((await skep('plan drain a')).out).not.toMatch(/add a host with|its volume, which/);
   const removal = await skep('host rm a --no-uninstall --plan');
   expect(removal.out + removal.err).toContain(advice);
-  expect(removal.out + removal.err).not.toContain('make room');
-  await refused('volume move /srv/files b', 'is a directory of a host');
+  expect(removal.out + removal.err).not.toMatch(/make room|free up/);
+  await refused('volume move /srv/files b', 'is a host directory');
 });
 
 test('cancel says that a volume without its data begins empty, and speaks of no restore', async () => {
@@ -308,14 +310,14 @@ test('cancel says that a volume without its data begins empty, and speaks of no 
   const lost = onNewHosts(put, { heirs: {}, labels: {}, renames: {} }, 1);
   await fixture.seed({ raw: { [put.key]: lost?.value ?? '' } });
   const { code, out } = await skep('volume cancel data');
-  expect([code, out]).toEqual([0, 'Volume data begins empty. What mounts it may start now.\n']);
-  expect((await skep('events')).out).toMatch(/data: let it begin empty/);
+  expect([code, out]).toEqual([0, 'Volume data will start empty. Containers that mount it can now start.\n']);
+  expect((await skep('events')).out).toMatch(/data: set to start empty/);
 });
 
 test('cancel lets a volume begin empty whose first data a restore of the store has cut off', async () => {
   await seedVolumes(
     buildVolume('data', 'a', { isNew: true, hold: { text: 'the store was restored', since: 1 } }),
   );
-  expect((await skep('volume cancel data')).out).toContain('begins empty');
+  expect((await skep('volume cancel data')).out).toContain('will start empty');
   expect([...state().volumes.all.values()].map(({ value }) => value.hold)).toEqual([undefined]);
 });

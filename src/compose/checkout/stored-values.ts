@@ -35,7 +35,7 @@ export function passwordFindings({ project, sources }: Reading): Finding[] {
   const { plain = [], stored = [] } = projectExtensionSchema.safeParse(project['x-skep']).data ?? {};
   const refuse = (spot: Spot, name: string): undefined =>
     spot.refuse(
-      `This password comes from git. Write \${${name}} here, and store it: skep secret set ${project.name}_${name}. If it is no password, add ${name} to x-skep.plain.`,
+      `This password is stored in Git. Use \${${name}} here, and store it as a secret: skep secret set ${project.name}_${name}. If it is not a password, add ${name} to x-skep.plain.`,
     );
   walk(project.services, ['services'], (value, path) => {
     // A flag and its password are two words.
@@ -71,7 +71,7 @@ export function passwordFindings({ project, sources }: Reading): Finding[] {
       top
         .at('secrets', key)
         .refuse(
-          `A secret must come from the cluster. Write "external: true" and "name: ${project.name}_${key}", and store it: skep secret set ${project.name}_${key}`,
+          `Secrets must be stored in the cluster. Set "external: true" and "name: ${project.name}_${key}", then run: skep secret set ${project.name}_${key}`,
         );
   }
   return distinct(findings);

@@ -12,22 +12,22 @@ import { isObject } from '../translate/spot.ts';
 import { translate, withoutStored } from '../translate/translate.ts';
 import { exportApplication } from './export.ts';
 
-const head = `# Save and leave the editor to see the plan. To change nothing, leave without saving.
-# This text gets nothing from this machine: no .env, no variable of the shell, no file.
-# Variables under x-skep.stored keep the values that the cluster has.
+const head = `# Save and exit the editor to see the plan. To cancel, exit without saving.
+# Local files, .env and shell variables are not available here.
+# Variables under x-skep.stored keep their values from the cluster.
 `;
 
 /** Throws when the application cannot be written as a file. */
 export const fileOf = (spec: ApplicationSpec): string => head + exportApplication(spec);
 
 const file = 'compose.yaml';
-const why = 'an edit reads no file of this machine. Use skep up';
+const why = 'local files are not available when editing. Use skep up';
 
 /** An empty value in the place of a password or a tag would be such a surprise. */
 function refuseUnset(finding: Finding): Finding {
   if (finding.isUnset !== true) return finding;
   const text =
-    'This variable has no value here. Write the value, or use skep up. For a plain "$", write "$$".';
+    'This variable has no value here. Enter the value directly, or use skep up. For a literal "$", use "$$".';
   return { ...finding, severity: 'refused', text };
 }
 
@@ -52,19 +52,19 @@ export function readFile(
     ...more,
     ...(project.name === name
       ? []
-      : refused(['name'], `It must stay ${name}. Another name is another application.`)),
+      : refused(['name'], `The name must remain ${name}. Changing it would create a different application.`)),
     ...Object.entries(project.services).flatMap(([key, { build, 'x-skep': own }]) =>
       build === undefined && !(isObject(own) && 'build' in own)
         ? []
-        : refused(['services', key, 'build'], 'An edit builds no image. Use skep up.'),
+        : refused(['services', key, 'build'], 'Images cannot be built when editing. Use skep up.'),
     ),
     ...(hasTraefikLabels(project)
-      ? refused(['services'], "Only skep up reads Traefik's labels. Here, use x-skep.routes.")
+      ? refused(['services'], 'Traefik labels are supported only by skep up. Use x-skep.routes here.')
       : []),
     ...(backups?.length
       ? refused(
           ['volumes'],
-          'Only skep up sets backups, because it must show their password. Or use skep volume backup.',
+          'Backups cannot be configured when editing, because the password must be displayed. Use skep up or skep volume backup.',
         )
       : []),
   ].toSorted((a, b) => a.line - b.line);
@@ -86,5 +86,5 @@ export const overtakenTexts = (edited: number, now = edited): string[] =>
   now === edited
     ? []
     : [
-        `Your text is that of revision ${edited}, but somebody has applied revision ${now} since. This plan takes that back.`,
+        `You edited revision ${edited}, but revision ${now} has since been deployed. This plan reverts those changes.`,
       ];

@@ -41,9 +41,11 @@ export function exportApplication(running: ApplicationSpec): string {
     }
     if (read.spec && isComplete(spec, read.spec)) return text;
     const refusal = read.findings.find(({ severity }) => severity === 'refused');
-    problem = refusal ? `${refusal.key}: ${refusal.text}` : 'It would differ from what runs.';
+    problem = refusal
+      ? `${refusal.key}: ${refusal.text}`
+      : 'The file would not match the running application.';
   }
-  throw new SkepError('Internal', `Skep cannot write ${spec.name} as a Compose file. ${problem}`);
+  throw new SkepError('Internal', `Cannot export ${spec.name} as a Compose file. ${problem}`);
 }
 
 /**

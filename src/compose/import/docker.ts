@@ -41,17 +41,17 @@ export function importProject(facts: DockerFacts, project: string): ImportedFile
     serviceOf,
   );
   for (const name of own.map(serviceOf))
-    if (!running.has(name)) draft.notes.add(`${name} is not in the file, because it does not run.`);
+    if (!running.has(name)) draft.notes.add(`${name} was skipped because it is not running.`);
   for (const [key, [first, ...others]] of [...running].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     if (first === undefined) continue;
     const mounts = mountsOf(draft, key, first, facts);
 
     const stays = mounts.hasFolder && facts.cellId !== undefined;
-    if (stays) draft.notes.add(`${key} mounts a path of this host, so the file keeps it on ${facts.cellId}.`);
+    if (stays) draft.notes.add(`${key} uses a bind mount, so the file pins it to ${facts.cellId}.`);
     const sources = (one: Container): string => `${one.Mounts?.map(({ Source }) => Source).sort()}`;
     if (others.some((one) => sources(one) !== sources(first)))
       draft.notes.add(
-        `${key}: its containers have different volumes. The file has those of ${nameOf(first)}.`,
+        `${key}: its containers use different volumes. The file uses the volumes from ${nameOf(first)}.`,
       );
     draft.sections.services.set(key, {
       ...configOf(draft, key, first, facts.images.get(first.Image) ?? {}),
@@ -200,14 +200,14 @@ function networksOf(draft: Draft, key: string, container: Container, facts: Dock
   for (const other of facts.containers)
     if (other.State.Running && hasNetworkOf(other, container) && projectOf(other) !== projectOf(container))
       draft.notes.add(
-        `${nameOf(other)} has the network of ${key}, and loses it when you take over this file alone. Move it into this file first.`,
+        `${nameOf(other)} shares the network of ${key}, and will lose it if you migrate only this file. Move it into this file first.`,
       );
   if (owner !== undefined && projectOf(owner) === projectOf(container))
     return { network_mode: `service:${serviceOf(owner)}` };
   if (owner !== undefined) {
     const named = container.Config.Labels?.[projectLabel] ? '' : ` and container_name: ${nameOf(container)}`;
     draft.notes.add(
-      `${key} has the network of ${nameOf(owner)}, so it cannot run alone. Move it into the file of ${projectOf(owner)}, with network_mode: service:${serviceOf(owner)}${named}.`,
+      `${key} shares the network of ${nameOf(owner)}, so it cannot run on its own. Move it into the file for ${projectOf(owner)}, with network_mode: service:${serviceOf(owner)}${named}.`,
     );
     return { network_mode: `container:${nameOf(owner)}` };
   }

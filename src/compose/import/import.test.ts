@@ -58,7 +58,7 @@ test('a stack is read back as Swarm has it, and what is missing is named', () =>
     ['public'],
   ]);
   expect(notes).toEqual([
-    expect.stringContaining('db: Privileges is not in the file'),
+    expect.stringContaining('db: Privileges was omitted'),
     expect.stringContaining('skep host label host-b disk=fast'),
   ]);
 });
@@ -105,7 +105,7 @@ test('a container is written without what its image says, and with its volume th
   expect(services['job']).toMatchObject({ entrypoint: [], command: ['serve'] });
   expect(volumes).toEqual({ f00d: { name: 'f00d' } });
   expect(notes).toEqual([
-    expect.stringContaining('seed is not in the file'),
+    expect.stringContaining('seed was skipped'),
     expect.stringContaining('web: BlkioWeight'),
   ]);
 });
@@ -133,7 +133,7 @@ test('both files say so when a container has the network of one in another file'
   const read = (name: string) =>
     importProject({ containers, images: new Map(), networks: [], volumes: [], cellId: 'a' }, name);
   expect(read('vpn').notes).toContainEqual(
-    expect.stringContaining('web has the network of vpn, and loses it'),
+    expect.stringContaining('web shares the network of vpn, and will lose it'),
   );
   expect(read('web').notes).toContainEqual(expect.stringContaining('service:vpn and container_name: web'));
   expect(read('web').text).toContain('container:vpn');

@@ -62,7 +62,7 @@ export function importStack(facts: SwarmFacts, stack: string): ImportedFile {
       deploy: { ...deployOf(draft, key, Spec), placement: placementOf(draft, key, service, facts) },
     });
   }
-  return draft.finish(`the Swarm's ${services[0]?.Spec.Labels?.[stackLabel] ? 'stack' : 'service'} ${stack}`);
+  return draft.finish(`the Swarm ${services[0]?.Spec.Labels?.[stackLabel] ? 'stack' : 'service'} ${stack}`);
 }
 
 function containerOf(draft: Draft, key: string, spec: TaskContainer): Data {
@@ -133,7 +133,7 @@ function filesOf(draft: Draft, key: string, { Name, TaskTemplate }: ServiceSpec,
     } = facts.configs.find(({ ID }) => ID === ref.ConfigID)?.Spec ?? {};
     if (name === '' || ref.File === undefined) {
       draft.notes.add(
-        `${key}: config ${ref.ConfigName} is not in the file, because Swarm gives no file for it.`,
+        `${key}: config ${ref.ConfigName} was omitted because Swarm does not provide a file for it.`,
       );
       return [];
     }
@@ -161,9 +161,7 @@ function reachOf(draft: Draft, key: string, { Spec, Endpoint }: SwarmService, fa
     const network = facts.networks.find(({ Id, Name }) => Id === Target || Name === Target);
     // A manager lists the networks of one host under other ids than those that services have for them.
     if (network === undefined)
-      draft.notes.add(
-        `${key}: the network ${Target} is not in the file, because this host does not know it.`,
-      );
+      draft.notes.add(`${key}: network ${Target} was omitted because it was not found on this host.`);
     else if (network.Name === 'host') mode = 'host';
     if (network === undefined || network.Name === 'host' || network.Name === 'bridge') return [];
     const isShared = facts.services.some(
@@ -180,7 +178,7 @@ function reachOf(draft: Draft, key: string, { Spec, Endpoint }: SwarmService, fa
       );
       if (!PublishedPort && chosen?.PublishedPort)
         draft.notes.add(
-          `${key}: Swarm chose port ${chosen.PublishedPort} for ${TargetPort}. Skep chooses another one.`,
+          `${key}: Swarm assigned published port ${chosen.PublishedPort} to ${TargetPort}. Skep will assign a different one.`,
         );
       return {
         target: TargetPort,
@@ -207,7 +205,7 @@ function deployOf(draft: Draft, key: string, spec: ServiceSpec): Data {
   const { Mode = {}, EndpointSpec, TaskTemplate } = spec;
   const { Resources: { Limits, Reservations } = {}, RestartPolicy: policy = {} } = TaskTemplate;
   const job = Mode.ReplicatedJob ? 'replicated-job' : Mode.GlobalJob ? 'global-job' : undefined;
-  if (job) draft.notes.add(`${key} is a job. Skep runs it once more, unless you take it out of the file.`);
+  if (job) draft.notes.add(`${key} is a job. Skep will run it again unless you remove it from the file.`);
   draft.unwritten(key, Reservations, { NanoCPUs: true, MemoryBytes: true });
   return {
     mode: job ?? (Mode.Global && 'global'),
@@ -244,7 +242,7 @@ function placementOf(draft: Draft, key: string, { Spec }: SwarmService, { cells,
       const cell = cells.find(({ nodeId }) => nodeId === ID)?.cellId;
       if (value !== undefined && cell !== undefined)
         draft.notes.add(
-          `Its placement needs a label of Swarm's node: skep host label ${cell} ${shellWord(`${label}=${value}`)}`,
+          `Its placement depends on a Swarm node label. To set it: skep host label ${cell} ${shellWord(`${label}=${value}`)}`,
         );
     }
   }
@@ -252,7 +250,8 @@ function placementOf(draft: Draft, key: string, { Spec }: SwarmService, { cells,
     const [, field, sign, value] = /^\s*node\.(id|hostname)\s*([=!]=)\s*(.*?)\s*$/i.exec(text) ?? [];
     if (value === undefined) return text;
     const cell = cells.find((one) => (field === 'id' ? one.nodeId : one.hostname) === value);
-    if (cell === undefined) draft.notes.add(`${key}: ${text} names a node that is no cell of Skep.`);
+    if (cell === undefined)
+      draft.notes.add(`${key}: ${text} refers to a node that is not in the Skep cluster.`);
     return cell === undefined ? text : `node.hostname ${sign} ${cell.cellId}`;
   });
   return {

@@ -55,7 +55,7 @@ function usualFiles({ directories, exists }: Choosing): Pick<Choice, 'files' | '
 }
 
 export function choiceText({ files, namedIn, passed }: Choice): string {
-  const why = namedIn === undefined ? '' : `, as COMPOSE_FILE in ${namedIn} says`;
-  const rest = passed.length === 0 ? '' : ` Like Compose, it leaves out ${passed.join(', ')}.`;
-  return `Skep reads ${files.join(', ')}${why}.${rest}`;
+  const why = namedIn === undefined ? '' : `, as set by COMPOSE_FILE in ${namedIn}`;
+  const rest = passed.length === 0 ? '' : ` Ignoring ${passed.join(', ')}, as Compose does.`;
+  return `Using ${files.join(', ')}${why}.${rest}`;
 }

@@ -16,7 +16,7 @@ export function checkConsistency(reading: Reading, report: Report): void {
   if (services.length === 0 && (inactive.length > 0 || !hasMiddlewares)) {
     const why =
       inactive.length > 0
-        ? 'Every service has a profile. Choose one with --profile.'
+        ? 'All services belong to a profile. Enable one with --profile.'
         : 'The file has no services.';
     refuse(['services'], why);
   }
@@ -29,10 +29,7 @@ export function checkConsistency(reading: Reading, report: Report): void {
     for (const [name, one] of Object.entries(project[section] ?? {})) {
       if (one.external || 'driver' in one || (one.file ?? one.environment ?? one.content) !== undefined)
         continue;
-      refuse(
-        [section, name],
-        'Nothing says where its content comes from. Add "file", "environment" or "external: true".',
-      );
+      refuse([section, name], 'No source is specified. Add "file", "environment" or "external: true".');
     }
   }
   checkCycles(project.services, refuse);
@@ -40,12 +37,12 @@ export function checkConsistency(reading: Reading, report: Report): void {
 
 function checkService(service: Service, refuse: Refuse): void {
   if (!service.image && !service.build && !service.provider)
-    refuse([], 'The service needs "image" or "build".');
+    refuse([], 'The service requires "image" or "build".');
   if (service.build?.dockerfile && service.build.dockerfile_inline) {
-    refuse(['build', 'dockerfile_inline'], 'Give "dockerfile" or "dockerfile_inline", not both.');
+    refuse(['build', 'dockerfile_inline'], 'Specify "dockerfile" or "dockerfile_inline", not both.');
   }
   if (service.network_mode && Object.keys(service.networks ?? {}).length > 0) {
-    refuse(['network_mode'], 'Give "network_mode" or "networks", not both.');
+    refuse(['network_mode'], 'Specify "network_mode" or "networks", not both.');
   }
   const { limits, reservations } = service.deploy?.resources ?? {};
   const twins = [
@@ -57,11 +54,11 @@ function checkService(service: Service, refuse: Refuse): void {
   ] as const;
   for (const [key, twin, value] of twins) {
     if (value === undefined || (service[key] ?? value) === value) continue;
-    refuse([key], `"deploy.${twin}" says something else. Keep one of the two.`);
+    refuse([key], `This conflicts with "deploy.${twin}". Remove one of them.`);
   }
   for (const [index, tmpfs] of (service.tmpfs ?? []).entries()) {
     if (!service.volumes?.some(({ target }) => target === tmpfs.split(':')[0])) continue;
-    refuse(['tmpfs', index], '"volumes" mounts something at the same path. Keep one of the two.');
+    refuse(['tmpfs', index], '"volumes" has a mount at the same path. Remove one of them.');
   }
 }
 
@@ -79,13 +76,13 @@ function checkNames(service: Service, { project, inactive }: Reading, refuse: Re
     if (Object.hasOwn(known, name)) return;
     const what = `${section.slice(0, -1)} "${name}"`;
     if (section === 'services' && inactive.includes(name)) {
-      refuse(path, `The ${what} has a profile that is not active. Add --profile, or "required: false".`);
+      refuse(path, `The ${what} belongs to an inactive profile. Add --profile, or set "required: false".`);
       return;
     }
     const meant = didYouMean(name, Object.keys(known));
     refuse(
       path,
-      `The file has no ${what}${meant ? `: ${meant}` : `. Add it under "${section}" at the top of the file.`}`,
+      `Undefined ${what}${meant ? `: ${meant}` : `. Add it to the top-level "${section}" section.`}`,
     );
   };
   for (const name of Object.keys(service.depends_on ?? {})) need('services', name, keyNaming(service, name));
@@ -122,7 +119,7 @@ function checkCycles(services: Named<Service>, refuse: Refuse): void {
         const circle = [...names.slice(names.indexOf(next)), next].join(' -> ');
         refuse(
           ['services', last.name, ...keyNaming(services[last.name], next)],
-          `The services wait for each other: ${circle}.`,
+          `Dependency cycle detected: ${circle}.`,
         );
         return;
       } else if (!done.has(next)) {

@@ -54,7 +54,7 @@ export function readEnvFile(
       const before = report.refusals;
       checkPasted(text.slice(index, end), false, place, report);
       if (report.refusals === before)
-        report.refuse(place, [], 'This line is not NAME=VALUE. A comment starts with #.');
+        report.refuse(place, [], 'Expected NAME=VALUE, or a comment starting with #.');
     } else if (head) {
       const [all, name = '', sign] = head;
       const start = index + all.length;
@@ -91,13 +91,13 @@ function valueAt(text: string, start: number, name: string, place: Place, scope:
     scope.report.refuse(
       place,
       [name],
-      `The value starts with ${quote} and is not closed. Add the closing ${quote}.`,
+      `The value has an unterminated ${quote} quote. Add the closing ${quote}.`,
     );
     return { value: '', end: text.length };
   }
   if (!matchAt(nothing, text, close + 1)) {
-    const advice = `Put the whole value in quotes, and write \\${quote} for a quote inside it.`;
-    scope.report.refuse(place, [name], `Text follows the closing quote. ${advice}`);
+    const advice = `Quote the whole value, and escape inner quotes as \\${quote}.`;
+    scope.report.refuse(place, [name], `Unexpected text after the closing quote. ${advice}`);
   }
   const inside = text.slice(start + 1, close);
   checkPasted(inside, true, place, scope.report);

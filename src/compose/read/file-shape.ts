@@ -18,7 +18,7 @@ function resource(table: Readonly<Record<string, Shape>>): Shape {
       return refuse(
         name,
         context,
-        '"name" and "external.name" differ. Keep "name", and write "external: true".',
+        '"name" conflicts with "external.name". Keep "name", and set "external: true".',
       );
     }
     return withFields(given, { external: true, name });
@@ -32,7 +32,7 @@ function withContent(table: Readonly<Record<string, Shape>>): Shape {
     const given = shape(node, context);
     if (given?.kind !== 'mapping') return undefined;
     const sources = ['file', 'environment', 'content'].filter((key) => textAt(given, key) !== undefined);
-    if (sources.length > 1) return refuse(node, context, `Give only one of ${sources.join(' and ')}.`);
+    if (sources.length > 1) return refuse(node, context, `Specify only one of ${sources.join(' and ')}.`);
     const name = textAt(given, 'environment');
     const value = name === undefined ? undefined : context.lookup(name);
     if (name === undefined || !value) return given;

@@ -33,7 +33,7 @@ export class Files {
   text({ file, place, path, isOptional }: Wanted): string | undefined {
     const refuse = (text: string) => this.#report.refuse(place, path, text);
     if (isRemote(file))
-      return refuse('Skep reads only files of this machine. Download this one, and name the copy.');
+      return refuse('Remote files are not supported. Download the file and use the local copy.');
     let text: string | undefined;
     try {
       text = this.#read(file);
@@ -42,18 +42,17 @@ export class Files {
       return refuse(`${message ?? 'The file cannot be read'}${hint ? `; ${hint}` : ''}`);
     }
     if (text === undefined) return isOptional ? undefined : refuse(`The file ${file} does not exist.`);
-    if (text.length > maxFileBytes)
-      return refuse(`The file ${file} is larger than 1 MiB, which is the limit.`);
+    if (text.length > maxFileBytes) return refuse(`The file ${file} exceeds the 1 MiB limit.`);
     this.#report.spend(10 + (text.length >> 5), place);
     const unix = text.replace(/^\ufeff+/, '').replace(/\r{1,2}\n|\r/g, '\n');
     const broken = /[^\P{Cc}\t\n\u0085]|\ufffd/u.exec(unix);
     if (!broken) return unix;
     const line = 1 + newlinesIn(unix.slice(0, broken.index));
-    const advice = 'Type it again, and save the file as UTF-8.';
+    const advice = 'Retype it and save the file as UTF-8.';
     return this.#report.refuse(
       { file, line },
       [],
-      `This line has a control character or a damaged one. ${advice}`,
+      `This line contains an invalid or control character. ${advice}`,
     );
   }
 

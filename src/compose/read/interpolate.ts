@@ -18,7 +18,7 @@ export interface Scope {
 }
 
 const maxNesting = 20;
-const literalDollar = 'For a dollar sign, write $$.';
+const literalDollar = 'For a literal dollar sign, use $$.';
 
 export const partOf = (name: string, { text, from }: Value): Part => ({
   text,
@@ -49,7 +49,7 @@ interface Filling extends Scope {
 function fill(text: string, filling: Filling): Part[] {
   const { report, place, path } = filling;
   if (filling.depth > maxNesting)
-    report.giveUp(place, `Variables are nested more than ${maxNesting} deep here.`);
+    report.giveUp(place, `Variables are nested more than ${maxNesting} levels deep.`);
   const parts: Part[] = [];
   const dollar = /\$(?:(\$)|([A-Za-z_]\w*)|\{)/g;
   let literal = '';
@@ -62,11 +62,7 @@ function fill(text: string, filling: Filling): Part[] {
     literal = '';
     const end = found[2] ? from - 1 : closingBrace(text, from);
     if (end < 0) {
-      report.refuse(
-        place,
-        path,
-        `A variable starts with "\${" and is not closed. Add the "}". ${literalDollar}`,
-      );
+      report.refuse(place, path, `Unterminated "\${" in a variable. Add the closing "}". ${literalDollar}`);
       return [{ text }];
     }
     for (const part of found[2]
@@ -98,8 +94,8 @@ function valueOf(name: string, isBraced: boolean, { lookup, report, place, path 
   // In `pa$sword` the name is a piece of a password.
   const isNamed = isBraced || /^[A-Z][A-Z_]+$/.test(name);
   const text = isNamed
-    ? `The variable ${name} is not set, so it is empty. Set it in .env or in the shell.`
-    : `A "$" here starts a variable that is not set, so that piece is left out. ${literalDollar}`;
+    ? `The variable ${name} is not set and defaults to an empty string. Set it in .env or in the shell.`
+    : `A "$" in this value refers to an unset variable, which expands to an empty string. ${literalDollar}`;
   report.say('warning', place, path, text, { isUnset: true, ...(isNamed && { variable: name }) });
   return partOf(name, { text: '', from: 'unset' });
 }
@@ -109,11 +105,7 @@ function braced(inside: string, filling: Filling): Part[] {
   const [, name, colon, sign, rest = ''] = /^([A-Za-z_]\w*)(?:(:?)([-+?])(.*))?$/s.exec(inside) ?? [];
   if (name === undefined) {
     const forms = '${NAME}, ${NAME:-default}, ${NAME:?message} or ${NAME:+text}';
-    report.refuse(
-      place,
-      path,
-      `Compose does not know this form of a variable. Write ${forms}. ${literalDollar}`,
-    );
+    report.refuse(place, path, `Invalid interpolation format. Use ${forms}. ${literalDollar}`);
     return [];
   }
   if (sign === undefined) return [valueOf(name, true, filling)];
@@ -124,7 +116,7 @@ function braced(inside: string, filling: Filling): Part[] {
   if (isSet) return [partOf(name, value)];
   if (sign === '?') {
     const why = rest === '' ? '' : ` (${rest.slice(0, 200)})`;
-    const text = `The variable ${name} needs a value${why}. Set it in .env or in the shell.`;
+    const text = `The variable ${name} is required${why}. Set it in .env or in the shell.`;
     report.refuse(place, path, text, { variable: name });
     return [];
   }

@@ -70,7 +70,7 @@ function withIncludes(document: Mapping, file: string, loading: Loading): Mappin
     for (const [name, { place }] of mappingAt(other, 'services')?.entries ?? []) {
       const first = at(all, 'services', name)?.place;
       if (!first || first.file === place.file) continue;
-      const text = `${first.file} also has a service of this name. The two are merged, and this one wins.`;
+      const text = `${first.file} also defines this service. The definitions are merged, and this one takes precedence.`;
       loading.report.say('warning', place, ['services', name], text);
     }
     all = all ? merge(all, other) : other;
@@ -85,7 +85,7 @@ function included(entry: Node, path: Path, loading: Loading): Mapping | undefine
   const again = wanted.find(({ file }) => includers.includes(file));
   if (again || includers.length > maxChain) {
     const chain = [...includers, again?.file ?? '...'].join(' -> ');
-    return report.giveUp(entry.place, `The files include each other without end: ${chain}.`);
+    return report.giveUp(entry.place, `Include cycle detected: ${chain}.`);
   }
   const base = joinPath(
     '.',
@@ -138,10 +138,7 @@ function withExtends(document: Mapping, file: string, loading: Loading): Mapping
     const own = without(service, 'extends');
     const here = `${name} (${source.file})`;
     if (chain.includes(here) || chain.length > maxChain) {
-      report.giveUp(
-        link.place,
-        `The services extend each other without end: ${[...chain, here].join(' -> ')}.`,
-      );
+      report.giveUp(link.place, `Circular reference in extends: ${[...chain, here].join(' -> ')}.`);
     }
     const other = at(link, 'file');
     const from = other ? sourceOf(other, path) : source;

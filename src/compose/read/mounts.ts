@@ -37,8 +37,8 @@ const consistency = /^(cached|delegated|consistent)$/;
 function shortMount(node: Text, context: Context): Mapping | undefined {
   const pieces = sections(node);
   if (pieces.length > 3 || pieces.some(({ value }) => value === '')) {
-    const why = pieces.length > 3 ? 'too many colons' : 'an empty part';
-    return refuse(node, context, `${shown(node)} has ${why}. Write SOURCE:TARGET or SOURCE:TARGET:ro.`);
+    const why = pieces.length > 3 ? 'too many colons' : 'an empty section';
+    return refuse(node, context, `${shown(node)} has ${why}. Use SOURCE:TARGET or SOURCE:TARGET:ro.`);
   }
   const [source, target, modes] = pieces.length === 1 ? [undefined, node] : pieces;
   const words = modes?.value.split(',') ?? [];
@@ -47,7 +47,7 @@ function shortMount(node: Text, context: Context): Mapping | undefined {
       (word) => !/^(ro|rw|z|Z|nocopy)$/.test(word) && !propagation.test(word) && !consistency.test(word),
     )
   ) {
-    warn(node, context, `${shown(node)} has an unknown option, which does nothing. For read-only, write ro.`);
+    warn(node, context, `${shown(node)} has an unknown option, which is ignored. For read-only, use ro.`);
   }
   const isBind = /^([./~]|\\\\|[a-zA-Z]:)/.test(source?.value ?? '');
   const bind = mappingOf(
@@ -96,14 +96,14 @@ const mount: Shape = (node, context) => {
   if (!given) return undefined;
   const source = at(given, 'source');
   const written = textAt(given, 'target') ?? '';
-  if (written === '') return refuse(node, context, 'The target is empty. Write the path in the container.');
+  if (written === '') return refuse(node, context, 'The target is empty. Specify a path in the container.');
   const clean = written === cleanPath(written) ? given : withFields(given, { target: cleanPath(written) });
   const hasSource = source?.kind === 'text' && source.value !== '';
   if (textAt(given, 'type') !== 'bind') return hasSource ? clean : without(clean, 'source');
-  if (!hasSource) return refuse(node, context, 'A mount of the type bind needs a source.');
+  if (!hasSource) return refuse(node, context, 'A bind mount requires a source.');
   const whole = rebased(source, context);
   if (source.value.startsWith('~') && whole !== source) {
-    const text = `As with Compose, ~ is your home directory. So this is ${shown(whole)} on the cell.`;
+    const text = `As in Compose, ~ expands to your home directory, so this mounts ${shown(whole)} on the host.`;
     context.report.say('note', node.place, context.path, text);
   }
   return withFields(clean, { source: whole });
@@ -138,7 +138,7 @@ export const secretUses = listOf(
 const shortDevice = single('a device', (node, context) => {
   const [source, target = source, permissions = 'rwm', more] = sections(node);
   if (more)
-    return refuse(node, context, `${shown(node)} has too many colons. Write SOURCE:TARGET:PERMISSIONS.`);
+    return refuse(node, context, `${shown(node)} has too many colons. Use SOURCE:TARGET:PERMISSIONS.`);
   return mappingOf({ source, target, permissions }, node.place);
 });
 

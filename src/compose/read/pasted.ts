@@ -9,7 +9,7 @@ const quote = 'a typographic quote';
 const inPlaceOfQuotes = /^([\w.-]+=)?[‘’‚“”„]([^‘’“”]*|.*[‘’“”]\s*)$/su;
 
 const traps: readonly (readonly [RegExp, string, string])[] = [
-  [/[\u00a0\u2000-\u200a\u202f\u205f\u3000]/, 'a no-break space', 'Replace it with an ordinary space'],
+  [/[\u00a0\u2000-\u200a\u202f\u205f\u3000]/, 'a non-breaking space', 'Replace it with a regular space'],
   [/[\u0085\u00ad\u200b\u200e\u200f\u2028\u2029\u2060\ufeff]/, 'an invisible character', 'Delete it'],
   [/(?<![\p{L}\p{N}])[‘’‚“”„«»]|[“”]$/mu, quote, `Replace it with " or '`],
   [/(?<![^\s"'])[–—−](?=\p{L})|^[–—−•]/u, 'a typographic dash', 'Replace it with - or --'],
@@ -22,10 +22,16 @@ export function checkPasted(text: string, isQuoted: boolean, place: Place, repor
     if (!found) continue;
     const here = { ...place, line: place.line + newlinesIn(text.slice(0, found.index)) };
     const code = found[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-    const has = `This line has ${what} (U+${code})`;
+    const has = `This line contains ${what} (U+${code})`;
     if (isQuoted || (what === quote && !inPlaceOfQuotes.test(text)))
-      report.say('warning', here, [], `${has}, which stays in the value. ${remedy} if it was pasted.`);
-    else report.refuse(here, [], `${has}. ${remedy}. If you mean it, put the value in straight quotes.`);
+      report.say(
+        'warning',
+        here,
+        [],
+        `${has}, which becomes part of the value. ${remedy} if it was pasted by accident.`,
+      );
+    else
+      report.refuse(here, [], `${has}. ${remedy}. If it is intentional, put the value in straight quotes.`);
   }
 }
 
@@ -33,7 +39,7 @@ export function checkPastedYaml(text: string, file: string, report: Report): voi
   const fence = /^```/m.exec(text);
   if (fence) {
     const line = 1 + newlinesIn(text.slice(0, fence.index));
-    report.refuse({ file, line }, [], 'The lines with ``` come from a chat or a web page. Delete them.');
+    report.refuse({ file, line }, [], 'The file contains Markdown code fences (```). Delete those lines.');
   }
   if (!/[\u0080-\uffff]/.test(text)) return;
   let line = 1;

@@ -36,12 +36,14 @@ function shortPort(node: Text, context: Context): Node | undefined {
   const published = rangeOf(outer, 0);
   const address = pieces.join(':').replace(/^\[(.*)\]$/, '$1');
   if (!targets || (outer !== '' && !published) || more.length > 0) {
-    return wrong('is no port. Write 80, 8080:80 or 127.0.0.1:8080:80/udp, with ports from 1 to 65535.');
+    return wrong(
+      'is not a valid port. Use 80, 8080:80 or 127.0.0.1:8080:80/udp, with ports from 1 to 65535.',
+    );
   }
-  if (!isProtocol(protocol)) return wrong('has an unknown protocol. Write tcp, udp or sctp.');
+  if (!isProtocol(protocol)) return wrong('has an unknown protocol. Use tcp, udp or sctp.');
   if (address !== '' && !isAddress(address)) return wrong('does not start with an IP address.');
   if (published && targets.size > 1 && published.size !== targets.size) {
-    return wrong('has two ranges of different lengths.');
+    return wrong('has port ranges of different lengths.');
   }
   context.report.spend(targets.size * 5, node.place);
   const items = Array.from({ length: targets.size }, (_, index) =>
@@ -65,7 +67,7 @@ const portFields = fields(
     mode: oneOf('ingress', 'host'),
     host_ip: checked('an IP address', isAddress),
     target: whole(1, 65_535),
-    published: checked('a port or a range of ports', (text) => text === '' || rangeOf(text, 0) !== undefined),
+    published: checked('a port or port range', (text) => text === '' || rangeOf(text, 0) !== undefined),
     protocol: checked('tcp, udp or sctp', isProtocol),
     app_protocol: text,
   },

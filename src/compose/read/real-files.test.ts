@@ -56,7 +56,7 @@ describe.skipIf(because(noSharedCompose))('the files of ../shared/compose', () =
     const schema = JSON.parse(readFileSync(join(sharedCompose, 'compose-spec.schema.json'), 'utf8'));
     const keys = Object.keys((schema.definitions ?? schema.$defs).service.properties);
     const { findings } = readTexts(`services:\n  web:\n${keys.map((key) => `    ${key}:\n`).join('')}`);
-    expect(findings.map(({ text }) => text)).toEqual(['The service needs "image" or "build".']);
+    expect(findings.map(({ text }) => text)).toEqual(['The service requires "image" or "build".']);
   });
 
   const utf8 = (text: string): Uint8Array => Buffer.from(text);
@@ -69,15 +69,15 @@ describe.skipIf(because(noSharedCompose))('the files of ../shared/compose', () =
     ['in UTF-16 BE', (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(), undefined],
     ['without the last newline', (text) => utf8(text.trimEnd()), undefined],
     ['with tabs', indented((spaces) => spaces.replaceAll('  ', '\t')), /a tab/],
-    ['with no-break spaces', indented((spaces) => '\u00a0'.repeat(spaces.length)), /no-break space/],
+    ['with no-break spaces', indented((spaces) => '\u00a0'.repeat(spaces.length)), /non-breaking space/],
     [
       'with every second space no-break',
       indented((spaces) => spaces.replaceAll('  ', ' \u00a0')),
-      /no-break space/,
+      /non-breaking space/,
     ],
     ['with typographic quotes', (text) => utf8(text.replace(/(["'])(.*?)\1/g, '“$2”')), /typographic quote/],
     ['with dashes for bullets', (text) => utf8(text.replace(/^( +)- /gm, '$1– ')), /typographic dash/],
-    ['in the fence of a chat', (text) => utf8(`\`\`\`yaml\n${text}\`\`\`\n`), /from a chat/],
+    ['in the fence of a chat', (text) => utf8(`\`\`\`yaml\n${text}\`\`\`\n`), /Markdown code fences/],
   ];
 
   describe.each(['files/dokploy/zulip.yml', 'files/dokploy/zabbix.yml', 'files/awesome-compose/fastapi.yml'])(

@@ -19,7 +19,7 @@ export class Report {
     this.refusals += 1;
     this.say('refused', place, path, text, more);
     if (this.findings.length < 2 * maxFindings) return undefined;
-    return this.giveUp(place, 'There are too many mistakes to list. Correct these first.');
+    return this.giveUp(place, 'Too many errors to list. Fix these first.');
   }
 
   /** A line that aliases repeat is reported once. */
@@ -47,7 +47,7 @@ export class Report {
     if (this.#weight <= maxWeight) return;
     this.giveUp(
       place,
-      'The project grows beyond 300,000 values or 9 MB here. Look for aliases, variables, ranges or includes that multiply each other.',
+      'The project expands to more than 300,000 values or 9 MB. Check for nested aliases, variables, ranges or includes.',
     );
   }
 }

@@ -70,7 +70,7 @@ const orNull =
 
 const hostLine = single('HOST=ADDRESS', (node, context) => {
   const sign = node.value.indexOf(node.value.includes('=') ? '=' : ':');
-  if (sign < 1) return refuse(node, context, `${shown(node)} is not HOST=ADDRESS.`);
+  if (sign < 1) return refuse(node, context, `${shown(node)} is not in HOST=ADDRESS format.`);
   const addresses = node.value.slice(sign + 1).split(',');
   const lines = addresses.map(
     (address) => `${node.value.slice(0, sign)}=${address.replace(/^\[(.*)\]$/, '$1')}`,
@@ -89,7 +89,9 @@ const extraHosts: Shape = (node, context) => {
 };
 
 const softAndHard = fields({ soft: limit, hard: limit }, { required: ['soft', 'hard'] });
-const ulimits = mappingOfAny(either('a number, or soft and hard', { text: limit, mapping: softAndHard }));
+const ulimits = mappingOfAny(
+  either('a number, or soft and hard limits', { text: limit, mapping: softAndHard }),
+);
 
 const build = fields({
   context: localPath,
@@ -132,7 +134,7 @@ const deviceRequests = listOf((node, context) => {
   const request = deviceFields(node, context);
   if (!request?.entries.has('device_ids')) return request && withDefaults(request, { count: -1 });
   return request.entries.has('count')
-    ? refuse(node, context, 'Give count or device_ids, not both.')
+    ? refuse(node, context, 'Specify count or device_ids, not both.')
     : request;
 });
 
@@ -233,7 +235,7 @@ function advice(key: string, value: Node): string | undefined {
   const parent = Object.keys(belongsIn).find((name) => belongsIn[name]?.includes(key));
   if (parent) return `It belongs under "${parent}".`;
   if (key === 'env') return 'Did you mean "environment"?';
-  return textAt(value, 'image') === undefined ? undefined : 'If it is a service, indent it less.';
+  return textAt(value, 'image') === undefined ? undefined : 'If it is a service, reduce its indentation.';
 }
 
 export const service = fields(

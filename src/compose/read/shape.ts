@@ -34,7 +34,7 @@ const kinds = { text: 'a single value', simple: 'empty', list: 'a list', mapping
 
 export function wrongKind(node: Node, context: Context, wanted: string): undefined {
   const isItem = node.kind === 'mapping' && typeof context.path.at(-1) === 'number';
-  const advice = isItem ? ' If ": " belongs to the value, put the item in quotes.' : '';
+  const advice = isItem ? ' If ": " is part of the value, put the item in quotes.' : '';
   return refuse(node, context, `This must be ${wanted}, but it is ${kinds[node.kind]}.${advice}`);
 }
 
@@ -99,7 +99,7 @@ export const named =
   (node, context) => {
     if (node.kind !== 'mapping') return wrongKind(node, context, kinds.mapping);
     const badName: Shape = (one, inner) =>
-      refuse(one, inner, 'A name may have only letters, digits, ".", "_" and "-".');
+      refuse(one, inner, 'Names may contain only letters, digits, ".", "_" and "-".');
     return mapEntries(node, (one, key) => child(/^[\w.-]+$/.test(key) ? value : badName, one, key, context));
   };
 
@@ -131,14 +131,14 @@ export function fields(table: Readonly<Record<string, Shape>>, rules: FieldRules
       if (shape) return isNull(value) && !value.tag ? undefined : child(shape, value, key, context);
       const meant = didYouMean(key, shapes.keys())?.replace('d', 'D');
       const listed =
-        shapes.size <= 12 ? `It has ${[...shapes.keys()].join(', ')}.` : 'Check its indentation.';
-      const text = `Compose has no such key here. ${rules.advice?.(key, value) ?? meant ?? listed}`;
+        shapes.size <= 12 ? `Valid keys: ${[...shapes.keys()].join(', ')}.` : 'Check its indentation.';
+      const text = `Unknown Compose key. ${rules.advice?.(key, value) ?? meant ?? listed}`;
       return context.report.refuse(value.place, [...context.path, safeKey(key)], text);
     });
     const missing = (rules.required ?? []).filter((key) => !shaped.entries.has(key));
     for (const key of missing) {
       const value = given.entries.get(key);
-      if (!value || isNull(value)) refuse(node, context, `The key "${key}" is missing here.`);
+      if (!value || isNull(value)) refuse(node, context, `The required key "${key}" is missing.`);
     }
     return missing.length > 0 ? undefined : shaped;
   };

@@ -35,8 +35,12 @@ function asText(node: Text, context: Context): Text {
   const value = node.isBare ? bareValue(node.value) : undefined;
   if (value === undefined || String(value) === node.value) return node;
   if (typeof value !== 'boolean') {
-    const like = 'as 1.10 becomes 1.1, and 010 becomes 8';
-    warn(node, context, `YAML reads this as a number and changes it, ${like}. Put it in quotes to keep it.`);
+    const like = 'for example, 1.10 becomes 1.1 and 010 becomes 8';
+    warn(
+      node,
+      context,
+      `YAML parses this as a number and changes it (${like}). Put it in quotes to preserve it.`,
+    );
   }
   return textOfParts([{ text: String(value) }], node.place);
 }
@@ -102,7 +106,7 @@ export const fileMode = single('a file mode such as 0440', (node, context) => {
     warn(
       node,
       context,
-      `Without a 0 in front, ${node.value} is decimal and means ${meaning}. You may mean 0${node.value}.`,
+      `Without a leading 0, ${node.value} is decimal and equals ${meaning}. Did you mean 0${node.value}?`,
     );
   }
   return octal(node, context);
@@ -144,7 +148,7 @@ function pairs(absent: (name: string, node: Node, context: Context) => Node | un
     });
   const fromMapping = mappingOfAny((node, context) => {
     if (String(context.path.at(-1)).includes('${')) {
-      warn(node, context, 'Compose fills in no variable in a key. Write the list form: - NAME=VALUE.');
+      warn(node, context, 'Variables are not interpolated in keys. Use the list syntax: - NAME=VALUE.');
     }
     return isNull(node) ? node : text(node, context);
   });
@@ -162,7 +166,7 @@ function fromList(node: Node, context: Context): Mapping {
   const add: Shape = (item, inner) => {
     if (item.kind !== 'text') return wrongKind(item, inner, 'NAME=VALUE');
     const sign = item.value.indexOf('=');
-    if (sign === 0 || item.value === '') return refuse(item, inner, 'The name is missing. Write NAME=VALUE.');
+    if (sign === 0 || item.value === '') return refuse(item, inner, 'The name is missing. Use NAME=VALUE.');
     if (sign < 0) entries.set(item.value, leaf(null, item.place));
     else entries.set(item.value.slice(0, sign), sliceOf(item, sign + 1));
     return item;

@@ -79,16 +79,16 @@ function split(node: Text, context: Context): Node | undefined {
   splitter.endWord();
   const asList = 'or write the command as a list';
   if (splitter.closer !== '' || splitter.isEscaped) {
-    const where = node.parts.some((part) => part.variable) ? ', perhaps in the value of a variable' : '';
-    const what = splitter.isEscaped ? 'ends with a backslash' : 'has a quote or bracket that is not closed';
-    return refuse(node, context, `The command ${what}${where}. Correct that, ${asList}.`);
+    const where = node.parts.some((part) => part.variable) ? ", possibly in a variable's value" : '';
+    const what = splitter.isEscaped ? 'ends with a backslash' : 'has an unclosed quote or bracket';
+    return refuse(node, context, `The command ${what}${where}. Fix it, ${asList}.`);
   }
   if (splitter.operator !== '') {
-    const advice = `No shell runs it. Write sh -c "...", ${asList}.`;
+    const advice = `It is not run through a shell. Use sh -c "...", ${asList}.`;
     warn(
       node,
       context,
-      `The command ends at its first ; & | < or > outside quotes, as it does with Compose. ${advice}`,
+      `As in Compose, the command is cut off at the first unquoted ; & | < or >. ${advice}`,
     );
   }
   context.report.spend(splitter.words.length, node.place);
@@ -104,7 +104,7 @@ const wordList: Shape = (node, context) =>
     node,
   );
 
-const wanted = 'a command, or a list of its words';
+const wanted = 'a command string or a list of arguments';
 
 export const command = either(wanted, { text: single(wanted, split), list: wordList });
 

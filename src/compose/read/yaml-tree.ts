@@ -26,7 +26,7 @@ export function readYaml(source: string, file: string, report: Report): Mapping[
     report.refuse(
       { file, line: 0 },
       [],
-      `The file has more than ${maxDocuments} documents. Remove some lines with "---".`,
+      `The file contains more than ${maxDocuments} YAML documents. Remove some "---" separators.`,
     );
   if (report.refusals > before) return undefined;
   const lineCounter = new LineCounter();
@@ -53,7 +53,7 @@ export function readYaml(source: string, file: string, report: Report): Mapping[
     const node = convert(contents, place, [], { report, source, placeOf, anchors: new Map() });
     if (node.kind === 'mapping') found.push(node);
     else if (!isNull(node))
-      report.refuse(place, [], 'The file must have keys at its top, such as "services:".');
+      report.refuse(place, [], 'The top level must be a mapping, with keys such as "services:".');
   }
   return found;
 }
@@ -77,8 +77,14 @@ function convert(from: unknown, place: Place, path: Path, walk: Walk): Node {
   if (isAlias(from)) {
     const target = anchors.get(from.source);
     if (target) report.spend(weightOf(target), place);
-    else if (anchors.has(from.source)) report.refuse(place, path, 'This alias stands inside its own anchor.');
-    else report.refuse(place, path, `"*" starts an alias, but no anchor above has this name. ${quoteIt}`);
+    else if (anchors.has(from.source))
+      report.refuse(place, path, 'This alias refers to the anchor that contains it.');
+    else
+      report.refuse(
+        place,
+        path,
+        `"*" starts an alias, but no anchor with this name is defined above. ${quoteIt}`,
+      );
     return target ? { ...target, place } : leaf(null, place);
   }
   if (!isNode(from)) return leaf(null, place);
@@ -95,7 +101,11 @@ function convert(from: unknown, place: Place, path: Path, walk: Walk): Node {
   if (from.tag === '!reset') node = { ...leaf(null, place), tag: 'reset' };
   else if (from.tag === '!override') node = { ...node, tag: 'override' };
   else if (from.tag && !/^tag:yaml\.org,2002:(str|int|float|bool|null|map|seq|merge)$/.test(from.tag)) {
-    report.refuse(place, path, `"!" starts a tag, and Compose has only !reset and !override. ${quoteIt}`);
+    report.refuse(
+      place,
+      path,
+      `"!" starts a tag, but Compose supports only !reset and !override. ${quoteIt}`,
+    );
   }
   if (from.anchor) anchors.set(from.anchor, node);
   return node;
@@ -114,7 +124,7 @@ function convertScalar(from: Scalar, place: Place, path: Path, walk: Walk): Node
     /\n *- /.test(walk.source.slice(from.range?.[0], from.range?.[1]))
   ) {
     const text =
-      'The next item is indented too far, so YAML reads it as a part of this one. Line up the dashes.';
+      'The next item is indented too far, so YAML treats it as part of this one. Align the dashes.';
     walk.report.say('warning', place, path, text);
   }
   return { ...textOfParts([{ text }], place), isBare };
@@ -136,13 +146,13 @@ function convertMap(from: YAMLMap, place: Place, path: Path, walk: Walk): Mappin
     if (key === '<<' && name.kind === 'text' && name.isBare) {
       for (const one of value.kind === 'list' ? value.items : [value]) merged.push(one);
     } else if (first) {
-      const text = `This key is also on line ${first.place.line}. Keep one of the two.`;
+      const text = `This key is already defined on line ${first.place.line}. Remove one of them.`;
       walk.report.refuse(here, [...path, safeKey(key)], text);
     } else entries.set(key, value);
   }
   for (const other of merged) {
     if (other.kind !== 'mapping')
-      walk.report.refuse(other.place, path, '"<<" takes a mapping, or a list of them.');
+      walk.report.refuse(other.place, path, '"<<" requires a mapping or a list of mappings.');
     else for (const [key, value] of other.entries) if (!entries.has(key)) entries.set(key, value);
   }
   return { kind: 'mapping', entries, place };

@@ -52,8 +52,8 @@ export function refuseUnseenData(facts: TakeOverFacts): void {
     if (entry === undefined || place === undefined) continue;
     const host = hostAt(facts, place);
     throw refusal(
-      `${titleOf(old)} has the Docker volume ${entry.adopt} on ${host}, and no cell of Skep answers there`,
-      `install Skep on ${host}, or bring its cell back. To begin without that data: --empty ${entry.name}`,
+      `${titleOf(old)} uses Docker volume ${entry.adopt} on ${host}, but no Skep agent is responding on that host`,
+      `install Skep on ${host}, or start its agent. To start without that data, use --empty ${entry.name}`,
     );
   }
 }
@@ -65,14 +65,14 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
     const doomed = old.containers.find(({ HostConfig, State }) => HostConfig.AutoRemove && State.Running);
     if (doomed !== undefined)
       throw refusal(
-        `container ${nameOf(doomed)} was started with --rm, so Docker would remove it, and you could not roll back`,
-        'stop it yourself, and then type: skep up',
+        `container ${nameOf(doomed)} was started with --rm, so stopping it would remove it and prevent a rollback`,
+        'stop it manually, then run: skep up',
       );
     const unplaced = plan.services.find(({ name }) => name === old.key)?.unplaced[0];
     if (unplaced !== undefined)
       throw refusal(
-        `the new ${old.key} would find no place: ${unplaced.refusal.message}`,
-        'see the plan without --take-over',
+        `the new ${old.key} cannot be scheduled: ${unplaced.refusal.message}`,
+        'preview the plan without --take-over',
       );
     for (const mount of old.mounts.filter(holdsData))
       if (mount.isVolume) refuseVolume(facts, plan, old, mount);
@@ -91,7 +91,7 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
       const stranger = users.map((user) => user.service ?? user.name).find((user) => !ours.includes(user));
       if (isAdopted && stranger !== undefined)
         throw refusal(
-          `${stranger} runs on the Docker volume ${name} on ${cellId}, and is not adopted`,
+          `${stranger} is using Docker volume ${name} on ${cellId}, but is not part of this migration`,
           'stop it first, or add it to the file',
         );
     }
@@ -113,8 +113,8 @@ function bypassOf(facts: TakeOverFacts) {
     if (missed.length === 0) continue;
     return {
       isMesh,
-      text: `${titleOf(proxy)} takes clients on ${missed.join(', ')}, where Skep serves no routes, so they would get errors`,
-      hint: `serve routes there too: skep route edge ${[...edgeHosts, ...missed].join(' ')}`,
+      text: `${titleOf(proxy)} accepts traffic on ${missed.join(', ')}, where Skep does not serve routes, so those requests would fail`,
+      hint: `serve routes on those hosts too: skep route edge ${[...edgeHosts, ...missed].join(' ')}`,
     };
   }
   return undefined;
@@ -136,8 +136,8 @@ function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
   const [other] = records;
   if (other === undefined || cells.length === 0 || homes.some(({ cellId }) => cells.includes(cellId))) return;
   throw refusal(
-    `${titleOf(old)} writes to the Docker volume ${mount.source}, but volume ${volumeText(other)} has other data`,
-    `to take the Docker volume: skep volume rm ${volumeText(other)}. To keep what Skep has: --empty ${entry.name}`,
+    `${titleOf(old)} writes to Docker volume ${mount.source}, but volume ${volumeText(other)} contains different data`,
+    `to use the Docker volume: skep volume rm ${volumeText(other)}. To keep the data in Skep: --empty ${entry.name}`,
   );
 }
 
@@ -160,8 +160,8 @@ function refuseFolder(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
     ?.moves.find(({ to }) => !cells.some((cell) => cell?.cellId === to));
   if (move === undefined || lrp?.everyCell === true || cells.length === 0) return;
   throw refusal(
-    `${titleOf(old)} keeps data in the directory ${mount.source} of its host, and the new one would run on ${move.to}`,
-    `give ${old.key} the placement constraint node.hostname == ${cells[0]?.cellId ?? 'CELL'}`,
+    `${titleOf(old)} stores data in host directory ${mount.source}, but its replacement would run on ${move.to}`,
+    `add this placement constraint to ${old.key}: node.hostname == ${cells[0]?.cellId ?? 'HOST'}`,
   );
 }
 
@@ -173,11 +173,11 @@ function refuseLeftData(
   if (deletesData) return;
   const where =
     source === ''
-      ? 'a volume that Swarm deletes when it stops'
+      ? 'an anonymous volume that Swarm deletes when it stops'
       : `the ${isVolume ? 'Docker volume' : 'directory'} ${source}`;
   throw refusal(
-    `${titleOf(old)} keeps ${target} in ${where}, and the new ${old.key} would start without that data`,
-    `${source === '' ? 'copy it into a volume' : 'name it in the file, as `skep import` does'}. To continue without it: --delete-data`,
+    `${titleOf(old)} stores ${target} in ${where}, but the new ${old.key} would start without that data`,
+    `${source === '' ? 'copy it into a volume' : 'add it to the file, as `skep import` does'}. To continue without it: --delete-data`,
   );
 }
 
@@ -185,13 +185,13 @@ function whenText({ spec }: TakeOverFacts, old: Old): string {
   const ports = heldPorts(spec, old).join(', ');
   switch (turnOf(spec, old)) {
     case 'first':
-      return `stops first, and is away until the new one runs${ports && ` with port ${ports}`}`;
+      return `stops first, with downtime until its replacement is running${ports && ` on port ${ports}`}`;
     case 'volume':
-      return 'stops when the new one waits only for its volume, and is away until that is ready';
+      return 'stops when its replacement needs the volume, with downtime until the replacement is ready';
     case 'port':
-      return `stops when the new one is ready. Port ${ports} is away until the new one has it`;
+      return `stops when its replacement is ready. Port ${ports} is unavailable during the handover`;
     case 'last':
-      return 'stops when all of the application is ready';
+      return 'stops when the whole application is ready';
   }
 }
 
@@ -212,24 +212,24 @@ export function takeOverLines(facts: TakeOverFacts): string[] {
   const { spec, own, left } = facts;
   const up = own.filter(({ isUp }) => isUp);
   const notes = (old: Old): string[] => [
-    ...(joinsNetwork(old) ? ['At the latest it stops with the container whose network it has'] : []),
+    ...(joinsNetwork(old) ? ['It stops no later than the container whose network it shares'] : []),
     ...(pinOf(old)
-      ? [`It gets the constraint ${pinOf(old)}, so that it finds its volume if you roll back`]
+      ? [`The constraint ${pinOf(old)} is added so that it can find its volume if you roll back`]
       : []),
     ...(old.containers.some(({ HostConfig }) => HostConfig.RestartPolicy?.Name === 'always')
-      ? ['Its restart policy becomes unless-stopped, so that a reboot does not start it']
+      ? ['Its restart policy is changed to unless-stopped so that it does not start after a reboot']
       : []),
   ];
   return [
-    'Migration. Nothing old is removed, and if a new service fails, the old ones run again:',
+    'Migration plan. The old services are not removed, and are restarted if a new one fails:',
     ...up.flatMap((old) => [
       `  ${titleOf(old)} ${whenText(facts, old)}`,
       ...notes(old).map((note) => `      ${note}`),
     ]),
-    ...own.filter(({ isUp }) => !isUp).map((old) => `  ${titleOf(old)} does not run`),
-    ...left.map((old) => `  ${titleOf(old)} runs on, because Skep does not run it`),
+    ...own.filter(({ isUp }) => !isUp).map((old) => `  ${titleOf(old)} is not running`),
+    ...left.map((old) => `  ${titleOf(old)} keeps running because it is not being migrated`),
     ...warningsOf(facts, up).map((text) => `Warning: ${text}`),
-    `To roll back, until you remove the old ${spec.name}:`,
+    `To roll back (possible until you remove the old ${spec.name}):`,
     ...wayBack(facts).map((command) => `  ${command}`),
   ];
 }
@@ -247,29 +247,29 @@ function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
       .map(titleOf);
     return names.length === 0
       ? []
-      : `${names.join(', ')} names ${titleOf(old)}, and will not find it by name any more. Move that next, or give it a route or a published port to dial.`;
+      : `${names.join(', ')} refers to ${titleOf(old)}, and will no longer be able to resolve its name. Migrate it next, or connect it through a route or published port.`;
   });
   const scattered = up.flatMap((old) =>
     old.service?.Spec.Mode?.Replicated &&
     old.places.length > 1 &&
     old.mounts.some((mount) => entryOf(spec, mount)?.driver === undefined && entryOf(spec, mount))
-      ? `if you roll back, Swarm may start the instances of ${titleOf(old)} on other nodes, with other or empty volumes.`
+      ? `if you roll back, Swarm may start the tasks of ${titleOf(old)} on other nodes, with different or empty volumes.`
       : [],
   );
   const older = outgrown(facts).map(
     (one) =>
-      `if you roll back, you get older data: ${volumeText(one)} has left the Docker volume ${one.adopted?.name}.`,
+      `if you roll back, you will get stale data: ${volumeText(one)} no longer uses Docker volume ${one.adopted?.name}.`,
   );
   const copied = up.flatMap((old) =>
     serviceFor(spec, old)?.lrp.mounts?.some(
       (mount) =>
         mount.kind === 'volume' && old.mounts.some((one) => !one.isVolume && one.target === mount.path),
     )
-      ? `the directories of ${titleOf(old)} are copied. If you roll back, it lacks what the new one has written.`
+      ? `the directories mounted by ${titleOf(old)} are copied. If you roll back, it will not see data written by its replacement.`
       : [],
   );
   return [
-    ...(proxy ? [`${proxy.text}. If any come there, ${proxy.hint}`] : []),
+    ...(proxy ? [`${proxy.text}. If clients connect there, ${proxy.hint}`] : []),
     ...callers,
     ...older,
     ...scattered,

@@ -79,7 +79,7 @@ test('each old service has its turn, and new ones wait for the data', () => {
     service: { publish: [{ hostPort: 9090 }] },
     expose: [{ port: 80 }],
   });
-  expect(takeOverLines(fixture)).toContain('  shop_traefik runs on, because Skep does not run it');
+  expect(takeOverLines(fixture)).toContain('  shop_traefik keeps running because it is not being migrated');
 });
 
 test('a stopped service remembers the way back, and a database returns to its node', () => {
@@ -113,23 +113,23 @@ test('it refuses whatever would leave data behind, or let two write', () => {
   expect(() => refuseUnseenData(fixtureOf([db], [], 'far'))).toThrow('shop_data on far');
   const Mounts = [{ Type: 'volume', Name: 'f00d', Destination: '/up', RW: true }];
   const unnamed = fixtureOf([], [oldContainer('web', { Mounts })]);
-  expect(refusing(unnamed)).toThrow('keeps /up in the Docker volume f00d');
+  expect(refusing(unnamed)).toThrow('stores /up in the Docker volume f00d');
   expect(refusing({ ...unnamed, deletesData: true })).not.toThrow();
   expect(refusing(fixtureOf([], [oldContainer('web', { HostConfig: { AutoRemove: true } })]))).toThrow(
     '--rm',
   );
   const services = [{ name: 'files', unplaced: [], moves: [{ to: 'b' }] }];
-  expect(refusing(fixtureOf([files]), { services })).toThrow('the new one would run on b');
+  expect(refusing(fixtureOf([files]), { services })).toThrow('its replacement would run on b');
   const volume = { ...newVolume({ domain: 'shop', name: 'data' }, 0, () => 'x'), isNew: false };
-  expect(refusing({ ...fixtureOf([db]), volumes: [volume] })).toThrow('shop/data has other data');
+  expect(refusing({ ...fixtureOf([db]), volumes: [volume] })).toThrow('shop/data contains different data');
   const Ports = [{ TargetPort: 80, PublishedPort: 80, PublishMode: 'host' }];
   const behindProxy = fixtureOf([oldService('traefik', {}, { EndpointSpec: { Ports } })]);
-  expect(refusing(behindProxy)).toThrow('takes clients on a, where Skep serves no routes');
+  expect(refusing(behindProxy)).toThrow('accepts traffic on a, where Skep does not serve routes');
   expect(refusing({ ...behindProxy, edgeHosts: ['a'] })).not.toThrow();
   const set = { id: 's', volumeId: 'v', domain: 'shop', name: 'data' };
   const volumes = [{ name: 'shop_data', isPlain: true, isAwaited: false, set, users: [{ name: 'backup' }] }];
   const survey = { cells: [{ cellId, hostname: 'here', nodeId: 'n', volumes }], silent: [] };
-  expect(refusing({ ...fixtureOf([db]), survey })).toThrow('backup runs on the Docker volume');
+  expect(refusing({ ...fixtureOf([db]), survey })).toThrow('backup is using Docker volume');
 });
 
 test('a container with the network of another stops with it, and starts after it', () => {

@@ -36,9 +36,9 @@ describe('paths', () => {
     [regex('^/a|/b', '/c'), /^8 warning .*only the first/],
     [regex('^/(a)', '/$1x'), /^8 warning .*no group \$1x/],
     [regex('^/a', '/b$0'), /^9 refused .*groups 1 to 9/],
-    [regex('^/a', '/b?c=d'), /^9 refused The new path has a \?/],
-    [regex('^/[[:alpha:]]', '/'), /^8 refused The expression cannot be read/],
-    [['stripPrefixRegex.regex=/(a'], /^8 warning .*get the whole path/],
+    [regex('^/a', '/b?c=d'), /^9 refused The new path contains \?/],
+    [regex('^/[[:alpha:]]', '/'), /^8 refused The expression has unsupported syntax/],
+    [['stripPrefixRegex.regex=/(a'], /^8 warning .*receive the full path/],
   ])('%j is named', (settings, said) => expect(through(...settings).said).toMatch(said));
 
   test('keep the order of the middlewares', () => {
@@ -128,13 +128,13 @@ describe('a login service', () => {
     [
       'after a changed path',
       [rule, 'r.a.middlewares=y,x', 'm.y.addprefix.prefix=/a'],
-      /name this middleware first/,
+      /list this middleware first/,
     ],
-    ['without a route', [`${rule} && Method(\`POST\`)`, 'r.a.middlewares=x'], /protects something/],
+    ['without a route', [`${rule} && Method(\`POST\`)`, 'r.a.middlewares=x'], /restricts access/],
     [
       'beside an open route',
       [rule, 'r.a.middlewares=x', 'r.a.priority=99', 'r.b.rule=Host(`a.test`) && Path(`/x`)'],
-      /it protects them/,
+      /restricts access to them/,
     ],
   ])('%s stops the plan', (_, labels, why) => {
     const refusals = web(...labels, `m.x.${address}`)
@@ -184,7 +184,7 @@ describe("Traefik's own settings", () => {
     const { routes, said } = flagged([flag], ...using(...settings));
     expect([routes.map((route) => route.trustedProxies), said]).toEqual([
       [undefined],
-      expect.stringMatching(/warning .*trusts no proxy/),
+      expect.stringMatching(/warning .*does not trust any proxy/),
     ]);
   });
 
@@ -207,16 +207,16 @@ describe("Traefik's own settings", () => {
   test.each([
     [
       'certificatesresolvers.le.acme.dnschallenge.provider=hetzner',
-      'An admin does: skep https dns hetzner < FILE',
+      'Ask an admin to run: skep https dns hetzner < FILE',
     ],
     ['certificatesresolvers.le.acme.email=a@b.test', 'skep https set --email'],
-    ['entrypoints.tls.forwardedHeaders.trustedIPs=cdn', '"cdn" is no address'],
+    ['entrypoints.tls.forwardedHeaders.trustedIPs=cdn', '"cdn" is not a valid IP address'],
     ['entrypoints.tls.proxyProtocol.trustedIPs=10.0.0.1', 'skep route edge'],
-    ['entrypoints.dns.address=:53/udp', 'no UDP'],
-    [limit('readTimeout=5s'), 'limit no whole request'],
-    [limit('idleTimeout=0'), 'nothing like entrypoints.tls.transport.respondingTimeouts.idleTimeout'],
-    ['accesslog', 'no access log'],
-    ['something.new=0123456789', 'nothing like something'],
+    ['entrypoints.dns.address=:53/udp', 'do not support UDP'],
+    [limit('readTimeout=5s'), 'no limit on total request time'],
+    [limit('idleTimeout=0'), 'do not support entrypoints.tls.transport.respondingTimeouts.idleTimeout'],
+    ['accesslog', 'do not write access logs'],
+    ['something.new=0123456789', 'do not support something'],
   ])('--%s is a warning', (flag, words) => {
     const { said } = flagged([flag]);
     expect(said).toMatch(/^8 warning [^\n]*$/);
@@ -226,7 +226,7 @@ describe("Traefik's own settings", () => {
   test('a key of a file is named too', () =>
     expect(
       routing(service('web', [rule]), { 'a.toml': '[tracing.otlp]\n[log]\nlevel = "INFO"' }).said,
-    ).toMatch(/^0 warning .*nothing like tracing[^\n]*$/));
+    ).toMatch(/^0 warning .*do not support tracing[^\n]*$/));
 
   test('tls.domains is honoured where a route has that host', () => {
     const domains = ['r.a.tls.domains[0].main=a.test', 'r.a.tls.domains[0].sans=*.a.test'];
@@ -238,32 +238,32 @@ describe("Traefik's own settings", () => {
 
 describe('what would take long', () => {
   test.each([
-    [`r.a.rule=${'('.repeat(4_000)}Host(\`a.test\`)${')'.repeat(4_000)}`, /too many brackets/],
-    [`r.a.rule=${'('.repeat(200_000)}`, /more than 8192/],
-    [`frontend.rule=Host:${'a.test,'.repeat(30_000)}`, /more than 8192/],
+    [`r.a.rule=${'('.repeat(4_000)}Host(\`a.test\`)${')'.repeat(4_000)}`, /too many parentheses/],
+    [`r.a.rule=${'('.repeat(200_000)}`, /longer than 8192/],
+    [`frontend.rule=Host:${'a.test,'.repeat(30_000)}`, /longer than 8192/],
   ])('a rule is refused: %#', (label, why) => expect(web(label).said).toMatch(why));
 
   test('an expression is refused, or left out', () => {
     const deep = '('.repeat(100_000);
-    expect(through(`replacepathregex.regex=${deep}`).said).toMatch(/refused .*up to 256/);
-    expect(through(`stripprefixregex.regex=${deep}`).said).toMatch(/warning .*more than 256/);
+    expect(through(`replacepathregex.regex=${deep}`).said).toMatch(/refused .*at most 256/);
+    expect(through(`stripprefixregex.regex=${deep}`).said).toMatch(/warning .*longer than 256/);
     const [host, regex] = [`${'www.'.repeat(40)}test`, `^https://${'(www.)?'.repeat(40)}other`];
     expect(
       web(`r.a.rule=Host(\`${host}\`)`, 'r.a.middlewares=x', `m.x.redirectregex.regex=${regex}`).said,
-    ).toMatch(/leaves this redirect out/);
+    ).toMatch(/this redirect is ignored/);
   });
 });
 
 test.each([
-  ['http.router.a.middlewares=sso', /^7 refused .*may have protected/],
-  ['htp.routers.a.midlewares=sso', /^7 refused .*may have protected/],
-  ['http.router.a.priority=1', /^7 warning Skep does not know this label/],
+  ['http.router.a.middlewares=sso', /^7 refused .*may be intended to restrict access/],
+  ['htp.routers.a.midlewares=sso', /^7 refused .*may be intended to restrict access/],
+  ['http.router.a.priority=1', /^7 warning This Traefik label is not recognized/],
   ['s.a.loadbalancer.server.scheme=grpc', /Check loadbalancer\.server\.scheme/],
   ['s.a.loadbalancer.server.url=http://a:80', /Check loadbalancer\.server\.url/],
 ])('the label %s is named', (label, said) => expect(web(rule, label).said).toMatch(said));
 
 test.each([
-  ['address=http://bob:pw@auth:9091/v', /^8 refused A route sends no user and password[^\n]*$/],
+  ['address=http://bob:pw@auth:9091/v', /^8 refused Routes do not send credentials[^\n]*$/],
   ['adress=http://auth:9091/v', /^8 refused .*did you mean.*address[^\n]*$/i],
 ])('forwardauth.%s says what is wrong', (setting, said) =>
   expect(through(`forwardauth.${setting}`).said).toMatch(said),

@@ -47,17 +47,17 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
   // Requests that lose their router go to a wider route, which does not check them.
   const leaveOut = (why: string): Claim[] =>
     (entrances.some(({ effects }) => isGuarded(effects.fields))
-      ? spot.refuse(`This router protects something, and cannot become a route: ${why}.`)
-      : spot.warn(`This router makes no route: ${why}.`)) ?? [];
+      ? spot.refuse(`This router restricts access, but cannot be converted to a route: ${why}.`)
+      : spot.warn(`No route is created for this router: ${why}.`)) ?? [];
   const rule = valueOf(settings, 'rule');
-  if (!rule) return leaveOut('it has no rule, and Skep does not make up a host name');
+  if (!rule) return leaveOut('it has no rule, and Skep does not generate a default hostname');
   const matches = matchesOf(router, rule);
   if (typeof matches === 'string') return leaveOut(matches);
   if (backends.length === 0) {
     return leaveOut(
       router.backend
-        ? 'no label of this application defines its service'
-        : 'the labels define several services, and it names none',
+        ? "its service is not defined in this application's labels"
+        : 'the labels define multiple services, and it does not specify one',
     );
   }
   const reached = backends.map(reach);
@@ -80,8 +80,7 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
         const { data: route, error } = applicationRouteSchema.safeParse(
           defined({ ...shared, ...effects.fields, ...fields }),
         );
-        if (route === undefined)
-          return spot.refuse(`No route can have this: ${issueText(error.issues[0])}.`) ?? [];
+        if (route === undefined) return spot.refuse(`Invalid route: ${issueText(error.issues[0])}.`) ?? [];
         return [
           {
             route,
@@ -98,7 +97,7 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
 
 const issueText = (issue?: { readonly path: PropertyKey[]; readonly message: string }): string =>
   issue?.path[0] === 'rewrite'
-    ? 'its middlewares change the path more than 8 times, or name prefixes that are too long'
+    ? 'its middlewares rewrite the path more than 8 times, or use prefixes that are too long'
     : `${issue?.path.join('.')} ${issue?.message}`;
 
 const leadsToTraefik = ({ backend }: Router, backends: readonly Backend[]): boolean =>
@@ -107,9 +106,9 @@ const leadsToTraefik = ({ backend }: Router, backends: readonly Backend[]): bool
 
 function reportOwn({ settings, spot }: Router, definitions: Definitions): undefined {
   if (onlyToHttps(listOf(settings, 'middlewares'), definitions))
-    return spot.note('Routes redirect to HTTPS by themselves, so this router makes none.');
+    return spot.note('Routes redirect to HTTPS automatically, so this router is not needed.');
   return spot.warn(
-    'This router points to Traefik itself, so it makes no route. Remove it, and see the routes with: skep routes',
+    'This router points to Traefik itself, so no route is created. Remove it, and list routes with: skep routes',
   );
 }
 
@@ -124,9 +123,9 @@ function reportDomains({ settings }: Router, matches: readonly Match[]): void {
   const spot = (wildcard ?? labels[0])?.spot;
   if (others.length > 0)
     spot?.warn(
-      `Skep gets a certificate for the host of each route, and not for ${others.slice(0, 3).join(', ').slice(0, 200)}. Remove tls.domains.${wildcard ? ` A host that the CA cannot reach needs a proof over DNS. ${askAdmin()}` : ''}`,
+      `Skep requests certificates only for route hostnames, not for ${others.slice(0, 3).join(', ').slice(0, 200)}. Remove tls.domains.${wildcard ? ` Hostnames that the CA cannot reach require a DNS challenge. ${askAdmin()}` : ''}`,
     );
-  else if (wildcard) spot?.note(`A wildcard needs a proof over DNS. ${askAdmin()}`);
+  else if (wildcard) spot?.note(`Wildcard certificates require a DNS challenge. ${askAdmin()}`);
 }
 
 function reportUnknown({ settings }: Router): void {
@@ -134,11 +133,11 @@ function reportUnknown({ settings }: Router): void {
     if (known.test(one.key)) continue;
     if (one.key.startsWith('observability.'))
       one.spot?.warn(
-        'Skep counts the requests of every route, and neither logs nor traces them. Remove this.',
+        'Skep counts requests for every route, but does not log or trace them. Remove this setting.',
       );
     else
       one.spot?.refuse(
-        'A router has no such setting, and a mistyped one may have protected something. Correct it, or remove it.',
+        'Unknown router option. A typo here could leave the route unprotected. Fix or remove it.',
       );
   }
 }
@@ -169,11 +168,11 @@ function effectsOf(
 function matchesOf({ parse, spot }: Router, rule: string): Match[] | string {
   try {
     const matches = parse(rule);
-    return matches.length > 0 ? matches : 'no request can fit its rule';
+    return matches.length > 0 ? matches : 'its rule can never match a request';
   } catch (error) {
     if (!(error instanceof RuleProblem)) throw error;
     return error.isMalformed
-      ? (spot.refuse(`The rule cannot be read: ${error.message}.`) ?? [])
+      ? (spot.refuse(`Cannot parse the rule: ${error.message}.`) ?? [])
       : error.message;
   }
 }
@@ -230,11 +229,11 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
   if (behindProxy !== undefined) {
     if (trusts === undefined || trustsAll || behindProxy.skips.some((one) => !trusts.includes(one)))
       behindProxy.at.refuse(
-        'Routes believe X-Forwarded-For only from known proxies. Name each in forwardedHeaders.trustedIPs of the entry point.',
+        "Routes accept X-Forwarded-For only from trusted proxies. List them in the entry point's forwardedHeaders.trustedIPs.",
       );
     else
       behindProxy.at.note(
-        'The route checks the last address that is no trusted proxy, also when a client comes directly.',
+        'The route checks the last address that is not a trusted proxy, even for clients that connect directly.',
       );
     return trusts;
   }
@@ -242,7 +241,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
     trustsAll && (fields.rateLimit !== undefined || (fields.forwardAuth !== undefined && !loginTrusts));
   if (trusts === undefined || (fields.allowFrom === undefined && !wouldBeFooled)) return trusts;
   return spot.warn(
-    'This router checks the address that connects, so its route trusts no proxy. To check the client behind one, use forwardedHeaders.trustedIPs, and ipStrategy.depth=1 in a list of addresses.',
+    'This router checks the connecting address, so its route does not trust any proxy. To check clients behind a proxy, set forwardedHeaders.trustedIPs, and ipStrategy.depth=1 in the IP allowlist.',
   );
 }
 
@@ -252,15 +251,15 @@ function tcpFields(
   { port }: Entrance,
 ): Fields[] | string {
   if (port === undefined)
-    return "no file has the port of its entry point. Add Traefik's static settings with -f";
-  if (path !== undefined) return 'TCP has no paths';
+    return "its entry point's port is not defined. Add Traefik's static configuration with -f";
+  if (path !== undefined) return 'TCP routes cannot match a path';
   const hasTls = isOn(settings, 'tls');
   const endsTls = hasTls && !isTrue(find(settings, 'tls.passthrough')?.value);
-  if (host === anyHost && endsTls) return 'Skep needs a host name for the certificate';
-  if (host !== anyHost && !hasTls) return 'only TLS tells a host name, and the router has no TLS';
+  if (host === anyHost && endsTls) return 'a hostname is required for the certificate';
+  if (host !== anyHost && !hasTls) return 'matching a hostname requires TLS, which this router does not use';
   const reserved =
     port === 80 || (port === 443 && host === anyHost) ? 'HTTP routes use it' : whyReserved(port);
-  if (reserved !== undefined) return `it cannot have port ${port}: ${reserved}`;
+  if (reserved !== undefined) return `it cannot use port ${port}: ${reserved}`;
   return [
     {
       protocol: 'tcp',

@@ -18,7 +18,7 @@ export interface Entrance {
 }
 
 const webName = /^(web|http)s?[-_]?(in)?(secured?|ssl|tls)?$/;
-const giveSettings = "Apply Traefik's own stack first, or add its static settings with -f.";
+const giveSettings = 'Deploy the Traefik stack first, or add its static configuration with -f.';
 
 function namesOf({ settings, protocol }: Router, definitions: Definitions) {
   const named = listOf(settings, 'entrypoints').map((name) => name.toLowerCase());
@@ -45,7 +45,7 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
     const { found, conflict } = definitions.get(`${name}@entrypoint`);
     if (conflict !== undefined)
       spot.refuse(
-        `The entry point ${name} is defined in different ways by ${conflict}. Add the right settings with -f.`,
+        `Entry point ${name} has conflicting definitions in ${conflict}. Add the correct configuration with -f.`,
       );
     if (found === undefined) {
       const isSecure = /secure|https|ssl|tls/.test(name);
@@ -61,27 +61,23 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
       if (protocol === 'tcp')
         return (
           spot.warn(
-            `No file has the port of the entry point ${name}, so there is no route. ${giveSettings}`,
+            `The port for entry point ${name} is not defined, so no route is created. ${giveSettings}`,
           ) ?? []
         );
-      return (
-        spot.refuse(
-          `No file defines the entry point ${name}, and it may be closed to the public. ${giveSettings}`,
-        ) ?? []
-      );
+      return spot.refuse(`Entry point ${name} is not defined, and may be private. ${giveSettings}`) ?? [];
     }
     const closed = valueOf(found, 'closed');
     if (closed !== undefined) {
       if (names.some((other) => open.includes(other))) return [];
       spot.refuse(
-        `The entry point ${name} ${closed}, but a route is open on every edge host. Name a public entry point, and protect the router with ipallowlist.`,
+        `Entry point ${name} ${closed}, but routes are exposed on every edge host. Use a public entry point, and protect the router with ipallowlist.`,
       );
     }
     if (closed === undefined && find(found, 'unpublished'))
-      spot.warn('Traefik publishes no port here, but this route is open on every edge host.');
+      spot.warn('Traefik does not publish any ports here, but this route is exposed on every edge host.');
     const port = Number(valueOf(found, 'port'));
     if (protocol === 'http' && port !== 80 && port !== 443)
-      spot.warn(`The entry point ${name} has port ${port}, but HTTP routes answer on 80 and 443.`);
+      spot.warn(`Entry point ${name} uses port ${port}, but HTTP routes listen on 80 and 443.`);
     const isSecure = isTrue(valueOf(found, 'tls'));
     if (isSecure && !hasTls && protocol === 'http')
       checkTlsOptions(valueOf(found, 'options'), router, definitions);
@@ -112,12 +108,11 @@ function checkTlsOptions(
   if (found === undefined && name === 'default') return;
   if (found === undefined || conflict !== undefined) {
     spot.refuse(
-      `The TLS options ${name} may demand a certificate from clients. Add the file that defines them with -f.`,
+      `TLS options ${name} may require client certificates. Add the file that defines them with -f.`,
     );
   } else if (under(found, 'clientauth').length > 0) {
     spot.refuse(
-      `The TLS options ${name} ask clients for a certificate, which routes cannot do. Pass TLS on to the service with a TCP route.`,
+      `TLS options ${name} request client certificates, which routes do not support. Use a TCP route to pass TLS through to the service.`,
     );
-  } else
-    spot.warn(`Skep leaves the TLS options ${name} out, and routes take TLS 1.2 and later. Remove them.`);
+  } else spot.warn(`TLS options ${name} are ignored; routes accept TLS 1.2 and later. Remove them.`);
 }

@@ -36,7 +36,7 @@ export const headers: Apply = (settings, effects, at) => {
     const set = (into: typeof effects.requestHeaders, name: string, text: string): void => {
       if (routeShape.requestHeaders.safeParse([{ name, value: text }]).success)
         into.set(name.toLowerCase(), { name, value: text });
-      else at(one).refuse('A header of a route has a plain name, and up to 4096 characters of ASCII.');
+      else at(one).refuse('Headers must have a valid name and a value of at most 4096 ASCII characters.');
     };
     const custom = /^custom(request|response)headers\.(.+)$/i.exec(written);
     const [name, fixed] = switched.get(key) ?? [valued.get(key)];
@@ -52,9 +52,11 @@ export const headers: Apply = (settings, effects, at) => {
       set(effects.responseHeaders, 'Strict-Transport-Security', strictTransport(settings, value));
     else if (key === 'sslredirect') effects.toHttps = true;
     else if (key.startsWith('allowedhosts'))
-      at(one).refuse('Routes cannot check the host this way. Name the hosts in the rule, and remove this.');
+      at(one).refuse(
+        'Routes do not support this host check. List the hostnames in the rule, and remove this setting.',
+      );
     else if (/^(accesscontrol|addvaryheader)/.test(key))
-      at(one).warn('Routes do not answer for CORS, so the application must do it.');
-    else at(one).warn(`Routes have nothing like ${written}, so Skep leaves it out.`);
+      at(one).warn('Routes do not handle CORS. Handle it in the application.');
+    else at(one).warn(`Routes do not support ${written}, so it is ignored.`);
   }
 };

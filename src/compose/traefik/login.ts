@@ -38,14 +38,20 @@ export const withLoginLrp = (middleware: Settings, project: Project): Settings =
 const honoured = /^(address|authresponseheaders(\[\d+\])?|trustforwardheader|preservelocationheader)$/;
 
 const leftOut: readonly (readonly [RegExp, string])[] = [
-  [/^authrequestheaders/, 'The login service gets all headers of the request.'],
-  [/^addauthcookiestoresponse/, 'Clients get the cookies of the login service only when it refuses them.'],
+  [/^authrequestheaders/, 'The forward auth service receives all request headers.'],
+  [
+    /^addauthcookiestoresponse/,
+    'Cookies from the forward auth service are sent to clients only when access is denied.',
+  ],
   [
     /^authsigninurl$/,
-    'Clients get the refusal of the login service as it is. Let that service redirect them.',
+    'Denials from the forward auth service are passed to clients unchanged. Configure the redirect in that service.',
   ],
-  [/^max(response)?bodysize$/, 'Routes have a fixed limit for the answer of a login service. Remove this.'],
-  [/^(headerfield$|tls\.)/, 'Routes have no use for this setting. Remove it.'],
+  [
+    /^max(response)?bodysize$/,
+    'The size limit for forward auth responses is not configurable. Remove this setting.',
+  ],
+  [/^(headerfield$|tls\.)/, 'This setting has no effect on routes. Remove it.'],
 ];
 
 export const forwardAuth: Apply = (settings, effects, at, project) => {
@@ -53,32 +59,32 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     const [, instead] = leftOut.find(([pattern]) => pattern.test(one.key)) ?? [];
     if (instead !== undefined) at(one).warn(instead);
     else if (find(settings, 'address') === undefined && didYouMean(one.key, ['address']))
-      return at(one).refuse(`Routes have nothing like ${one.written}: did you mean "address"?`);
+      return at(one).refuse(`Routes do not support ${one.written}: did you mean "address"?`);
     else if (one.key === 'authresponseheadersregex')
       at(one).refuse(
-        'A route must know the headers that clients may not send. List them in authResponseHeaders.',
+        'Routes need an explicit list of the headers to strip from client requests. List them in authResponseHeaders.',
       );
     else
       at(one).refuse(
-        `Routes have nothing like ${one.written}, and the login may rely on it. Remove it if it does not.`,
+        `Routes do not support ${one.written}. Remove it only if authentication does not depend on it.`,
       );
   }
   const address = find(settings, 'address');
   const voice = at(address);
   if (effects.fields.forwardAuth !== undefined)
-    voice.refuse('A route has one login service, but this router has two. Keep one.');
+    voice.refuse('A route supports one forward auth service, but this router has two. Remove one.');
   if (effects.pathSteps.length > 0)
     voice.refuse(
-      'A route asks the login service before it changes the path, so its rules see another path than with Traefik. Check them, and name this middleware first.',
+      'Routes run forward auth before rewriting the path, so the auth service sees a different path than with Traefik. Check its rules, and list this middleware first.',
     );
   if ([...effects.requestHeaders.keys()].some((name) => name !== 'x-forwarded-proto'))
-    voice.warn('A route asks the login service before it changes headers. Name this middleware first.');
+    voice.warn('Routes run forward auth before modifying headers. List this middleware first.');
   // An older release stored no address.
   if (address?.value === '' && address.spot === undefined)
     return voice.refuse('Its address is not stored. Run skep up again for the stack that defines it.');
   if (/^\w+:\/\/[^/]*@/.test(address?.value ?? ''))
     return voice.refuse(
-      'A route sends no user and password to its login service. Remove them from the address.',
+      'Routes do not send credentials to the forward auth service. Remove them from the address.',
     );
   const [, host = '', port = 80, rest = ''] = addressForm.exec(address?.value ?? '') ?? [];
   // A name from another stack means a service of this one only if Traefik could reach it.
@@ -99,11 +105,11 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     );
   if (data === undefined || (own === undefined && host === 'localhost'))
     return voice.refuse(
-      'A route asks a service of the cluster, over plain HTTP. Write the address as http://SERVICE:PORT/PATH.',
+      'The forward auth service must run in the cluster and use plain HTTP. Set the address to http://SERVICE:PORT/PATH.',
     );
   if (own === undefined && !host.includes('_'))
     voice.note(
-      `This file has no service ${host}, so Skep asks the LRP of that name. For a service of another application, write APPLICATION_${host}.`,
+      `${host} is not defined in this file, so Skep uses the cluster service with that name. For a service in another application, use APPLICATION_${host}.`,
     );
   effects.fields.forwardAuth = data;
   effects.loginTrusts = isTrue(valueOf(settings, 'trustforwardheader'));

@@ -16,34 +16,36 @@ import { besides, byName, isFalse, isTrue, listOf, type Settings, valueOf } from
 
 const basicAuth: Apply = (settings, { fields, requestHeaders }, at) => {
   for (const one of besides(settings, /^(users(\[\d+\])?|removeheader)$/)) {
-    if (one.key === 'realm') at(one).warn('The login shows the name of the route instead. Remove this.');
+    if (one.key === 'realm') at(one).warn('The route name is used as the realm. Remove this setting.');
     else if (one.key === 'usersfile')
-      at(one).refuse('Skep cannot read a file in the container of Traefik. Put its lines into "users".');
+      at(one).refuse('Skep cannot read files inside the Traefik container. List the entries under "users".');
     else
       at(one).refuse(
-        `Routes have nothing like ${one.written}, and the application may rely on it. Remove it if it does not.`,
+        `Routes do not support ${one.written}. Remove it only if the application does not depend on it.`,
       );
   }
   if (isTrue(valueOf(settings, 'removeheader')))
     requestHeaders.set('authorization', { name: 'Authorization', value: '' });
   const voice = at(settings.find(({ key }) => /^users(\[|$)/.test(key)));
   if (fields.users !== undefined)
-    voice.refuse('A route has one list of users, but this router has two. Keep one.');
+    voice.refuse('A route supports one user list, but this router has two. Remove one.');
   const lines = listOf(settings, 'users');
   if (lines.length === 0 && valueOf(settings, 'usersfile') === undefined)
-    voice.refuse('The list of users is empty.');
+    voice.refuse('The user list is empty.');
   fields.users = lines.flatMap((line, index) => {
     const [name, written = ''] = cut(line, ':');
     // Traefik reads only the 60 characters that a hash of bcrypt has.
     const hash = written.startsWith('$2') ? written.slice(0, 60) : written;
-    const who = `user ${index + 1} of the list`;
+    const who = `user ${index + 1} in the list`;
     if (isTooSlow(hash))
       return (
-        voice.refuse(`The hash of ${who} is too slow to check. Make it again with: htpasswd -nB NAME`) ?? []
+        voice.refuse(
+          `The password hash for ${who} is too slow to verify. Regenerate it with: htpasswd -nB NAME`,
+        ) ?? []
       );
     if (hashKindOf(hash) === undefined || !routeShape.users.safeParse([{ name, hash }]).success) {
-      const dollars = 'In a Compose file, write each $ as $$. In .env, put the value in single quotes.';
-      return voice.refuse(`The entry of ${who} is not NAME:HASH as htpasswd makes it. ${dollars}`) ?? [];
+      const dollars = 'In a Compose file, escape each $ as $$. In .env, put the value in single quotes.';
+      return voice.refuse(`The entry for ${who} is not in htpasswd's NAME:HASH format. ${dollars}`) ?? [];
     }
 
     return { name, hash };
@@ -53,7 +55,7 @@ const basicAuth: Apply = (settings, { fields, requestHeaders }, at) => {
 const allowList: Apply = (settings, effects, at) => {
   const { fields } = effects;
   for (const one of besides(settings, /^sourcerange(\[\d+\])?$/)) {
-    if (one.key === 'rejectstatuscode') at(one).warn('Other addresses get the status 403.');
+    if (one.key === 'rejectstatuscode') at(one).warn('Rejected addresses always receive status 403.');
     else if (
       (one.key === 'ipstrategy.depth' && one.value === '1') ||
       one.key.startsWith('ipstrategy.excludedips')
@@ -61,18 +63,21 @@ const allowList: Apply = (settings, effects, at) => {
       effects.behindProxy = { skips: listOf(settings, 'ipstrategy.excludedips'), at: at(one) };
     else
       at(one).refuse(
-        'Routes check the last address that is no trusted proxy. Name every proxy in forwardedHeaders.trustedIPs, and write ipStrategy.depth=1.',
+        'Routes check the last address that is not a trusted proxy. List every proxy in forwardedHeaders.trustedIPs, and set ipStrategy.depth=1.',
       );
   }
   const voice = at(settings.find(({ key }) => key.startsWith('sourcerange')));
   if (fields.allowFrom !== undefined)
-    voice.refuse('A route has one list of addresses, but this router has two. Keep one.');
+    voice.refuse('A route supports one IP allowlist, but this router has two. Remove one.');
   const ranges = listOf(settings, 'sourcerange');
-  if (ranges.length === 0) voice.refuse('The list of addresses is empty.');
+  if (ranges.length === 0) voice.refuse('The IP allowlist is empty.');
   fields.allowFrom = ranges.filter((range) => {
     if (networkRange(range) !== undefined) return true;
-    if (isIpv6Range(range)) voice.warn(`Routes list only IPv4 addresses, so ${range} is kept out.`);
-    else voice.refuse(`${JSON.stringify(range.slice(0, 60))} is no address or range such as 10.0.0.0/8.`);
+    if (isIpv6Range(range)) voice.warn(`Route allowlists support only IPv4, so ${range} is denied.`);
+    else
+      voice.refuse(
+        `${JSON.stringify(range.slice(0, 60))} is not a valid IP address or CIDR range, such as 10.0.0.0/8.`,
+      );
     return false;
   });
 };
@@ -86,13 +91,13 @@ const rateLimit: Apply = (settings, { fields }, at) => {
   if (average === 0 && others.length === 0) return;
   if (others.length > 0 || !(perSecond >= 1 && perSecond <= 1_000_000)) {
     at(others[0]).refuse(
-      'A route limits the requests of one address in one second, to 1 or more. Write such a limit, or remove this one.',
+      'Rate limits must be per client address and allow at least 1 request per second. Change or remove this limit.',
     );
     return;
   }
   const most = Math.ceil(Math.max(perSecond, Number(valueOf(settings, 'burst')) || 1));
   if (most !== perSecond)
-    at().warn(`Routes know no burst, so an address may send ${most} requests in every second.`);
+    at().warn(`Routes do not support bursts, so each address can send ${most} requests every second.`);
   fields.rateLimit = Math.min(most, fields.rateLimit ?? most);
 };
 
@@ -100,20 +105,20 @@ const buffering: Apply = (settings, { fields }, at) => {
   const most = Number(valueOf(settings, 'maxrequestbodybytes') ?? 0);
   if (most !== 0) fields.maxBodyBytes = most;
   const [other] = besides(settings, /^maxrequestbodybytes$/);
-  if (other) at(other).warn('Routes pass bodies on as they come. Only maxRequestBodyBytes counts.');
+  if (other) at(other).warn('Routes stream bodies without buffering. Only maxRequestBodyBytes applies.');
 };
 
 const redirectScheme: Apply = (settings, effects, at) => {
   const scheme = valueOf(settings, 'scheme') ?? (valueOf(settings, 'entrypoint') && 'https');
   if (scheme?.toLowerCase() === 'https') effects.toHttps = true;
-  else at().warn('Routes redirect only to HTTPS, so Skep leaves this out.');
-  if ((valueOf(settings, 'port') ?? '443') !== '443') at().warn('Routes redirect to port 443.');
+  else at().warn('Routes can redirect only to HTTPS, so this is ignored.');
+  if ((valueOf(settings, 'port') ?? '443') !== '443') at().warn('Routes always redirect to port 443.');
 };
 
 const leftOut =
   (instead: string): Apply =>
   (_settings, _effects, at) =>
-    at().warn(`Skep leaves this out. ${instead}`);
+    at().warn(`This is ignored. ${instead}`);
 
 const kinds = new Map<string, Apply>([
   ['basicauth', basicAuth],
@@ -130,13 +135,13 @@ const kinds = new Map<string, Apply>([
   ['replacepath', replacePath],
   ['replacepathregex', replacePathRegex],
   ['forwardauth', forwardAuth],
-  ['compress', leftOut('Answers stay as the application sends them.')],
-  ['contenttype', leftOut('Answers stay as the application sends them.')],
-  ['errors', leftOut('Clients see the error pages of the application.')],
-  ['retry', leftOut('A request that has reached no instance is always tried again.')],
-  ['circuitbreaker', leftOut('An instance that fails its health check gets no requests.')],
-  ['inflightreq', leftOut('The number of open requests has no limit.')],
-  ['inflightconn', leftOut('The number of open connections has no limit.')],
+  ['compress', leftOut('Responses are passed through unchanged.')],
+  ['contenttype', leftOut('Responses are passed through unchanged.')],
+  ['errors', leftOut("Clients see the application's own error pages.")],
+  ['retry', leftOut('Requests that do not reach an instance are always retried.')],
+  ['circuitbreaker', leftOut('Instances that fail their health check do not receive requests.')],
+  ['inflightreq', leftOut('Concurrent requests are not limited.')],
+  ['inflightconn', leftOut('Concurrent connections are not limited.')],
 ]);
 
 /** The values of other kinds are never used, and may be keys of a plugin. */
@@ -173,22 +178,22 @@ export function applyNamed(names: readonly string[], provider: string, use: Use)
     const [name, at = provider] = cut(written.toLowerCase(), '@');
     const key = `${use.protocol === 'tcp' ? 'tcp:' : ''}${name}${/^(docker|swarm)$/.test(at) ? '' : `@${at}`}`;
     if (use.seen.has(key)) continue;
-    if (use.seen.size > 100) return use.spot.refuse('A router can have 100 middlewares at most.');
+    if (use.seen.size > 100) return use.spot.refuse('A router can have at most 100 middlewares.');
     use.seen.add(key);
     const { found, conflict } = use.definitions.get(key);
     if (conflict !== undefined)
-      use.spot.refuse(`The middleware ${written} is defined in different ways by ${conflict}. Keep one.`);
+      use.spot.refuse(`Middleware ${written} has conflicting definitions in ${conflict}. Remove one.`);
     else if (found !== undefined) applyOne(found, written, at, use);
     else if (toHttpsByName.test(name) && name.includes('https')) {
       use.effects.toHttps = true;
       use.spot.note(
-        `No file defines the middleware ${written}. By its name, Skep takes it for a redirect to HTTPS.`,
+        `Middleware ${written} is not defined. Based on its name, Skep treats it as an HTTPS redirect.`,
       );
     } else {
       const meant = didYouMean(key, use.definitions.names());
-      const where = "Apply the stack that defines it first, or add Traefik's own file with -f";
+      const where = 'Deploy the stack that defines it first, or add the Traefik configuration file with -f';
       use.spot.refuse(
-        `No file defines the middleware ${written}, and it may protect something. ${where}${meant ? `. Or ${meant}` : '.'}`,
+        `Middleware ${written} is not defined, and may restrict access. ${where}${meant ? `. Or ${meant}` : '.'}`,
       );
     }
   }
@@ -205,9 +210,6 @@ export function applyOne(middleware: Settings, name: string, provider: string, u
     if (kind === 'chain') applyNamed(listOf(settings, 'middlewares'), provider, use);
     else if (apply) apply(settings, use.effects, at, use.project);
     else if (settings.every(({ value }) => isFalse(value))) continue;
-    else
-      at().refuse(
-        `Routes have nothing like ${kind}, and it may protect something. Remove it if it does not.`,
-      );
+    else at().refuse(`Routes do not support ${kind}. Remove it only if it is not used to restrict access.`);
   }
 }

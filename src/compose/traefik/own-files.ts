@@ -41,7 +41,7 @@ export function sortFiles(names: readonly string[], read: ReadRequest['read']): 
     report.refuse(
       { file: names[0] ?? '', line: 0 },
       [],
-      'This is a file of Traefik. Also name a Compose file with -f.',
+      'This is a Traefik configuration file. Also specify a Compose file with -f.',
     );
   }
   return { compose, settings, findings: report.findings };
@@ -60,7 +60,7 @@ function settingsIn(
       report.refuse(
         { file, line },
         [],
-        'Skep does not run the templates of Traefik. Name a copy that has the values.',
+        'Traefik templates are not supported. Specify a rendered copy of the file.',
       ) ?? []
     );
   }
@@ -70,13 +70,13 @@ function settingsIn(
   for (const key of ['http.routers', 'tcp.routers', 'udp.routers', 'frontends', 'tls.certificates']) {
     if (!settings.some((one) => one.key.startsWith(`${key}[`)) && under(settings, key).length === 0) continue;
     const instead = key.startsWith('tls')
-      ? 'Skep gets its own, or takes yours: skep https --help'
-      : 'Add them with: skep route add';
+      ? 'Certificates are issued automatically, or you can add your own: skep https --help'
+      : 'Add routes with: skep route add';
     report.say(
       'warning',
       { file, line: 0 },
       [key],
-      `Skep takes only middlewares and entry points from this file. ${instead}`,
+      `Skep reads only middlewares and entry points from this file. ${instead}`,
     );
   }
   for (const { setting, severity, text: words } of staticRemarks(settings))
@@ -91,11 +91,8 @@ function fromToml(file: string, text: string, report: Report): Setting[] {
     const line = error instanceof TomlError ? error.line : 0;
     // The parser's message repeats the lines around the mistake, and they may hold a password.
     return (
-      report.refuse(
-        { file, line },
-        [],
-        'This is not valid TOML. Check the quotes, the brackets and the "=".',
-      ) ?? []
+      report.refuse({ file, line }, [], 'Invalid TOML syntax. Check the quotes, brackets and "=" signs.') ??
+      []
     );
   }
 }

@@ -98,9 +98,9 @@ export function entryPointsOf(settings: Settings, traefik: Service | undefined):
       timeout: limits.length > 0 && String(Math.max(...limits)),
       unpublished: isUnpublished && 'true',
       closed:
-        (bound && `listens only at ${bound}`) ||
+        (bound && `listens only on ${bound}`) ||
         (isUnpublished && traefik.ports !== undefined && 'is not published') ||
-        (hasOldGuard && 'checks its clients itself'),
+        (hasOldGuard && 'has its own access control'),
     };
     entryPoints.set(
       name,

@@ -15,7 +15,7 @@ const anyAtStart = (expressions: readonly string[]): string =>
 function checked(rewrite: Rewrite): Rewrite | string {
   const issue = rewriteSchema.safeParse(rewrite).error?.issues[0];
   if (issue === undefined) return rewrite;
-  const why = issue.code === 'too_big' ? `has more than ${maxLength} characters` : issue.message;
+  const why = issue.code === 'too_big' ? `is longer than ${maxLength} characters` : issue.message;
   return `The ${issue.path[0] === 'to' ? 'new path' : 'expression'} ${why}.`;
 }
 
@@ -27,12 +27,12 @@ function add(result: Rewrite | string, { pathSteps }: Effects, at: Parameters<Ap
 
 export const addPrefix: Apply = (settings, effects, at) => {
   const to = valueOf(settings, 'prefix');
-  add(to ? checked({ from: '^', to }) : 'This needs a "prefix".', effects, at);
+  add(to ? checked({ from: '^', to }) : '"prefix" is required.', effects, at);
 };
 
 export const replacePath: Apply = (settings, effects, at) => {
   const to = valueOf(settings, 'path');
-  add(to ? checked({ from: '^.*', to }) : 'This needs a "path".', effects, at);
+  add(to ? checked({ from: '^.*', to }) : '"path" is required.', effects, at);
 };
 
 const token = /\\.|\[\^?(?:\\.|[^\]\\])*\]|\(\?P?<\w+>|\(\??|./gs;
@@ -56,7 +56,7 @@ function fromGo(expression: string) {
 export const replacePathRegex: Apply = (settings, effects, at) => {
   const regex = valueOf(settings, 'regex') ?? '';
   if (regex === '' || regex.length > maxLength)
-    return at().refuse(`This needs a "regex" of up to ${maxLength} characters.`);
+    return at().refuse(`"regex" is required, and must be at most ${maxLength} characters long.`);
   const { text: from, groups, matchesOnce } = fromGo(regex);
   let problem: string | undefined;
   // Go takes the longest name: `$1x` is the group "1x". One that the expression lacks stands for nothing.
@@ -64,11 +64,11 @@ export const replacePathRegex: Apply = (settings, effects, at) => {
     const name = String(a ?? b ?? '');
     const number = /^(0|[1-9]\d*)$/.test(name) ? Number(name) : groups.indexOf(name) + 1 || Number.NaN;
     if (name === '' || number === 0 || (number > 9 && number <= groups.length))
-      problem = 'In the replacement, "$" can only name the groups 1 to 9, as in ${1}.';
+      problem = 'In the replacement, "$" can only refer to groups 1 to 9, as in ${1}.';
     else if (number <= groups.length) return `$${number}`;
     else
       at().warn(
-        `The expression has no group ${all.slice(0, 40)}, so that stands for nothing, as with Traefik.`,
+        `The expression has no group ${all.slice(0, 40)}, so it expands to an empty string, as in Traefik.`,
       );
     return '';
   });
@@ -77,7 +77,7 @@ export const replacePathRegex: Apply = (settings, effects, at) => {
   add(result, effects, () => at(isReplacement ? find(settings, 'replacement') : undefined));
   if (!matchesOnce)
     at().warn(
-      'Traefik replaces every match in the path, and a route only the first. Begin the expression with ^.',
+      'Traefik replaces every match in the path, but routes replace only the first. Start the expression with ^.',
     );
 };
 
@@ -86,9 +86,8 @@ export const stripPrefixRegex: Apply = (settings, { pathSteps }, at) => {
   const listed = settings.filter(({ key }) => key.startsWith('regex[')).map(({ value }) => value);
   const all = listed.length > 0 ? listed : listOf(settings, 'regex');
   const from = anyAtStart(all.map((one) => fromGo(one.slice(0, 2 * maxLength)).text.replace(/^\^/, '')));
-  const result = all.length === 0 ? 'This needs a "regex".' : checked({ from, to: '' });
-  if (typeof result === 'string')
-    at().warn(`${result} Skep leaves it out, so the instances get the whole path.`);
+  const result = all.length === 0 ? '"regex" is required.' : checked({ from, to: '' });
+  if (typeof result === 'string') at().warn(`${result} It is ignored, so instances receive the full path.`);
   else pathSteps.push({ rewrite: result });
 };
 

@@ -62,13 +62,13 @@ export function routersOf(labels: Labels): Found {
     (one) => !isOld(one) && !/^(enable$|(http|tcp)\.(routers|services|middlewares)\.)/.test(one.key),
   );
   for (const { key, spot } of rest) {
-    if (unneeded.test(key)) spot?.note('Routes need no such label.');
-    else if (key.startsWith('udp.')) spot?.warn('Routes carry no UDP. Publish the port under "ports".');
+    if (unneeded.test(key)) spot?.note('This label is not needed for routes.');
+    else if (key.startsWith('udp.')) spot?.warn('Routes do not support UDP. Publish the port under "ports".');
     else if (/mid+l?e?l?wares?$/.test(key))
       spot?.refuse(
-        'Skep does not know this label, and it may have protected something. Write traefik.http.routers.NAME.middlewares, or remove it.',
+        'Unknown label, which may be intended to restrict access. Use traefik.http.routers.NAME.middlewares, or remove it.',
       );
-    else spot?.warn('Skep does not know this label of Traefik, and leaves it out.');
+    else spot?.warn('This Traefik label is not recognized and is ignored.');
   }
   const all = [newRouters(labels, 'http'), newRouters(labels, 'tcp'), oldRouters(labels)];
   return {
@@ -86,7 +86,7 @@ function newRouters(owner: Labels, protocol: Router['protocol']): Found {
   const backends = (defined.length > 0 ? defined : [[owner.name.toLowerCase(), []] as const]).map(
     ([name, own]): Backend => {
       for (const { key, spot } of own)
-        if (!key.startsWith('loadbalancer.')) spot?.warn('Skep knows only "loadbalancer" here.');
+        if (!key.startsWith('loadbalancer.')) spot?.warn('Only "loadbalancer" is supported here.');
       return { name: `${protocol} ${name}`, owner, settings: under(own, 'loadbalancer') };
     },
   );
@@ -185,20 +185,20 @@ export function reach({ owner, settings }: Backend): Reached | string {
   const scheme = valueOf(settings, 'server.scheme')?.toLowerCase() ?? 'http';
   // A WebSocket begins as HTTP.
   if (!['http', 'ws', 'h2c'].includes(scheme) || find(settings, 'server.url'))
-    return `routes speak http or h2c, without TLS, to the port of a service. Check loadbalancer.server.${find(settings, 'server.url') ? 'url' : 'scheme'}`;
+    return `routes connect to a service's port using http or h2c, without TLS. Check loadbalancer.server.${find(settings, 'server.url') ? 'url' : 'scheme'}`;
   for (const { key, value, spot } of settings) {
     if (honoured.test(key) || (key === 'passhostheader' && isTrue(value))) continue;
     if (key.startsWith('sticky.'))
       spot?.warn(
-        'Skep sets a cookie of its own, which lasts until the browser closes. Keep only sticky.cookie=true.',
+        'Skep sets its own session cookie, which expires when the browser closes. Keep only sticky.cookie=true.',
       );
     else if (key.startsWith('healthcheck.'))
-      spot?.warn('Routes follow the "healthcheck" of the service, and not this check.');
+      spot?.warn('Routes use the service\'s "healthcheck" instead of this check.');
     else if (key === 'passhostheader' && isFalse(value))
-      spot?.warn('The instances get the Host header that the client sent.');
+      spot?.warn("Instances always receive the client's Host header.");
     else if (key.startsWith('loadbalancer.'))
-      spot?.note('Skep spreads the requests evenly over the ready instances.');
-    else spot?.warn('Routes have no such setting, so Skep leaves it out.');
+      spot?.note('Skep distributes requests evenly across ready instances.');
+    else spot?.warn('Routes do not support this setting, so it is ignored.');
   }
   const { expose = [], ports = [] } = owner.service;
   const exposed = distinct([
@@ -209,11 +209,11 @@ export function reach({ owner, settings }: Backend): Reached | string {
   // In the network of a host or of another service, the image does not show the port.
   const isUnknown = exposed.length === 0 && (owner.service.network_mode ?? 'bridge') !== 'bridge';
   if (written === undefined && (owner.isOfSwarm || isUnknown)) {
-    return `no label names the port of ${owner.name}. Add traefik.http.services.${owner.name}.loadbalancer.server.port`;
+    return `no label specifies the port for ${owner.name}. Add traefik.http.services.${owner.name}.loadbalancer.server.port`;
   }
   const port = written === undefined ? (exposed.toSorted((a, b) => a - b)[0] ?? imagePort) : Number(written);
   if (written !== undefined && (!Number.isInteger(port) || port < 1 || port > 65_535))
-    return `the port of ${owner.name} is no number from 1 to 65535`;
+    return `the port for ${owner.name} must be a number from 1 to 65535`;
   const version = valueOf(settings, 'proxyprotocol.version') === '1' ? 'v1' : 'v2';
   const sticky = isOn(settings, 'sticky') && !isFalse(valueOf(settings, 'sticky.cookie'));
   return {

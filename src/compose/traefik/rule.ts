@@ -35,7 +35,7 @@ export function asciiHost(text: string): string {
 function hostOf(text: string): Match {
   const host = asciiHost(text);
   if (host === anyHost || routeHostSchema.safeParse(host).success) return { host };
-  throw new RuleProblem(`${JSON.stringify(text.slice(0, 80))} is no host name`, true);
+  throw new RuleProblem(`${JSON.stringify(text.slice(0, 80))} is not a valid hostname`, true);
 }
 
 const anyName = /^(\.[+*]|\{\w+:\.[+*]\})$/;
@@ -48,7 +48,7 @@ function hostPatternOf(text: string): Match {
   const host = asciiHost(pattern.replace(anyLabel, '*').replaceAll('\\.', '.'));
   if (routeHostSchema.safeParse(host).success && host.includes('.')) return { host };
   throw new RuleProblem(
-    'a route has one host name or a wildcard such as *.example.com, and no regular expression',
+    'routes match a hostname or a wildcard such as *.example.com, not a regular expression',
   );
 }
 
@@ -56,7 +56,7 @@ function pathOf(text: string, isExact: boolean): Match {
   if (!text.startsWith('/')) throw new RuleProblem('a path must start with /', true);
   const path = isExact ? `${text}$` : text.endsWith('/') ? text.slice(0, -1) : `${text}*`;
   if (routeShape.path.safeParse(path).success && !/[*$]/.test(text)) return { path };
-  throw new RuleProblem('the path of a route has only letters, digits and . _ ~ @ + -, and no pattern');
+  throw new RuleProblem('route paths may contain only letters, digits and . _ ~ @ + -, not patterns');
 }
 
 const matchers = new Map<string, (value: string) => Match>([
@@ -79,7 +79,9 @@ function matchesOf(name: string, values: readonly string[]): Match[] {
       name,
     );
   throw new RuleProblem(
-    isKnown ? `routes go by host and path, and not by ${name}` : `Traefik has no ${name.slice(0, 40)}`,
+    isKnown
+      ? `routes match on host and path, not on ${name}`
+      : `unknown Traefik matcher ${name.slice(0, 40)}`,
     !isKnown,
   );
 }
@@ -99,7 +101,7 @@ function narrower(
 
 function both(left: readonly Match[], right: readonly Match[]): Match[] {
   if (left.length * right.length > maxMatches)
-    throw new RuleProblem(`it would make more than ${maxMatches} routes`);
+    throw new RuleProblem(`it would create more than ${maxMatches} routes`);
   return left.flatMap((a) =>
     right.flatMap((b) => {
       const [host, path] = [narrower(a.host, b.host, coversHost), narrower(a.path, b.path, coversPath)];
@@ -110,7 +112,7 @@ function both(left: readonly Match[], right: readonly Match[]): Match[] {
 }
 
 function refuseLong(rule: string): void {
-  if (rule.length > maxLength) throw new RuleProblem(`it has more than ${maxLength} characters`, true);
+  if (rule.length > maxLength) throw new RuleProblem(`it is longer than ${maxLength} characters`, true);
 }
 
 /** Version 1: `Host:a,b;PathPrefix:/x`. */
@@ -120,7 +122,7 @@ export function parseOldRule(rule: string): Match[] {
   for (const part of rule.split(';').filter((one) => one.trim() !== '')) {
     const [, name, values] = /^\s*(\w+)\s*:(.+)$/s.exec(part) ?? [];
     if (name === undefined || values === undefined)
-      throw new RuleProblem('write it as Host:example.com;PathPrefix:/api', true);
+      throw new RuleProblem('use the format Host:example.com;PathPrefix:/api', true);
     matches = both(
       matches,
       matchesOf(
@@ -137,28 +139,28 @@ export function parseRule(rule: string): Match[] {
   refuseLong(rule);
   const tokens: string[] = rule.match(/`[^`]*`|"(?:[^"\\]|\\.)*"|\w+|&&|\|\||\S/g) ?? [];
   const malformed = (why: string): RuleProblem =>
-    new RuleProblem(`${why}. Write it as Host(\`example.com\`) && PathPrefix(\`/api\`)`, true);
+    new RuleProblem(`${why}. Use the format Host(\`example.com\`) && PathPrefix(\`/api\`)`, true);
   if (tokens.includes('`')) throw malformed('a backtick is missing');
   if (tokens.filter((token) => token === '(').length > 2 * maxMatches)
-    throw malformed('it has too many brackets');
+    throw malformed('too many parentheses');
   const take = (token: string): boolean => tokens[0] === token && tokens.shift() !== undefined;
   const value = (): string => {
     const token = tokens.shift() ?? '';
-    if (!/^[`"]./s.test(token)) throw malformed('a value must stand in backticks');
+    if (!/^[`"]./s.test(token)) throw malformed('values must be enclosed in backticks');
     return token.startsWith('`') ? token.slice(1, -1) : token.slice(1, -1).replaceAll('\\\\', '\\');
   };
   const closed = (matches: () => Match[]): Match[] => {
-    if (!take(')')) throw malformed('a bracket is not closed');
+    if (!take(')')) throw malformed('unclosed parenthesis');
     return matches();
   };
   const single = (): Match[] => {
-    if (take('!')) throw new RuleProblem('a route cannot exclude something with "!"');
+    if (take('!')) throw new RuleProblem('routes do not support negation with "!"');
     if (take('(')) {
       const inner = any();
       return closed(() => inner);
     }
     const name = tokens.shift() ?? '';
-    if (!/^\w/.test(name) || !take('(')) throw malformed('a word such as Host and its bracket are missing');
+    if (!/^\w/.test(name) || !take('(')) throw malformed('expected a matcher such as Host(…)');
     const values = [value()];
     while (take(',')) values.push(value());
     return closed(() => matchesOf(name, values));
@@ -174,6 +176,6 @@ export function parseRule(rule: string): Match[] {
     return matches;
   };
   const matches = any();
-  if (tokens.length > 0) throw malformed('&& or || is missing');
+  if (tokens.length > 0) throw malformed('expected && or ||');
   return matches;
 }

@@ -17,7 +17,9 @@ export function settle(all: readonly Claim[]): RouteSpec[] {
   const serving = claims.filter((one) => !onlyRedirects(one));
   for (const { route, spot } of claims.filter(onlyRedirects)) {
     if (serving.some((one) => coversHost(route.host ?? '', one.route.host ?? ''))) continue;
-    spot.warn('This router only redirects to HTTPS, and no router answers there, so it makes no route.');
+    spot.warn(
+      'This router only redirects to HTTPS, but there is no matching HTTPS router, so no route is created.',
+    );
   }
   const settled = [...Map.groupBy(serving, ({ route }) => routeName(route)).values()].flatMap(oneOf);
   for (const [at, one] of settled.entries())
@@ -43,10 +45,11 @@ function oneOf(claims: readonly Claim[]): Claim[] {
   if (first === undefined) return [];
   const { route, spot } = first;
   for (const other of claims.filter((one) => !sameAs(one, first))) {
-    const both = `This router and the one at ${lineOf(first)} both claim ${routeName(route)}`;
+    const both = `This router and the one at ${lineOf(first)} both match ${routeName(route)}`;
     if (other.scheme === 'http' && first.scheme === 'https')
       other.spot.warn(`${both}. Plain HTTP is redirected to that one.`);
-    else if (other.priority < first.priority) other.spot.warn(`${both}. That one wins, as with Traefik.`);
+    else if (other.priority < first.priority)
+      other.spot.warn(`${both}. That one takes precedence, as in Traefik.`);
     else
       other.spot.refuse(
         `${both}, with different services or settings. Remove one, or give one a higher priority.`,
@@ -58,12 +61,13 @@ function oneOf(claims: readonly Claim[]): Claim[] {
   let https: RouteSpec['https'] = schemes.has('http') ? (schemes.has('https') ? 'both' : 'off') : 'redirect';
   if (first.scheme === 'unknown' && !first.toHttps) {
     https = route.users === undefined ? 'both' : 'redirect';
-    const how = https === 'both' ? 'answers HTTP and HTTPS' : 'redirects to HTTPS, because of its passwords';
-    if (route.host !== anyHost) spot.note(`No file has Traefik's entry points, so the route ${how}.`);
+    const how =
+      https === 'both' ? 'serves both HTTP and HTTPS' : 'redirects to HTTPS because it uses passwords';
+    if (route.host !== anyHost) spot.note(`Traefik's entry points are not defined, so the route ${how}.`);
   }
   if (route.host === anyHost && https === 'redirect')
     spot.warn(
-      'No certificate fits every host name, so this route answers plain HTTP. Name a host for HTTPS.',
+      'A certificate cannot cover every hostname, so this route serves plain HTTP. Specify a hostname to use HTTPS.',
     );
   return [
     { ...first, route: { ...route, ...ofEntryPoints(same), https: route.host === anyHost ? 'off' : https } },
@@ -85,7 +89,7 @@ function compareOrder(a: Claim, b: Claim): void {
     hostA === hostB ? pathKey(a.route.path).length > pathKey(b.route.path).length : coversHost(hostB, hostA);
   const [winner, loser] = isANarrower ? [a, b] : [b, a];
   const schemes = [winner.route.https, loser.route.https];
-  const text = `With Traefik, the router at ${lineOf(loser)} gets requests that ${routeName(winner.route)} gets here`;
+  const text = `In Traefik, the router at ${lineOf(loser)} handles requests that Skep would send to ${routeName(winner.route)}`;
   // A route without HTTPS answers there too once its host has a certificate, and each route answers plain HTTP.
   const isApart = schemes.includes('off') && schemes.includes('redirect');
   if (
@@ -99,7 +103,7 @@ function compareOrder(a: Claim, b: Claim): void {
     JSON.stringify([route.users, route.allowFrom, route.forwardAuth]);
   if (isGuarded(loser.route) && guardsOf(loser) !== guardsOf(winner)) {
     winner.spot.refuse(
-      `${text}, and it protects them. Give this router the same middlewares, or the same entry points and a higher priority.`,
+      `${text}, and it restricts access to them. Give this router the same middlewares, or the same entry points and a higher priority.`,
     );
-  } else winner.spot.warn(`${text}. Skep takes the narrowest host, and then the longest path.`);
+  } else winner.spot.warn(`${text}. Skep prefers the most specific hostname, then the longest path.`);
 }

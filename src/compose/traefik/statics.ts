@@ -31,26 +31,32 @@ const unneeded = [
 ];
 
 export const askAdmin = (provider = 'PROVIDER'): string =>
-  `A file never sets the DNS provider. An admin does: skep https dns ${provider} < FILE`;
+  `The DNS provider cannot be set in a file. Ask an admin to run: skep https dns ${provider} < FILE`;
 
 /** The first that fits counts, and speaks once for all its keys. */
 const leftOut: readonly (readonly [RegExp, string])[] = [
-  [/^(api|web)\b/, 'Skep has no dashboard and no API of Traefik. See the routes with: skep routes'],
-  [/^accesslogs?\b/, 'The edge hosts write no access log. They count the requests: skep routes'],
-  [/^metrics\b/, 'The edge hosts have none of the metrics of Traefik. They count the requests: skep routes'],
+  [/^(api|web)\b/, 'The Traefik dashboard and API are not available. List routes with: skep routes'],
+  [/^accesslogs?\b/, 'Edge hosts do not write access logs. For request counts, run: skep routes'],
+  [/^metrics\b/, 'Traefik metrics are not available. For request counts, run: skep routes'],
   [
     resolver('email'),
-    'A file never sets the address for the CA. An admin does: skep https set --email ADDRESS',
+    'The ACME email address cannot be set in a file. Ask an admin to run: skep https set --email ADDRESS',
   ],
-  [resolver('caserver'), 'A file never chooses the CA. An admin does: skep https set --directory URL'],
-  [entry('proxyprotocol'), 'A file never sets who may send the PROXY protocol. See: skep route edge --help'],
+  [
+    resolver('caserver'),
+    'The CA cannot be set in a file. Ask an admin to run: skep https set --directory URL',
+  ],
+  [
+    entry('proxyprotocol'),
+    'Trusted PROXY protocol sources cannot be set in a file. See: skep route edge --help',
+  ],
   [
     entry(String.raw`http\.tls\.domains`),
-    `Skep gets a certificate for the host of each route, and no others. ${askAdmin()}`,
+    `Skep requests certificates only for route hostnames. ${askAdmin()}`,
   ],
   [
     /^(providers\.)?(docker|swarm)\.constraints|^constraints/,
-    'Skep makes public routes of all labels, whatever their constraints. Remove the routers that must stay closed.',
+    'Skep ignores constraints and creates public routes from all labels. Remove any routers that must stay private.',
   ],
 ];
 
@@ -67,7 +73,7 @@ export function staticRemarks(settings: Settings): Remark[] {
     const fits = (pattern: RegExp): boolean => pattern.test(key);
     const [, instead] = leftOut.find(([pattern]) => fits(pattern)) ?? [];
     if (fits(entry('address$')) && /\/udp$/i.test(value))
-      say(one, 'warning', 'Routes carry no UDP. Publish the port under "ports" of the service.');
+      say(one, 'warning', 'Routes do not support UDP. Publish the port under the service\'s "ports".');
     else if (fits(timeLimit)) say(one, ...timeRemark(one));
     else if (read.some(fits) || (isFalse(value) && !key.endsWith('timeout'))) continue;
     else if (unneeded.some(fits)) needless.push(one);
@@ -80,11 +86,11 @@ export function staticRemarks(settings: Settings): Remark[] {
       say(
         one,
         'warning',
-        instead ?? `The edge hosts have nothing like ${topicOf(one)}, so Skep leaves it out. Remove it.`,
+        instead ?? `Edge hosts do not support ${topicOf(one)}, so it is ignored. Remove it.`,
       );
   }
   const topics = [...new Set(needless.map(({ written }) => written.split('.')[0]))];
-  if (needless[0]) say(needless[0], 'note', `The edge hosts need no settings for ${topics.join(', ')}.`);
+  if (needless[0]) say(needless[0], 'note', `Edge hosts do not need settings for ${topics.join(', ')}.`);
   return [...remarks.values()];
 }
 
@@ -105,13 +111,13 @@ const topicOf = ({ key, written }: Setting): string =>
 
 function trustProblem({ key, value }: Setting): string | undefined {
   if (key.endsWith('.insecure'))
-    return isTrue(value) ? undefined : 'This must be true or false. Routes trust no proxy.';
+    return isTrue(value) ? undefined : 'This must be true or false. Routes will not trust any proxy.';
   const wrong = value
     .split(',')
     .find((one) => one.trim() !== '' && !ipRangeSchema.safeParse(one.trim()).success);
   return (
     wrong &&
-    `${JSON.stringify(wrong.slice(0, 60))} is no address or range such as 10.0.0.0/8, so routes do not trust it.`
+    `${JSON.stringify(wrong.slice(0, 60))} is not a valid IP address or CIDR range, such as 10.0.0.0/8, so routes will not trust it.`
   );
 }
 
@@ -121,10 +127,10 @@ function timeRemark({ value }: Setting): [Remark['severity'], string] {
   return timeLimitMs(value) === undefined
     ? [
         'warning',
-        'Routes limit no whole request, and wait 60s for its next bytes. For less, give the route a timeout in x-skep.',
+        "Routes have a 60s idle timeout and no limit on total request time. To shorten it, set the route's timeout in x-skep.",
       ]
     : [
         'note',
-        'The longest of these limits becomes the timeout of the routes. It limits a silence, and not the whole request.',
+        'The longest of these values becomes the route timeout. It limits idle time, not total request time.',
       ];
 }

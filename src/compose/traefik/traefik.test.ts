@@ -25,13 +25,13 @@ describe('rules', () => {
     ['Host(`a.test)', /^6 refused .*a backtick is missing/],
     ['Host(a.test)', /^6 refused .*in backticks/],
     ["Host('a.test')", /^6 refused .*in backticks/],
-    ['Host(`a.test`) PathPrefix(`/x`)', /&& or \|\| is missing/],
-    ['Host(``)', /refused .*no host name/],
-    ['Host(`a.test/ü`)', /refused .*no host name/],
-    ['Hots(`a.test`)', /refused .*no Hots/],
-    ['Host(`a.test`) && ClientIP(`10.0.0.0/8`)', /warning .*no route.*ClientIP/],
-    ['Host(`a.test`) && !Path(`/admin`)', /warning .*no route/],
-    ['Path(`/{id:[0-9]+}`)', /warning .*no pattern/],
+    ['Host(`a.test`) PathPrefix(`/x`)', /expected && or \|\|/],
+    ['Host(``)', /refused .*not a valid hostname/],
+    ['Host(`a.test/ü`)', /refused .*not a valid hostname/],
+    ['Hots(`a.test`)', /refused .*matcher Hots/],
+    ['Host(`a.test`) && ClientIP(`10.0.0.0/8`)', /warning .*[Nn]o route.*ClientIP/],
+    ['Host(`a.test`) && !Path(`/admin`)', /warning .*[Nn]o route/],
+    ['Path(`/{id:[0-9]+}`)', /warning .*not patterns/],
   ])('%s makes no route', (text, said) => {
     expect(web(`r.a.rule=${text}`)).toMatchObject({ names: [], said: expect.stringMatching(said) });
   });
@@ -133,7 +133,7 @@ describe('middlewares', () => {
       'r.b.middlewares=x',
       `m.x.basicauth.users=ann:${hash}`,
     );
-    expect(said).toMatch(/^7 refused This router protects something/);
+    expect(said).toMatch(/^7 refused This router restricts access/);
   });
 
   test('a mistyped setting of a router stops the plan', () =>
@@ -147,7 +147,7 @@ describe('what other files define', () => {
 
   test('is found in YAML, in TOML and in other applications', () => {
     const found = { routes: [{ users }], said: '' };
-    expect(routing(named).said).toMatch(/^7 refused No file defines the middleware safe@file/);
+    expect(routing(named).said).toMatch(/^7 refused Middleware safe@file is not defined/);
     expect(routing(named, { 'dynamic.toml': toml })).toMatchObject(found);
     expect(routing(named, { 'dynamic.TOML': toml, 'empty.toml': '' })).toMatchObject({ ...found, said: '' });
     const first = routing(named, { 'dynamic.yml': yaml });
@@ -161,7 +161,7 @@ describe('what other files define', () => {
 
   test('a broken file is refused with its line', () => {
     expect(routing(named, { 'a.toml': `\n${toml.replace('"]', ']')}` }).said).toMatch(
-      /^3 refused This is not valid TOML/,
+      /^3 refused Invalid TOML/,
     );
     expect(routing(named, { 'a.yml': `${yaml}    b: {{ env "B" }}` }).said).toMatch(
       /^10 refused .*templates/,
@@ -188,15 +188,15 @@ describe('what other files define', () => {
     ]);
     expect(routing(service('web', labels), {}, { proxy: middlewares }).routes).toEqual(routes);
     expect(routing(service('web', [rule, 'r.a.entrypoints=vpn']), files).said).toMatch(
-      /refused .*only at 10.0.0.1/,
+      /refused .*only on 10.0.0.1/,
     );
-    expect(web(rule, 'r.a.entrypoints=vpn').said).toMatch(/^7 refused No file defines the entry point vpn/);
+    expect(web(rule, 'r.a.entrypoints=vpn').said).toMatch(/^7 refused Entry point vpn is not defined/);
   });
 
   test('options of TLS that ask for a certificate stop the plan', () => {
     const files = { 'a.toml': '[tls.options.default.clientAuth]\ncaFiles = ["ca.pem"]' };
     expect(routing(service('web', [rule, 'r.a.tls=true']), files).said).toMatch(
-      /refused .*ask clients for a certificate/,
+      /refused .*request client certificates/,
     );
     expect(web(rule, 'r.a.tls.options=strict@file').said).toMatch(/^7 refused/);
   });
@@ -207,7 +207,7 @@ describe('routers for the same requests', () => {
 
   test('are refused, with both lines', () => {
     expect(two([rule], ['r.b.rule=Host(`a.test`)']).said).toMatch(
-      /^11 refused .*compose.yml:6 both claim a.test/,
+      /^11 refused .*compose.yml:6 both match a.test/,
     );
   });
 
@@ -232,7 +232,7 @@ describe('routers for the same requests', () => {
     const guarded = [rule, 'r.a.middlewares=x', `m.x.basicauth.users=ann:${hash}`];
     const open = 'r.b.rule=Host(`a.test`) && PathPrefix(`/x`)';
     expect(two(guarded, [open]).said).toBe('');
-    expect(two([...guarded, 'r.a.priority=99'], [open]).said).toMatch(/refused .*it protects them/);
+    expect(two([...guarded, 'r.a.priority=99'], [open]).said).toMatch(/refused .*restricts access to them/);
     expect(
       two([...guarded, 'r.a.tls=true'], ['r.b.rule=Host(`a.test`)', 'r.b.entrypoints=web']).routes,
     ).toMatchObject([{ users, https: 'redirect' }]);
@@ -285,7 +285,7 @@ test('the port is the lowest one, and no host name or port is made up', () => {
   ).toMatchObject([{ targets: [{ port: imagePort }] }]);
   expect(routing(service('web', [rule], 'network_mode: host'))).toMatchObject({
     names: [],
-    said: expect.stringMatching(/no label names the port/),
+    said: expect.stringMatching(/no label specifies the port/),
   });
 });
 
@@ -313,7 +313,7 @@ describe("the file's own Traefik", () => {
   test('decides whether labels need traefik.enable', () => {
     expect(routing(own + service('db', labels))).toMatchObject({
       names: [],
-      said: expect.stringMatching(/only with traefik.enable=true/),
+      said: expect.stringMatching(/require traefik.enable=true/),
     });
   });
 

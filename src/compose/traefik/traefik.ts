@@ -66,11 +66,11 @@ export function routingOf(reading: Reading, { files, applications }: Elsewhere):
   for (const [at, [name, service]] of own.entries()) {
     const spot = top.at('services', name);
     spot.note(
-      'This is Traefik, so Skep leaves it out. The edge hosts serve the routes, and get their own certificates.',
+      'Skep does not deploy Traefik itself. The edge hosts serve the routes and obtain their own certificates.',
     );
     if (files.length === 0 && hasFiles(service, statics[at] ?? [])) {
       spot.refuse(
-        'Traefik has settings in files, and they may protect the routes. Add each of these files with -f.',
+        'Traefik uses configuration files that may restrict access to the routes. Add each file with -f.',
       );
     }
   }
@@ -98,7 +98,7 @@ function noteForeignEntryPoints(top: Spot, applications: Elsewhere['applications
     top
       .at('services')
       .note(
-        `The routes trust proxies by the entry points of ${name}, also while it is down. To end that: skep down ${name} --forget`,
+        `Routes trust the proxies listed in the entry points of ${name}, even while it is down. To stop trusting them: skep down ${name} --forget`,
       );
   }
 }
@@ -166,7 +166,12 @@ const maxLabels = 4_000;
 
 function withinLimit(all: Labels[], top: Spot): Labels[] {
   if (all.reduce((sum, { settings }) => sum + settings.length, 0) <= maxLabels) return all;
-  return top.at('services').refuse(`The file has more than ${maxLabels} labels for Traefik. Split it.`) ?? [];
+  return (
+    top
+      .at('services')
+      .refuse(`The file has more than ${maxLabels} Traefik labels. Split it into multiple applications.`) ??
+    []
+  );
 }
 
 function isEnabled({ settings, spot }: Labels, needsEnable: boolean): boolean {
@@ -174,8 +179,8 @@ function isEnabled({ settings, spot }: Labels, needsEnable: boolean): boolean {
   if (enable === undefined ? !needsEnable : isTrue(enable.value)) return true;
   if (enable !== undefined && !isFalse(enable.value)) enable.spot?.refuse('This must be true or false.');
   else if (enable === undefined)
-    spot.warn('Traefik reads these labels only with traefik.enable=true, so they make no route.');
-  else if (settings.length > 1) enable.spot?.note('The other labels for Traefik make no route.');
+    spot.warn('These labels require traefik.enable=true, so no route is created.');
+  else if (settings.length > 1) enable.spot?.note('No route is created from the other Traefik labels.');
   return false;
 }
 
@@ -190,7 +195,7 @@ function allClaims(enabled: readonly Labels[], project: Project, definitions: De
       isTrue(valueOf(labels.settings, 'enable')) || backends.some(({ settings }) => settings.length > 0);
     if (isUsed || !asks || isTraefik(labels.service)) continue;
     labels.spot.warn(
-      'No router points to this service. Traefik makes up a host name then, and Skep makes no route.',
+      'No router points to this service. Unlike Traefik, Skep does not generate a default hostname, so no route is created.',
     );
   }
   const claims: Claim[] = [];
@@ -199,7 +204,7 @@ function allClaims(enabled: readonly Labels[], project: Project, definitions: De
     if (claims.length > 5 * applicationLimits.routes) {
       return (
         router.spot.refuse(
-          `An application has at most ${applicationLimits.routes} routes. Split the file.`,
+          `An application can have at most ${applicationLimits.routes} routes. Split the file.`,
         ) ?? []
       );
     }

@@ -53,12 +53,14 @@ export function buildOf(job: Job, member: Member): Build | undefined {
       );
   const image = imageOf(job, name, given);
   if (given && given !== image)
-    spot.at('image').warn(`A build has no digest, so Skep names the image ${image}. Remove the digest.`);
+    spot
+      .at('image')
+      .warn(`A build cannot be tagged with a digest, so the image is named ${image}. Remove the digest.`);
   if ((build.platforms?.length ?? 0) > 1)
     spot
       .at('build', 'platforms')
       .warn(
-        'Skep builds for one of these: that of the cells. To get all, build elsewhere and name the result under image.',
+        "Skep builds only for the hosts' platform. For a multi-platform image, build it elsewhere and set image.",
       );
   if (command === undefined) return dockerBuild(job, member, build, image);
   return {
@@ -72,10 +74,12 @@ function forCommand({ spot }: Member, { context, tags, platforms, ...rest }: Sec
   if (isRemote(context))
     spot
       .at('build', 'context')
-      .refuse('x-skep.build.command needs a directory of this machine. Clone it first.');
+      .refuse('x-skep.build.command requires a local build context. Clone the repository first.');
   for (const [key, value] of Object.entries(rest)) {
     if (value === undefined || value === 'Dockerfile' || key.startsWith('x-')) continue;
-    spot.at('build', key).warn('x-skep.build.command makes the image without this. Pass it to that command.');
+    spot
+      .at('build', key)
+      .warn('This is ignored when x-skep.build.command is set. Pass it to that command instead.');
   }
   return { context, ...(tags && { tags }), ...(platforms && { platforms }) };
 }
@@ -83,7 +87,9 @@ function forCommand({ spot }: Member, { context, tags, platforms, ...rest }: Sec
 function commandBuild({ spot }: Member, { context }: Section, command: readonly string[]) {
   spot
     .at('x-skep', 'build', 'command')
-    .note('skep up runs this command on your machine when the sources have changed. It asks first.');
+    .note(
+      'skep up runs this command on your machine when the sources change, after asking for confirmation.',
+    );
   return {
     command,
     sources: { context, dockerfile: undefined, contexts: {}, args: {}, settings: undefined },
@@ -170,7 +176,9 @@ function contextsOf(job: Job, { spot }: Member, build: Section): Values {
     if (other?.build === undefined || isPulled(other))
       spot
         .at('build', 'additional_contexts', key)
-        .refuse(`Skep builds no service ${name}. Add its profile, or name an image: docker-image://NAME.`);
+        .refuse(
+          `Service ${name} is not being built. Enable its profile, or specify an image: docker-image://NAME.`,
+        );
     return [key, `docker-image://${imageOf(job, name, other?.image)}`] as const;
   });
   return Object.fromEntries(named);
@@ -184,7 +192,7 @@ function secretsOf({ project }: Job, { spot }: Member, build: Section) {
     if (external)
       spot
         .at('build', 'secrets', at)
-        .refuse('The cluster hands out no secret for a build. Take it from a file or a variable.');
+        .refuse('Cluster secrets are not available to builds. Use a file or an environment variable.');
     if (file !== undefined) return `${id},src=${file}`;
     env[`SKEP_BUILD_SECRET_${at}`] = content;
     return `${id},env=SKEP_BUILD_SECRET_${at}`;

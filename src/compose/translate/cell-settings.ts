@@ -66,7 +66,7 @@ export function cellSettingLines(
   });
   const names = distinct(open.map(({ service }) => service));
   return [
-    `To run ${names.join(', ')}, a cell needs these settings. Merge them into its /etc/skep/agent.yaml, and type there: systemctl reload skep`,
+    `To run ${names.join(', ')}, a host requires these settings. Merge them into its /etc/skep/agent.yaml, then run: systemctl reload skep`,
     ...document.toString({ lineWidth: 0, flowCollectionPadding: false }).trimEnd().split('\n'),
   ];
 }

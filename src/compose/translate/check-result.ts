@@ -38,20 +38,20 @@ export function checked(
   spec.secrets = spec.secrets.filter(({ kind, name }) => used.has(`${kind} ${name}`));
   const problem = specProblem(spec);
   if (problem !== undefined)
-    return job.top.at('services').refuse(`The parts do not fit together: ${problem}.`);
+    return job.top.at('services').refuse(`The configuration is inconsistent: ${problem}.`);
   const bytes = spec.secrets.reduce((sum, { base64 = '' }) => sum + (base64.length * 3) / 4, 0);
   if (bytes > applicationLimits.contentBytes)
     job.top
       .at('services')
       .refuse(
-        `Its files and secrets have more than ${applicationLimits.contentBytes / 2 ** 20} MiB together. Put large files into the images.`,
+        `Files and secrets exceed ${applicationLimits.contentBytes / 2 ** 20} MiB in total. Move large files into the images.`,
       );
   for (const { name, lrp } of spec.services) {
     const rights = rightsOf(lrp).filter(({ isDockers }) => !isDockers);
     if (rights.length > 0)
       job.top
         .at('services', name)
-        .note(`It runs only on cells whose settings allow it: ${howToAllow(rights)}.`);
+        .note(`This service runs only on hosts whose settings allow it: ${howToAllow(rights)}.`);
   }
   return spec;
 }
@@ -76,13 +76,13 @@ function refuseService(
 
 function refuseVolume(spot: Spot, { path: [, , field, inner], message }: z.core.$ZodIssue): void {
   if (field === 'driver') spot.at(inner === 'options' ? 'driver_opts' : 'driver').refuse(`It ${message}.`);
-  else spot.refuse(`${field === 'fill' ? 'The source' : 'The name of the volume'} ${message}.`);
+  else spot.refuse(`${field === 'fill' ? 'The source' : 'The volume name'} ${message}.`);
 }
 
 /** The key of the file, and what is counted. */
 const sections: Readonly<Record<string, readonly [key: string, what: string]>> = {
-  name: ['name', 'The name of the application'],
-  volumes: ['volumes', 'The list of volumes, with those of directories,'],
+  name: ['name', 'The application name'],
+  volumes: ['volumes', 'The list of volumes, including those created from directories,'],
   routes: ['services', 'The list of routes'],
   secrets: ['services', 'The list of secrets, configs and mounted files'],
   externalNetworks: ['networks', 'The list of external networks'],

@@ -30,7 +30,9 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
   if (args?.length === 0 && entrypoint === undefined)
     spot
       .at('command')
-      .warn('Skep cannot clear the command alone, so that of the image runs. Set entrypoint too.');
+      .warn(
+        "An empty command is ignored, so the image's default command runs. To clear it, also set entrypoint.",
+      );
   const variables = env.map(({ name, parts }) => ({ name, value: text(parts) }));
   const line = (...lists: (TextPart[][] | undefined)[]): string =>
     lists.flatMap((list) => list?.map(text) ?? []).join(' ');
@@ -68,7 +70,7 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
 function notePassword(spot: Spot, text: string): void {
   if (spellsPassword(text))
     spot.note(
-      'This seems to hold a password. Skep stores it without encryption, and operators can read it. To make it a secret, move it to .env and write ${NAME} here.',
+      'This appears to contain a password. It is stored unencrypted and is visible to operators. To make it a secret, move it to .env and use ${NAME} here.',
     );
 }
 
@@ -84,7 +86,7 @@ export function limitFields({ service, spot }: Member): Fields {
   if (shares > 1_024)
     spot
       .at('cpu_shares')
-      .warn('No container gets more than the usual share of 1024. Lower the shares of the others.');
+      .warn('CPU shares are capped at the default of 1024. Lower the shares of other services instead.');
   return {
     memoryMb: memoryOf(service),
     memoryReservationMb: mebibytes(reservations?.memory ?? service.mem_reservation) || undefined,
@@ -108,7 +110,7 @@ function diskOf({ storage_opt: options = {} }: Service, spot: Spot): number {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([kmgt]?)i?b?$/i.exec(options['size'] ?? '') ?? [];
   for (const name of Object.keys(options))
     if (name !== 'size' || amount === undefined)
-      spot.at('storage_opt', name).warn('Skep leaves this out. Give only a size here, such as 20G.');
+      spot.at('storage_opt', name).warn('This option is ignored. Specify only a size, such as 20G.');
   return mebibytes(Number(amount ?? 0) * 1_024 ** (unit === '' ? 0 : 'kmgt'.indexOf(unit.toLowerCase()) + 1));
 }
 
@@ -130,7 +132,7 @@ function deviceFields(service: Service, spot: Spot): Fields {
           ? value
           : reservedSpot
               .at('generic_resources', at)
-              .warn('Cells count only GPUs, so this is not reserved. To choose cells, use a constraint.'),
+              .warn('Only GPUs can be reserved, so this is ignored. To select hosts, use a constraint.'),
     ),
   ];
   const devices = service.devices?.map(({ source, target = source, permissions = 'rwm' }, at) => {
@@ -138,10 +140,10 @@ function deviceFields(service: Service, spot: Spot): Fields {
     const place = spot.at('devices', at);
     if (!/r.*w/.test(permissions))
       place.refuse(
-        'Containers may read and write their devices. Remove the permissions if that is all right.',
+        'Containers always get read-write access to their devices. If that is acceptable, remove the permissions.',
       );
     place.note(
-      `It runs only on cells whose setting cell.devices has {name: ${name}, path: ${source}, containerPath: ${target}}.`,
+      `This service runs only on hosts where cell.devices includes {name: ${name}, path: ${source}, containerPath: ${target}}.`,
     );
     return name;
   });
@@ -155,20 +157,19 @@ function gpusOf(request: DeviceRequest, spot: Spot): number | undefined {
   const { capabilities = ['gpu'], count = -1, device_ids: ids = [], driver = '', options = {} } = request;
   if (!capabilities.some((name) => /^(gpu|compute|utility|video|graphics)$/.test(name)))
     return spot.warn(
-      'Skep hands out only GPUs in this way. The service runs without this device. Name its file under devices.',
+      'Only GPUs can be reserved this way, so the service runs without this device. List its path under devices.',
     );
   if (Object.keys(options).length > 0)
-    spot.at('options').warn('The GPU is attached without these options. Set them in the engine of the cell.');
+    spot.at('options').warn("These GPU options are ignored. Set them in the host's container engine.");
   if (!['', 'nvidia', 'amd'].includes(driver))
-    spot.at('driver').warn('The cell chooses the driver of its GPUs. To choose cells, use a constraint.');
+    spot.at('driver').warn('The host determines the GPU driver. To select hosts, use a constraint.');
   if (ids.length > 0)
     spot
       .at('device_ids')
       .warn(
-        'The cell chooses the GPUs, and the service gets as many as are named here. Give a count instead.',
+        'Specific GPUs cannot be selected; the host assigns as many as are listed here. Use count instead.',
       );
-  else if (count < 0)
-    spot.warn('Each instance gets one GPU, and not all of its host. For more, give a count.');
+  else if (count < 0) spot.warn('Each instance gets one GPU, not all GPUs on the host. For more, set count.');
   return ids.length || (count < 0 ? 1 : count);
 }
 
@@ -181,17 +182,17 @@ export function optionFields(member: Member): Fields {
     spot
       .at('logging', 'driver')
       .warn(
-        'The cell keeps the newest 30 MB of output anyway, for skep logs. To keep less, use json-file with max-size.',
+        'The host still keeps the latest 30 MB of output for skep logs. To keep less, use json-file with max-size.',
       );
   if (options?.['cache-disabled'] === 'true')
     spot
       .at('logging', 'options', 'cache-disabled')
-      .warn('The engine keeps a copy of the output anyway, for skep logs. To keep less, set cache-max-size.');
+      .warn('The container engine still caches output for skep logs. To keep less, set cache-max-size.');
   if (service.pid && service.pid !== 'host')
     spot
       .at('pid')
       .warn(
-        'Containers share no processes, so this one sees only its own. To see all of the host, use pid: host.',
+        'Containers cannot share a PID namespace, so this one sees only its own processes. To see all host processes, use pid: host.',
       );
   const labels = Object.entries({ ...service.deploy?.labels, ...service.labels });
   const signal = service.stop_signal?.toUpperCase();
@@ -244,15 +245,17 @@ function swapOf(service: Service, spot: Spot): number | undefined {
   const memoryMb = memoryOf(service);
   if (total === 0 || (total < 0 && memoryMb === 0)) return undefined;
   if (total < 0) return -1;
-  if (memoryMb === 0) return spot.warn('It counts only with a limit of memory. Set mem_limit too.');
+  if (memoryMb === 0) return spot.warn('This has no effect without a memory limit. Set mem_limit as well.');
   if (mebibytes(total) >= memoryMb) return mebibytes(total) - memoryMb;
-  return spot.refuse('It counts memory and swap together, so it must be at least the limit of memory.');
+  return spot.refuse('This is the total of memory and swap, so it must be at least the memory limit.');
 }
 
 function pullOf({ pull_policy: policy = 'missing', build }: Service, spot: Spot): Fields['pull'] {
   if (policy === 'always' || policy === 'never')
     return build === undefined || policy === 'always' ? policy : undefined;
   if (!['missing', 'if_not_present', 'build'].includes(policy))
-    spot.at('pull_policy').warn('Skep pulls on no schedule. To get a newer image, use skep up --pull.');
+    spot
+      .at('pull_policy')
+      .warn('Periodic pulls are not supported. To get a newer image, use skep up --pull.');
   return undefined;
 }

@@ -17,7 +17,7 @@ export function deployFields(job: Job, member: Member, isSticky: boolean): Field
     spot
       .at('deploy', 'replicas')
       .warn(
-        'A global service has one instance on every cell, whatever this number says. Remove it, or the mode.',
+        'A global service runs one instance on every host, so this number is ignored. Remove it, or change the mode.',
       );
   return {
     instances: isGlobal(service) ? 1 : replicasOf(service),
@@ -49,7 +49,9 @@ function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 're
   const own = restartOf(member, Number(condition.split(':')[1] ?? 0));
   if (isAwaited || mode.endsWith('-job')) {
     if (!mode.endsWith('-job') && /^(always|any|unless-stopped)$/.test(condition))
-      place.warn('Another service waits for its end, so it stays ended after status 0. Use on-failure.');
+      place.warn(
+        'Another service waits for this one to complete, so it is not restarted after exit status 0. Use on-failure.',
+      );
     const isRepeated = condition === '' ? own !== undefined : !/^(no|none)$/.test(condition);
     return { completes: 'must', restart: isRepeated ? (own ?? {}) : undefined };
   }
@@ -75,9 +77,9 @@ function restartOf({ service, spot }: Member, retries: number): Fields['restart'
   const { delayMinMs, days, attempts: most } = restartLimits;
   const place = spot.at('deploy', 'restart_policy');
   if (delay > 0 && delay < delayMinMs)
-    place.at('delay').warn('Skep waits 1s, which is its shortest delay. Give 1s or more.');
+    place.at('delay').warn('The minimum delay of 1s is used instead. Specify 1s or more.');
   for (const [key, ms] of Object.entries({ delay, window }))
-    if (ms > days * 86_400_000) return place.at(key).refuse(`The time must be at most ${days} days.`);
+    if (ms > days * 86_400_000) return place.at(key).refuse(`The duration must be at most ${days} days.`);
   if (attempts > most)
     return (attempts === retries ? spot.at('restart') : place.at('max_attempts')).refuse(
       `The number must be at most ${most}.`,
@@ -108,7 +110,7 @@ function placementOf({ service, spot }: Member) {
   const place = spot.at('deploy', 'placement');
   const understood = constraints.filter(
     (text, at) =>
-      parseConstraint(text) ?? place.at('constraints', at).refuse(`A constraint is ${constraintRule}.`),
+      parseConstraint(text) ?? place.at('constraints', at).refuse(`A constraint must be ${constraintRule}.`),
   );
   let spreadBy: string | undefined;
   for (const [at, { spread = '' }] of preferences.entries()) {
@@ -119,7 +121,7 @@ function placementOf({ service, spot }: Member) {
       place
         .at('preferences', at)
         .warn(
-          'Skep spreads instances over one label, then over zones and cells. It leaves this out. For a second level, set cell.zone.',
+          'This preference is ignored. Skep spreads instances by one label, then by zone and host. For a second level, set cell.zone.',
         );
   }
   return { constraints: some(understood), spreadBy, maxPerCell: most || undefined };
@@ -137,14 +139,12 @@ export function updateOf({ service, spot, extension }: Member): ApplicationServi
   if (action !== 'rollback')
     spot
       .at('deploy', 'update_config', 'failure_action')
-      .warn(
-        'When an update fails, Skep returns to the old version. To look at a new instance first, set x-skep.canary.',
-      );
+      .warn('Failed updates are always rolled back. To inspect a new instance first, set x-skep.canary.');
   for (const [key, { parallelism = 1 }] of Object.entries({ update_config: update, rollback_config: back }))
     if (Math.min(parallelism || Infinity, replicasOf(service)) > rolloutAtOnceMax)
       spot
         .at('deploy', key, 'parallelism')
-        .warn(`Skep replaces at most ${rolloutAtOnceMax} instances at once. Give a number up to that.`);
+        .warn(`Skep replaces at most ${rolloutAtOnceMax} instances at once. Lower this value.`);
   const backPace = {
     ...paceOf(back),
     noOverlap: back.order === undefined ? undefined : back.order === 'stop-first',
@@ -171,7 +171,7 @@ export function dependenciesOf({ project, members }: Job, member: Member): Appli
   return Object.entries(service.depends_on ?? {}).flatMap(([name, { condition, required, restart }]) => {
     const place = spot.at('depends_on', name);
     if (project.services[name] === undefined)
-      return place.note(`${name} does not run, so nothing waits for it.`) ?? [];
+      return place.note(`${name} is not deployed, so this dependency is ignored.`) ?? [];
     if (members.some((other) => other.name === name && other.guid === guid && (member.main ?? other.main)))
       return [];
     const isImplied = service.links?.some((link) => link.split(':')[0] === name);

@@ -63,7 +63,7 @@ const routeSchema = withShortForm(
       })
       .refine(
         ({ service, guid }) => (service === undefined) !== (guid === undefined),
-        'needs either service (one of this file) or guid (the name of another LRP)',
+        'requires either service (a service in this file) or guid (the full name of another service)',
       )
       .optional(),
   }),
@@ -104,11 +104,11 @@ export const serviceExtensionSchema = z.strictObject({
   priority: prioritySchema,
   /** Skep changes the number of instances with the load. */
   autoscale: autoscaleSchema
-    .refine(({ min, max }) => min <= max, 'must not have min above max')
+    .refine(({ min, max }) => min <= max, 'must not have min greater than max')
     .refine(
       ({ min, max, requests, cpuPercent }) =>
         max <= Math.max(1, min) || (requests ?? cpuPercent) !== undefined,
-      'needs requests or cpuPercent: the load that one instance should take',
+      'requires requests or cpuPercent, the target load per instance',
     )
     .optional(),
   /** Skep asks the registry for a newer image of the same series. `true`: it reports one, and updates nothing. */
@@ -138,11 +138,11 @@ export const serviceExtensionSchema = z.strictObject({
         .array(z.union([z.string(), z.number(), z.boolean()]).transform(String))
         .refine(
           (words) => words[0] !== '' && !words.join().includes('\0'),
-          'must name a program, and hold no NUL',
+          'must specify an executable and contain no NUL characters',
         )
         .refine(
           (words) => words.join().includes('{image}'),
-          'must have {image} where the name of the image goes',
+          'must contain the {image} placeholder for the image name',
         ),
     })
     .optional(),
@@ -217,9 +217,7 @@ export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
   }
   if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${rulesOf(issue).join(', or it ')}.`);
   for (const key of issue.keys)
-    spot
-      .at(key)
-      .refuse('Skep does not know this key here. docs/reference/compose.md lists the keys of x-skep.');
+    spot.at(key).refuse('Unknown x-skep key. See docs/reference/compose.md for valid keys.');
 }
 
 /** Lists the rules that a value breaks. A key with several forms has one rule for each form. */

@@ -37,9 +37,9 @@ test('only the files of reload get a signal, and an export keeps it', () => {
 
 test.each([
   ['/etc/site.conf: KILL', /must be .*SIGHUP/],
-  ['/conf: HUP', /cannot reload a directory/],
-  ['/conf/a.conf: HUP', /cannot reload a directory/],
-  ['/etc/sit.conf: HUP', /There are: \/run\/secrets\/cert, \/etc\/site.conf/],
+  ['/conf: HUP', /Directories cannot be reloaded/],
+  ['/conf/a.conf: HUP', /Directories cannot be reloaded/],
+  ['/etc/sit.conf: HUP', /Mounted paths: \/run\/secrets\/cert, \/etc\/site.conf/],
 ])('reload: {%s} is refused', (reload, why) => {
   const { spec, findings } = reloading(reload);
   expect([spec, findings.map(lineOf).join('\n')]).toEqual([undefined, expect.stringMatching(why)]);

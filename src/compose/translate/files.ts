@@ -41,13 +41,13 @@ export function carry(
   }: { path: string; item: DiskItem; preferredName: string; isSecret?: boolean },
 ): Carried | undefined {
   if (item.kind === 'missing') return spot.refuse(`${path} does not exist.`);
-  if (item.kind === 'unreadable') return spot.refuse(`Skep cannot read ${path}: ${item.why}.`);
+  if (item.kind === 'unreadable') return spot.refuse(`Cannot read ${path}: ${item.why}.`);
   const hasKeyFile = item.kind === 'folder' && item.names?.some((name) => keyName.test(name));
   const kind = isSecret || hasKeyFile || holdsKeys(path, item.text) ? 'secret' : 'file';
   if (item.kind === 'folder') {
     if ('why' in item.packed)
       return spot.refuse(
-        `${path} cannot travel with the application: ${item.packed.why}. Mount it writable, so that it becomes a volume, or put it into the image.`,
+        `${path} cannot be uploaded with the application: ${item.packed.why}. Mount it read-write so that it becomes a volume, or add it to the image.`,
       );
     return {
       kind,
@@ -57,7 +57,7 @@ export function carry(
   }
   if (item.base64 === undefined)
     return spot.refuse(
-      `${path} is larger than ${secretMaxBytes / 1_024} KiB, so it cannot travel with the application. Mount its directory writable, or put it into the image.`,
+      `${path} is larger than ${secretMaxBytes / 1_024} KiB, so it cannot be uploaded with the application. Mount its directory read-write, or add it to the image.`,
     );
   const name = contents.add(kind, preferredName, item.base64);
   const { uid, gid, mode } = item.access;
@@ -74,7 +74,9 @@ function asInSwarm(
 ): SecretUse {
   const had = Number.parseInt(mode ?? '444', 8);
   if ((had & 0o004) === 0 && use.mode === undefined)
-    spot.note('With "deploy" it gets the mode 0444, as in Swarm. For another, set uid, gid and mode here.');
+    spot.note(
+      'With "deploy", the mode defaults to 0444, as in Swarm. To override it, set uid, gid and mode here.',
+    );
   return { ...content, mode: had & 0o100 ? '0555' : undefined };
 }
 
@@ -106,10 +108,10 @@ export function withSignals(carried: readonly Carried[], { extension, spot }: Me
     const place = spot.at('x-skep', 'reload', written);
     if (files.includes(path)) signals.set(path, signal);
     else if (carried.some(({ use }) => use.folder && `${path}/`.startsWith(`${use.path}/`)))
-      place.refuse('Skep cannot reload a directory. Mount each of its files by itself.');
+      place.refuse('Directories cannot be reloaded. Mount each file individually.');
     else
       place.refuse(
-        `No secret, config or file of the project is mounted at this path.${files.length === 0 ? '' : ` There are: ${someOf(files, 5)}.`}`,
+        `No secret, config or project file is mounted at this path.${files.length === 0 ? '' : ` Mounted paths: ${someOf(files, 5)}.`}`,
       );
   }
   return carried.map((one) => {
@@ -128,14 +130,14 @@ function ownerOf({ uid, gid, mode }: FileUse, spot: Spot, content: SecretUse): P
   const owner = { uid: number(uid, 'uid') ?? content.uid, gid: number(gid, 'gid') ?? content.gid };
   if (content.folder) {
     if (mode !== undefined)
-      spot.at('mode').warn('The files of a directory keep their own modes. Set those with chmod.');
+      spot.at('mode').warn('Files in a directory keep their own modes. Set them with chmod.');
     return owner;
   }
   // With an owner, Skep's default would shut out all others.
   if (mode === undefined) return { ...owner, mode: content.mode ?? ((uid ?? gid) && '0444') };
   const octal = octalOf(mode);
   if (mode > 0o777)
-    spot.at('mode').warn(`The file gets the mode ${octal}. An octal mode begins with 0, as in 0555.`);
+    spot.at('mode').warn(`The resulting file mode is ${octal}. Octal modes start with 0, as in 0555.`);
   return { ...owner, mode: octal };
 }
 
@@ -161,7 +163,7 @@ function contentOf(
   }
   if (content === undefined)
     return environment === undefined
-      ? spot.refuse('It needs a file, content, a variable or external: true.')
+      ? spot.refuse('Specify file, content, environment or external: true.')
       : spot.at('environment').refuse(`The variable ${environment} is not set.`);
   const { parts } = spot.at('content');
   if (
@@ -170,7 +172,7 @@ function contentOf(
     return spot
       .at('content')
       .refuse(
-        'Skep fills stored secrets only into environment variables, commands and checks. Set the variable.',
+        'Stored secrets are interpolated only in environment variables, commands and health checks. Set the variable.',
       );
   const isSecret =
     environment !== undefined || parts.some((part) => passwords.isSecret(part)) || holdsKeys('', content);

@@ -230,7 +230,7 @@ deploy: {update_config: {failure_action: continue}}
 deploy: {replicas: 60, endpoint_mode: vip, update_config: {parallelism: 0}}
 depends_on: {b: {condition: service_started, restart: true}}`;
 
-const wayOut = /\. (To|For|If|Use|Set|Give|Name|Make|Put|Let|Lower|Remove) /;
+const wayOut = /\. (To|For|If|Use|Set|Specify|List|Make|Put|Move|Connect|Lower|Remove) /;
 
 test.each(unhonoured.trim().split('\n'))('%s is a warning with the way out', (line) => {
   const { findings } = translated(`services:\n  a:\n    ${line}\n    image: a\n  b: {image: b}`);
@@ -246,7 +246,7 @@ test('each warning of the table names the way out', () => {
 });
 
 test.each([
-  ['ipc: host', '3 warning services.a.ipc: The container shares this namespace with nobody.'],
+  ['ipc: host', '3 warning services.a.ipc: This namespace is always private.'],
   ['ipc: private', undefined],
   ['pre_start: [{image: b, per_replica: true}, {command: x}]', '3 warning services.a.pre_start'],
   ['post_start: [{command: x}]', '3 warning services.a.post_start'],

@@ -73,143 +73,139 @@ const rows: readonly Row[] = [
   row(
     'refused',
     ofServices('use_api_socket'),
-    'Skep hands out no logins for registries. Mount the socket of the engine instead.',
+    'Skep does not pass registry credentials to containers. Mount the Docker socket instead.',
     false,
   ),
-  row(
-    'refused',
-    ofServices('credential_spec volumes.image'),
-    'Skep cannot give this to a container. Remove it.',
-  ),
+  row('refused', ofServices('credential_spec volumes.image'), 'This option is not supported. Remove it.'),
   row(
     'refused',
     ofServices('isolation'),
-    'Skep runs ordinary Linux containers. For more isolation, name a runtime.',
+    'Skep runs standard Linux containers. For stronger isolation, set runtime.',
     'default',
     'process',
   ),
   row(
     'refused',
     ofServices('userns_mode'),
-    'Containers use the user namespace that the engine of their cell sets. Remove this.',
+    "The user namespace is set by the host's container engine. Remove this option.",
     'host',
   ),
   row(
     'refused',
     spelled('secrets.*.{driver,driver_opts}'),
-    'Skep keeps secrets itself. Store the value with skep secret set, and make it external.',
+    'Secret drivers are not supported. Store the value with skep secret set, and mark the secret as external.',
   ),
   row(
     'refused',
     spelled('secrets.*.template_driver configs.*.template_driver'),
-    'Skep fills no templates into files. Write the content with ${VARIABLES} instead.',
+    'Template drivers are not supported. Use content with ${VARIABLES} instead.',
   ),
   row(
     'refused',
     ofServices('pre_stop'),
-    'Skep runs no command before it stops a container, so data may be lost. Let the program act on its stop signal.',
+    'pre_stop hooks are not run, so data may be lost. Handle the stop signal in the application instead.',
   ),
   row(
     'warning',
     ofServices('post_start'),
-    'Skep does not run this command. Make it a service of its own, or a part of the entrypoint.',
+    'post_start hooks are not run. Move the command to a separate service or into the entrypoint.',
   ),
   row(
     'warning',
     ofServices('pre_start'),
-    'Skep does not run these steps. Make each one a service, and let this one depend on it with `condition: service_completed_successfully`.',
+    'pre_start hooks are not run. Make each one a service, and depend on it with `condition: service_completed_successfully`.',
   ),
-  row('warning', ofServices('annotations'), 'The container gets no annotations. Use labels.'),
+  row('warning', ofServices('annotations'), 'Annotations are ignored. Use labels instead.'),
   row(
     'warning',
     ofServices('blkio_config'),
-    'Skep does not limit the speed of disks. To keep a service away from others, use a placement constraint.',
+    'Disk I/O limits are not supported. To separate a service from others, use a placement constraint.',
   ),
   row(
     'warning',
     ofServices('cgroup cgroup_parent'),
-    'The container gets a control group of its own, where the engine puts it. To limit it, use cpus and mem_limit.',
+    "The container gets its own cgroup in the engine's default location. To limit resources, use cpus and mem_limit.",
     'private',
   ),
   row(
     'warning',
     ofServices('cpu_count cpu_percent cpuset cpu_rt_period cpu_rt_runtime'),
-    'The container may use all CPUs, without real-time rights. To limit it, use cpus.',
+    'This is ignored: the container can use all CPUs, without real-time scheduling. To limit it, use cpus.',
     0,
   ),
   row(
     'warning',
     ofServices('deploy.resources.reservations.cpus'),
-    'Skep reserves memory and no CPU time. Containers share the CPUs evenly. To favour one, lower the cpu_shares of the others.',
+    'CPU reservations are not supported; containers share CPUs evenly. To prioritize one, lower cpu_shares for the others.',
     0,
   ),
   row(
     'warning',
     ofServices('mem_swappiness'),
-    'The host decides how readily it swaps. To turn swap off, set memswap_limit to the limit of memory.',
+    'Swappiness is set by the host. To disable swap, set memswap_limit to the memory limit.',
   ),
   row(
     'warning',
     ofServices('oom_kill_disable oom_score_adj'),
-    'When memory runs out, the kernel treats this container like all others. To protect it, set mem_reservation, and limit the others.',
+    'The OOM killer treats this container like any other. To protect it, set mem_reservation and limit other services.',
     false,
     0,
   ),
   row(
     'warning',
     ofServices('device_cgroup_rules'),
-    'The container gets only the devices that it names. Name each one under devices.',
+    'Device cgroup rules are ignored. List each device under devices.',
   ),
   row(
     'warning',
     ofServices('ipc uts'),
-    'The container shares this namespace with nobody. For more shared memory, set shm_size. For a name, set hostname.',
+    'This namespace is always private. For more shared memory, set shm_size. To change the hostname, set hostname.',
     'private',
     'shareable',
   ),
   row(
     'warning',
     ofServices('pull_refresh_after'),
-    'Skep pulls on no schedule. To get a newer image, use skep up --pull.',
+    'Periodic pulls are not supported. To get a newer image, use skep up --pull.',
   ),
   row(
     'warning',
     ofServices('external_links'),
-    'Skep makes no such link. Put both applications on one external network.',
+    'External links are not supported. Connect both applications to the same external network.',
   ),
   row(
     'warning',
     ofServices('mac_address networks.*.{ipv4_address,ipv6_address,link_local_ips,mac_address}'),
-    'Skep chooses the address of each container. Let others dial the name of the service.',
+    'Container addresses are assigned automatically. Connect using the service name instead.',
   ),
   row(
     'warning',
     ofServices('networks.*.{interface_name,driver_opts,priority,gw_priority}'),
-    'A container has one interface, eth0, which Skep sets up. For the interfaces of the host, use network_mode: host.',
+    "Each container has a single interface, eth0, managed by Skep. To use the host's interfaces, set network_mode: host.",
   ),
   row(
     'warning',
     ofServices('deploy.update_config.max_failure_ratio deploy.rollback_config.max_failure_ratio'),
-    'One instance that keeps failing ends the update. To judge new instances for a shorter time, lower monitor.',
+    'An update fails if any one instance keeps failing. To shorten the monitoring period, lower monitor.',
     0,
   ),
   row(
     'warning',
     ofServices('deploy.rollback_config.failure_action'),
-    'A rollback that fails pauses until you decide. To continue then, use skep resume.',
+    'A failed rollback always pauses. To continue it, use skep resume.',
     'pause',
   ),
   row(
     'warning',
     ofServices('volumes.bind.{propagation,recursive}'),
-    'The container sees the mounts that exist below this path when it starts. For later ones, use skep restart.',
+    'The container sees only the submounts that exist when it starts. To pick up new ones, use skep restart.',
     'rprivate',
     'enabled',
   ),
   row(
     'warning',
     ofServices('build.{isolation,privileged,provenance,sbom} build.secrets.{uid,gid,mode}'),
-    'The image is built without this. If it needs this, build it yourself and use skep image push.',
+    'This build option is ignored. If you need it, build the image yourself and use skep image push.',
     false,
     'false',
     'default',
@@ -217,49 +213,53 @@ const rows: readonly Row[] = [
   row(
     'warning',
     spelled('networks.*.driver'),
-    "The services use Skep's own network instead, and get no address in yours. For the address of the host, use network_mode: host.",
+    "Services use Skep's own network instead, and do not get an address on yours. To use the host's address, set network_mode: host.",
     'bridge',
     'overlay',
   ),
   row(
     'warning',
     spelled('networks.*.ipam.{driver,config,options}'),
-    'Skep chooses the addresses, in the range of the setting serviceRange. For another range, use skep settings.',
+    'Addresses are assigned from the serviceRange setting. To change the range, use skep settings.',
     'default',
   ),
   row(
     'warning',
     spelled('networks.*.enable_ipv6'),
-    'Containers have only IPv4. For IPv6, use network_mode: host.',
+    'Container networks support only IPv4. For IPv6, use network_mode: host.',
     false,
   ),
   row(
     'warning',
     spelled('networks.*.enable_ipv4'),
-    'Containers always have IPv4. To keep them from the outside, set internal: true.',
+    'IPv4 cannot be disabled. To block external access, set internal: true.',
     true,
   ),
   // A note is only for a key that does nothing under Compose either.
-  row('note', ofServices('develop attach'), 'This changes nothing, as with docker compose up -d.'),
-  row('note', ofServices('volumes.consistency'), 'On Linux every mount is consistent.'),
+  row('note', ofServices('develop attach'), 'This has no effect, as with docker compose up -d.'),
+  row(
+    'note',
+    ofServices('volumes.consistency'),
+    'This has no effect on Linux, where all mounts are consistent.',
+  ),
   row(
     'warning',
     ofServices('volumes.bind.selinux'),
-    'Skep does not relabel this path. If the cell has SELinux, label it there: chcon -R -t container_file_t PATH. Otherwise remove this.',
+    'Skep does not relabel this path. If the host uses SELinux, run on that host: chcon -R -t container_file_t PATH. Otherwise, remove this option.',
   ),
-  row('note', ofServices('ports.{name,app_protocol}'), 'This describes the port, and changes nothing.'),
+  row('note', ofServices('ports.{name,app_protocol}'), 'This is informational and has no effect.'),
   row(
     'warning',
     [
       ...spelled('networks.*.labels volumes.*.labels secrets.*.labels configs.*.labels'),
       ...ofServices('volumes.volume.labels'),
     ],
-    'Only containers have labels, so Skep does not keep these. Put them on a service, or remove them.',
+    'Labels are supported only on containers, so these are ignored. Move them to a service, or remove them.',
   ),
   row(
     'warning',
     spelled('networks.*.driver_opts'),
-    "The services use Skep's own network, without these options. Remove them. Skep fits TCP to the MTU of the host.",
+    "Services use Skep's own network, so these options are ignored. Remove them. TCP is adjusted to the host's MTU automatically.",
   ),
 ];
 
@@ -292,7 +292,7 @@ export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
       if (/(^|\.)x-skep/i.test(key) && !hasExtension.test(key))
         top
           .at(...path)
-          .refuse('Skep reads x-skep only at the top, and in a service, a volume, a secret or a config.');
+          .refuse('x-skep is allowed only at the top level, or in a service, volume, secret or config.');
       else if (isMistyped(String(path.at(-1))))
         top.at(...path).warn('Skep ignores this key. Did you mean "x-skep"?');
       return false;
@@ -311,10 +311,10 @@ export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
 }
 
 function reportEncrypted(spot: Spot, mesh: Earlier['mesh']): void {
-  const rule = 'Only a cluster with a mesh encrypts the traffic between hosts.';
-  if (mesh === 'unasked') spot.warn(`${rule} To see whether yours has one, use skep up --plan.`);
+  const rule = 'Traffic between hosts is encrypted only if the cluster uses a mesh.';
+  if (mesh === 'unasked') spot.warn(`${rule} To check your cluster, run skep up --plan.`);
   else if (mesh !== true)
     spot.refuse(
-      `${rule} Found one with skep host add --mesh. Or connect the hosts by a VPN, and remove this.`,
+      `${rule} Create a mesh cluster with skep host add --mesh, or connect the hosts over a VPN and remove this option.`,
     );
 }

@@ -35,9 +35,7 @@ export function mountLines({ members }: Job): (member: Member) => Lines {
       const [from = '', mode] = lenderOf(text);
       const other = byName.get(from);
       if (other === undefined)
-        spot
-          .at('volumes_from', at)
-          .refuse('Skep can share only the volumes of a service of this file. Name one.');
+        spot.at('volumes_from', at).refuse('volumes_from must refer to a service in this file.');
       for (const [path, line] of other === undefined ? [] : linesOf(other))
         lines.set(path, mode === 'ro' ? { ...line, mount: { ...line.mount, read_only: true } } : line);
     }

@@ -31,7 +31,7 @@ test.each<[string, object]>([
 test('a writable file is a warning with the way out', () => {
   const said = (mount: string) =>
     translated(fileWith(`volumes: ["${mount}"]`), { disk }).findings.map(lineOf);
-  expect(said('./key:/k')).toEqual([expect.stringMatching(/^2 warning .*cannot change it.*directory.*:ro/)]);
+  expect(said('./key:/k')).toEqual([expect.stringMatching(/^2 warning .*mounted read-only.*directory.*:ro/)]);
   expect(said('./key:/k:ro')).toEqual([]);
 });
 

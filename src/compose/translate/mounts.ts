@@ -37,7 +37,7 @@ export function mountsOf(job: Job, volumes: Volumes, member: Member, lines: Line
     else if (type === 'tmpfs') {
       const options = [size && `size=${size}`, mode && `mode=${mode.toString(8)}`, readOnly && 'ro'];
       mounted.tmpfs.push({ path, options: options.filter(Boolean).join(',') || undefined });
-    } else line.spot.at('type').refuse(`Skep cannot mount the type ${type}. Use volume, bind or tmpfs.`);
+    } else line.spot.at('type').refuse(`Mount type ${type} is not supported. Use volume, bind or tmpfs.`);
   }
   return mounted;
 }
@@ -66,7 +66,7 @@ function addVolume(volumes: Volumes, line: Line, path: string, mounted: Mounted)
   if ('tmpfs' in declared) {
     mounted.tmpfs.push({ path, options: declared.tmpfs || undefined });
     return spot.warn(
-      'Each instance gets memory of its own here, and shares it with nobody. To share files, remove driver_opts.',
+      'Each instance gets its own tmpfs, which is not shared. To share files, remove driver_opts.',
     );
   }
   const each = declared.each ?? (declared.isLocal && isOnePerCell(line, declared.name));
@@ -78,13 +78,13 @@ function isOnePerCell({ owner: { service }, spot }: Line, name: string): boolean
   const isApart = service.deploy?.placement?.max_replicas_per_node === 1;
   if (isGlobal(service) || isApart) {
     spot.note(
-      `Each instance has a volume of its own, as in Swarm: ${name}.${isGlobal(service) ? 'CELL' : 'INDEX'}.`,
+      `Each instance gets its own volume, as in Swarm: ${name}.${isGlobal(service) ? 'HOST' : 'INDEX'}.`,
     );
     return true;
   }
   if (replicasOf(service) > 1)
     spot.note(
-      `All instances share ${name}, so they run on one cell. For one volume each, give it x-skep: {each: true}.`,
+      `All instances share ${name}, so they run on the same host. For one volume per instance, set x-skep: {each: true} on the volume.`,
     );
   return false;
 }
@@ -100,12 +100,12 @@ function addLocal(
 ): void {
   const { mount, spot, local } = line;
   const item = job.disk.get(local) ?? { kind: 'missing' };
-  if (item.kind === 'unreadable') return spot.refuse(`Skep cannot read ${local}: ${item.why}.`);
+  if (item.kind === 'unreadable') return spot.refuse(`Cannot read ${local}: ${item.why}.`);
   if (item.kind === 'missing') {
-    if (!createsPath(mount)) return spot.refuse(`${local} does not exist. Create it, or correct the path.`);
+    if (!createsPath(mount)) return spot.refuse(`${local} does not exist. Create it, or fix the path.`);
     if (mount.read_only || /[^./]\.(?!d$)\w{1,6}$/.test(local))
       spot.warn(
-        `${local} does not exist. The container finds an empty directory at ${path}, as with Docker. Create it, or correct the path.`,
+        `${local} does not exist, so an empty directory is mounted at ${path}, as in Docker. Create it, or fix the path.`,
       );
   }
   const held = volumes.holding(local, spot);
@@ -128,7 +128,7 @@ function addLocal(
     mounted.carried.push({ ...carried, use: { ...carried.use, path } });
     if (!mount.read_only)
       spot.warn(
-        `${local} travels with the application, so the container cannot change it. If it must, move the file into a directory of its own and mount that. Otherwise add :ro.`,
+        `${local} is uploaded with the application and mounted read-only. If the container needs to write to it, move the file into its own directory and mount that. Otherwise, add :ro.`,
       );
   }
 }
@@ -136,7 +136,7 @@ function addLocal(
 function addHost(given: string, { owner, mount, spot }: Line, path: string, mounted: Mounted): void {
   if (given.startsWith('~'))
     return spot.refuse(
-      'Skep knows ~/ only for your own home directory, and only if HOME is set. Write the whole path.',
+      '~/ expands only to your own home directory, and only if HOME is set. Use an absolute path.',
     );
   const source = cleanPath(given);
   const isSystem = systemPath.test(source);
@@ -155,10 +155,10 @@ function addHost(given: string, { owner, mount, spot }: Line, path: string, moun
   mounted.isSticky ||= isData;
   if (/^\/(var\/)?run(\/docker\.sock)?$/.test(source))
     spot.warn(
-      `Through Docker's socket it sees only the containers of its own host, and it cannot drive Skep as it drives Swarm. On its cells, ${hint}.`,
+      `The Docker socket exposes only containers on the same host, and cannot be used to manage Skep as it can Swarm. On the service's hosts, ${hint}.`,
     );
   else if (hint !== undefined)
     spot.note(
-      `${source} is a path of the cell: ${hint} there.${isData ? ' An instance stays on its first cell, because its data is there.' : ''}`,
+      `${source} is a bind mount: ${hint} on the host.${isData ? ' Each instance stays on its first host, where its data is stored.' : ''}`,
     );
 }

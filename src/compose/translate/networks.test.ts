@@ -16,7 +16,7 @@ test("a service on Docker's bridge is kept apart from those on networks", () => 
   expect(innerOf(bridge, '')).toEqual([[], ['default']]);
   expect(innerOf(bridge, bridge, 'network_mode: none')).toEqual([undefined, undefined, undefined]);
   expect(said([`${bridge}, links: [b]`, bridge, ''])).toEqual([
-    expect.stringMatching(/warning.*a\.links.*one network/),
+    expect.stringMatching(/warning.*a\.links.*same network/),
   ]);
 });
 
@@ -29,7 +29,7 @@ test.each(['host', 'none'])("the external network %s is Docker's own", (name) =>
     [],
   ]);
   expect(said(['networks: [outside, back]'], rest)).toContainEqual(
-    expect.stringMatching(/refused.*on no other/),
+    expect.stringMatching(/refused.*cannot join other networks/),
   );
 });
 
@@ -63,8 +63,8 @@ test('scaled services have a name for each instance, and one note says how to ge
 test.each([
   ['dns: [192.0.2.1, 192.0.2.2]', []],
   ['dns: [192.0.2.1, 192.0.2.2, 192.0.2.3]', [/warning.*at most two/]],
-  ['hostname: b', [/warning.*a\.hostname.*name of service b/]],
-  ['hostname: "a-{{.Task.Slot}}"', [/warning.*a\.hostname.*use 0\.a/]],
+  ['hostname: b', [/warning.*a\.hostname.*used by service b/]],
+  ['hostname: "a-{{.Task.Slot}}"', [/warning.*a\.hostname.*Use 0\.a/]],
 ])('%s is honoured or a warning', (keys, wanted) => {
   expect(said([keys, ''])).toEqual(wanted.map((one) => expect.stringMatching(one)));
 });

@@ -19,7 +19,7 @@ export function withNetworkMode({ networks }: Project, service: Service, spot: S
   if (keys.length > 1)
     spot
       .at('networks')
-      .refuse(`A service on Docker's network ${mode} can be on no other. Remove the others.`);
+      .refuse(`A service on Docker's ${mode} network cannot join other networks. Remove the others.`);
   return { ...service, networks: {}, network_mode: mode };
 }
 
@@ -36,11 +36,13 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
     const name = given.toLowerCase();
     const other = owners.get(name);
     if (!serviceNameSchema.safeParse(name).success)
-      spot?.warn(`${given} is no host name, so nobody finds the service by it. Choose another name.`);
+      spot?.warn(
+        `${given} is not a valid hostname, so it will not resolve to this service. Choose another name.`,
+      );
     else if (other === undefined) owners.set(name, member);
     else if (other !== member)
       spot?.warn(
-        `${name} is a name of service ${other.name} already, and leads only there. Rename one of them.`,
+        `${name} is already used by service ${other.name}, and resolves only to that service. Rename one of them.`,
       );
   };
   const guidOf = ({ name }: Member): string => lrpNameOf(job.project.name, name);
@@ -48,7 +50,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
   for (const member of members.toSorted((a, b) => Number(Boolean(a.main)) - Number(Boolean(b.main)))) {
     const twin = members.find((other) => guidOf(other).toLowerCase() === guidOf(member).toLowerCase());
     if (twin !== member)
-      member.spot.refuse(`The name is too close to that of service ${twin?.name}. Rename one of them.`);
+      member.spot.refuse(`The name is too similar to service ${twin?.name}. Rename one of them.`);
     else claim(member.name, member, member.spot);
   }
   for (const member of members) {
@@ -75,7 +77,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
       member.spot
         .at('hostname')
         .warn(
-          `Other services do not find its instances by this name. Let them use 0.${member.name}, 1.${member.name} and so on.`,
+          `Other services cannot resolve its instances by this name. Use 0.${member.name}, 1.${member.name} and so on.`,
         );
   }
   // The name servers know `NAME.NETWORK` only for the default network and shared ones.
@@ -113,7 +115,7 @@ export function noteOneAddress({ members }: Job): void {
   spot
     ?.at(...(service?.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas']))
     .note(
-      `A service has one address, which routes to any ready instance. For the address of each, look up tasks.${name}, or set deploy.endpoint_mode: dnsrr.`,
+      `Each service has one virtual IP that routes to any ready instance. For individual addresses, look up tasks.${name} or set deploy.endpoint_mode: dnsrr.`,
     );
 }
 
@@ -199,12 +201,14 @@ export function networkFields(
     .map((name) => ({ name, address: 'self' }));
   const needsDots = dialsDotted && !options.some((option) => option.startsWith('ndots:'));
   if (networkMode === undefined && (service.dns ?? []).filter((one) => one !== '127.0.0.11').length > 2)
-    spot.at('dns').warn("Docker asks three name servers, and Skep's is one. Name at most two.");
+    spot.at('dns').warn("Docker uses up to three DNS servers, including Skep's. Specify at most two.");
   const innerNetworks = networkMode === undefined ? innerNetworksOf(job, member) : undefined;
   if (isOnBridge(service) && innerNetworks !== undefined && some(service.links))
     spot
       .at('links')
-      .warn('With network_mode: bridge, it reaches no other service. Put them on one network instead.');
+      .warn(
+        'With network_mode: bridge, this service cannot reach other services. Put them on the same network instead.',
+      );
   return {
     networkMode,
     networks: sharedNetworksOf(job, member),
@@ -232,6 +236,6 @@ export function warnOfOwnAddress({ service, spot }: Member): void {
   spot
     .at(...key)
     .warn(
-      'This program seems to tell others the address of its container, which other hosts cannot reach. Let it announce a name, such as 0.SERVICE, or use network_mode: host.',
+      'This service appears to advertise its container IP, which other hosts cannot reach. Configure it to advertise a name such as 0.SERVICE, or use network_mode: host.',
     );
 }

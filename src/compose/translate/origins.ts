@@ -57,9 +57,9 @@ const parts: Readonly<Record<string, string>> = {
   value: 'The value',
   path: 'The target',
   source: 'The source',
-  volume: 'The name of the volume',
+  volume: 'The volume name',
   subpath: 'The subpath',
-  options: 'The text after the path',
+  options: 'The option list',
   address: 'The address',
   aliases: 'An alias',
   hostPort: 'The published port',
@@ -87,8 +87,7 @@ export function refuseField(member: Member, made: unknown, issue: z.core.$ZodIss
   const keys = keysOf(fields).filter((key) => valueAt(service, key) !== undefined);
   const rule = ruleOf(issue, fields.at(-1) ?? '');
   const [first = []] = keys;
-  if (cut < 0)
-    return spot.at(...first).refuse(`${keys.length === 0 ? 'The name of the service' : 'It'} ${rule}.`);
+  if (cut < 0) return spot.at(...first).refuse(`${keys.length === 0 ? 'The service name' : 'It'} ${rule}.`);
   const entry = valueAt(made, whole.slice(0, whole.length - path.length + cut + 1));
   const label = isObject(entry) ? (entry['path'] ?? entry['name'] ?? entry['port']) : entry;
   // The words of a command may hold a password, and keep their places.
@@ -104,7 +103,7 @@ export function refuseField(member: Member, made: unknown, issue: z.core.$ZodIss
 }
 
 const noProfile =
-  'Skep sends no seccomp profile to cells. Remove this line, and name the profile as "seccomp-profile" in /etc/docker/daemon.json of the cells, for all their containers. Or write seccomp=unconfined.';
+  'Per-service seccomp profiles are not supported. Remove this line and set "seccomp-profile" in /etc/docker/daemon.json on the hosts, which applies to all their containers. Alternatively, use seccomp=unconfined.';
 
 function keysOf(fields: readonly string[]): string[][] {
   const starts = fields.map((_, at) => fields.slice(0, fields.length - at));

@@ -58,7 +58,7 @@ export class Passwords {
       if (mayHoldSecrets(spot.path)) continue;
       if (isGuarded || this.#isKept(part))
         spot.refuse(
-          `\${${name}} looks like a password, and Skep would store it here in the clear. If that is all right, add ${name} to x-skep.plain.`,
+          `\${${name}} looks like a password, and would be stored in plaintext here. If that is acceptable, add ${name} to x-skep.plain.`,
         );
       else this.#plain.add(name);
     }

@@ -11,7 +11,7 @@ test('a port at 127.0.0.1 may be one of those that cells choose', () => {
   expect(lrpOf(keys)?.service?.publish).toEqual([
     { hostPort: 27_017, containerPort: 27_017, protocol: 'tcp', hostOnly: true },
   ]);
-  expect(said(keys)).toEqual([expect.stringMatching(/ note .* pauses while that agent restarts/)]);
+  expect(said(keys)).toEqual([expect.stringMatching(/ note .* unavailable while the agent restarts/)]);
 });
 
 test('a port from 30000 answers on the host of the instance', () => {
@@ -22,7 +22,7 @@ test('a port from 30000 answers on the host of the instance', () => {
 });
 
 test('the way out of a port at one address works', () => {
-  const [, way = ''] = /replace this line by (.*)/.exec(said('ports: ["192.168.1.5:81:80"]').join()) ?? [];
+  const [, way = ''] = /replace this line with (.*)/.exec(said('ports: ["192.168.1.5:81:80"]').join()) ?? [];
   expect(lrpOf(way)?.service?.publish).toEqual([
     { hostPort: 81, containerPort: 80, protocol: 'tcp', allowFrom: ['192.168.1.0/24'] },
   ]);
@@ -31,23 +31,23 @@ test('the way out of a port at one address works', () => {
 test('the way out of a large range works', () => {
   const keys = 'ports: ["10000-10500:10000-10500/udp"]';
   expect(said(keys)).toEqual([
-    expect.stringMatching(/^2 refused services.a.ports: These are 501 ports, .* network_mode: host/),
+    expect.stringMatching(/^2 refused services.a.ports: This defines 501 ports, .* network_mode: host/),
   ]);
   expect(lrpOf(`${keys}, network_mode: host`)?.networkMode).toBe('host');
   expect(said(`${keys}, network_mode: host`).length).toBeLessThan(3);
 });
 
 test.each([
-  ['ports: ["32400:32400"]', /^2 note .* only on the host that runs/],
-  ['ports: ["32400:32400"], deploy: {replicas: 1}', /^2 warning .* or write mode: host/],
+  ['ports: ["32400:32400"]', /^2 note .* only on the host running/],
+  ['ports: ["32400:32400"], deploy: {replicas: 1}', /^2 warning .* or set mode: host/],
   ['ports: ["8000-8010:80"]', /^2 note .* port 8000/],
-  ['ports: ["8000-8010:80"], scale: 2', /^2 warning .* write only "80"/],
+  ['ports: ["8000-8010:80"], scale: 2', /^2 warning .* specify only "80"/],
   ['ports: ["6881/udp"]', /^2 warning .* "6881:6881\/udp"/],
-  ['ports: ["127.0.0.1:53:53/udp"]', /^2 warning .* no UDP from 127.0.0.1/],
+  ['ports: ["127.0.0.1:53:53/udp"]', /^2 warning .* UDP is not forwarded from 127.0.0.1/],
   ['ports: ["127.0.0.1:7400:80"]', /^2 refused .* it is reserved for Skep/],
-  ['ports: ["8000-8100"]', /^2 refused services.a.ports: These are 101 ports without/],
-  ['ports: ["21000-21300:21000-21300"]', /2 refused services.a.ports: These are 301 ports/],
-  ['expose: ["1000-1200", "2000-2200"]', /^2 refused services.a.expose: These are 402 ports/],
+  ['ports: ["8000-8100"]', /^2 refused services.a.ports: This defines 101 ports without/],
+  ['ports: ["21000-21300:21000-21300"]', /2 refused services.a.ports: This defines 301 ports/],
+  ['expose: ["1000-1200", "2000-2200"]', /^2 refused services.a.expose: This defines 402 ports/],
 ])('%s', (keys, expected) => {
   expect(said(keys).join('\n')).toMatch(expected);
   expect(said(keys).join('\n')).not.toContain('The field');

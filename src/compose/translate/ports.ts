@@ -16,7 +16,7 @@ export interface Ports {
 /** What an LRP can have of each kind. Each one takes a port of the host, of which there are a few thousand. */
 const most: Readonly<Record<keyof Ports, number>> = { ports: 64, fixedPorts: 256, publish: 256, expose: 256 };
 const hostWay =
-  'Use a smaller range, or network_mode: host, which opens all ports of the service on its host.';
+  "Use a smaller range, or network_mode: host, which exposes all of the service's ports on its host.";
 
 /** Which service has which port of the hosts, such as `8080/tcp`. */
 export type Taken = Map<string, { readonly name: string; readonly isEverywhere: boolean }>;
@@ -30,11 +30,11 @@ export function portsOf(member: Member, isInternal: boolean, taken: Taken): Port
   for (const { place, ports } of rangesOf(member)) {
     const protocol = ports[0]?.protocol;
     if (protocol !== 'tcp' && protocol !== 'udp') {
-      place.refuse('Skep carries only tcp and udp.');
+      place.refuse('Only tcp and udp are supported.');
       continue;
     }
     const closed = isInternal
-      ? 'All networks of the service are internal, so this port is not published, as with Docker.'
+      ? 'The service uses only internal networks, so this port is not published, as with Docker.'
       : service.network_mode === 'host' || service.network_mode === 'none'
         ? `With network_mode ${service.network_mode}, this port is not published, as with Docker.`
         : undefined;
@@ -82,12 +82,14 @@ function withinLimits({ service, spot }: Member, all: Ports): Ports {
     // Half leaves room for the ports that other services dial.
     const named = most.expose / 2;
     place.note(
-      `All ports answer at the host. Only the first ${named} also answer at the name of the service.`,
+      `All ports are reachable on the host, but only the first ${named} are also reachable by service name.`,
     );
     return { ...all, expose: all.expose.slice(0, named) };
   }
-  const what = kind === 'ports' ? 'ports without a port of the host' : 'ports';
-  place.refuse(`These are ${all[kind].length} ${what}, and a service can have ${most[kind]}. ${hostWay}`);
+  const what = kind === 'ports' ? 'ports without a host port' : 'ports';
+  place.refuse(
+    `This defines ${all[kind].length} ${what}, but the limit is ${most[kind]} per service. ${hostWay}`,
+  );
   return noPorts();
 }
 
@@ -96,9 +98,12 @@ function exposedBy(text: string, spot: Spot): ExposedPort[] {
     /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/.exec(text.toLowerCase()) ?? [];
   const count = Number(to) - Number(from) + 1;
   if (!(count >= 1))
-    return spot.refuse('Write a port such as 80 or 53/udp, or a range such as 8000-8010.') ?? [];
+    return spot.refuse('Expected a port such as 80 or 53/udp, or a range such as 8000-8010.') ?? [];
   if (count > most.expose)
-    return spot.refuse(`These are ${count} ports, and a service can have ${most.expose}. ${hostWay}`) ?? [];
+    return (
+      spot.refuse(`This defines ${count} ports, but the limit is ${most.expose} per service. ${hostWay}`) ??
+      []
+    );
   return Array.from({ length: count }, (_none, at) => ({
     port: Number(from) + at,
     protocol: protocol as 'tcp' | 'udp',
@@ -117,7 +122,7 @@ function addPort(
   const hostOnly = address === '127.0.0.1' || undefined;
   if (address === '::' || address === '::1')
     return spot.warn(
-      'Skep publishes ports only for IPv4, so it leaves this one out. A TCP route also answers at IPv6: see "skep route add".',
+      'Ports are published only on IPv4, so this one is ignored. For IPv6, use a TCP route: see "skep route add".',
     );
   const [first, last] = cut(published, '-');
   const hostPort = Number(first);
@@ -127,17 +132,18 @@ function addPort(
     if (protocol === 'tcp' && !hostOnly) return all.ports.push(containerPort) > 0;
     const line = `${hostOnly ? '127.0.0.1:' : ''}${containerPort}:${containerPort}/${protocol}`;
     return spot.warn(
-      `Skep chooses a free port of the host only for TCP at all addresses, so this one answers only at the name of the service. Name a port of the host, as in "${line}".`,
+      `Host ports are assigned automatically only for TCP on all interfaces, so this port is reachable only by service name. Specify a host port, as in "${line}".`,
     );
   }
   const isSeveral = Number(service.deploy?.replicas ?? service.scale ?? 1) > 1;
   if (last !== undefined && isSeveral)
     spot.warn(
-      `All instances share port ${hostPort}, the first of the range. For a port each, write only "${containerPort}".`,
+      `All instances share port ${hostPort}, the first in the range. For one port per instance, specify only "${containerPort}".`,
     );
-  else if (last !== undefined) spot.note(`It answers at port ${hostPort}, the first of the range.`);
+  else if (last !== undefined)
+    spot.note(`The service is published on port ${hostPort}, the first in the range.`);
   if (hostOnly && protocol === 'udp')
-    spot.warn('Skep passes on no UDP from 127.0.0.1. Let programs of the hosts use the name of the service.');
+    spot.warn('UDP is not forwarded from 127.0.0.1. Use the service name from processes on the host.');
   // Games and others have their ports in the range from which cells draw. On one host, as in Compose, they still work.
   const isDrawable = isChosen(hostPort) && mode !== 'host' && !hostOnly;
   if (isDrawable && !all.fixedPorts.some((one) => isChosen(one.hostPort)))
@@ -148,11 +154,11 @@ function addPort(
     return spot.refuse(`Port ${hostPort} cannot be published: ${reserved}. Choose another one.`);
   const other = taken.get(`${hostPort}/${protocol}`);
   if (other !== undefined && other.name !== name && (other.isEverywhere || isEverywhere))
-    return spot.refuse(`Service ${other.name} has port ${hostPort} too. Choose another one.`);
+    return spot.refuse(`Port ${hostPort} is already published by service ${other.name}. Choose another one.`);
   taken.set(`${hostPort}/${protocol}`, { name, isEverywhere });
   if (hostOnly && protocol === 'tcp')
     spot.note(
-      'On a host without systemd the agent passes this port on, so it pauses while that agent restarts.',
+      'On hosts without systemd, the agent proxies this port, so it is unavailable while the agent restarts.',
     );
   if (isEverywhere) all.publish.push({ hostPort, containerPort, protocol, hostOnly });
   else all.fixedPorts.push({ containerPort, hostPort, protocol: protocol === 'udp' ? protocol : undefined });
@@ -161,14 +167,15 @@ function addPort(
 
 /** Compose publishes a port on one host too. A stack expects it on all, and so do several instances. */
 function sayOnlyThere(spot: Spot, { deploy = {} }: Member['service'], isSeveral: boolean): void {
-  const text = `Ports from ${chosenPorts.from} to ${chosenPorts.to} answer only on the host that runs the instance. Each cell runs one at most.`;
+  const text = `Ports ${chosenPorts.from} to ${chosenPorts.to} are published only on the host running the instance. Each host can run at most one instance.`;
   const isOfStack = deploy.mode !== 'global' && Object.keys(deploy).some((key) => key !== 'resources');
-  if (isSeveral || isOfStack) spot.warn(`${text} Choose another port for all hosts, or write mode: host.`);
+  if (isSeveral || isOfStack)
+    spot.warn(`${text} Choose another port to publish on all hosts, or set mode: host.`);
   else spot.note(text);
 }
 
 function oneAddress(address: string, { hostPort, containerPort, protocol }: PublishedPort): string {
   const range = isIpv4(address) ? address.replace(/\d+$/, '0/24') : '192.168.1.0/24';
   const port = `{hostPort: ${hostPort}, containerPort: ${containerPort}, protocol: ${protocol}, allowFrom: [${range}]}`;
-  return `A published port answers at all addresses of every host, and not only at ${address}. Remove the address, or write 127.0.0.1. To admit only one network, replace this line by x-skep: {lrp: {service: {publish: [${port}]}}}`;
+  return `Published ports listen on all addresses of every host, not just ${address}. Remove the address, or use 127.0.0.1. To allow only one network, replace this line with x-skep: {lrp: {service: {publish: [${port}]}}}`;
 }

@@ -56,7 +56,7 @@ describe.skipIf(because(noSharedCompose))('real files', () => {
   test('95 % of those without a host folder are planned whole: no refusal, and no warning but of a writable file', () => {
     const counted = files.filter(({ reading }) => !needsHostFolder(reading));
     const rest = counted.filter(({ findings }) =>
-      findings.some(({ severity, text }) => severity !== 'note' && !text.includes('cannot change it')),
+      findings.some(({ severity, text }) => severity !== 'note' && !text.includes('and mounted read-only')),
     );
     const refused = rest.filter(({ spec }) => spec === undefined);
     const whole = counted.length - rest.length;

@@ -23,7 +23,7 @@ function loginOf({ service, ...login }: Login, services: Services, spot: Spot): 
   if (own !== undefined || service === undefined) return { guid: own?.member.guid, ...login };
   spot
     .at('forwardAuth', 'service')
-    .refuse('This file has no such service. For another LRP, write: guid: NAME.');
+    .refuse('This service is not defined in the file. To refer to an external service, use guid: NAME.');
   return undefined;
 }
 
@@ -38,18 +38,20 @@ export function routesOf(services: Services): RouteSpec[] {
       const port = given ?? (known.length > 1 ? undefined : (known[0] ?? imagePort));
       const [, host, listen, path = ''] = nameForm.exec(name) ?? [];
       if (host === undefined || (host === '' && listen === undefined)) {
-        spot.refuse('Write shop.example.com or shop.example.com/api. For TCP: :5432 or db.example.com:443.');
+        spot.refuse(
+          'Expected shop.example.com or shop.example.com/api. For TCP, use :5432 or db.example.com:443.',
+        );
         continue;
       }
       if (port === imagePort && member.main !== undefined) {
         spot.refuse(
-          'The service shares its ports with others, so the route must name one. Add expose: [PORT].',
+          'The service shares its ports with other services, so the route must specify one. Add expose: [PORT].',
         );
         continue;
       }
       if (port === undefined) {
         spot.refuse(
-          `The service has ${known.length} ports, so the route must name one: {name: ${name}, port: ${known[0]}}.`,
+          `The service has ${known.length} ports, so the route must specify one: {name: ${name}, port: ${known[0]}}.`,
         );
         continue;
       }
@@ -76,7 +78,7 @@ export function routesOf(services: Services): RouteSpec[] {
         others.some(({ guid }) => guid === member.guid)
       )
         spot.refuse(
-          `${others[0]?.guid} has this route too. Two services share a route only with the same settings.`,
+          `${others[0]?.guid} also uses this route. Services can share a route only if its settings are identical.`,
         );
       else routes.set(routeName(route), { ...route, targets: [...others, ...targets] });
     }

@@ -33,14 +33,14 @@ test('a service without one sends no field that an older server would refuse', (
 });
 
 test.each([
-  [file('cron: "0 0 31 2 *"'), 'dump.cron', 'its day never comes'],
-  [file('cron: never'), 'dump.cron', 'never comes'],
-  [file('cron: daily, timeZone: Mars'), 'dump.timeZone', 'is no time zone'],
-  [file('cron: daily, in: true'), 'dump', 'needs a command'],
+  [file('cron: "0 0 31 2 *"'), 'dump.cron', 'that date never occurs'],
+  [file('cron: never'), 'dump.cron', 'would never run'],
+  [file('cron: daily, timeZone: Mars'), 'dump.timeZone', 'invalid time zone'],
+  [file('cron: daily, in: true'), 'dump', 'requires a command'],
   [file('cron: daily, command: pg_dump -f x'), 'dump.command', 'must be an array'],
-  [file('cron: daily, every: 1h'), 'dump.every', 'does not know this key'],
+  [file('cron: daily, every: 1h'), 'dump.every', 'Unknown x-skep key'],
   [file('cron: daily', 'a b'), 'a b', 'may only contain'],
-  [file('cron: daily, command: [dump, hunter-2]'), 'dump.command', 'seems to hold a password'],
+  [file('cron: daily, command: [dump, hunter-2]'), 'dump.command', 'appears to contain a password'],
 ])('finding %#', (text, key, words) => {
   const finding = translated(text).findings.find((one) => one.key.includes('schedules'));
   expect(finding).toMatchObject({ key: expect.stringContaining(key), text: expect.stringContaining(words) });

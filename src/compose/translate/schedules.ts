@@ -22,7 +22,7 @@ function warnOfJobLabels({ service, spot }: Member): void {
       place
         .at(key)
         .warn(
-          'This job may never run, because the program that reads the label sees only the containers of its own host. Use x-skep.schedules.',
+          'This job may never run, because the tool that reads this label sees only containers on its own host. Use x-skep.schedules.',
         );
 }
 
@@ -36,18 +36,18 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
     if (error !== undefined || name === '')
       return (
         place.refuse(
-          `The name ${scheduleNameOf(guid, name)} ${error?.issues[0]?.message ?? 'is not whole'}.`,
+          `The name ${scheduleNameOf(guid, name)} ${error?.issues[0]?.message ?? 'is incomplete'}.`,
         ) ?? []
       );
     if (main !== undefined && schedule.in !== true)
       return (
-        place.refuse(`A new container would not have the network of ${main.name}. Add "in: true".`) ?? []
+        place.refuse(`A new container would not share the network of ${main.name}. Add "in: true".`) ?? []
       );
     if (schedule.in === true && schedule.command === undefined)
-      return place.refuse('A job inside an instance needs a command.') ?? [];
+      return place.refuse('A job that runs inside an instance requires a command.') ?? [];
     if (schedule.in !== true && job.members.some((one) => one.main === member))
       place.warn(
-        `It runs in a new container, without the network that ${member.name} shares. If that has a VPN, the job bypasses it. Add "in: true".`,
+        `The job runs in a new container, outside the network shared by ${member.name}, and bypasses any VPN on that network. Add "in: true".`,
       );
     const { schedule: cron, timeZone } = inUsualWords({
       schedule: schedule.cron,
@@ -57,13 +57,15 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
     if (isLineInOneWord(schedule.command ?? []))
       place
         .at('command')
-        .warn('This is one word with spaces, and no shell splits it. For a shell, write [sh, -c, "…"].');
+        .warn(
+          'This is a single argument containing spaces, and is not run through a shell. To use a shell: [sh, -c, "…"].',
+        );
     const line = schedule.command?.join(' ') ?? '';
     if (spellsPassword(line) || passwords.hide(line) !== line)
       place
         .at('command')
         .warn(
-          'This seems to hold a password. Skep stores it without encryption, and operators can read it. Use a variable of the service: sh -c "… $$NAME".',
+          'This appears to contain a password. It is stored unencrypted and is visible to operators. Use one of the service\'s environment variables: sh -c "… $$NAME".',
         );
     return { name, ...schedule, cron, timeZone, ...(main && { sidecar: member.name }) };
   });
@@ -72,11 +74,9 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
 function checkTimes(place: Spot, { cron, timeZone }: Pick<ServiceSchedule, 'cron' | 'timeZone'>): void {
   try {
     if (nextRun({ schedule: cron, timeZone }, 0) === undefined)
-      place.at('cron').refuse('Its time never comes.');
+      place.at('cron').refuse('This schedule would never run.');
   } catch (error) {
     if (!(error instanceof SkepError)) throw error;
-    place
-      .at(error.field === 'timeZone' ? 'timeZone' : 'cron')
-      .refuse(`${error.message}. Write ${error.hint}.`);
+    place.at(error.field === 'timeZone' ? 'timeZone' : 'cron').refuse(`${error.message}. Use ${error.hint}.`);
   }
 }

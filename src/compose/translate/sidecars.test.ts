@@ -123,7 +123,7 @@ test('a circle, a container of another file, and too many are refused', () => {
     expect.stringMatching(/refused services.b.network_mode.*a -> b -> a/),
   ]);
   expect(readTexts(`services: {b: {image: x, ${inA}}}`).findings.map(lineOf)).toEqual([
-    expect.stringMatching(/refused services.b.network_mode.*no service "a"/),
+    expect.stringMatching(/refused services.b.network_mode.*Undefined service "a"/),
   ]);
   expect(
     said(
@@ -142,18 +142,21 @@ test('a circle, a container of another file, and too many are refused', () => {
 });
 
 test.each([
-  ['hostname: other', /warning services.b.hostname.*Move it there/],
-  ['dns: [192.0.2.1]', /warning services.b.dns.*Move it there/],
-  ['deploy: {replicas: 3}', /warning services.b.deploy.replicas.*once in each instance of a/],
-  ['restart: "no"', /warning services.b.restart.*restarts with a/],
+  ['hostname: other', /warning services.b.hostname.*Set it on that service/],
+  ['dns: [192.0.2.1]', /warning services.b.dns.*Set it on that service/],
+  ['deploy: {replicas: 3}', /warning services.b.deploy.replicas.*One sidecar runs in each instance of a/],
+  ['restart: "no"', /warning services.b.restart.*restarts together with a/],
   ['x-skep: {schedules: {x: {cron: "0 0 * * *"}}}', /refused services.b.x-skep.schedules.*in: true/],
-  ['x-skep: {setup: {kind: run, path: touch}}', /refused services.b.x-skep.setup.*no steps/],
-  ['x-skep: {main: {kind: run, path: serve}}', /refused services.b.x-skep.main.*no steps/],
-  ['x-skep: {lrp: {setup: {kind: run, path: touch}}}', /refused services.b.x-skep.lrp.setup.*no steps/],
+  ['x-skep: {setup: {kind: run, path: touch}}', /refused services.b.x-skep.setup.*not support steps/],
+  ['x-skep: {main: {kind: run, path: serve}}', /refused services.b.x-skep.main.*not support steps/],
+  [
+    'x-skep: {lrp: {setup: {kind: run, path: touch}}}',
+    /refused services.b.x-skep.lrp.setup.*not support steps/,
+  ],
   ['x-skep: {lrp: {priority: 3}}', /warning services.b.x-skep.lrp.priority/],
   ['x-skep: {routes: [b.example.com]}', /refused services.b.x-skep.routes.*expose/],
   ['working_dir: relative', /refused services.b.working_dir.*absolute/],
-  ['depends_on: [c]', /warning services.b.depends_on.c.*wait for each other/],
+  ['depends_on: [c]', /warning services.b.depends_on.c.*would deadlock/],
 ])('%s on a sidecar has a finding at its line', (keys, finding) => {
   expect(said('', `${inA}, ${keys}`, 'depends_on: [a]')).toEqual([expect.stringMatching(finding)]);
 });

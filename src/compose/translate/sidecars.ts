@@ -27,15 +27,12 @@ export function withMains(members: readonly Member[]): Member[] {
       if (other === undefined)
         return (
           place.refuse(
-            'Containers share a network only with a service that this file runs. Move that service into this file, and write service:NAME.',
+            'A network namespace can be shared only with a service deployed from this file. Move that service into this file, and use service:NAME.',
           ) ?? member
         );
       if (chain.includes(other)) {
         const circle = [...chain, other].map(({ name }) => name).join(' -> ');
-        return (
-          place.refuse(`None of these has a network of its own: ${circle}. Remove one network_mode.`) ??
-          member
-        );
+        return place.refuse(`Circular network_mode reference: ${circle}. Remove one network_mode.`) ?? member;
       }
       last = other;
     }
@@ -73,17 +70,17 @@ export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>
   const place = spot.at('network_mode');
   if (all.indexOf(member) === sidecarsMax)
     place.refuse(
-      `At most ${sidecarsMax} services can share the network of ${main.name}. Give the others a second one.`,
+      `At most ${sidecarsMax} services can share the network of ${main.name}. Attach the rest to a second service.`,
     );
   place.note(
-    `It runs as a sidecar of ${main.name}. They start, stop and are updated together, and when one of them crashes, all restart.${lrp['completes'] === 'may' ? ' If it exits with status 0, it stays stopped. "restart: always" changes that.' : ''}`,
+    `This service runs as a sidecar of ${main.name}. They start, stop and update together, and all restart if one crashes.${lrp['completes'] === 'may' ? ' It stays stopped if it exits with status 0, unless you set "restart: always".' : ''}`,
   );
   warnOfSharedKeys(member, main, lrp);
   for (const field of stepFields.filter((one) => lrp[one] !== undefined))
     spot
       .at('x-skep', ...(field in member.extension.lrp ? ['lrp'] : []), field)
       .refuse(
-        `A sidecar runs no steps. Put them into its image or its command, or into ${main.name} with a shared volume.`,
+        `Sidecars do not support steps. Move them into its image or command, or into ${main.name} with a shared volume.`,
       );
   return {
     ...Object.fromEntries(Object.entries(lrp).filter(([field]) => Object.hasOwn(sidecarShape, field))),
@@ -116,14 +113,14 @@ function warnOfSharedKeys(
     if (![undefined, textAt(main.service, path)].includes(textAt(service, path)))
       spot
         .at(...path)
-        .warn(`A sidecar gets this from ${main.name}, so Skep leaves it out here. Move it there.`);
+        .warn(`A sidecar inherits this from ${main.name}, so it is ignored here. Set it on that service.`);
   }
   const count = service.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas'];
   const isOwnCount = replicasOf(service) !== 1 && replicasOf(service) !== replicasOf(main.service);
   if (isOwnCount || (isGlobal(service) && !isGlobal(main.service)))
     spot
       .at(...(isOwnCount ? count : ['deploy', 'mode']))
-      .warn(`It runs once in each instance of ${main.name}. Give the number there.`);
+      .warn(`One sidecar runs in each instance of ${main.name}. Set the replica count on that service.`);
   const isOwnPolicy =
     lrp['noRestart'] === true ||
     (lrp['completes'] === 'must' ? !lrp['restart'] : lrp['restart'] !== undefined);
@@ -137,12 +134,12 @@ function warnOfSharedKeys(
             : ['network_mode']),
       )
       .warn(
-        `When it fails, it restarts with ${main.name}, by the policy of that service. If it must run only once, let it exit with 0.`,
+        `If it fails, it restarts together with ${main.name}, using that service's policy. To run only once, it must exit with status 0.`,
       );
   if (extension.watchImage !== undefined)
     spot
       .at('x-skep', 'watchImage')
-      .warn('Skep watches only the image of the main container. For a newer one, use skep up --pull.');
+      .warn("Only the main container's image is watched. To update this one, use skep up --pull.");
 }
 
 /**
@@ -168,7 +165,7 @@ export function dependenciesByService(job: Job): Map<string, Dependency[]> {
       member.spot
         .at('depends_on', asked.service)
         .warn(
-          `It does not wait for ${asked.service}, because sidecars start with their service, and the two would wait for each other. Let the program try again until ${asked.service} answers.`,
+          `This sidecar starts with its main service, so waiting for ${asked.service} would deadlock. The dependency is ignored; make the application retry until ${asked.service} responds.`,
         );
     }
   }

@@ -145,29 +145,25 @@ test('update_config and x-skep become the policy of updates', () => {
 });
 
 test.each([
-  [
-    'ports: ["10.0.0.5:80:80"]',
-    '',
-    '2 refused services.a.ports[0]: A published port answers at all addresses',
-  ],
+  ['ports: ["10.0.0.5:80:80"]', '', '2 refused services.a.ports[0]: Published ports listen on all addresses'],
   [
     'deploy: {restart_policy: {delay: 9000h}}',
     '',
-    '2 refused services.a.deploy.restart_policy.delay: The time must be at most 30 days',
+    '2 refused services.a.deploy.restart_policy.delay: The duration must be at most 30 days',
   ],
   ['restart: "on-failure:9999999"', '', '2 refused services.a.restart: The number must be at most'],
   ['ports: ["7400:80"]', '', '2 refused services.a.ports[0]: Port 7400 cannot be published'],
   [
     'ports: ["80:80"]',
     '  b: {image: b, ports: ["80:81"]}',
-    '3 refused services.b.ports[0]: Service a has port 80 too',
+    '3 refused services.b.ports[0]: Port 80 is already published by service a',
   ],
   ['network_mode: "container:b"', '  b: {image: b}', '2 refused services.a.network_mode'],
-  ['', '  A: {image: b}', '3 refused services.A: The name is too close'],
+  ['', '  A: {image: b}', '3 refused services.A: The name is too similar'],
   [
     'container_name: b',
     '  b: {image: b}',
-    '2 warning services.a.container_name: b is a name of service b already',
+    '2 warning services.a.container_name: b is already used by service b',
   ],
   [
     'deploy: {placement: {constraints: [node.x == 1]}}',
@@ -179,14 +175,14 @@ test.each([
   [
     'cap_add: [NET_ADMIN]',
     '',
-    '2 note services.a: It runs only on cells whose settings allow it: add NET_ADMIN',
+    '2 note services.a: This service runs only on hosts whose settings allow it: add NET_ADMIN',
   ],
-  ['volumes: [/var/run/docker.sock:/s]', '', "2 warning services.a.volumes[0]: Through Docker's socket"],
-  ['command: "sh -c \'run $$(hostname -i)\'"', '', '2 warning services.a: This program seems to tell others'],
+  ['volumes: [/var/run/docker.sock:/s]', '', '2 warning services.a.volumes[0]: The Docker socket'],
+  ['command: "sh -c \'run $$(hostname -i)\'"', '', '2 warning services.a: This service appears to advertise'],
   [
     'x-skep: {autoscale: {min: 3, max: 1}}',
     '',
-    '2 refused services.a.x-skep.autoscale: It must not have min above max',
+    '2 refused services.a.x-skep.autoscale: It must not have min greater than max',
   ],
   ['x-skpe: {priority: 1}', '', '2 warning services.a.x-skpe: Skep ignores this key. Did you mean "x-skep"?'],
   [
@@ -194,7 +190,7 @@ test.each([
     'volumes: {d: {x-skep: {standby: true}}}',
     'standby: It must be an object, or it must be false.',
   ],
-  ['x-skep: {rotes: []}', '', '2 refused services.a.x-skep.rotes: Skep does not know this key'],
+  ['x-skep: {rotes: []}', '', '2 refused services.a.x-skep.rotes: Unknown x-skep key'],
   ['x-skep: {lrp: {memoryMb: x}}', '', '2 refused services.a.x-skep.lrp.memoryMb'],
   [
     'expose: [80, 81], x-skep: {routes: [a.example.com]}',
@@ -362,7 +358,7 @@ describe('data and files', () => {
     [
       'volumes: ["./big:/x:ro"]',
       '',
-      'refused services.a.volumes[0]: big cannot travel with the application: it is large',
+      'refused services.a.volumes[0]: big cannot be uploaded with the application: it is large',
     ],
     ['volumes: ["./gone.conf:/x"]', '', 'warning services.a.volumes[0]: gone.conf does not exist'],
     [
@@ -373,7 +369,7 @@ describe('data and files', () => {
     [
       'volumes: [v:/v]',
       'volumes: {v: , w: {name: v}}',
-      '3 refused volumes.w: This and volumes.v would both be the volume v',
+      '3 refused volumes.w: This and volumes.v both map to volume v',
     ],
     ['secrets: [s]', 'secrets: {s: {file: gone}}', '3 refused secrets.s.file: gone does not exist'],
   ])('%s %s', (keys, rest, expected) => expect(said(keys, rest, { disk })).toContain(expected));

@@ -56,7 +56,7 @@ export class Volumes {
     const { type = '', o = '' } = options;
     if (driver === 'local' && type === 'tmpfs') return { tmpfs: o };
     const device = deviceOf(volume);
-    if (device === '') spot.at('driver_opts').refuse('A bind needs a path. Add it as "device".');
+    if (device === '') spot.at('driver_opts').refuse('A bind mount requires a path. Set it in "device".');
     if (device !== undefined) return { host: device };
     const dockerName = this.#withoutTemplates(volume.name, spot);
     const isNumbered = volume.name.search(perInstance) >= 0;
@@ -78,7 +78,7 @@ export class Volumes {
       spot,
     );
     if (backup !== undefined && backup !== 'off' && !isLocal)
-      spot.at('x-skep', 'backup').refuse('Skep backs up no volume that has a driver.');
+      spot.at('x-skep', 'backup').refuse('Volumes that use a driver cannot be backed up.');
     else if (typeof backup === 'object') this.backups.push({ volume: name, settings: backup });
     return { name, each: each ?? (isNumbered || undefined), isLocal };
   }
@@ -106,7 +106,7 @@ export class Volumes {
     spot
       .at('name')
       .refuse(
-        'The name of a volume may hold the name of the stack, {{.Service.Name}}, {{.Task.Slot}}, {{.Node.ID}} and {{.Node.Hostname}}. Use one of these.',
+        'Volume name templates support only the stack name, {{.Service.Name}}, {{.Task.Slot}}, {{.Node.ID}} and {{.Node.Hostname}}.',
       );
     return slugOf(name);
   }
@@ -115,16 +115,14 @@ export class Volumes {
     const other = this.#all.get(volume.name);
     if (other === undefined) this.#all.set(volume.name, { volume, spot });
     else if (JSON.stringify(other.volume) !== JSON.stringify(volume))
-      spot.refuse(
-        `This and ${other.spot.place.key} would both be the volume ${volume.name}. Rename one of them.`,
-      );
+      spot.refuse(`This and ${other.spot.place.key} both map to volume ${volume.name}. Rename one of them.`);
     return volume.name;
   }
 
   unnamed({ name }: Member, target: string, spot: Spot): string {
     const own = unnamedVolumeOf(name, target);
     if ((this.#all.get(own)?.spot ?? spot).place.key !== spot.place.key)
-      spot.refuse(`Skep would name this volume ${own}, but another one has that name. Give it a name.`);
+      spot.refuse(`The generated volume name ${own} is already in use. Specify a name.`);
     return this.#add({ name: own }, spot);
   }
 
@@ -137,7 +135,7 @@ export class Volumes {
     const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, spot);
     if (!this.#all.has(name))
       spot.note(
-        `${root} becomes the volume ${name}. ${digest === undefined ? 'It begins empty.' : 'Skep fills it from the directory once.'}`,
+        `${root} becomes volume ${name}. ${digest === undefined ? 'It starts empty.' : 'It is populated once from the directory.'}`,
       );
     this.#add({ name, fill: digest === undefined ? undefined : { folder: root, digest } }, spot);
     return {
@@ -151,7 +149,7 @@ export class Volumes {
       (name) => `${this.#job.project.name}/${name}`,
     );
     spot.refuse(
-      `The volume ${usual} exists, and its name fits several directories of this file. If it has the data of ${root}: skep volume rename ${usual} ${marked}`,
+      `Volume ${usual} already exists, and its name matches multiple directories in this file. If it contains the data for ${root}, run: skep volume rename ${usual} ${marked}`,
     );
     return markedName(root);
   }

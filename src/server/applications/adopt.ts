@@ -68,10 +68,10 @@ export async function findAdoptions(
     if ((adoptions.find((one) => one.name === name) ?? known)?.cellId === cell) continue;
     throw new SkepError(
       'InvalidRequest',
-      `--adopt: cell ${cell} has no Docker volume for a new volume ${name}`,
+      `--adopt: host ${cell} has no Docker volume that matches a new volume ${name}`,
       {
         field: 'adopt',
-        hint: 'see what the plan says without it',
+        hint: 'preview the plan without --adopt',
       },
     );
   }
@@ -127,13 +127,17 @@ export async function adoptVolumes(
       const before = decodeRecord('volume', record);
       if (before?.data === set.id) return { result: undefined };
       if (discard !== undefined || volumeText(set) !== subject || (before && before.isNew !== true))
-        throw new SkepError('ResourceConflict', `volume ${subject} has just changed, so it was not adopted`, {
-          hint: 'repeat the command',
-        });
+        throw new SkepError(
+          'ResourceConflict',
+          `volume ${subject} was modified concurrently, so it was not adopted`,
+          {
+            hint: 'run the command again',
+          },
+        );
 
       const { standby, backup } = before ?? {};
       const next = { ...recordOf(adoption, domain, set, context.clock.now()), standby, backup };
-      const message = `adopted the Docker volume ${foundText(adoption)}`;
+      const message = `adopted Docker volume ${foundText(adoption)}`;
       const line = putEvent(context, call, { type: 'volume.created', subject, message, cellId });
       return { puts: [put(key, next), line], result: undefined };
     });

@@ -88,7 +88,7 @@ async function advance(
 
   // React to the steps that failed or finished since the last pass.
   for (const { rollout, cause } of recalls)
-    await recallUpdate(context, rollout, `it depends on ${cause}, whose update has failed`, call);
+    await recallUpdate(context, rollout, `it depends on ${cause}, which failed to update`, call);
   for (const [index, step] of steps.entries()) {
     const justFinished = step.state === 'done' && application.apply.steps[index]?.state === 'going';
     if (justFinished && step.action === 'create')
@@ -184,7 +184,7 @@ async function withDataWarning(
   if (folders.length === 0) return step;
   return {
     ...step,
-    text: `its data in ${folders.join(', ')} is in no volume, and an update leaves it behind: mount a volume or a tmpfs there`,
+    text: `its data in ${folders.join(', ')} is in an anonymous volume, which updates leave behind: mount a named volume or a tmpfs there`,
   };
 }
 
@@ -209,13 +209,13 @@ async function finishDeployment(context: ApiContext, application: Application, c
     if (secret.revision >= oldest || !(await removeUnusedSecret(context, secret, call))) secrets.push(secret);
   }
 
-  const what = apply.kind === 'down' ? 'taking it down' : `revision ${history[0].number}`;
+  const what = apply.kind === 'down' ? 'shutdown' : `revision ${history[0].number}`;
   const success =
     apply.kind !== 'down'
-      ? `${what} runs`
+      ? `deployed ${what}`
       : forgets
-        ? 'it is down and forgotten; its volumes stay'
-        : 'it is down';
+        ? 'taken down and history deleted; volumes kept'
+        : 'taken down';
   const message = failure === undefined ? success : `${what} failed: ${failure}`;
 
   const key = applicationKey(name);

@@ -104,7 +104,7 @@ test('a service that fails returns with its old password, and the old file then 
   expect(stepsOf(view)).toEqual(['db update failed', 'migrate keep skipped', 'web update skipped']);
   expect(view.history[0]).toMatchObject({
     outcome: 'failed',
-    text: expect.stringMatching(/^db: .*status 3.*old version again$/),
+    text: expect.stringMatching(/^db: .*status 3.*rolled back to the previous version$/),
   });
   for (const service of ['db', 'web'])
     expect(world.lrp(service)).toMatchObject({ generation: 1, secrets: [{ version: 1 }] });
@@ -269,7 +269,7 @@ test('a new service says where its image keeps data that no volume holds', async
   for (const image of images) world.imageVolumes.set(image, ['/data']);
   const { apply } = await world.ended();
   expect(apply.steps.map(({ state, text }) => `${state}: ${text}`)).toEqual([
-    'done: its data in /data is in no volume, and an update leaves it behind: mount a volume or a tmpfs there',
+    'done: its data in /data is in an anonymous volume, which updates leave behind: mount a named volume or a tmpfs there',
     'done: 1 of 1 ready',
     'done: 1 of 1 ready',
   ]);

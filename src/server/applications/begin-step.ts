@@ -80,7 +80,7 @@ async function changeService(
   if (desired === undefined) {
     if (action !== 'create') return undefined;
     if (state.desired.get(guid)?.value.removedAt !== undefined)
-      throw new SkepError('Busy', 'its old instances still stop');
+      throw new SkepError('Busy', 'its old instances are still stopping');
     return (await createLrp(context, lrp, async () => imageDigest, call)).desired.generation;
   }
   if (action === 'repeat') await repeat(context, desired, application.apply.at, call);

@@ -90,7 +90,7 @@ const sorted = (route: RouteSpec): RouteSpec => ({
   targets: route.targets.toSorted((a, b) => (a.guid < b.guid ? -1 : 1)),
 });
 
-const plain = 'the usual';
+const plain = 'default';
 
 const settingsText = (route: RouteSpec): string =>
   settingsOf({ ...route, users: route.users?.map(({ name }) => name) }).join(', ') || plain;

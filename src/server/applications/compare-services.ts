@@ -153,7 +153,7 @@ function compareService(
 
 const instancesText = ({ everyCell, autoscale, autoscaled, instances }: DesiredLrp): string =>
   everyCell === true
-    ? 'one on every cell'
+    ? 'one per host'
     : autoscale && !isStopped({ instances, autoscaled })
       ? `${autoscale.min} to ${autoscale.max}`
       : `${instances}`;
@@ -218,7 +218,7 @@ function policyDifferences(current: Revision | undefined, service: ApplicationSe
     Object.entries(update)
       .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${JSON.stringify(value)}`))
       .sort()
-      .join(', ') || 'the usual';
+      .join(', ') || 'default';
   return [
     ...differing('depends on', needs(old), needs(service)),
     ...differing('update policy', policy(old), policy(service)),

@@ -38,7 +38,7 @@ export function sparingCompleted(
 export const rerunWarnings = (state: ClusterState, services: readonly ServiceChange[]): string[] =>
   rerun(state, services).map(
     ({ name }) =>
-      `${name} has completed, and will RUN AGAIN. This release may read its unchanged lines differently. If it must not run twice, remove it from the file, or name only other services: skep up SERVICE`,
+      `${name} has already completed, but will RUN AGAIN, because this release may interpret its unchanged configuration differently. If it must not run twice, remove it from the file, or deploy only other services: skep up SERVICE`,
   );
 
 /** For a plan without changes. `docker compose up SERVICE` would run the named ones again. */
@@ -50,5 +50,6 @@ export const idleWarnings = (
   services
     .filter(({ name, guid }) => only.includes(name) && hasCompleted(state, guid))
     .map(
-      ({ name, guid }) => `${name} has completed, and does not run again. To run it: skep restart ${guid}`,
+      ({ name, guid }) =>
+        `${name} has already completed and will not run again. To run it: skep restart ${guid}`,
     );

@@ -39,11 +39,11 @@ async function running(canSnapshot: boolean) {
 test('a waiver reaches the update through the records, and ends with it', async () => {
   const { world, lines } = await running(true);
   expect(await lines(shop('db:2'))).toContain(
-    'keeps a snapshot, made while the old instance runs: shop/data',
+    'takes a snapshot while the old instance is running: shop/data',
   );
   const wish = { spec: shop('db:2'), noSnapshot: true };
   expect(await lines(wish)).toContain('the data of volume shop/data cannot be rolled back');
-  expect(await lines(wish)).not.toContain('keeps a snapshot');
+  expect(await lines(wish)).not.toContain('takes a snapshot');
   await world.apply(wish);
   await world.elect();
   expect((await world.ended()).apply.noSnapshot).toBeUndefined();
@@ -70,7 +70,7 @@ test('a waiver is refused for a user of one application, and beside an older ser
     key,
     encode('server', { v: 1, server: 'old', apiAddress: '', memberId: '', version: '', startedAt: 0, knows }),
   );
-  const said = 'does not know updates without a snapshot';
+  const said = 'does not support updates without a snapshot';
   await expect(world.call('planApplication', input)).rejects.toThrow(said);
   const update = { params: { guid: 'shop_db' }, body: { change: { image: 'db:2' }, noSnapshot: true } };
   await expect(world.call('startUpdate', update)).rejects.toThrow(said);
@@ -80,7 +80,7 @@ test('the plan says how long a new standby copy will pause, and only once', asyn
   const { world, lines, other } = await running(false);
   const withCopy = shop('db:1', { volumes: [{ name: 'data', standby: {} }] });
   const text = await lines(withCopy);
-  expect(text).toContain('the pause takes about 17 s. That is above its limit of 5 s.');
+  expect(text).toContain('the pause takes about 17 s. This exceeds the limit of 5 s.');
   expect(text).toMatch(new RegExp(`"pauseLimitMs: 26000".*skep volume move shop/data ${other};`));
   await world.up(withCopy);
   expect(await lines({ ...withCopy, services: shop('db:2').services })).not.toContain('pause');

@@ -24,13 +24,13 @@ const importSecret: Handler<'importSecret'> = async (context, { params: { name }
   const { cellId, ...where } = body;
   const id = { kind: 'secret', name } as const;
   if (secretOf(state, id) !== undefined)
-    throw new SkepError('ResourceExists', `secret ${name} exists`, {
+    throw new SkepError('ResourceExists', `secret ${name} already exists`, {
       hint: `to change it: skep secret set ${name}`,
     });
   if (!state.cells.has(cellId))
-    throw new SkepError('ResourceNotFound', `there is no cell ${cellId}, or it is away`);
+    throw new SkepError('ResourceNotFound', `host ${cellId} was not found or is down`);
   // The event log has the try before anything is read.
-  const message = `asked to read a secret of Swarm from container ${where.container.slice(0, 12)} on ${cellId}`;
+  const message = `requested a Swarm secret from container ${where.container.slice(0, 12)} on ${cellId}`;
   const line = putEvent(context, call, { type: 'secret.imported', subject: name, message, cellId });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
   const base64 = await askCell(context, cellId, 'swarmSecret', where, call.signal, readDeadlineMs);

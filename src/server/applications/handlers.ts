@@ -106,10 +106,10 @@ export const planApplication: Handler<'planApplication'> = async (context, { par
 const changedMeanwhile = (name: string): SkepError =>
   new SkepError(
     'ResourceConflict',
-    `${name} has changed since the plan was made, so the plan was not applied`,
+    `${name} has changed since the plan was created, so the plan was not applied`,
     {
       field: 'basis',
-      hint: 'repeat the command to see a new plan',
+      hint: 'run the command again to see a new plan',
     },
   );
 
@@ -179,13 +179,17 @@ function refuseUnfilled({ target, volumes }: Prepared): void {
   const volume = volumes.find(({ action }) => action === 'fill');
   if (volume === undefined) return;
   const text = volumeText({ domain: target.name, name: volume.name });
-  throw new SkepError('InvalidStateTransition', `volume ${text} must first be filled from ${volume.folder}`, {
-    hint: '`skep up` does that on the machine that has the directory',
-  });
+  throw new SkepError(
+    'InvalidStateTransition',
+    `volume ${text} must first be populated from ${volume.folder}`,
+    {
+      hint: 'run `skep up` on the machine that has the directory',
+    },
+  );
 }
 
 function appliedText({ history: [{ number, from, changes, message }] }: Application): string {
-  const what = from === undefined ? `revision ${number}` : `revision ${number}, back to ${from}`;
+  const what = from === undefined ? `revision ${number}` : `revision ${number}, rollback to ${from}`;
   return clipReason(`${[what, ...changes].join('; ')}${message === '' ? '' : ` (${message})`}`);
 }
 
@@ -205,7 +209,7 @@ const removeApplication: Handler<'removeApplication'> = async (
       if (apply.kind === 'down' && !query.forget && services.length + routes.length === 0)
         return { result: undefined };
       const next = afterDown(application, authorOf(context, call), query.forget);
-      const message = `is taken down${query.forget ? ' and forgotten' : ''}; its volumes stay`;
+      const message = `is being taken down${query.forget ? ' and its history deleted' : ''}; volumes are kept`;
       const line = putEvent(context, call, { type: 'application.removed', subject: name, message });
       return {
         puts: [put(applicationKey(name), next), line, ...pausePuts(context, call, follow, 'down')],

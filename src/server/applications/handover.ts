@@ -84,12 +84,12 @@ export function handoverWarnings(
     if (waitsFor({ services: [] }, handovers, from, to))
       throw new SkepError(
         'InvalidRequest',
-        `${to} gets ${data} from ${from}, which gets other data in exchange, so two containers would write to the same data`,
-        { hint: `do it in two steps: first take the data away from ${from}, and then give it to ${to}` },
+        `${to} takes over ${data} from ${from} as part of a swap, so two containers would write to the same data`,
+        { hint: `deploy in two steps: first remove the mount from ${from}, then add it to ${to}` },
       );
     const order = waitsFor(target, handovers, from, to)
-      ? `. So ${from} is updated without ${to}, although it depends on it`
+      ? `. As a result, ${from} is updated before its dependency ${to}`
       : '';
-    return `${to} waits until ${from} is updated, because both would write to ${data}${order}`;
+    return `${to} will wait until ${from} is updated, because both would write to ${data}${order}`;
   });
 }

@@ -37,7 +37,9 @@ async function down(world: ApplicationWorld): Promise<void> {
 test('services that share a directory run on one cell, also one that comes later', async () => {
   const world = await begin('a', 'b');
   const three = { app: data, cron: data, web: 'volumes: ["/srv/data/www:/www:ro"]' };
-  expect((await world.plan(fileOf(three))).warnings).toEqual([expect.stringMatching(/^Skep chose [ab] for/)]);
+  expect((await world.plan(fileOf(three))).warnings).toEqual([
+    expect.stringMatching(/^Skep chose [ab] from/),
+  ]);
   await world.up(fileOf(three));
   expect(await world.plan(fileOf(three))).toMatchObject({ hasChanges: false, warnings: [] });
   await world.up(fileOf({ ...three, backup: data }));
@@ -88,7 +90,7 @@ test.each([
 ])('services that %s start all the same, with a warning', async (_why, services) => {
   const world = await begin('a', 'b');
   const { warnings } = await world.plan(fileOf(services));
-  expect(warnings).toContainEqual(expect.stringMatching(/^each cell has its own \/srv\/data/));
+  expect(warnings).toContainEqual(expect.stringMatching(/^each host has its own \/srv\/data/));
   expect((await world.up(fileOf(services))).state).toBe('up');
 });
 

@@ -19,14 +19,16 @@ async function worldWhere(...allowing: string[]): Promise<ApplicationWorld> {
 
 const fileOf = (services: string) => specOf(translated(`services: {${services}}`));
 const warningsOf = async (world: ApplicationWorld, services: string) =>
-  (await world.plan(fileOf(services))).warnings.filter((text) => text.includes('its own'));
+  (await world.plan(fileOf(services))).warnings.filter(
+    (text) => text.includes('its own') && !text.includes('--sticky'),
+  );
 const db = 'db: {image: db, scale: 2, volumes: ["/srv/db:/data"]}';
 const on = (cell: string) => `deploy: {placement: {constraints: [node.hostname == ${cell}]}}`;
 
 test('a service of two instances that writes to a path of two cells is warned each time that it starts from nothing', async () => {
   const world = await worldWhere('a', 'b');
   const warning =
-    /^each cell has its own \/srv\/db \(a, b\), so db may start without its data\. Use a volume/;
+    /^each host has its own \/srv\/db \(a, b\), so db may start without its data\. Use a volume/;
   expect(await warningsOf(world, db)).toEqual([expect.stringMatching(warning)]);
   expect((await world.up(fileOf(db))).state).toBe('up');
   expect(await warningsOf(world, db.replace('image: db', 'image: db2'))).toEqual([]);
@@ -40,7 +42,7 @@ test('services that share a path are warned until all name the same cell', async
   const both = (first: string, second: string) =>
     `app: {image: a, volumes: ["/srv/up/new:/u"], ${on(first)}}, web: {image: w, volumes: ["/srv/up:/u:ro"], ${on(second)}}`;
   expect(await warningsOf(world, both('a', 'b'))).toEqual([
-    expect.stringContaining('so app, web may start apart'),
+    expect.stringContaining('so app, web may start on different hosts'),
   ]);
   expect(await warningsOf(world, both('b', 'b'))).toEqual([]);
 });

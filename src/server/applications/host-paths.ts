@@ -30,7 +30,10 @@ export function hostPathWarnings(state: ClusterState, services: readonly Service
       : [];
     if (cells.length < 2) return [];
     const names = [...new Set(sharing.map(({ change }) => change.name))];
-    const risk = names.length === 1 ? 'may start without its data' : 'may start apart, or without their data';
-    return `each cell has its own ${path} (${listed(cells)}), so ${listed(names)} ${risk}. Use a volume, or name the cell: deploy: {placement: {constraints: [node.hostname == CELL]}}`;
+    const risk =
+      names.length === 1
+        ? 'may start without its data'
+        : 'may start on different hosts or without their data';
+    return `each host has its own ${path} (${listed(cells)}), so ${listed(names)} ${risk}. Use a volume, or specify the host: deploy: {placement: {constraints: [node.hostname == HOST]}}`;
   });
 }

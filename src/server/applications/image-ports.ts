@@ -50,9 +50,9 @@ export const withImagePorts = (state: ClusterState, route: RouteSpec): RouteSpec
     const ports = candidates(state, route, guid);
     const [only, second] = ports;
     if (only !== undefined && second === undefined) return only;
-    const why = only === undefined ? 'shows no TCP port' : `names the ports ${ports.join(', ')}`;
+    const why = only === undefined ? 'exposes no TCP ports' : `exposes ports ${ports.join(', ')}`;
     throw new SkepError(
       'InvalidRequest',
-      `the image of ${guid} ${why}, so the route must name one: {name: ${routeName(route)}, port: ${only ?? 80}}. With Traefik's labels, add expose: [${only ?? 80}]`,
+      `the image for ${guid} ${why}, so the route must specify one: {name: ${routeName(route)}, port: ${only ?? 80}}. With Traefik labels, add expose: [${only ?? 80}]`,
     );
   });

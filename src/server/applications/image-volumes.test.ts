@@ -22,7 +22,7 @@ async function worldWith(volumes: string[] | undefined): Promise<ApplicationWorl
 test('it gets a volume that stays through an update, also when nobody can ask the image any more', async () => {
   const world = await worldWith(['/data/']);
   expect(planEntries(await world.plan(shopOf())).entries.flat()).toContain(
-    'mount /data: volume db-data, because the image keeps data there',
+    'mount /data: volume db-data, because the image declares a VOLUME there',
   );
   await world.up(shopOf());
   expect(world.lrp('db')?.mounts).toEqual([own]);
@@ -41,12 +41,14 @@ test('it gets a volume that stays through an update, also when nobody can ask th
 
 test('an image that no cell has: the plan says what is at stake, and only an update adds the volume', async () => {
   const world = await worldWith(undefined);
-  expect((await world.plan(shopOf())).warnings.join()).toContain('cannot see the VOLUMEs of the image of db');
+  expect((await world.plan(shopOf())).warnings.join()).toContain(
+    'cannot check the image for db for VOLUME paths',
+  );
   await world.up(shopOf());
   world.imageVolumes.set('db:1', ['/data']);
   expect(await world.plan(shopOf())).toMatchObject({
     hasChanges: false,
-    warnings: [expect.stringContaining('db keeps data in /data without a volume')],
+    warnings: [expect.stringContaining('db stores data in an anonymous volume at /data')],
   });
   expect((await world.plan(shopOf({ memoryMb: 64 }))).services[0]?.deletes).toEqual(['/data']);
   await world.up(shopOf({ memoryMb: 64 }));
@@ -137,7 +139,7 @@ test.each([
 
 test('no new volume covers the directory of a service that had another name', async () => {
   const { world, shop } = await withSidecar('blog_db/0');
-  await expect(world.plan(shop)).rejects.toThrow('volume shop/pg holds the data of blog_db/0 there');
+  await expect(world.plan(shop)).rejects.toThrow("volume shop/pg contains blog_db/0's data for that path");
   await world.up(shopAbove());
   expect(world.lrp('db')?.mounts).toEqual([above]);
 });
@@ -147,7 +149,9 @@ test('a plan that adopts a volume says that the VOLUME below it does not come al
   const shop = { ...shopAbove(), volumes: [{ name: above.volume, adopt: 'shop_pg' }] };
   expect((await world.plan(shop)).warnings).toEqual([]);
   world.dockerVolumes.push({ name: 'shop_pg', isPlain: true, users: [], isAwaited: false });
-  expect((await world.plan(shop)).warnings.join()).toMatch(/^db starts empty in \/var\/data.*not in shop_pg/);
+  expect((await world.plan(shop)).warnings.join()).toMatch(
+    /^db will start with an empty \/var\/data.*not in shop_pg/,
+  );
   expect((await world.plan(shop)).services[0]?.startsWithout).toEqual([below.path]);
 });
 

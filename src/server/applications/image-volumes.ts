@@ -167,7 +167,7 @@ function explainChange(
 ): ServiceChange {
   const added = (change.action === 'create' ? mounts : []).map(({ path, volume }) => ({
     field: `mount ${path}`,
-    after: `volume ${volume}, because the image keeps data there`,
+    after: `volume ${volume}, because the image declares a VOLUME there`,
   }));
   return {
     ...change,
@@ -320,7 +320,7 @@ function unknownImageWarnings(all: readonly ServiceNeeds[]): string[] {
     .map(({ service }) => service.name);
   if (unknown.length === 0) return [];
   return [
-    `Skep cannot see the VOLUMEs of the image of ${unknown.join(', ')}: no cell that answered has it yet. Data in a VOLUME that the file does not list under \`volumes\` may stay behind when an instance is replaced`,
+    `cannot check the image for ${unknown.join(', ')} for VOLUME paths: no reachable host has it yet. Data in a VOLUME that is not listed under \`volumes\` may be left behind when an instance is replaced`,
   ];
 }
 
@@ -329,6 +329,6 @@ function noVolumeWarnings(needs: ServiceNeeds): string[] {
   const paths = unkept(needs.separate ?? [], lrpWithMounts(needs));
   if (paths.length === 0) return [];
   return [
-    `${needs.service.name} keeps data in ${paths.join(', ')} without a volume, and starts without it after an update or on another cell. Save that data, then list the directory under \`volumes\``,
+    `${needs.service.name} stores data in an anonymous volume at ${paths.join(', ')}, and will start without it after an update or on another host. Save the data, then list the path under \`volumes\``,
   ];
 }

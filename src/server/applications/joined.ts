@@ -40,8 +40,8 @@ export async function hasJoined(
   const place = { setId: volume.data, subpath: mount.subpath, below };
   const { owner } = await askCell(context, home, 'dataOwner', place, signal, deadlineMs).catch(
     (cause: unknown) => {
-      const message = `cell ${home} does not say whether volume ${text} holds the data of ${name} in ${path}: ${messageOf(cause)}`;
-      throw new SkepError('Unavailable', message, { hint: 'try again when it answers', cause });
+      const message = `could not check on host ${home} whether volume ${text} contains ${name}'s data for ${path}: ${messageOf(cause)}`;
+      throw new SkepError('Unavailable', message, { hint: 'try again when the host is responding', cause });
     },
   );
   if (owner === undefined) return false;
@@ -50,9 +50,9 @@ export async function hasJoined(
   if (service !== undefined) return service.name === name;
   throw new SkepError(
     'InvalidStateTransition',
-    `${name} would start empty in ${path}, but volume ${text} holds the data of ${owner} there`,
+    `${name} would start with an empty ${path}, but volume ${text} contains ${owner}'s data for that path`,
     {
-      hint: `to give that data to ${name}: bring ${target.name} up once while only one instance of ${name} mounts the volume. To start empty: list ${path} under \`volumes\``,
+      hint: `to hand the data over to ${name}, deploy ${target.name} once with a single instance of ${name} as the volume's only user. To start empty, list ${path} under \`volumes\``,
     },
   );
 }
@@ -72,7 +72,7 @@ export function missedData(
   const left = unmounted([...new Set(folders)], lrp).flatMap((path) => {
     const adopted = adoptions.find(({ entry }) => entry === volumeAbove(lrp, path)?.volume);
     if (adopted === undefined) return [];
-    const warning = `${name} starts empty in ${path}. Docker has that data in a volume without a name, and not in ${adopted.volume.name}. To bring it along, find that volume with \`docker inspect\`, declare it by its \`name:\`, and mount it at ${path}`;
+    const warning = `${name} will start with an empty ${path}. Docker stores that data in an anonymous volume, not in ${adopted.volume.name}. To migrate it, find the volume with \`docker inspect\`, declare it with \`name:\`, and mount it at ${path}`;
     return { path, warning };
   });
   return [...left, ...movedMounts(name, before ?? {}, lrp, folders)];

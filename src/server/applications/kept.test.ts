@@ -60,8 +60,8 @@ test('it changes the service and what that depends on, and nothing of the others
     volumes: [],
     warnings: [
       expect.stringContaining('worker keeps the old value of secret shop_both'),
-      expect.stringContaining('the route web1.test stays'),
-      expect.stringContaining('the route worker1.test stays'),
+      expect.stringContaining('route web1.test is kept'),
+      expect.stringContaining('route worker1.test is kept'),
     ],
   });
   expect(stepsOf(await world.up(request))).toEqual([
@@ -124,7 +124,7 @@ test('it refuses the port of a service that stays, and warns of one that stays c
     { ...buildService('old'), dialled: [{ port: 99, by: 'web' }] },
   ]);
   expect((await world.plan({ spec, only: ['web'] })).warnings).toEqual([
-    expect.stringContaining('web dials port 99 of old, which does not open it yet'),
+    expect.stringContaining('web connects to port 99 on old, which is not exposed yet'),
   ]);
 });
 

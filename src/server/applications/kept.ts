@@ -191,15 +191,18 @@ export function keptWarnings(
       lrp !== undefined && lrp.networkMode !== 'host' && !lrp.expose?.some((one) => one.port === port);
     return dialled
       .filter(({ by, port }) => chosen.includes(by) && isClosed(port))
-      .map(({ by, port }) => `${by} dials port ${port} of ${name}, which does not open it yet`);
+      .map(({ by, port }) => `${by} connects to port ${port} on ${name}, which is not exposed yet`);
   });
   const left = [...(only ? routes : [])]
     .filter((name) => !file.routes.some((route) => routeName(route) === name))
-    .map((name) => `the route ${name} stays, although the files do not have it`);
+    .map((name) => `route ${name} is kept, although it is not in the files`);
   const open = (application && isApplying(application) ? application.apply.steps : [])
     .filter(({ state, action }) => state === 'waiting' && action !== 'keep')
     .filter(({ kind, name }) => only !== undefined && (kind === 'route' || !chosen.includes(name)))
-    .map(({ kind, name }) => `this ends the apply in progress, which has not reached ${kind} ${name}`);
-  const way = only ? 'skep up without a service' : 'skep up with its profile';
-  return [...values, ...ports, ...left, ...open].map((text) => `${text}. To change that: ${way}`);
+    .map(
+      ({ kind, name }) =>
+        `this cancels the deployment in progress, which has not yet reached ${kind} ${name}`,
+    );
+  const way = only ? 'skep up without service names' : 'skep up with its profile';
+  return [...values, ...ports, ...left, ...open].map((text) => `${text}. To fix this, run ${way}`);
 }

@@ -53,11 +53,11 @@ test('a fixed name stops another project, and a rename brings the data over', as
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   const shop = fileOf('shop', 'pg', 'pg');
   expect(await refusalOf(world.plan(shop))).toMatch(
-    /shop\/pg would start empty, but volume blog\/pg has the same name in Docker, pg,.*stop blog_db and bring the data over: skep down blog && skep volume rename blog\/pg shop\/pg\n.*: skep volume add shop\/pg --empty$/s,
+    /shop\/pg would start empty, but volume blog\/pg has the same Docker name \(pg\).*stop blog_db and reuse the data: skep down blog && skep volume rename blog\/pg shop\/pg\n.*: skep volume add shop\/pg --empty$/s,
   );
   await takeDown(world);
   expect(await refusalOf(world.plan(shop))).toContain(
-    'to bring the data over: skep volume rename blog/pg shop/pg\n',
+    'to reuse the data: skep volume rename blog/pg shop/pg\n',
   );
   const { data } = volumeOf(world.state, volumeIdOf('blog/pg')) ?? {};
   await world.call('renameVolume', { params: volumeIdOf('blog/pg'), body: volumeIdOf('shop/pg') });
@@ -124,7 +124,7 @@ test('a rename says whether the last file of the application names the volume', 
 test('an unknown name for --empty is refused, also when data is known', async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   expect(await refusalOf(world.plan({ spec: fileOf('shop', 'pg', 'pg'), empty: ['nope'] }))).toBe(
-    '--empty: shop has no volume nope\nits volumes: pg',
+    '--empty: shop has no volume nope\navailable volumes: pg',
   );
 });
 
@@ -180,7 +180,9 @@ test('data of an earlier cluster stops the plan, also that of a VOLUME of the im
     'skep volume use shop/data s0 && skep volume use shop/db-var.0 s1\n',
   );
   world.imageVolumes.clear();
-  expect((await world.plan({ spec, empty: ['data'] })).warnings.join()).toContain('shop/data starts empty');
+  expect((await world.plan({ spec, empty: ['data'] })).warnings.join()).toContain(
+    'shop/data will start empty',
+  );
   await world.up({ spec, empty: ['data'] });
   expect(volumeOf(world.state, volumeIdOf('shop/data'))).toMatchObject({ isNew: true, startsEmpty: true });
 });
@@ -226,5 +228,5 @@ test('a volume keeps its name while a service of an apply waits for its turn', a
   await world.apply(buildShop([buildService('first', { run: 'hang' }), db]));
   await world.pass(1_000);
   const renaming = world.call('renameVolume', { params: volumeIdOf('shop/data'), body: volumeIdOf('other') });
-  await expect(renaming).rejects.toThrow('shop is being applied');
+  await expect(renaming).rejects.toThrow('shop is being deployed');
 });

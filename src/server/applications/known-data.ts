@@ -34,7 +34,7 @@ export async function adoptionsFor(
   if (unknown !== undefined)
     throw new SkepError('InvalidRequest', `--empty: ${asked.name} has no volume ${unknown}`, {
       field: 'empty',
-      hint: `its volumes: ${names.join(', ') || 'none'}`,
+      hint: `available volumes: ${names.join(', ') || 'none'}`,
     });
 
   try {
@@ -118,7 +118,7 @@ export async function noteEmptied(context: ApiContext, call: Call, ids: readonly
       const volume =
         decodeRecord('volume', record) ?? newVolume(id, context.clock.now(), () => randomName(context.rng));
       if (volume.isNew !== true) return { result: undefined };
-      const line = { type: 'volume.created', subject: volumeText(id), message: 'is to start empty' } as const;
+      const line = { type: 'volume.created', subject: volumeText(id), message: 'will start empty' } as const;
       return { puts: [put(key, startingEmpty(volume)), putEvent(context, call, line)], result: undefined };
     });
   }

@@ -37,6 +37,6 @@ function leftByScaling(state: ClusterState, next: DesiredLrp): string[] {
   if (next.everyCell === true) return [];
   const sentences = placesOnCells(state, next)
     .filter(({ kind, index }) => kind === 'image' && index >= next.instances)
-    .map((place) => `${next.guid} stops an instance that has data in ${placeText(place)}`);
+    .map((place) => `${next.guid} will stop an instance that has data in ${placeText(place)}`);
   return [...new Set(sentences)];
 }

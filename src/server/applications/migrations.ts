@@ -62,7 +62,7 @@ function afterStoreRestore(
   const hasAllData = !writtenVolumes(state, services).includes(undefined);
   const isObeyed = !hasOlderHost(state, capabilities.oneShotRuns);
   if (hasAllData && isObeyed && indexes.every((index) => completedRun(state, lrp, index, now))) {
-    const warning = `${name} has completed before the store was restored, and does not run again. To run it afterwards: skep restart ${lrp.guid}`;
+    const warning = `${name} completed before the cluster state was restored, and will not run again. To run it afterwards: skep restart ${lrp.guid}`;
     return { warning };
   }
   const repeats = (why: string): MigrationNote => ({
@@ -75,21 +75,23 @@ function afterStoreRestore(
   if (isUnknown && (isForgotten(state, last, now) || isDayOfRestore(state, lrp, now)))
     return repeats(
       last.hasCompleted
-        ? 'it has completed, but after the restore of the store Skep cannot be sure that this run still counts'
-        : 'the store was restored, and no cell saw its last run complete',
+        ? 'it completed, but Skep cannot confirm that the run is still valid after the cluster state was restored'
+        : 'the cluster state was restored, and no host has a record of its last run completing',
     );
   const unheard = Object.entries(state.roster?.value.cells ?? {}).flatMap(([cellId, { awaitedSince }]) =>
     awaitedSince !== undefined && !state.cells.has(cellId as CellId) ? cellId : [],
   );
   if (lrp.completes !== 'must' || unheard.length === 0 || knownAt > state.restored.value.at) return undefined;
-  return repeats(`the store was restored, and Skep does not know what has run on ${someOf(unheard, 3)}`);
+  return repeats(
+    `the cluster state was restored, and Skep cannot tell what has run on ${someOf(unheard, 3)}`,
+  );
 }
 
 function afterDataRestore(prepared: Prepared, name: string, lrp: DesiredLrp): MigrationNote | undefined {
   const at = completedAt(prepared.state, lrp);
   const older = at === 0 ? undefined : volumesBehind(prepared, name).find((one) => wentBackBefore(one, at));
   if (older === undefined) return undefined;
-  const warning = `${name} has completed, but volume ${volumeText(older)} has gone back to data that may be older than that run. To run it again: skep restart ${lrp.guid}`;
+  const warning = `${name} has already completed, but volume ${volumeText(older)} was reverted to data that may predate that run. To run it again: skep restart ${lrp.guid}`;
   return { warning };
 }
 

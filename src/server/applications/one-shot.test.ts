@@ -53,7 +53,7 @@ test('restart: "no" runs a failed script once', async () => {
   const view = await world.up(
     buildShop([buildService('job', { run: 'exit 1', completes: 'may', noRestart: true })]),
   );
-  expect(view.why).toContain('not repeated without asking');
+  expect(view.why).toContain('not retried automatically');
   await world.pass(120_000);
   expect(world.started).toHaveLength(1);
 });
@@ -95,7 +95,7 @@ test('a restart policy repeats a failed job after its delay, and as often as it 
   await world.until(() => world.instance('job')?.state === 'CRASHED');
   await world.pass(3_000);
   expect(world.started).toHaveLength(1);
-  expect((await world.ended()).why).toContain('Skep gave up');
+  expect((await world.ended()).why).toContain('not restarting');
   await world.pass(120_000);
   expect(world.started).toHaveLength(3);
   expect(JSON.stringify(await world.call('why', { params: { guid } }))).toContain(
@@ -108,7 +108,7 @@ test('a restart policy does not repeat a job whose cell is lost', async () => {
   await world.apply(buildShop([buildService('job', { run: 'work', completes: 'must', restart: {} })]));
   await world.until(() => world.instance('job')?.state === 'RUNNING');
   await world.setCell(world.instance('job')?.cellId ?? '', false);
-  expect((await world.ended()).why).toContain('not repeated without asking');
+  expect((await world.ended()).why).toContain('not retried automatically');
   await world.pass(60_000);
   expect(world.started).toHaveLength(1);
 });
@@ -159,7 +159,7 @@ test('when its cell is lost, it waits until somebody agrees to the plan', async 
   await world.until(() => world.instance('job')?.state === 'RUNNING');
   const lost = world.instance('job')?.cellId ?? '';
   await world.setCell(lost, false);
-  expect((await world.ended()).why).toBe(`job: ${lost} is lost; not repeated without asking`);
+  expect((await world.ended()).why).toBe(`job: ${lost} is down; not retried automatically`);
   await world.pass(60_000);
   expect(world.started).toHaveLength(1);
   expect((await world.plan(job('work'))).services[0]?.differences).toEqual([
@@ -215,7 +215,7 @@ test('a failed update does not claim that a version runs which never did', async
   const world = await ApplicationWorld.begin();
   await world.up(buildShop([buildService('web', { memoryMb: 9_000 })]));
   const { apply } = await world.up(buildShop([buildService('web', { run: 'exit 1' })]));
-  expect(apply.steps[0]?.text).toContain('its old version does not run either');
+  expect(apply.steps[0]?.text).toContain('the previous version is not running either');
 });
 
 test('a failed service without a next try is not said to wait for one, and the way to run it is a restart', async () => {
@@ -233,6 +233,6 @@ test('a completed service that is named does not run again, and the plan says ho
   const body = { spec: job('exit 0'), only: ['job'] };
   expect(await world.call('planApplication', { params: { name: 'shop' }, body })).toMatchObject({
     hasChanges: false,
-    warnings: ['job has completed, and does not run again. To run it: skep restart shop_job'],
+    warnings: ['job has already completed and will not run again. To run it: skep restart shop_job'],
   });
 });

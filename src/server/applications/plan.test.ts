@@ -45,7 +45,7 @@ test('it says what differs, where instances go, and what does not fit beside the
     { secrets: [buildSecret('shop_key', '2')], routes: [routeTo('shop_web')] },
   );
   expect(await linesOf(world, next)).toMatchInlineSnapshot(`
-    "shop changes:
+    "Changes to shop:
       ~ service web
           image web:1 → web:2
           env A added
@@ -57,7 +57,7 @@ test('it says what differs, where instances go, and what does not fit beside the
           instances: 2
           opens port 5001 for web
           starts: shop_big/0 on b
-          DOES NOT FIT: shop_big/1: insufficient resources: memory; nearest is a, which lacks 708 MiB memory
+          CANNOT BE SCHEDULED: shop_big/1: insufficient resources: memory; the closest match is a, which is missing 708 MiB memory
       + service more
           image: more:1
           instances: 1
@@ -81,7 +81,7 @@ test('it shows what somebody changed by hand, and a plan from before is refused'
   await world.pass(2_000);
   expect(await linesOf(world, spec)).toMatch(/instances 3 → 1\n.*stops: shop_web\/1.*shop_web\/2/);
   await expect(world.call('applyApplication', { params, body: { spec, basis } })).rejects.toThrow(
-    'shop has changed since the plan was made',
+    'shop has changed since the plan was created',
   );
   await world.up(spec);
   expect(world.lrp('web')?.instances).toBe(1);
@@ -104,7 +104,7 @@ test('a volume is filled before anything starts on it', async () => {
     volumes: [{ name: 'data', fill: { folder: './data', digest: 'one' } }],
   });
   expect((await world.plan(spec)).volumes).toMatchObject([{ action: 'fill', folder: './data' }]);
-  await expect(world.apply(spec)).rejects.toThrow('volume shop/data must first be filled from ./data');
+  await expect(world.apply(spec)).rejects.toThrow('volume shop/data must first be populated from ./data');
   expect(world.state.applications.size).toBe(0);
 });
 
@@ -124,7 +124,7 @@ test('volumes get their driver and their standby copy', async () => {
   ]);
   expect((await world.plan(spec)).hasChanges).toBe(false);
   await expect(world.plan(buildShop([], { volumes: [{ name: 'data', driver }] }))).rejects.toThrow(
-    'exists already, without a driver',
+    'already exists without a driver',
   );
 });
 
@@ -144,8 +144,11 @@ test('it refuses what does not fit together, and what others own', async () => {
     buildService(name, { service: { name, publish: [{ hostPort: 9000, containerPort: 80 }] } });
   const large = { kind: 'file', name: 'shop_large', base64: 'AAAA'.repeat(200_000) } as const;
   const cases: [ApplicationInput, string][] = [
-    [{ ...buildShop([]), name: 'other' }, 'the path names shop, and the body other'],
-    [buildShop([web, web]), 'LRP shop_web is there twice'],
+    [
+      { ...buildShop([]), name: 'other' },
+      'the URL path specifies shop, but the request body specifies other',
+    ],
+    [buildShop([web, web]), 'service shop_web is specified twice'],
     [
       buildShop([buildService('a', {}, { b: 'started' }), buildService('b', {}, { a: 'started' })]),
       'cycle detected: a, b',
@@ -154,24 +157,24 @@ test('it refuses what does not fit together, and what others own', async () => {
     [buildShop([buildService('a', { domain: 'default' })]), 'the domain of service a must be shop'],
     [buildShop([web], { routes: [routeTo('shop_mine')] }), 'which is not a service of shop'],
     [buildShop([], { secrets: [buildSecret('db', 'x')] }), 'must begin with shop_'],
-    [buildShop([], { secrets: [large] }), 'has 600000 bytes'],
+    [buildShop([], { secrets: [large] }), 'is 600000 bytes'],
     [
       buildShop([], { secrets: [{ kind: 'secret', name: 'theirs', external: true }] }),
       'there is no secret "theirs"',
     ],
     [
       buildShop([], { secrets: [buildSecret('shop_mine', 'b')] }),
-      'exists with another value, and shop has not stored it',
+      'exists with a different value, and was not created by shop',
     ],
     [
       buildShop([], { volumes: [{ name: 'data', external: true }] }),
-      'volume shop/data is external, but it does not exist',
+      'volume shop/data is declared as external, but was not found',
     ],
     [
       buildShop([], { externalNetworks: ['proxy'] }),
-      'the network proxy is external, but no application has it',
+      'network proxy is declared as external, but was not found',
     ],
-    [buildShop([buildService('mine')]), 'an LRP of this name exists that is no part of shop'],
+    [buildShop([buildService('mine')]), 'a service with that name already exists outside shop'],
     [buildShop([buildService('cache')]), 'service cache: "cache" is taken'],
     [
       buildShop([buildService('a', { service: published })]),
@@ -186,15 +189,17 @@ test('it refuses what does not fit together, and what others own', async () => {
   for (const [spec, message] of cases) await expect(world.plan(spec)).rejects.toThrow(message);
   await world.server.put(presenceKey('old' as CellId), encode('presence', buildCell('old')));
   await expect(world.plan(buildShop([web]))).rejects.toThrow(
-    'cell old runs an older release, which does not know applications',
+    'host old is running an older release that does not support applications',
   );
 });
 
 test('an application without services says what it stores', async () => {
   const world = await ApplicationWorld.begin();
   const middlewares = { auth: { 'basicauth.users': 'ann:x' } };
-  expect(await linesOf(world, buildShop([], { middlewares }))).toBe('shop is new:\n  + middleware auth');
-  expect(await linesOf(world, buildShop([]))).toContain('Skep stores only its name');
+  expect(await linesOf(world, buildShop([], { middlewares }))).toBe(
+    'New application shop:\n  + middleware auth',
+  );
+  expect(await linesOf(world, buildShop([]))).toContain('only the name and history are stored');
 });
 
 test('it warns that an older cell does not keep the owners in a directory', async () => {
@@ -205,5 +210,5 @@ test('it warns that an older cell does not keep the owners in a directory', asyn
   expect((await world.plan(spec)).warnings).toEqual([]);
   const knows = wordsOf('cells').filter((word) => word !== capabilities.directoryOwners.cells);
   await world.server.put(presenceKey('old' as CellId), encode('presence', buildCell('old', { knows })));
-  expect((await world.plan(spec)).warnings).toEqual([expect.stringContaining('belong to root there')]);
+  expect((await world.plan(spec)).warnings).toEqual([expect.stringContaining('owned by root on that host')]);
 });

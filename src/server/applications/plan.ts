@@ -116,7 +116,7 @@ function ownerWarnings({ state, services }: Prepared): string[] {
     .map(({ name }) => name);
   if (names.length === 0 || !hasOlderHost(state, capabilities.directoryOwners)) return [];
   return [
-    `a cell has an older release. If a read-only directory of ${names.join(', ')} has files of several owners, they belong to root there. To keep the owners, first: skep upgrade`,
+    `a host is running an older release. If a read-only directory mounted by ${names.join(', ')} has files with different owners, they will be owned by root on that host. To preserve ownership, first run: skep upgrade`,
   ];
 }
 
@@ -135,7 +135,7 @@ function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {
       ({ guid, port }) => port !== imagePort && had.some((one) => one.guid === guid && one.port !== port),
     );
     if (moved === undefined) return [];
-    return `the route ${routeName(route)} gets port ${moved.port} when ${moved.guid} is updated. If the new version does not answer on the old port, clients get errors until then`;
+    return `route ${routeName(route)} switches to port ${moved.port} once ${moved.guid} is updated. Until then, requests will fail if the new version does not listen on the old port`;
   });
 }
 

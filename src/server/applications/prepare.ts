@@ -187,7 +187,7 @@ async function readDeployed(
 }
 
 const emptyWarning = (id: VolumeId): string =>
-  `volume ${volumeText(id)} starts empty. Its data from the earlier cluster stays on the disk`;
+  `volume ${volumeText(id)} will start empty. Its data from the previous cluster remains on disk`;
 
 /** The secrets and routes after the deployment, with only those LRPs of other applications that could conflict. */
 function stateAfter(
@@ -248,7 +248,7 @@ function ownDifferences(
   const { outcome } = application.history[0];
   const isOpen = application.apply.kind === 'down' || outcome !== 'done';
   const isWatched = watchedUntil({ state, application, revision: current, now }) !== undefined;
-  const progress = isWatched ? 'being watched' : 'still being applied';
+  const progress = isWatched ? 'being monitored' : 'still being deployed';
   const before = application.apply.kind === 'down' ? 'down' : (outcome ?? progress);
   const names = new Set([...Object.keys(current.middlewares), ...Object.keys(target.middlewares)]);
   const serialize = ({ middlewares }: Revision, name: string): string | undefined =>

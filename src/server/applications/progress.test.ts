@@ -20,7 +20,7 @@ test('the word of a step and its text never contradict each other', async () => 
     for (const step of apply.steps) lines.add(`${step.name} ${stepWord(step)}: ${step.text}`);
     isOver = apply.endedAt !== undefined;
   }
-  expect(lines).toContain('db starting: runs, but has yet to show that it stays up');
+  expect(lines).toContain('db starting: running, waiting for it to stabilize');
   expect(lines).toContain('migrate started: completed');
   expect([...lines].filter((line) => /starting: (1 of 1 ready|completed)/.test(line))).toEqual([]);
 });

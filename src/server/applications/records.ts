@@ -13,9 +13,10 @@ import type { ApiContext } from '../context.ts';
 export function existingApplication(state: ClusterState, name: string): Application {
   const application = state.applications.get(name)?.value;
   if (application !== undefined) return application;
-  throw new SkepError('ResourceNotFound', `there is no application "${name}"`, {
+  throw new SkepError('ResourceNotFound', `application "${name}" not found`, {
     hint:
-      didYouMean(name, [...state.applications.keys()]) ?? '`skep apps` lists them, and `skep up` creates one',
+      didYouMean(name, [...state.applications.keys()]) ??
+      'list applications with `skep apps`, or create one with `skep up`',
   });
 }
 
@@ -29,13 +30,13 @@ export async function readRevision(
   const [record] = (await bbs.read([key], { signal })).records;
   if (record === undefined) {
     throw new SkepError('ResourceNotFound', `application "${name}" has no revision ${number}`, {
-      hint: `it has ${history.map((one) => one.number).join(', ')}: skep history --app ${name}`,
+      hint: `available revisions are ${history.map((one) => one.number).join(', ')}: skep history --app ${name}`,
     });
   }
   const decoded = decode('revision', record.value);
   if (decoded.ok) return decoded.value;
   throw new SkepError('Internal', `revision ${number} of ${name} cannot be read: ${decoded.reason}`, {
-    hint: 'apply its file again: skep up',
+    hint: 'redeploy its file: skep up',
   });
 }
 

@@ -31,20 +31,23 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   if (spec.routes.some(hasLaterFields)) refuseOlderHosts(state, capabilities.routeOptions);
   if (spec.volumes.some(({ backup }) => backup)) refuseOlderHosts(state, capabilities.clusterBackups);
   const problem =
-    spec.name === name ? specProblem(spec) : `the path names ${name}, and the body ${spec.name}`;
+    spec.name === name
+      ? specProblem(spec)
+      : `the URL path specifies ${name}, but the request body specifies ${spec.name}`;
   if (problem !== undefined) throw new SkepError('InvalidRequest', problem, { field: 'spec' });
-  if (state.rehearsals.has(name)) throw taken(`${name} is the name of a rehearsal`, 'choose another name');
+  if (state.rehearsals.has(name))
+    throw taken(`the name ${name} is already in use by a rehearsal`, 'choose another name');
   const bytes = utf8Length(JSON.stringify({ ...spec, secrets: [] }));
   if (bytes > applicationLimits.specBytes) {
-    const message = `${name} has ${bytes} bytes without its secrets and files, and the limit is ${applicationLimits.specBytes}`;
+    const message = `${name} is ${bytes} bytes excluding secrets and files (the limit is ${applicationLimits.specBytes})`;
     throw new SkepError('TooLarge', message, { hint: 'split it into several applications' });
   }
   const unreadable = [applicationKey(name), ...spec.services.map(({ lrp }) => desiredKey(lrp.guid))].find(
     (key) => state.corrupt.has(key),
   );
   if (unreadable !== undefined)
-    throw new SkepError('Internal', `the record ${unreadable} cannot be read`, {
-      hint: '`skep status` says why',
+    throw new SkepError('Internal', `cannot read record ${unreadable}`, {
+      hint: 'run `skep status` for details',
     });
 }
 
@@ -58,12 +61,12 @@ export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: R
   const wantedRoutes = new Set(spec.routes.map(routeName));
   for (const other of othersThan(state, spec.name)) {
     const guid = other.services.find((one) => wantedLrps.has(one.guid))?.guid;
-    if (guid) throw taken(`LRP ${guid} is a service of the application ${other.name}`, 'rename the service');
+    if (guid) throw taken(`service ${guid} belongs to application ${other.name}`, 'rename the service');
     const route = other.routes.find((one) => wantedRoutes.has(one));
     if (route)
       throw taken(
-        `the route ${route} belongs to the application ${other.name}`,
-        'take it out of that one first',
+        `route ${route} belongs to application ${other.name}`,
+        'remove it from that application first',
       );
   }
   for (const { name, lrp } of spec.services) {
@@ -71,7 +74,7 @@ export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: R
     if (other === undefined || other.removedAt !== undefined) continue;
     if (other.domain === spec.name && own?.services.some(({ guid }) => guid === lrp.guid)) continue;
     throw taken(
-      `service ${name} would be the LRP ${lrp.guid}, but an LRP of this name exists that is no part of ${spec.name}`,
+      `service ${name} would be named ${lrp.guid}, but a service with that name already exists outside ${spec.name}`,
       `choose another name, or remove it first: skep rm ${lrp.guid}`,
     );
   }
@@ -79,8 +82,8 @@ export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: R
     const route = state.edge.routes.get(name)?.value;
     if (route === undefined || isOwnRoute(route, own?.routes.includes(name) === true, guids)) continue;
     throw taken(
-      `the route ${name} is taken: it routes to ${targetsText(route)}`,
-      `to free it: skep route rm ${name}`,
+      `route ${name} is already in use: it routes to ${targetsText(route)}`,
+      `to remove it: skep route rm ${name}`,
     );
   }
 }
@@ -93,9 +96,9 @@ export function refuseUnknownNetworks(state: ClusterState, { externalNetworks }:
   const name = externalNetworks.find((one) => !known.includes(one));
   if (name === undefined) return;
   const named = [...(state.settings?.value.networks ?? []), name].join(',');
-  throw new SkepError('ResourceNotFound', `the network ${name} is external, but no application has it`, {
+  throw new SkepError('ResourceNotFound', `network ${name} is declared as external, but was not found`, {
     field: `spec.externalNetworks.${externalNetworks.indexOf(name)}`,
-    hint: `start the application that has it first, or create it: skep settings networks=${named}`,
+    hint: `deploy the application that defines it first, or create it: skep settings networks=${named}`,
   });
 }
 
@@ -113,11 +116,11 @@ export function refuseOwnedSecrets(
   for (const secret of compared) {
     const owner = ownerOf.get(secretText(secret));
     if (!secret.isGiven || owner === name) continue;
-    const hint = 'give yours another name, or declare it as external';
-    if (owner !== undefined) throw taken(`${secretText(secret)} belongs to the application ${owner}`, hint);
+    const hint = 'use a different name, or declare it as external';
+    if (owner !== undefined) throw taken(`${secretText(secret)} belongs to application ${owner}`, hint);
     if (secret.change?.isFirst === false) {
       throw taken(
-        `${secretText(secret)} exists with another value, and ${name} has not stored it`,
+        `${secretText(secret)} already exists with a different value, and was not created by ${name}`,
         `${hint}, or remove it first: skep ${secret.kind} rm ${secret.name}`,
       );
     }

@@ -97,7 +97,7 @@ async function readRequestedSpec(
   const updated = spec && to === undefined && keptImages(context.replica.state, spec);
   if (updated) return { spec: updated.spec, updated };
   if (spec !== undefined || to === undefined)
-    throw new SkepError('InvalidRequest', 'send either `spec` or `to`', { field: 'spec' });
+    throw new SkepError('InvalidRequest', 'specify either `spec` or `to`', { field: 'spec' });
   const earlier = await readRevision(context, existingApplication(context.replica.state, name), to, signal);
   const back = specOf(earlier);
   // A rollback cannot refill volumes, because the source directories are on the client.

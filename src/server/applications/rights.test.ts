@@ -59,21 +59,21 @@ test('a service of the release before changes at its next plan, which says why',
   const next = 'environment: [B=2, A=1], mem_limit: 100m, restart: "no"';
   expect((await world.plan(withoutDockerDefaults(fileOf(next)))).hasChanges).toBe(false);
   expect(await changesOf(world, next)).toEqual([
-    "rights strict → Docker's defaults",
+    "permissions strict → Docker's defaults",
     'input open → closed',
     'swap none → 100 MiB',
-    'when it ends restarted unless its status is 0 → not restarted, unless its host is lost or restarts',
+    'on exit restarted unless it exits with status 0 → not restarted unless its host fails or reboots',
   ]);
 });
 
 test.each<[Partial<CellPresence>, string, RegExp | undefined]>([
   [{}, '', undefined],
-  [{ bindsAddresses: undefined }, '', /^NET_RAW stays off on b,/],
+  [{ bindsAddresses: undefined }, '', /^NET_RAW is dropped on b,/],
   [{ bindsAddresses: undefined, rootless: { unlimited: [] } }, '', undefined],
   [{ bindsAddresses: undefined }, 'cap_drop: [ALL]', undefined],
   [{ bindsAddresses: undefined }, 'network_mode: none', undefined],
-  [{}, 'network_mode: host', /^NET_RAW stays off for web,/],
-  [{ allowed: { allowPrivileged: false } }, '', /^on b, services get strict rights/],
+  [{}, 'network_mode: host', /^NET_RAW is dropped for web /],
+  [{ allowed: { allowPrivileged: false } }, '', /^on b, services run with restricted privileges/],
 ])('with the cell %j and "%s" the plan warns %s', async (cell, keys, warning) => {
   const world = await ApplicationWorld.begin();
   await setCells(world, cell);
@@ -122,7 +122,7 @@ test('new defaults alone do not run a completed service again, and the plan warn
   expect(await world.plan(seed(defaults))).toMatchObject({ hasChanges: false, warnings: [] });
   const changed = seed({ ...defaults, init: true });
   expect((await world.plan(changed)).warnings).toEqual([
-    expect.stringMatching(/^seed has completed, and will RUN AGAIN/),
+    expect.stringMatching(/^seed has already completed, but will RUN AGAIN/),
   ]);
   expect(world.started).toHaveLength(1);
   await world.up(changed);

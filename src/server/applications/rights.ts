@@ -52,10 +52,10 @@ export function rightsWarnings(state: ClusterState, services: readonly ServiceCh
   const isRawMissed = unbound.length > 0 && expecting.some(({ lrp }) => lrp.networkMode === undefined);
   return [
     strict.length > 0 &&
-      `on ${listed(strict)}, services get strict rights, so sudo, ping and sshd may fail. To give them Docker's, set cell.allowDockerRights to true there`,
+      `on ${listed(strict)}, services run with restricted privileges, so sudo, ping and sshd may fail. To use Docker's defaults, set cell.allowDockerRights to true there`,
     isRawMissed &&
-      `NET_RAW stays off on ${listed(unbound)}, where containers are not bound to their addresses. So ping may fail. To see why: skep doctor`,
+      `NET_RAW is dropped on ${listed(unbound)}, where IP spoofing protection is inactive, so ping may fail. To see why: skep doctor`,
     onHost.length > 0 &&
-      `NET_RAW stays off for ${listed(onHost)}, because it could forge any address in the network of the host. So ping may fail. To ask for it: cap_add: [NET_RAW]`,
+      `NET_RAW is dropped for ${listed(onHost)} to prevent IP spoofing on the host network, so ping may fail. To enable it: cap_add: [NET_RAW]`,
   ].filter((text) => text !== false);
 }

@@ -80,7 +80,7 @@ describe('in an application', () => {
       body: { cron: 'hourly', job: like, replace: true },
     });
     const { spec } = await world.call('getApplicationSpec', { params: { name: 'shop' } });
-    expect(notes).toEqual([expect.stringContaining('the next skep up of shop')]);
+    expect(notes).toEqual([expect.stringContaining('the next skep up for shop')]);
     expect(spec.services[0]?.schedules).toMatchObject([
       { name: 'night', cron: 'hourly', command: ['report'] },
     ]);
@@ -97,8 +97,8 @@ describe('in an application', () => {
     await expect(world.call('applyApplication', input, operator)).rejects.toThrow(
       'may not access containers',
     );
-    await expect(world.plan(shop({ cron: '0 0 31 2 *' }))).rejects.toThrow('never comes');
+    await expect(world.plan(shop({ cron: '0 0 31 2 *' }))).rejects.toThrow('never occurs');
     await world.call('setSchedule', { ...own, body: { cron: 'hourly', job: like } });
-    await expect(world.plan(shop({}))).rejects.toThrow('somebody added it by hand');
+    await expect(world.plan(shop({}))).rejects.toThrow('was created manually');
   });
 });

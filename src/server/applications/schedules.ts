@@ -63,9 +63,9 @@ function changesOf(state: ClusterState, { name: application, services }: Service
 function refuseForeign(application: string, before: Schedule | undefined): void {
   if (before === undefined || before.application === application) return;
   const owner =
-    before.application === undefined ? 'somebody added it by hand' : `it belongs to ${before.application}`;
-  throw new SkepError('ResourceExists', `schedule ${before.name} exists already, and ${owner}`, {
-    hint: `give it another name in the file, or first: skep schedule rm ${before.name}`,
+    before.application === undefined ? 'was created manually' : `belongs to ${before.application}`;
+  throw new SkepError('ResourceExists', `schedule ${before.name} already exists and ${owner}`, {
+    hint: `rename it in the file, or remove the existing one: skep schedule rm ${before.name}`,
   });
 }
 
@@ -76,15 +76,15 @@ function refuseSecondWriter({ lrp, schedules = [] }: Service): void {
   if (bare === undefined || written === undefined || lrp.completes === 'must') return;
   throw new SkepError(
     'InvalidRequest',
-    `schedule ${scheduleNameOf(lrp.guid, bare.name)} has no command, and a second copy of the program of ${lrp.guid} could damage ${placeText(written)}`,
-    { hint: 'give the schedule a command in the Compose file' },
+    `schedule ${scheduleNameOf(lrp.guid, bare.name)} has no command, and running a second copy of ${lrp.guid} could corrupt ${placeText(written)}`,
+    { hint: 'add a command to the schedule in the Compose file' },
   );
 }
 
 function refuseWrongContainer({ lrp, schedules = [] }: Service): void {
   for (const { name, sidecar, in: isInside } of schedules) {
     const what = `schedule ${scheduleNameOf(scheduleOwner(lrp, sidecar), name)}`;
-    const hint = 'give it "in: true" in the Compose file';
+    const hint = 'add "in: true" to the schedule in the Compose file';
     if (sidecar !== undefined) requireSidecar(lrp.guid, lrp, sidecar);
     if (isInside === true) continue;
     if (sidecar !== undefined)

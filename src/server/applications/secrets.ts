@@ -67,7 +67,7 @@ function versionsOf(state: ClusterState, name: string, { number, secrets }: Revi
     if (stored !== undefined && stored.at <= appliedAt) continue;
     throw new SkepError(
       'ResourceNotFound',
-      `revision ${number} needs version ${secret.version} of ${secretText(secret)}, which has been deleted`,
+      `revision ${number} requires version ${secret.version} of ${secretText(secret)}, which has been deleted`,
       { hint: 'choose another revision, or run `skep up` with the old files' },
     );
   }
@@ -82,12 +82,12 @@ function refuseLarge(secrets: readonly ApplicationSecret[]): void {
     if (bytes > secretMaxBytes)
       throw new SkepError(
         'TooLarge',
-        `${secretText(secret)} has ${bytes} bytes, and the limit is ${secretMaxBytes}`,
+        `${secretText(secret)} is ${bytes} bytes (the limit is ${secretMaxBytes})`,
       );
   }
   if (total <= applicationLimits.contentBytes) return;
-  const message = `secrets and files have ${total} bytes together, and the limit is ${applicationLimits.contentBytes}`;
-  throw new SkepError('TooLarge', message, { hint: 'put large files into an image or a volume' });
+  const message = `secrets and files total ${total} bytes (the limit is ${applicationLimits.contentBytes})`;
+  throw new SkepError('TooLarge', message, { hint: 'move large files into an image or a volume' });
 }
 
 async function compareOne(
@@ -166,7 +166,7 @@ export async function storeSecrets(
   compared: Iterable<ComparedSecret>,
   lrps: readonly DesiredLrpSpec[],
 ): Promise<void> {
-  const why = `it gets new versions from \`skep up\` of ${application}`;
+  const why = `it is managed by \`skep up\` for ${application}`;
   for (const { kind, name, version, change } of compared) {
     if (change === undefined) continue;
     const id = { kind, name };
@@ -179,9 +179,9 @@ export async function storeSecrets(
     if (stored.version === version) continue;
     throw new SkepError(
       'ResourceConflict',
-      `somebody else has just changed ${secretText(id)}: no service was changed`,
+      `${secretText(id)} was modified concurrently: no services were changed`,
       {
-        hint: 'make a new plan',
+        hint: 'run the command again to see a new plan',
       },
     );
   }

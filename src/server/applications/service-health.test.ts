@@ -8,7 +8,7 @@ import { judge } from './service-health.ts';
 test.each([
   ['start-timeout', true],
   ['check-failed', false],
-] as const)('a service that fails by %s is told to raise start_period: %s', (code, isTold) => {
+] as const)('a service that fails by %s is told to increase start_period: %s', (code, isTold) => {
   const desired = buildDesired({ instances: 1, healthcheck: { test: ['CMD', 'ok'] } });
   const actual = buildActual({ state: 'CRASHED', crashCount: 9, crashCause: { code } });
   const { state } = stateReplica({ desired: [desired], actual: [actual] });
@@ -17,7 +17,7 @@ test.each([
   const verdicts = services.map((service) =>
     judge({ state, desired, service, mustComplete: false, now: 1 }, step),
   );
-  expect(verdicts.map((one) => [one.state, one.text?.includes('raise start_period')])).toEqual([
+  expect(verdicts.map((one) => [one.state, one.text?.includes('increase start_period')])).toEqual([
     ['failed', isTold],
   ]);
 });

@@ -118,8 +118,8 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
     const text = state.definitions.get(desired.guid)?.get(definition ?? 0)?.value.failed?.text;
     return failed(
       text === undefined
-        ? `it runs definition ${desired.generation} instead of ${definition}, because somebody changed it`
-        : `${text}; ${instancesOf(state, desired).some(serves) ? 'it runs its old version again' : 'its old version does not run either'}`,
+        ? `it is running definition ${desired.generation} instead of ${definition}, because someone else changed it`
+        : `${text}; ${instancesOf(state, desired).some(serves) ? 'it was rolled back to the previous version' : 'the previous version is not running either'}`,
     );
   }
   if (desired.everyCell === true && desired.cells === undefined) return going;
@@ -137,7 +137,7 @@ function judgeInstances(judged: Judged, begunAt: number): Verdict {
   if (open.length === 0) return { state: 'done' };
   const isLate =
     desired.healthcheck && open.some(({ ordinary }) => ordinary?.crashCause?.code === 'start-timeout');
-  const slow = isLate ? '. If it only starts slowly, raise start_period' : '';
+  const slow = isLate ? '. If it is just slow to start, increase start_period' : '';
   const why = (): string => serviceHealth(state, desired, now).why + slow;
   if (open.some((records) => isHopeless(judged, records, begunAt))) return failed(why());
   if (open.some(({ ordinary }) => isPulling(state, desired, ordinary))) return going;
@@ -145,7 +145,7 @@ function judgeInstances(judged: Judged, begunAt: number): Verdict {
   const isWorking = mustComplete && open.every(({ ordinary }) => ordinary?.state === 'RUNNING');
   const limitMs = isWorking ? Math.max(timeoutMs, defaults.updateBeforeMs) : timeoutMs;
   if (now - begunAt < limitMs) return going;
-  const late = `it ${mustComplete ? 'has not completed' : 'was not healthy'} within ${spanOf(limitMs)}`;
+  const late = `it ${mustComplete ? 'did not complete' : 'did not become healthy'} within ${spanOf(limitMs)}`;
   return failed(why() === '' ? late : `${late}: ${why()}`);
 }
 

@@ -126,7 +126,9 @@ test('a plan names what changes in a sidecar, and a VOLUME of its image that not
     'sidecar vpn memory 128 MiB → 64 MiB',
     'sidecar vpn start before the main container → when the main container has started',
   ]);
-  expect(warnings).toContainEqual(expect.stringContaining('sidecar vpn of shop_web has data in /state'));
+  expect(warnings).toContainEqual(
+    expect.stringContaining('sidecar vpn of shop_web stores data in an anonymous volume at /state'),
+  );
 });
 
 test('a VOLUME of the image of a new sidecar gets a volume, which stays', async () => {
@@ -207,7 +209,7 @@ test('nothing that runs unattended bypasses a VPN', async () => {
   const { warnings } = await world.call('plan', { body: { kind: 'update', guid, change } });
   expect(warnings).toContainEqual(expect.stringContaining('every run of schedule night will fail'));
   const update = (more = {}) => world.call('startUpdate', { params: { guid }, body: { change, ...more } });
-  await expect(update({ before: ['migrate'] })).rejects.toThrow(/before the update.*bypass/);
+  await expect(update({ before: ['migrate'] })).rejects.toThrow(/pre-update command.*bypass/);
   await update();
   await world.pass(250);
   await expect(world.call('runSchedule', { params: night })).rejects.toThrow(/bypass/);
@@ -293,7 +295,7 @@ describe('a service that gets the volume of a sidecar', () => {
       const { world, state } = await begin();
       await world.up(buildShop([buildService('web', { sidecars: [db] })]));
       expect((await world.plan(apart(web))).warnings).toContainEqual(
-        expect.stringContaining('db waits until web is updated, because both would write to volume data'),
+        expect.stringContaining('db will wait until web is updated, because both would write to volume data'),
       );
       expect((await world.up(apart(web))).state).toBe('up');
       const updatedAt = state.rollouts.get(guid)?.value.ended?.at ?? Infinity;
@@ -316,7 +318,7 @@ describe('a service that gets the volume of a sidecar', () => {
         buildService('b', { sidecars: [{ ...db, name: b, mounts: mountsOf(b) }] }),
       ]);
     await world.up(both('x', 'y'));
-    await expect(world.plan(both('y', 'x'))).rejects.toThrow(/in exchange/);
+    await expect(world.plan(both('y', 'x'))).rejects.toThrow(/as part of a swap/);
   });
 });
 
@@ -343,7 +345,7 @@ test('with pull_policy always, each apply and each restart takes the newest imag
   world.registry.set(vpn.image, { digest: digest('c') });
   const { notes } = await world.call('restart', { body: { lrps: [{ guid: 'shop_web' }] } });
   await world.pass(30_000);
-  expect(notes?.[0]).toContain(`shop_web takes a newer ${vpn.image}`);
+  expect(notes?.[0]).toContain(`shop_web has a newer version of ${vpn.image}`);
   const pins = { imageDigest: digest('c'), sidecars: [{ imageDigest: digest('c') }] };
   expect(world.lrp('web')).toMatchObject({ generation, ...pins });
   const { definitions } = await world.call('listDefinitions', { params: { guid: 'shop_web' } });

@@ -78,7 +78,7 @@ export function sidecarWarnings(context: ApiContext, services: readonly ServiceC
     .flatMap(({ next }) => next?.sidecars ?? [])
     .filter((one) => context.images?.volumesOf(imageToRun(one)) === undefined)
     .map(({ name }) => name);
-  const unseen = `Skep cannot see the VOLUMEs of the image of sidecar ${unknown.join(', ')}: no cell that answered has it yet. Data in a VOLUME that the file does not list under \`volumes\` may stay behind when an instance is replaced`;
+  const unseen = `cannot check the image for sidecar ${unknown.join(', ')} for VOLUME paths: no reachable host has it yet. Data in a VOLUME that is not listed under \`volumes\` may be left behind when an instance is replaced`;
   return [
     ...starting.flatMap(({ guid, next }) => sidecarNotes(context, guid, next)),
     ...(unknown.length > 0 ? [unseen] : []),
@@ -92,5 +92,5 @@ export function sidecarWarnings(context: ApiContext, services: readonly ServiceC
 const endedWarnings = ({ replica }: ApiContext, { guid }: DesiredLrp): string[] =>
   [...(replica.state.actual.get(guid) ?? [])].flatMap(([index, { ordinary }]) => {
     const [name, text] = [instanceName(guid, index), endedSidecarsText(ordinary?.value ?? {})];
-    return text === '' ? [] : `in ${name}, ${text}. To start all its containers again: skep restart ${name}`;
+    return text === '' ? [] : `in ${name}, ${text}. To restart all its containers: skep restart ${name}`;
   });

@@ -14,9 +14,9 @@ export function withPauses(prepared: Prepared): { volumes: VolumeChange[]; warni
     const { text, advice } = outlookOf(prepared, change) ?? {};
     if (advice !== undefined)
       warnings.push(
-        `the standby copy of volume ${change.name} may need a longer pause than its limit. Try: ${advice.hint}`,
+        `syncing the standby copy of volume ${change.name} may exceed the pause limit. Try: ${advice.hint}`,
       );
-    return text === undefined ? change : { ...change, pause: `Each refresh pauses the containers. ${text}` };
+    return text === undefined ? change : { ...change, pause: `Each sync pauses the containers. ${text}` };
   });
   return { volumes, warnings };
 }

@@ -72,13 +72,13 @@ function judged({ state, application, revision, now }: Applying, step: Step): St
     const lrp = guid && state.desired.get(guid)?.value;
     if (!lrp || lrp.removedAt === undefined) return { ...step, state: 'done' };
     const limitMs = defaults.stopDeadlineMs + stopTimeMs(lrp);
-    const text = `it has not stopped within ${spanOf(limitMs)}: skep why ${guid}`;
+    const text = `it did not stop within ${spanOf(limitMs)}: skep why ${guid}`;
     return now - (step.since ?? 0) < limitMs ? step : { ...step, state: 'failed', text };
   }
   const desired = guid && ownLrp(state, application.name, guid);
   const service = revision.services.find(({ name }) => name === step.name);
   if (!desired || service === undefined)
-    return { ...step, state: 'failed', text: 'somebody removed it meanwhile' };
+    return { ...step, state: 'failed', text: 'it was removed during the deployment' };
   const verdict = judge(
     { state, desired, service, mustComplete: mustComplete(revision, step, desired), now },
     step,
@@ -91,7 +91,7 @@ const nameOf = ({ kind, name }: Step): string => (kind === 'route' ? `route ${na
 /** Undefined: the other step has succeeded. */
 function behind(other: Step, goal: string): Obstacle | undefined {
   if (other.state === 'done') return undefined;
-  if (!isOver(other)) return { isFinal: false, text: `waits until ${nameOf(other)} ${goal}` };
+  if (!isOver(other)) return { isFinal: false, text: `waiting until ${nameOf(other)} ${goal}` };
   return { isFinal: true, text: other.state === 'failed' ? `${nameOf(other)} failed` : (other.text ?? '') };
 }
 
@@ -125,7 +125,10 @@ function isUpdating(applying: Applying, step: Step): boolean {
 
 /** Waits for the whole step, and says so when only its watch is left. */
 const behindAll = (applying: Applying, other: Step, goal: string): Obstacle | undefined =>
-  behind(other, stepWatchedUntil(applying, other) === undefined ? goal : 'can no longer roll back');
+  behind(
+    other,
+    stepWatchedUntil(applying, other) === undefined ? goal : 'has finished its monitoring period',
+  );
 
 function beforeService(applying: Applying, steps: readonly Step[], step: Step) {
   const { state, application, revision, now } = applying;
@@ -200,7 +203,7 @@ function beforeRemoval(applying: Applying, steps: readonly Step[], step: Step) {
       (!isOver(other) || Math.abs(now - (other.since ?? 0)) < defaults.turnAwayMs),
   );
   return [
-    ...routes.map((other) => ({ isFinal: false, text: `waits until ${nameOf(other)} is gone` })),
+    ...routes.map((other) => ({ isFinal: false, text: `waiting until ${nameOf(other)} is removed` })),
     ...changes.map((other) => behindAll(applying, other, 'is done')),
     ...earlier.map((other) => behind(other, 'has stopped')),
   ];

@@ -49,7 +49,7 @@ test('the plan names the service that reloads a changed file', async () => {
   expect(planEntries(await world.plan(reloading('new'))).entries[0]).toEqual([
     '~',
     'service db',
-    'gets SIGHUP for a new /run/secrets/shop_password, and keeps its instances',
+    'sends SIGHUP to reload /run/secrets/shop_password, without replacing instances',
   ]);
 });
 
@@ -68,7 +68,7 @@ test('a rollback is refused when the value is gone, also if its number has been 
   await world.up(shop('first'));
   await down(world);
   await world.call('removeSecret', password);
-  const refusal = 'revision 1 needs version 1 of secret shop_password, which has been deleted';
+  const refusal = 'revision 1 requires version 1 of secret shop_password, which has been deleted';
   await expect(world.plan({ to: 1 })).rejects.toThrow(refusal);
   await world.up(shop('second'));
   await expect(world.plan({ to: 1 })).rejects.toThrow(refusal);

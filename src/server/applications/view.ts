@@ -112,8 +112,8 @@ function progressText(state: ClusterState, application: Application): string {
   const isWatched = (step: Step): boolean =>
     step.state === 'going' && watchEndOf(updateOf({ state, application }, step)) !== undefined;
   return open.every(isWatched)
-    ? 'all is new, and the cluster watches it'
-    : `${steps.length - open.length} of ${steps.length} steps are done`;
+    ? 'deployed; monitoring the new instances'
+    : `${steps.length - open.length} of ${steps.length} steps completed`;
 }
 
 /** What is broken now comes before what failed earlier. */
@@ -242,7 +242,7 @@ function doingOf(applying: Applying, step: Step): string | undefined {
   if (step.state === 'waiting') return obstacleOf(applying, application.apply.steps, step)?.text;
   const guid = step.kind === 'service' ? guidOf(application, step.name) : undefined;
   const lrp = guid && ownLrp(state, application.name, guid);
-  if (!lrp) return step.state === 'going' ? 'stops' : undefined;
+  if (!lrp) return step.state === 'going' ? 'stopping' : undefined;
   const { wanted, ready, completed, why } = serviceHealth(state, lrp, now);
   const counted =
     wanted === 0
@@ -256,25 +256,25 @@ function doingOf(applying: Applying, step: Step): string | undefined {
   const rollout = activeRollout(state, lrp.guid);
   if (rollout === undefined) {
     if (ready < wanted && waitsForStray(state, lrp))
-      return `${counted}; a container that the restored store does not know still has its data: skep why ${guid}`;
+      return `${counted}; its data is still in use by a container that is missing from the restored cluster state: skep why ${guid}`;
     const isUp = step.action !== 'keep' && wanted > completed && ready + completed === wanted;
-    const next = mustComplete(applying.revision, step, lrp) ? 'to complete' : 'to show that it stays up';
-    const doing = isUp && lrp.completes !== 'must' ? `runs, but has yet ${next}` : counted;
+    const next = mustComplete(applying.revision, step, lrp) ? 'to complete' : 'to stabilize';
+    const doing = isUp && lrp.completes !== 'must' ? `running, waiting for it ${next}` : counted;
     return why === '' || why === counted ? doing : `${doing}; ${why}`;
   }
   const preparing = openPreparations(rollout);
   if (preparing.length > 0) return preparingText(preparing);
   const { done, of } = rolloutCounts(state, rollout);
-  const progress = `${done} of ${of} instances are new`;
+  const progress = `${done} of ${of} instances replaced`;
   const steer = `skep resume ${guid}, or skep cancel ${guid}`;
   switch (phaseOf(rollout)) {
     case 'returning':
-      return `returns to its old version: ${rollout.change?.back?.problem.text}`;
+      return `rolling back to the previous version: ${rollout.change?.back?.problem.text}`;
     case 'watching':
-      return `all instances are new, and are watched for ${spanOf(rollout.change?.watchMs ?? 0)}`;
+      return `all instances replaced; monitoring for ${spanOf(rollout.change?.watchMs ?? 0)}`;
     case 'canary':
     case 'paused':
-      return `${progress}, and it waits for you: ${steer}`;
+      return `${progress}; waiting for you to run ${steer}`;
     default:
       return why === '' ? progress : `${progress}; ${why}`;
   }

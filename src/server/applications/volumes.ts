@@ -151,7 +151,7 @@ export function outdatedWarnings(
     .filter(({ name }) => !changes.some((one) => one.name === name && one.folder !== undefined))
     .map(
       ({ name, fill }) =>
-        `${fill?.folder} has changed since it filled the volume ${name}. Containers see only the volume. To replace all that it holds by the directory: skep up --refill ${name}`,
+        `${fill?.folder} has changed since volume ${name} was populated from it. Containers see only the volume. To replace all its data with the directory: skep up --refill ${name}`,
     );
 }
 
@@ -179,7 +179,7 @@ function refuseVolume(target: Revision, entry: ApplicationVolume, exists: boolea
   if (!exists && entry.external === true) {
     throw new SkepError(
       'ResourceNotFound',
-      `volume ${text} is external, but it does not exist, and no cell has a Docker volume of its name`,
+      `volume ${text} is declared as external, but was not found in Skep or as a Docker volume on any host`,
       {
         hint: `to create it: skep volume add ${text}`,
       },
@@ -188,9 +188,9 @@ function refuseVolume(target: Revision, entry: ApplicationVolume, exists: boolea
   const isShared = entry.driver !== undefined;
   const problem =
     isShared && (entry.standby || entry.fill)
-      ? 'has a driver, so Skep neither copies nor fills it'
+      ? 'uses a driver, so Skep cannot copy or populate it'
       : isForEach(target, entry.name) && entry.fill !== undefined
-        ? 'is one for each instance, so it cannot be filled from a directory'
+        ? 'is per-instance, so it cannot be populated from a directory'
         : undefined;
   if (problem !== undefined) throw new SkepError('InvalidRequest', `volume ${text} ${problem}`);
 }
@@ -280,7 +280,7 @@ async function create(
     const line = putEvent(context, call, {
       type: 'volume.created',
       subject: volumeText(id),
-      message: `created for the application ${id.domain}`,
+      message: `created for application ${id.domain}`,
     });
     return { puts: [put(key, volume), line], result: undefined };
   });

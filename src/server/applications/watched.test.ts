@@ -41,7 +41,7 @@ test('the watches overlap, and the apply ends after the last one, also under a n
   const world = await changed();
   const { watchedUntil = Number.NaN, ...view } = await look(world);
   expect(world.started).toEqual(['db/0 2', 'web/0 2']);
-  expect(view).toMatchObject({ state: 'changing', why: 'all is new, and the cluster watches it' });
+  expect(view).toMatchObject({ state: 'changing', why: 'deployed; monitoring the new instances' });
   expect((await world.plan(shop(2))).hasChanges).toBe(false);
   await world.elect();
   const end = await world.ended();
@@ -64,7 +64,7 @@ test.each<[string, (version: number) => Service[]]>([
   expect(images(world)).toEqual(['db:1', 'web:1']);
   expect(history[0]?.text).toMatch(/^db: /);
   expect(apply.steps.at(-1)?.text).toBe(
-    'it depends on db, whose update has failed; it runs its old version again',
+    'it depends on db, which failed to update; it was rolled back to the previous version',
   );
   expect(updateProblems(world.state).map(({ code }) => code)).toEqual(['update.failed', 'update.failed']);
 });
@@ -99,7 +99,7 @@ test.each<[string, (version: number) => Service[]]>([
   const { apply, watchedUntil } = await look(world);
   expect([watchedUntil, apply.steps.at(-1)?.text]).toEqual([
     undefined,
-    'waits until db can no longer roll back',
+    'waiting until db has finished its monitoring period',
   ]);
   world.badImages.add('db:2');
   expect((await world.ended()).apply.steps.at(-1)?.state).toBe('skipped');
@@ -136,7 +136,7 @@ test('the next apply inherits a watch, and its failure counts against both revis
 
 test('a rollback during the watch does not count the revision as one that worked', async () => {
   const world = await changed();
-  expect(JSON.stringify(await world.plan({ to: 1 }))).toContain('2 (being watched)');
+  expect(JSON.stringify(await world.plan({ to: 1 }))).toContain('2 (being monitored)');
   await world.apply({ to: 1 });
   expect(await outcomes(world)).toEqual(['done', 'overtaken', 'done']);
   expect(images(world)).toEqual(['db:1', 'web:1']);

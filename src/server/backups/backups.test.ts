@@ -74,7 +74,9 @@ describe('a backup', () => {
     const world = await backedUp();
     await world.addVolume('later', 'b');
     await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: false } });
-    expect(loss(world)).toBe('up to 1 min of the store and 2 volumes; queue, later have no backup');
+    expect(loss(world)).toBe(
+      'up to 1 min of changes to the cluster state and 2 volumes; queue, later have no backup',
+    );
     await world.clock.advance(24 * hour);
     const [newest, ...older] = await world.manifests();
     expect(older).toHaveLength(1);
@@ -167,16 +169,16 @@ describe('a backup', () => {
     await world.put(actualKey(instance.guid, 0), instance);
     const plan = await world.call('planClusterBackup', { body: { target, ...login } });
     expect(plan.gaps.map(({ text }) => text)).toEqual([
-      'volume shared has a driver, so no cell holds its data',
-      'host directory /srv/uploads of web is in no volume',
-      'VOLUME /cache of web is in no volume',
+      'volume shared uses a driver, so its data is stored externally',
+      'host directory /srv/uploads of web is not in a named volume',
+      'VOLUME /cache of web is not in a named volume',
     ]);
-    expect(plan.warnings.join()).toContain('one cell can delete all backups');
+    expect(plan.warnings.join()).toContain('any host can delete all backups');
     expect(world.target.changes).toEqual([]);
     await world.backUpTo();
     await world.backUpNow();
     expect((await world.manifests())[0]?.gaps).toEqual(plan.gaps);
-    expect(loss(world)).toContain('not covered: shared, /srv/uploads, /cache');
+    expect(loss(world)).toContain('not backed up: shared, /srv/uploads, /cache');
   });
 
   test('goes on under the next leader', async () => {
@@ -235,7 +237,7 @@ describe('old backups', () => {
     await backUpVolume(world);
     expect(await backUpVolume(world)).toMatchObject({
       outcome: 'done',
-      text: expect.stringContaining('old backups stay'),
+      text: expect.stringContaining('old backups were kept'),
     });
     expect(world.target.all.get('/own/data')?.snapshots).toHaveLength(2);
   });
@@ -266,21 +268,21 @@ describe('a problem', () => {
   });
 
   test.each<[string, (world: BackupWorld) => Promise<unknown>, string]>([
-    ['whose home is away', (world) => world.lose('b'), 'volume queue has no backup: its home b is away'],
+    ['whose home is away', (world) => world.lose('b'), 'volume queue has no backup: its host b is down'],
     [
       'that waits for its restore',
       (world) => world.addVolume('queue', 'b', { isNew: true, hold: { text: '', since: 0 } }),
-      'still waits for its data',
+      'still waiting for its data',
     ],
     [
       'that stays busy',
       (world) => world.addVolume('queue', 'b', { job: { kind: 'copy', id: 'j', since: 0 } }),
-      'is busy with a standby copy',
+      'has a standby copy in progress',
     ],
     [
       'or an image that no cell has',
       (world) => runLrp(world, { image: `app:built-${'a'.repeat(16)}` }),
-      'no cell that answers has it',
+      'no reachable host has it',
     ],
   ])('names a volume %s, and the others are backed up', async (_name, spoil, text) => {
     const world = await shop();
@@ -323,7 +325,7 @@ describe('a problem', () => {
     [
       'a lost key of the passphrase',
       (world) => world.target.all.get(store)?.passwords.shift(),
-      'the key of the passphrase is gone',
+      'key for the passphrase is missing',
     ],
   ])('comes from the weekly check, which finds %s', async (_name, spoil, text) => {
     const world = await backedUp();
@@ -349,11 +351,14 @@ test('the status and the doctor say what a loss of all hosts would cost', async 
     { verdict: 'warn', value: expect.stringContaining('data, dumps, queue have no backup') },
   ]);
   await world.backUpTo({ schedule: 'never' });
-  expect(loss(world)).toContain('all services and secrets (the target has no backup yet)');
+  expect(loss(world)).toContain('all services and secrets (the target has no backups yet)');
   await world.backUpNow();
   await world.clock.advance(8.5 * hour);
   expect(doctor()).toMatchObject([
-    { verdict: 'ok', value: 'a loss of all hosts would cost up to 9 h of the store and 3 volumes' },
+    {
+      verdict: 'ok',
+      value: 'if all hosts failed, you would lose up to 9 h of changes to the cluster state and 3 volumes',
+    },
   ]);
   await world.addVolume('shop/queue', 'b', { createdAt: world.clock.now() });
   expect(doctor()).toMatchObject([
@@ -364,8 +369,8 @@ test('the status and the doctor say what a loss of all hosts would cost', async 
 test('a manifest of a later release is refused, and a damaged one is not quoted', async () => {
   const [manifest] = await (await backedUp()).manifests();
   const text = manifestText({ ...manifest, storeFormat: 99 } as never);
-  expect(() => parseManifest(text)).toThrow('a later release of Skep has made this backup: 9.9.9');
-  expect(() => parseManifest(text.slice(0, -9))).toThrow(/^the manifest of this backup cannot be read$/);
+  expect(() => parseManifest(text)).toThrow('this backup was created by a newer release of Skep: 9.9.9');
+  expect(() => parseManifest(text.slice(0, -9))).toThrow(/^cannot read the backup manifest$/);
 });
 
 test('a cluster that comes back on new hosts begins no backup until it has started', async () => {

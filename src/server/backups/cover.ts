@@ -18,13 +18,17 @@ export async function coverVolumes(
     if (isCovered === (noBackup !== true)) return volume;
     if (isCovered) return { ...volume, noBackup: undefined };
     if (backup !== undefined && backup.ofCluster === undefined)
-      throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} has a target of its own`, {
-        hint: `to forget that one with its password: skep volume backup ${volumeText(volume)} --off`,
-      });
+      throw new SkepError(
+        'InvalidStateTransition',
+        `volume ${volumeText(volume)} has its own backup target`,
+        {
+          hint: `to remove that target and its stored password: skep volume backup ${volumeText(volume)} --off`,
+        },
+      );
     if (job?.kind === 'backup' || job?.kind === 'restore') withoutJob(volume);
     refuseLosingSettings(context.replica.state, volume);
     return { ...withoutBackups(volume), noBackup: true };
   };
-  const message = `the backups of the cluster ${isCovered ? 'hold it' : 'leave it out'}`;
+  const message = `${isCovered ? 'included in' : 'excluded from'} cluster backups`;
   await changeVolumes(context, call, ids, { change, line: { type: 'volume.changed', message } });
 }

@@ -43,7 +43,7 @@ const removeClusterBackup: Handler<'removeClusterBackup'> = async (context, _inp
     const backup = decodeRecord('clusterBackup', record);
     if (backup === undefined) throw noTarget();
     const message = clipReason(
-      `the cluster makes no more backups; Skep has forgotten the login of ${backup.target}`,
+      `cluster backups disabled; deleted the stored credentials for ${backup.target}`,
     );
     const line = putEvent(context, call, { type: 'backup.changed', subject: 'backups', message });
     return { puts: [line], deletes: [clusterBackupKey, clusterBackupKeysKey], result: undefined };
@@ -56,7 +56,7 @@ const startClusterBackup: Handler<'startClusterBackup'> = async (context, { body
   await changeClusterBackup(context, call, (backup) => {
     if (backup.run === undefined)
       return { ...backup, run: { id, since, by: call.actor, mustCheck: body.check, step: 'open' } };
-    throw new SkepError('Busy', 'a backup of the cluster is being made', {
+    throw new SkepError('Busy', 'a cluster backup is already in progress', {
       hint: 'to watch it: skep backup show',
     });
   });

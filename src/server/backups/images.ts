@@ -137,14 +137,14 @@ export async function backUpImages(
   let snapshots = own.length === 0 ? [] : await snapshotsAt(context, repository, signal);
   for (const [id, same] of Map.groupBy(own, (one) => one.id ?? one.name)) {
     const names = same.map(({ name }) => name);
-    let failure = 'no cell that answers has it';
+    let failure = 'no reachable host has it';
     for (const { image, cellId } of same.flatMap(({ name, holders }) =>
       holders.map((cellId) => ({ image: name, cellId })),
     )) {
       if (snapshotOf(snapshots, id) !== undefined) break;
       const ask = { action: 'backUpImage', repository, image, id, names } as const;
       await askAboutBackups({ context, signal }, cellId, ask, z.unknown()).catch((error: unknown) => {
-        failure = `cell ${cellId}: ${messageOf(error)}`;
+        failure = `host ${cellId}: ${messageOf(error)}`;
       });
       snapshots = await snapshotsAt(context, repository, signal);
     }
@@ -153,7 +153,7 @@ export async function backUpImages(
     if (snapshot !== undefined) result.images.push({ id, names, ...factsOf(snapshot) });
     // No backup can help a rollback whose image is gone already, and `image.lost-earlier` tells of that.
     else if (same.some((one) => needs.get(one.name) === true || one.holders.length > 0))
-      result.gaps.push({ kind: 'image', name, text: `image ${name} has no backup: ${failure}` });
+      result.gaps.push({ kind: 'image', name, text: `image ${name} was not backed up: ${failure}` });
   }
   return result;
 }

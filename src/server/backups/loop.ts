@@ -85,14 +85,14 @@ async function advance(
   const dropped = new AbortController();
   const unsubscribe = context.replica.subscribe((_touched, { clusterBackup }) => {
     if (clusterBackup?.value.run?.id !== run.id)
-      dropped.abort(new SkepError('Cancelled', 'the run was dropped'));
+      dropped.abort(new SkepError('Cancelled', 'the backup was cancelled'));
   });
   const call = { ...term, signal: AbortSignal.any([term.signal, dropped.signal]) };
   try {
     const outcome = await step(context, call, backup, run).catch((error: unknown): Outcome => {
       const hint = error instanceof SkepError && error.hint !== undefined ? `; ${error.hint}` : '';
       const made =
-        run.step === 'tidy' ? `backup ${backup.last?.id} was made, but removing old ones failed: ` : '';
+        run.step === 'tidy' ? `backup ${backup.last?.id} was created, but removing old backups failed: ` : '';
       return { failure: clipReason(`${made}${messageOf(error)}${hint}`) };
     });
     if (outcome !== undefined && !call.signal.aborted) await save(context, term, backup, run, outcome);
@@ -157,16 +157,14 @@ async function save(
   // A run that is due fails again and again. One line says all.
   const isNews = run.by !== undefined || failure === undefined || failure !== backup.ended?.failure;
   const message =
-    failure === undefined
-      ? madeText({ ...backup, ...facts })
-      : `the backup of the cluster failed: ${failure}`;
+    failure === undefined ? madeText({ ...backup, ...facts }) : `cluster backup failed: ${failure}`;
   const line = next === undefined && isNews ? ({ type: 'backup.ended', message } as const) : undefined;
   await changeClusterBackup(context, { ...call, actor: run.by ?? call.actor }, change, line);
 }
 
 function madeText({ last }: ClusterBackup): string {
-  if (last === undefined) return 'made no backup';
+  if (last === undefined) return 'no backup was created';
   const { id, volumes, images, bytes, gaps } = last;
   const lacks = gaps.filter(isFailure).map(({ text }) => `; ${text}`);
-  return `made backup ${id} of the store, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)})${lacks.join('')}`;
+  return `created backup ${id} of the cluster state, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)})${lacks.join('')}`;
 }

@@ -22,14 +22,14 @@ import {
 
 function locksOf({ backupLock, server }: ApiContext): BackupLock {
   if (backupLock !== undefined) return backupLock;
-  throw new SkepError('Unavailable', `server ${server} keeps no secrets`);
+  throw new SkepError('Unavailable', `server ${server} does not store secrets`);
 }
 
 export const passphraseLine = (context: ApiContext, call: Call, what: 'set' | 'removed'): Put =>
   putEvent(context, call, {
     type: 'auth.rotation',
     subject: 'backups',
-    message: `the passphrase of new backups was ${what}`,
+    message: `the passphrase for new backups was ${what}`,
   });
 
 /**
@@ -47,9 +47,9 @@ export async function lockToSet(
   const lock = await locksOf(context).lockFor(passphrase, old?.salt);
   if (lock.publicKey === old?.publicKey) return undefined;
   if (old === undefined || isProved) return lock;
-  throw new SkepError('InvalidRequest', 'this is not the passphrase of this cluster: nothing was changed', {
+  throw new SkepError('InvalidRequest', 'incorrect passphrase for this cluster: nothing was changed', {
     field: 'passphrase',
-    hint: 'if it is lost, set a new one first: skep backup passphrase',
+    hint: 'if you have lost it, set a new one first: skep backup passphrase',
   });
 }
 
@@ -66,9 +66,9 @@ export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (contex
   else if (lock === null)
     throw new SkepError(
       'InvalidStateTransition',
-      `only the passphrase opens the backups in ${target} when all hosts are lost`,
+      `the passphrase is required to restore the backups in ${target} if all hosts are lost`,
       {
-        hint: 'end these backups first: skep backup off',
+        hint: 'disable these backups first: skep backup off',
       },
     );
   else if (
@@ -77,7 +77,7 @@ export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (contex
   )
     throw new SkepError(
       'InvalidRequest',
-      `the passphrase also opens ${target}, so the server needs the one that fits the lock`,
+      `the passphrase also unlocks ${target}, so the request must include the matching passphrase`,
       {
         field: 'passphrase',
       },
@@ -121,7 +121,7 @@ export async function recordLock(
 }
 
 export const unconfirmedLock =
-  "the store was restored, so the target's passphrase may not decrypt the secrets. Set it again: skep backup passphrase";
+  "the cluster state was restored, so the target's passphrase may not decrypt the secrets. Set it again: skep backup passphrase";
 
 /**
  * A store restore reverts the keyring's lock, but not the target's key. This locks the secrets with the target's

@@ -34,9 +34,9 @@ describe('another owner', () => {
       outcome: 'failed',
       text: expect.stringContaining('another cluster owns'),
     });
-    await expect(world.backUpTo()).rejects.toThrow('holds the backups of another copy of this cluster');
+    await expect(world.backUpTo()).rejects.toThrow('contains backups from another copy of this cluster');
     await expect(world.backUpTo({ takeOver: true, passphrase: undefined })).rejects.toThrow(
-      'needs the passphrase',
+      'requires the passphrase',
     );
     expect(world.target.changes).toEqual([]);
     expect(codes(world)).toEqual(['backup.foreign']);
@@ -71,11 +71,11 @@ describe('another owner', () => {
 
 describe('the target', () => {
   test.each<[string, object, string]>([
-    ['a wrong passphrase', { passphrase: 'some other five words' }, 'not the passphrase of the backups'],
-    ['no passphrase', { passphrase: undefined }, 'needs the passphrase'],
-    ['the right passphrase', {}, 'holds the backups of cluster one'],
-    ['a wrong schedule', { schedule: 'often', takeOver: true }, 'is no schedule'],
-    ['no login', { s3: undefined }, 'needs an access key'],
+    ['a wrong passphrase', { passphrase: 'some other five words' }, 'incorrect passphrase for the backups'],
+    ['no passphrase', { passphrase: undefined }, 'requires the passphrase'],
+    ['the right passphrase', {}, 'contains backups from cluster one'],
+    ['a wrong schedule', { schedule: 'often', takeOver: true }, 'invalid schedule'],
+    ['no login', { s3: undefined }, 'requires an access key'],
   ])('of another cluster stays as it is with %s', async (_name, change, text) => {
     const { target: shared } = await backedUp();
     shared.changes.length = 0;
@@ -88,7 +88,7 @@ describe('the target', () => {
     const world = await shop();
     const lock = { publicKey: 'k'.repeat(43), salt: 's'.repeat(22) };
     await world.server.put(keyringKey, JSON.stringify({ v: 1, keys: [], passphrase: lock }));
-    await expect(world.backUpTo()).rejects.toThrow('not the passphrase of this cluster');
+    await expect(world.backUpTo()).rejects.toThrow('incorrect passphrase for this cluster');
     expect(world.target.changes).toEqual([]);
   });
 
@@ -112,10 +112,10 @@ describe('the target', () => {
     world.beforeAsk = (_ask, cellId) => {
       if (cellId === 'b') throw new Error('no route to host');
     };
-    await expect(world.backUpTo()).rejects.toThrow('cell b cannot use the target: no route to host');
+    await expect(world.backUpTo()).rejects.toThrow('host b cannot use the target: no route to host');
     world.target.isLocal = true;
     await expect(world.backUpTo({ target: '/backups/all', s3: undefined })).rejects.toThrow(
-      'other hosts do not reach',
+      'other hosts cannot access',
     );
     expect(world.target.changes).toEqual([]);
   });
@@ -125,9 +125,9 @@ describe('the target', () => {
     const admin = { kind: 'user', name: 'ann', roles: ['admin'] } as never;
     await expect(
       world.call('setClusterBackup', { body: { target, ...login, passphrase } }, admin),
-    ).rejects.toThrow('may not enter');
+    ).rejects.toThrow('not allowed to access');
     await expect(world.call('planClusterBackup', { body: { target, ...login } }, admin)).rejects.toThrow(
-      'may not enter',
+      'not allowed to access',
     );
   });
 
@@ -146,11 +146,13 @@ describe('the target', () => {
     const next = 'n'.repeat(43);
     const lock = { publicKey: next, salt: 's'.repeat(22) };
     await expect(world.call('setBackupPassphrase', { body: { lock: null } })).rejects.toThrow(
-      'only the passphrase opens',
+      'the passphrase is required to restore',
     );
-    await expect(world.call('setBackupPassphrase', { body: { lock } })).rejects.toThrow('fits the lock');
+    await expect(world.call('setBackupPassphrase', { body: { lock } })).rejects.toThrow(
+      'the matching passphrase',
+    );
     await expect(world.call('setBackupPassphrase', { body: { lock, passphrase } })).rejects.toThrow(
-      'fits the lock',
+      'the matching passphrase',
     );
     await world.call('setBackupPassphrase', { body: { lock, passphrase: next } });
     expect(world.target.all.get(store)?.passwords).toEqual([expect.not.stringContaining(passphrase), next]);

@@ -82,10 +82,10 @@ async function tryTarget(
   if (isLocal && parseTarget(target)?.kind === 'folder' && hostsOf(state).length > 1)
     throw new SkepError(
       'InvalidRequest',
-      `${target} is a directory of ${context.server}, which the other hosts do not reach`,
+      `${target} is a local directory on ${context.server}, which the other hosts cannot access`,
       {
         field: 'target',
-        hint: 'choose SFTP or S3, or mount one network disk at that path on every host',
+        hint: 'use SFTP or S3, or mount the same network share at that path on every host',
       },
     );
   try {
@@ -106,7 +106,7 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
     coveredVolumes(state).flatMap(({ home, backup }) => (backup && !backup.ofCluster ? [] : home)),
   );
   const warnings = [...homes].flatMap((home) =>
-    home && !state.cells.has(home) ? `${home} is away, so nobody has tried the target from there` : [],
+    home && !state.cells.has(home) ? `${home} is down, so the target was not tested from that host` : [],
   );
   // A cell tells only while the target is empty.
   const old = state.clusterBackup?.value;
@@ -119,8 +119,8 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
       } catch (error) {
         // The password is wrong on purpose, so this refusal shows that the cell has got there.
         if (hasCode(error, 'ResourceExists')) continue;
-        const text = `cell ${cellId} cannot use the target: ${messageOf(error)}`;
-        if (!homes.has(cellId)) warnings.push(`${text}. Volumes that come there will have no backup`);
+        const text = `host ${cellId} cannot use the target: ${messageOf(error)}`;
+        if (!homes.has(cellId)) warnings.push(`${text}. Volumes placed on that host will not be backed up`);
         else
           throw new SkepError('InvalidRequest', text, { field: 'target', hint: (error as SkepError).hint });
       }
@@ -179,10 +179,10 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
         : [`the target is on ${localTo}: if that host is lost, the backups are lost too`]),
       ...(old === undefined || found.holds === 'known'
         ? []
-        : [`the backups in ${old} stay there, and Skep no longer removes old ones`]),
+        : [`existing backups remain in ${old}, and retention no longer applies to them`]),
       ...planned.warnings,
       ...fromCells.warnings,
-      'all hosts share the login of the target. So an intruder on one cell can delete all backups, unless the target keeps snapshots or versions of its own',
+      "all hosts share the target's credentials, so an attacker on any host can delete all backups unless the target has its own snapshots or versioning",
     ],
   };
 };
@@ -213,7 +213,7 @@ async function openStore(context: ApiContext, call: Call, found: Found, { passph
   const { target, login, holds, opened } = found;
   if (passphrase === undefined) {
     if (opened !== undefined && takeOver !== true) return opened.snapshots;
-    throw new SkepError('InvalidRequest', `${target} needs the passphrase`, { field: 'passphrase' });
+    throw new SkepError('InvalidRequest', `${target} requires the passphrase`, { field: 'passphrase' });
   }
   if (holds === 'empty') return [];
   return await snapshotsAt(context, repositoryAt(target, storePath, login, passphrase), call.signal).catch(
@@ -221,10 +221,10 @@ async function openStore(context: ApiContext, call: Call, found: Found, { passph
       if (!hasCode(error, 'ResourceExists')) throw error;
       throw new SkepError(
         'InvalidRequest',
-        `this is not the passphrase of the backups in ${target}: nothing was changed`,
+        `incorrect passphrase for the backups in ${target}: nothing was changed`,
         {
           field: 'passphrase',
-          hint: 'give the passphrase that they were made with, or choose an empty directory',
+          hint: 'enter the passphrase they were created with, or choose an empty directory',
         },
       );
     },
@@ -235,9 +235,9 @@ function refuseForeign(target: string, snapshots: readonly Tagged[], ownId: stri
   const owner = ownerIn(snapshots);
   if (owner === undefined || owner.id === ownId) return;
   const who = owner.clusterId === clusterId ? 'another copy of this cluster' : `cluster ${owner.clusterId}`;
-  throw new SkepError('ResourceConflict', `${target} holds the backups of ${who}: nothing was changed`, {
+  throw new SkepError('ResourceConflict', `${target} contains backups from ${who}: nothing was changed`, {
     field: 'target',
-    hint: 'choose an empty directory. To bring that cluster back: skep host add --restore. To end its backups, and let the new ones push them out: add --take-over',
+    hint: 'choose an empty directory. To restore that cluster: skep host add --restore. To stop its backups and let retention delete them over time, add --take-over',
   });
 }
 
@@ -292,7 +292,7 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   await write(context, call, [clusterBackupKey], ([record]) => {
     const now = decodeRecord('clusterBackup', record);
     if (now?.since !== old?.since)
-      throw new SkepError('ResourceConflict', 'somebody else has just changed the backups', {
+      throw new SkepError('ResourceConflict', 'the backup settings were modified concurrently', {
         hint: 'try again',
       });
     const [runId, since] = [randomName(context.rng), context.clock.now()];
@@ -309,7 +309,7 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
       localTo,
     } as const;
     const message = clipReason(
-      `the backups of the cluster go to ${options.target}, schedule ${settings.schedule}`,
+      `cluster backup target set to ${options.target}, schedule ${settings.schedule}`,
     );
     const line = putEvent(context, call, { type: 'backup.changed', subject: 'backups', message });
     return { puts: [put(clusterBackupKey, next), sealed, line], result: undefined };

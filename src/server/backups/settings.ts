@@ -55,7 +55,7 @@ export async function syncSettings(context: ApiContext, call: Call, target: Targ
   if (keepText(keep) !== keepText(stored.keep))
     await changeClusterBackup(context, call, (now) => (now.since === stored.since ? { ...now, keep } : now), {
       type: 'backup.changed',
-      message: `retention stays ${keepText(keep)}, as before the store was restored`,
+      message: `retention remains ${keepText(keep)}, as it was before the cluster state was restored`,
     });
   await withRepository(context, repositoryIn(target, storePath), call.signal, (store) =>
     recordSettings(context, store, settings, snapshots),

@@ -33,8 +33,8 @@ export interface Target extends ClusterBackupKeys {
 }
 
 export function noTarget(): SkepError {
-  return new SkepError('ResourceNotFound', 'the cluster has no target for backups', {
-    hint: 'choose one: skep backup to TARGET',
+  return new SkepError('ResourceNotFound', 'the cluster has no backup target', {
+    hint: 'set one: skep backup to TARGET',
   });
 }
 
@@ -52,9 +52,13 @@ export async function storedTarget(context: ApiContext, signal: AbortSignal): Pr
   if (target === undefined) throw noTarget();
   const keys = await storedKeys(context, signal);
   if (keys !== undefined) return { ...keys, target };
-  throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the login of ${target}`, {
-    hint: 'see skep doctor, or set it again with skep backup to',
-  });
+  throw new SkepError(
+    'Unavailable',
+    `server ${context.server} cannot decrypt the credentials for ${target}`,
+    {
+      hint: 'run skep doctor, or set them again with skep backup to',
+    },
+  );
 }
 
 /** Nobody can work out the seed from the result. */
@@ -81,7 +85,7 @@ export function snapshotsAt(
   signal: AbortSignal,
 ): Promise<Tagged[]> {
   const late = () =>
-    new SkepError('Timeout', `${repository.target} did not answer within ${listDeadlineMs / 1_000} s`);
+    new SkepError('Timeout', `${repository.target} did not respond within ${listDeadlineMs / 1_000} s`);
   return withDeadline(context.clock, listDeadlineMs, signal, late, (within) =>
     withRepository(context, repository, within, (open) => open.snapshots()),
   );
@@ -102,7 +106,10 @@ export async function ensureRepository(context: ApiContext, repository: Reposito
 
 export class ForeignTarget extends SkepError {
   constructor(target: string) {
-    super('ResourceConflict', `another cluster owns ${target}, so this one writes and removes no backups`);
+    super(
+      'ResourceConflict',
+      `another cluster owns ${target}, so this cluster cannot create or remove backups`,
+    );
   }
 }
 

@@ -78,7 +78,7 @@ export async function checkNewest(context: ApiContext, call: Call, target: Targe
       faults.push(clipReason(`${what}: ${messageOf(error)}`));
       return undefined;
     });
-  const manifest = await attempt('the store', () => checkStore(context, target, signal));
+  const manifest = await attempt('the cluster state', () => checkStore(context, target, signal));
   if (manifest === undefined) return faults;
   await attempt('the secrets', async () => {
     if (!(await syncLock(context, call, target, await checkOwner(context, call, target))))
@@ -95,16 +95,17 @@ export async function checkNewest(context: ApiContext, call: Call, target: Targe
 async function checkStore(context: ApiContext, target: Target, signal: AbortSignal): Promise<Manifest> {
   const repository = repositoryIn(target, storePath);
   const [newest] = backupsIn(await snapshotsAt(context, repository, signal));
-  if (newest === undefined) throw new SkepError('ResourceNotFound', `${repository.target} holds no backup`);
+  if (newest === undefined) throw new SkepError('ResourceNotFound', `${repository.target} has no backups`);
   await withRepository(context, repository, signal, async (store) => {
     if ((await store.otherKeys()).length === 0)
       throw new SkepError(
         'ResourceNotFound',
-        'the key of the passphrase is gone. Set it again: skep backup passphrase',
+        'the repository key for the passphrase is missing. Set it again: skep backup passphrase',
       );
     await store.check(readPercent.store);
     const head = (await readBytes(store, newest.id, storeFile)).subarray(0, backupMagic.length).toString();
-    if (head !== backupMagic) throw new SkepError('InvalidRequest', `${storeFile} is no backup of a store`);
+    if (head !== backupMagic)
+      throw new SkepError('InvalidRequest', `${storeFile} is not a cluster state backup`);
   });
   return await readManifest(context, target, newest.id, signal);
 }
@@ -122,7 +123,7 @@ async function checkVolume(
     ? (await askAboutBackups({ context, signal }, entry.home as CellId, ask, listingSchema)).backups
     : await snapshotsAt(context, repository, signal);
   if (!found.some(({ id }) => id === entry.backup.id))
-    throw new SkepError('ResourceNotFound', `its backup ${entry.backup.id} is gone`);
+    throw new SkepError('ResourceNotFound', `its backup ${entry.backup.id} is missing`);
   // A job may be removing data now, and that would look like damage.
   if (isOwn || volumeOf(context.replica.state, entry)?.job?.kind === 'backup') return;
   await withRepository(context, repository, signal, (open) => open.check(readPercent.volume));
@@ -138,6 +139,6 @@ async function checkImages(
   const found = await snapshotsAt(context, repository, signal);
   const gone = manifest.images.find(({ snapshot }) => !found.some(({ id }) => id === snapshot));
   if (gone !== undefined)
-    throw new SkepError('ResourceNotFound', `${shortName(gone.names[0] ?? gone.id)} is gone`);
+    throw new SkepError('ResourceNotFound', `${shortName(gone.names[0] ?? gone.id)} is missing`);
   await withRepository(context, repository, signal, (open) => open.check(readPercent.images));
 }

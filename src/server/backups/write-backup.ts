@@ -79,7 +79,7 @@ async function volumeEntries(context: ApiContext, target: Target, run: BackupRun
     } catch (error) {
       signal.throwIfAborted();
       const name = volumeText(volume);
-      gaps.push({ kind: 'volume', name, text: `volume ${name} is left out: ${messageOf(error)}` });
+      gaps.push({ kind: 'volume', name, text: `volume ${name} was skipped: ${messageOf(error)}` });
     }
   }
   return { entries, gaps };

@@ -39,7 +39,7 @@ test('a commit for something else leaves changes by hand alone, which are shown 
   const shown = await view();
   expect(shown?.byHand).toEqual(['web: image (ann)', 'web: instances']);
   expect(shown && commitCell(shown)).toBe(`${head?.commit.slice(0, 7)} (edited)`);
-  expect((await world.plan(shop(2))).warnings.join()).toContain('takes back what is not in git');
+  expect((await world.plan(shop(2))).warnings.join()).toContain('revert any changes that are not in Git');
   await steer('sync');
   expect(world.lrp('web')).toMatchObject({ image: 'web:1', instances: 1 });
   expect((await view())?.byHand).toEqual([]);
@@ -48,7 +48,7 @@ test('a commit for something else leaves changes by hand alone, which are shown 
 test('a removal waits for a person, who approves only the plan that they saw', async () => {
   const { world, push, problems, approve, settled, history } = await begin(shop(1, 'cron'));
   const head = await push(shop(2));
-  expect(head).toMatchObject({ state: 'waiting', text: 'it removes the service cron' });
+  expect(head).toMatchObject({ state: 'waiting', text: 'it removes service cron' });
   expect([world.lrp('web')?.image, problems()]).toEqual(['web:1', ['follow.waiting']]);
   await world.call('approveFollow', {
     params,
@@ -72,7 +72,7 @@ test('a commit waits if it leaves a volume, or comes from a forced push', async 
   world.git.commits.length = 0;
   expect(await push(withData('web:2'))).toMatchObject({
     state: 'waiting',
-    text: expect.stringContaining('forced push'),
+    text: expect.stringContaining('force push'),
   });
   expect(await push(withData('web:1'))).toMatchObject({ state: 'applied' });
 });
@@ -124,7 +124,7 @@ test.each(['application', 'service'])(
     world.git.push(shop(3));
     await world.pass(30_000);
     expect([world.lrp('web')?.image, problems()]).toEqual(['web:1', ['follow.paused']]);
-    await expect(steer('sync')).rejects.toThrow('is paused');
+    await expect(steer('sync')).rejects.toThrow('are paused');
     await steer('resume');
     expect([world.lrp('web')?.image, problems()]).toEqual(['web:3', []]);
   },
@@ -162,13 +162,10 @@ test('a commit has the rights of a user for its application, and viewers get no 
   expect(head).toMatchObject({ state: 'refused', details: [expect.stringContaining('/srv')] });
   await push([{ severity: 'refused', file: 'compose.yaml', line: 3, key: '', text: 'a value' }]);
   const viewer: Caller = { name: 'v', roles: ['viewer'], how: 'certificate', address: undefined, actor: 'v' };
-  expect((await view(viewer))?.head).toMatchObject({ text: 'Skep cannot use compose.yaml:3', details: [] });
+  expect((await view(viewer))?.head).toMatchObject({ text: 'error in compose.yaml:3', details: [] });
   expect((await view())?.head?.details).toEqual(['compose.yaml:3: refused: a value']);
   const dumped = JSON.stringify(await world.call('debugState', { query: {} }, viewer));
-  expect([dumped.includes('Skep cannot use compose.yaml:3'), dumped.includes('a value')]).toEqual([
-    true,
-    false,
-  ]);
+  expect([dumped.includes('error in compose.yaml:3'), dumped.includes('a value')]).toEqual([true, false]);
   expect(JSON.stringify([await view(), world.server.bbs.store.list('/')])).not.toContain('hunter2');
 });
 
@@ -176,8 +173,8 @@ test('a refusal calls the top of the repository by that name', async () => {
   const { push } = await begin();
   const head = await push([{ severity: 'refused', file: '.', line: 0, key: '', text: 'no file' }]);
   expect(head).toMatchObject({
-    text: 'Skep cannot use the top of the repository',
-    details: ['the top of the repository: refused: no file'],
+    text: 'error in the repository root',
+    details: ['the repository root: refused: no file'],
   });
 });
 
@@ -210,8 +207,8 @@ test('a login stays for its server, goes to no other, and is deleted at the end'
     'hunter2',
     undefined,
   ]);
-  await expect(tokenFor('--upload-pack=x')).rejects.toThrow('begins with a dash');
-  await expect(tokenFor('git@git.test:shop')).rejects.toThrow('keys of the git server are missing');
+  await expect(tokenFor('--upload-pack=x')).rejects.toThrow('must not start with a dash');
+  await expect(tokenFor('git@git.test:shop')).rejects.toThrow('host keys are required');
   await world.call('removeFollow', { params });
   expect(world.server.bbs.store.list('/').filter(({ key }) => /\/(git|follow)\//.test(key))).toEqual([]);
   expect(world.lrp('web')).toBeDefined();
@@ -269,7 +266,7 @@ test('only a person repeats a migration that has failed', async () => {
   expect(await push(withMigration('exit 3', 'web:2'))).toMatchObject({ state: 'failed' });
   expect(await push(withMigration('exit 3', 'web:3'))).toMatchObject({
     state: 'waiting',
-    text: 'it runs migrate again, whose last run has not completed',
+    text: 'it reruns migrate, whose last run did not complete',
   });
   expect(await push(withMigration('exit 0', 'web:3'))).toMatchObject({ state: 'applied' });
 });
@@ -307,7 +304,7 @@ test('a commit whose rehearsal cannot begin becomes a problem, and goes on when 
   world.git.push(shop(2));
   await world.until(() => world.state.follows.get('shop')?.value.head?.state === 'rehearsing');
   expect(followLines((await view()) as FollowView)[1]?.text).toMatch(
-    /^commit \w+ waits for its rehearsal: shop has 3 rehearsals already; skep rehearsal ls$/,
+    /^commit \w+ is waiting to be rehearsed: shop already has 3 rehearsals; skep rehearsal ls$/,
   );
   expect(problems()).toEqual([]);
   await world.pass(5 * 60_000);

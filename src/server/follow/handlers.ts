@@ -40,7 +40,7 @@ const wrong = (field: string, message: string, hint: string): SkepError =>
 
 const scanGitHost: Handler<'scanGitHost'> = async (context, { body: { url } }, { signal }) => {
   if (parseGitUrl(url).kind !== 'ssh')
-    throw wrong('url', 'only an SSH server has host keys', 'use git@HOST:PATH');
+    throw wrong('url', 'host keys apply only to SSH URLs', 'use git@HOST:PATH');
   return { keys: await gitOf(context).hostKeysOf(url, signal) };
 };
 
@@ -55,17 +55,21 @@ async function accessOf(
   const kept = before && (await loginOf(context, before, signal));
   if (parseGitUrl(url).kind === 'https') {
     if (body.key ?? body.hostKeys)
-      throw wrong('key', 'keys are for SSH, and this URL is for HTTPS', 'use --token-stdin');
+      throw wrong('key', 'SSH keys cannot be used with an HTTPS URL', 'use --token-stdin');
     const user = body.token?.user ?? kept?.token?.user ?? 'git';
     const token = body.token ? { user, value: body.token.value } : kept?.token;
     const ca = body.ca === undefined ? before?.ca : readCertificates(body.ca, 'CA').join('');
     return { shown: { login: token ? 'token' : 'none', hostKeys: [], ca }, sealed: { url, token } };
   }
   if (body.token ?? body.ca)
-    throw wrong('token', 'a token and a CA are for HTTPS, and this URL is for SSH', 'leave them out');
+    throw wrong('token', 'a token or CA cannot be used with an SSH URL', 'remove these options');
   const hostKeys = body.hostKeys ?? before?.hostKeys;
   if (hostKeys === undefined)
-    throw wrong('hostKeys', 'the keys of the git server are missing', '`skep app follow` finds them');
+    throw wrong(
+      'hostKeys',
+      "the Git server's host keys are required",
+      '`skep app follow` fetches them automatically',
+    );
   const { key, publicKey } = await gitOf(context).keyPair(body.key ?? kept?.key, `skep-${name}`, signal);
   return { shown: { login: 'key', publicKey, hostKeys }, sealed: { url, key } };
 }
@@ -99,8 +103,8 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
       if (stored === undefined && state.follows.size >= followsMax)
         throw wrong(
           'name',
-          `a cluster follows at most ${followsMax} repositories`,
-          'end one: skep app unfollow NAME',
+          `a cluster can track at most ${followsMax} repositories`,
+          'remove one: skep app unfollow NAME',
         );
       // The commits of another branch do not come after those of this one.
       const { head, current, isTag } =
@@ -119,7 +123,7 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
         baseline: stored?.baseline,
         staleVolumes: stored?.staleVolumes,
       };
-      const line = followLine(context, call, name, `follows ${sourceText(follow)}`);
+      const line = followLine(context, call, name, `now tracking ${sourceText(follow)}`);
       return { puts: [put(followKey(name), follow), login, line], result: follow };
     },
   );
@@ -144,7 +148,7 @@ async function changeFollow(
 
 function refusePaused({ name, paused }: Follow): void {
   if (paused === undefined) return;
-  throw new SkepError('InvalidStateTransition', `the following of ${name} is paused`, {
+  throw new SkepError('InvalidStateTransition', `Git deployments for ${name} are paused`, {
     hint: `skep app resume ${name}`,
   });
 }
@@ -154,14 +158,14 @@ function waitingDigest(follow: Follow): string {
   const { name, head } = follow;
   refusePaused(follow);
   if (head?.state === 'waiting' && head.digest !== undefined) return head.digest;
-  throw new SkepError('InvalidStateTransition', `no commit of ${name} waits`, {
+  throw new SkepError('InvalidStateTransition', `${name} has no commit awaiting approval`, {
     hint: `skep app status ${name}`,
   });
 }
 
 const movedOn = (name: string): SkepError =>
   new SkepError('InvalidStateTransition', `the branch has a newer commit for ${name}`, {
-    hint: `let Skep read it first: skep app sync ${name}`,
+    hint: `fetch it first: skep app sync ${name}`,
   });
 
 async function existing(context: ApiContext, name: string, signal: AbortSignal): Promise<Follow> {
@@ -202,7 +206,7 @@ const steerFollow: Handler<'steerFollow'> = async (context, { params: { name }, 
     const follow = viewOf(context, await existing(context, name, call.signal), call);
     return { revision: context.replica.state.revision, follow };
   }
-  const message = order === 'sync' ? 'asked for the newest commit' : 'the following continues';
+  const message = order === 'sync' ? 'requested the latest commit' : 'Git deployments resumed';
   return await changeFollow(context, call, name, message, (follow) => {
     if (order === 'sync') refusePaused(follow);
     return { ...follow, ...ordered(context) };
@@ -212,7 +216,7 @@ const steerFollow: Handler<'steerFollow'> = async (context, { params: { name }, 
 const removeFollow: Handler<'removeFollow'> = async (context, { params: { name } }, call) => {
   const { revision } = await write(context, call, [followKey(name)], ([record]) => {
     if (record === undefined) throw notFollowed(name);
-    const puts = [followLine(context, call, name, 'follows no repository any more')];
+    const puts = [followLine(context, call, name, 'no longer tracking a repository')];
     return { puts, deletes: [followKey(name), loginKey(name)], result: undefined };
   });
   return { revision };

@@ -99,7 +99,7 @@ export async function look(looking: Looking): Promise<void> {
     await lookAtHead(looking);
   } catch (error) {
     if (call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced')) throw error;
-    const text = cleanLine(`server ${context.server} cannot follow the repository: ${messageOf(error)}`, 500);
+    const text = cleanLine(`server ${context.server} cannot sync the repository: ${messageOf(error)}`, 500);
     // Git's reasons have times and ports in them.
     const isKnown = follow.failure?.text.replace(/\d+/g, '') === text.replace(/\d+/g, '');
     if (isKnown && !follow.isDue) return;
@@ -133,7 +133,7 @@ async function lookAtHead(looking: Looking): Promise<void> {
   const { source, commit } = await findHead(looking);
   if (commit === follow.head?.commit && follow.head.state !== 'rehearsing' && !follow.isDue) {
     if (follow.failure !== undefined)
-      await save(looking, { failure: undefined }, 'the repository answers again');
+      await save(looking, { failure: undefined }, 'the repository is reachable again');
     return;
   }
   const request = await requestOf(context, follow, call.signal);
@@ -150,7 +150,7 @@ async function lookAtHead(looking: Looking): Promise<void> {
   const known = { commit: read.commit, subject: read.subject, details: detailsOf(findingLines(read)) };
   if (read.spec === undefined) {
     const { file = '', line = 0 } = read.findings.find(({ severity }) => severity === 'refused') ?? {};
-    const text = cleanLine(`Skep cannot use ${placeText(file, line)}`, 300);
+    const text = cleanLine(`error in ${placeText(file, line)}`, 300);
     return void (await conclude(looking, { ...known, state: 'refused', text }));
   }
   try {
@@ -160,8 +160,8 @@ async function lookAtHead(looking: Looking): Promise<void> {
       throw error;
     const text =
       error.code === 'Unauthorized'
-        ? `it needs more than a user for ${follow.name} may do`
-        : 'the cluster refuses its plan';
+        ? `it requires permissions that users of ${follow.name} do not have`
+        : 'the cluster rejected its plan';
     const details = detailsOf([[error.message, error.hint].filter(Boolean).join('; '), ...known.details]);
     await conclude(looking, { ...known, state: 'refused', text, details });
   }
@@ -186,7 +186,7 @@ async function rehearse(
   });
   if (state === 'passed') return { rehearsal: name };
   if (state === 'going') return { state: 'rehearsing', text: name ?? text, rehearsal: name };
-  const failed = `it has not passed its rehearsal (skep rehearsal show ${name}): ${text}`;
+  const failed = `it did not pass its rehearsal (skep rehearsal show ${name}): ${text}`;
   return { state, text: failed, rehearsal: name };
 }
 

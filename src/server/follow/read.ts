@@ -37,7 +37,10 @@ export async function sourceOf(context: ApiContext, follow: Follow, signal: Abor
   const { url, branch, isTag, hostKeys, ca } = follow;
   const login = follow.login === 'none' ? {} : await loginOf(context, follow, signal);
   if (login !== undefined) return { ...login, url, branch, isTag, hostKeys, ca };
-  throw new SkepError('Unavailable', `the ${follow.login} cannot be decrypted. Repeat \`skep app follow\``);
+  throw new SkepError(
+    'Unavailable',
+    `the ${follow.login} cannot be decrypted. Run \`skep app follow\` again`,
+  );
 }
 
 export async function requestOf(
@@ -75,7 +78,7 @@ export const detailsOf = (lines: readonly string[]): string[] =>
   someLines(lines, 12).map((line) => cleanLine(line, 600));
 
 export function placeText(file: string, line: number): string {
-  if (file === '.') return 'the top of the repository';
+  if (file === '.') return 'the repository root';
   return line === 0 ? file : `${file}:${line}`;
 }
 

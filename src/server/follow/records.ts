@@ -14,8 +14,8 @@ export const followKey = (name: string): string => keyOf('follow', { name });
 export const loginKey = (name: string): string => sealedKey('git', name);
 
 export const notFollowed = (name: string): SkepError =>
-  new SkepError('ResourceNotFound', `${name} follows no repository`, {
-    hint: '`skep app status` lists those that do, and `skep app follow` adds one',
+  new SkepError('ResourceNotFound', `${name} does not track a Git repository`, {
+    hint: 'list tracked repositories with `skep app status`, or add one with `skep app follow`',
   });
 
 export const followLine = (context: ApiContext, call: Call, subject: string, message: string): Put =>
@@ -43,7 +43,7 @@ export function pausePuts(
   };
   return [
     put(followKey(follow.name), next),
-    followLine(context, call, follow.name, `the following is paused, because ${pauseText(paused)}`),
+    followLine(context, call, follow.name, `Git deployments are paused because ${pauseText(paused)}`),
   ];
 }
 
@@ -63,7 +63,7 @@ export async function pauseFollowing(
 }
 
 const pauseNote = (name: string): string =>
-  `a rollback pauses the following of ${name}, so that no commit takes it back. To follow again: skep app resume ${name}`;
+  `a rollback pauses Git deployments for ${name}, so that a new commit cannot undo it. To resume: skep app resume ${name}`;
 
 /** For the plan of a person. */
 export function followWarnings({ follows }: ClusterState, name: string, isRollback: boolean): string[] {
@@ -71,6 +71,6 @@ export function followWarnings({ follows }: ClusterState, name: string, isRollba
   if (follow === undefined || follow.paused !== undefined) return [];
   if (isRollback) return [pauseNote(name)];
   return [
-    `${name} follows ${sourceText(follow)}. The next commit that changes ${name} takes back what is not in git. To prevent that: skep app pause ${name}`,
+    `${name} tracks ${sourceText(follow)}. The next commit that changes ${name} will revert any changes that are not in Git. To prevent this: skep app pause ${name}`,
   ];
 }

@@ -53,7 +53,11 @@ describe('the first commit', () => {
   });
 
   test.each([
-    [web('', 'web:${TAG:-1}'), 'TAG=2', 'it has no value for ${TAG}, so web gets web:1 in place of web:2'],
+    [
+      web('', 'web:${TAG:-1}'),
+      'TAG=2',
+      'it has no value for ${TAG}, so web would use web:1 instead of web:2',
+    ],
     [optional, 'DB_PASSWORD=hunter2x\nMODE=live', 'it drops DB_PASSWORD, MODE from web'],
     [web('environment: [EMPTY]'), 'EMPTY=', 'it drops EMPTY from web'],
   ])('of %s waits for what git ignores, also with --yes', async (compose, env, reason) => {
@@ -82,7 +86,7 @@ describe('the first commit', () => {
     const { world, follow } = await beforeFollowing();
     await world.up(await withConf({ site: 'a', users: 'b' }));
     world.git.push(await withConf({ site: 'c' }));
-    expect(await follow({ approvesFirst: true })).toMatchObject(waits('it lacks users in /conf'));
+    expect(await follow({ approvesFirst: true })).toMatchObject(waits('it is missing users in /conf'));
   });
 
   test('of another branch is no beginning', async () => {
@@ -104,7 +108,7 @@ test.each(['', ':ro'])('a commit waits if a file that is mounted%s has vanished'
   const compose = web(`volumes: ["./config.yml:/config.yml${mode}"]`);
   const { push } = await begin(specOf(translated(compose, { disk: { 'config.yml': fileItem('a') } })));
   expect(await push(specOf(translated(compose)))).toMatchObject(
-    waits('it lacks the file that web has at /config.yml'),
+    waits('it is missing the file that web mounts at /config.yml'),
   );
   expect((await push(byHand(web(''))))?.state).toBe('applied');
 });
@@ -165,7 +169,7 @@ test('the status names a changed directory until somebody has refilled its volum
   await approve();
   await settled();
   await push(withConf('b'));
-  expect(await said()).toMatch(new RegExp(`conf is not in force.*skep up -p shop --refill ${name}$`));
+  expect(await said()).toMatch(new RegExp(`conf were not applied.*skep up -p shop --refill ${name}$`));
   await world.up({ spec: withConf('b'), refill: [name] });
-  expect(await said()).not.toContain('not in force');
+  expect(await said()).not.toContain('were not applied');
 });

@@ -157,8 +157,8 @@ function lossOf({ image, id }: PushRecord, needs: readonly Need[]): FoundProblem
   const shortId = id.slice(7, 19);
   return problem(needs.every(({ isEarlier }) => isEarlier) ? 'image.lost-earlier' : 'image.lost', {
     subject: `${image}@${shortId}`,
-    short: `image ${image} is lost`,
-    text: `no cell has the pushed image ${image} (${shortId}) any more. It is needed for ${someOf(
+    short: `image ${image} is missing`,
+    text: `pushed image ${image} (${shortId}) is no longer on any host. It is required for ${someOf(
       needs.map(({ by }) => by),
       3,
     )}`,

@@ -17,7 +17,7 @@ import { relay } from './relay.ts';
 /** Never throws: the cell gets the reason. */
 export async function serveCopy(context: ApiContext, query: CopyQuery, socket: Socket): Promise<void> {
   const { cell, image } = query;
-  const wire = new ImageWire(socket, `cell ${cell}`, context.clock);
+  const wire = new ImageWire(socket, `host ${cell}`, context.clock);
   const copy = async (): Promise<void> => {
     const [pushed] = await readPushed(context.bbs, [image], wire.signal);
     const isOn = pushed !== undefined || query.pullFailed;
@@ -31,10 +31,10 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
       for (const { cellId } of [...holders.slice(first), ...holders.slice(0, first)]) {
         const refusal = await copyFrom(context, { cellId, image: exact, pushed, holders }, wire);
         if (refusal === undefined) return;
-        reasons.push(`cell ${cellId}: ${refusal}`);
+        reasons.push(`host ${cellId}: ${refusal}`);
       }
     }
-    throw new SkepError('ResourceNotFound', reasons[0] ?? 'no cell that answers has it');
+    throw new SkepError('ResourceNotFound', reasons[0] ?? 'no reachable host has it');
   };
   await wire
     .use(copy)
@@ -53,13 +53,13 @@ async function admit(
   const presence = replica.state.cells.get(cell)?.value;
   // The cell may have its work from a server that is ahead of this one, so it may try again.
   if (presence === undefined || !imagesOfCell(replica.state, cell).includes(image)) {
-    throw new SkepError('ResourceConflict', `no work of cell ${cell} names this image`);
+    throw new SkepError('ResourceConflict', `no workload on host ${cell} uses this image`);
   }
   const platform = platformText(presence);
   if (pushed === undefined || pushed.platform === platform) return platform;
   throw new SkepError(
     'InvalidRequest',
-    `it is made for ${pushed.platform}, but cell ${cell} has ${platform}`,
+    `it is built for ${pushed.platform}, but host ${cell} is ${platform}`,
   );
 }
 
@@ -109,7 +109,7 @@ async function copyFrom(
       { kind: 'imageCopy', action: 'send', images: [image] },
       { signal },
     );
-    sender = new ImageWire(socket, `cell ${cellId}`, clock, signal);
+    sender = new ImageWire(socket, `host ${cellId}`, clock, signal);
     const content = offered(await sender.receive(['offer'], engineDeadlineMs));
     const doubt = doubtAbout(content, pushed?.id ?? imageIdOf(image), holders);
     if (doubt !== undefined) return doubt;

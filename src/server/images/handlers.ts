@@ -78,8 +78,8 @@ function cellsToAsk(state: ClusterState, only: CellId | undefined, capability: C
   const cells = only === undefined ? [...known].sort() : [only];
   const unable = cells.flatMap((cellId) => {
     const cell = state.cells.get(cellId)?.value;
-    if (cell === undefined) return { cellId, why: 'it is away' };
-    return cellKnows(cell, capability) ? [] : { cellId, why: 'it runs an older release' };
+    if (cell === undefined) return { cellId, why: 'it is down' };
+    return cellKnows(cell, capability) ? [] : { cellId, why: 'it is running an older release' };
   });
   return { able: cells.filter((cellId) => !unable.some((one) => one.cellId === cellId)), unable };
 }
@@ -115,27 +115,27 @@ function* namersOf(state: ClusterState): Generator<void, ReadonlyMap<string, Rea
 
 const removeImage: Handler<'removeImage'> = async (context, { body: { image, cell } }, call) => {
   const { signal } = call;
-  refuseOlderHosts(await currentState(context, signal), capabilities.definitions, 'how to remove an image');
+  refuseOlderHosts(await currentState(context, signal), capabilities.definitions, 'image removal');
   const { rows: all, silent } = await imagesOfCells(context, cell, signal);
   const rows = all.filter((row) => isImageMeant(image, row));
   const names = [...new Set(rows.flatMap((row) => [row.id, ...row.names]))];
   if (rows.length === 0) throw notFound(image, cell, silent);
   await refuseNeeded(context, image, rows, names, signal);
   // This write also proves that the server is in touch with the others.
-  const message = `asked to remove it from ${cell ?? 'all cells'}`;
+  const message = `requested removal from ${cell ?? 'all hosts'}`;
   const line = putEvent(context, call, { type: 'image.removed', subject: image, message });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
   const orders = rows.map(({ cellId, id }) => ({ cellId, params: { id } }));
   const replies = await askCells(context, 'removeImage', orders, signal, removeDeadlineMs);
   const removed = replies.answers.flatMap(({ cellId, answer }) => (answer ? cellId : []));
-  const why = 'its engine keeps an image that has several tags, or that another image builds on';
+  const why = 'the container engine does not remove images that have multiple tags or dependent child images';
   const kept = replies.answers.flatMap(({ cellId, answer }) => (answer ? [] : { cellId, why }));
   const failed = [...kept, ...replies.silent].map(withReason);
   const [first] = failed;
   if (first !== undefined && removed.length === 0)
     throw new SkepError(
       'InvalidStateTransition',
-      `cell ${first.cellId} may still have ${image}: ${first.reason}`,
+      `host ${first.cellId} may still have ${image}: ${first.reason}`,
     );
   if (cell === undefined && first === undefined) {
     const gone = new Set(names.map(fullImageName));
@@ -153,11 +153,11 @@ function notFound(image: string, cell: CellId | undefined, [silent]: ImageList['
   if (silent !== undefined)
     return new SkepError(
       'Unavailable',
-      `image ${image} was not found, but cell ${silent.cellId} did not answer: ${silent.reason}`,
+      `image ${image} was not found, but host ${silent.cellId} did not respond: ${silent.reason}`,
       { hint },
     );
-  const who = cell === undefined ? 'no cell has' : `cell ${cell} has no`;
-  return new SkepError('ResourceNotFound', `${who} image ${image}`, { hint });
+  const who = cell === undefined ? 'any host' : `host ${cell}`;
+  return new SkepError('ResourceNotFound', `image ${image} not found on ${who}`, { hint });
 }
 
 async function refuseNeeded(
@@ -168,7 +168,7 @@ async function refuseNeeded(
   signal: AbortSignal,
 ): Promise<void> {
   const refusal = (why: string, hint: string) =>
-    new SkepError('InvalidStateTransition', `image ${image} stays: ${why}`, { hint });
+    new SkepError('InvalidStateTransition', `cannot remove image ${image}: ${why}`, { hint });
   const { needed, older } = await inSlices(neededImages(replica.state, names), clock, signal);
   const schedules = [...replica.state.schedules.values()].flatMap(({ value: { name, job } }) =>
     job.kind === 'image' && needed.map(fullImageName).includes(fullImageName(job.task.image))
@@ -180,21 +180,21 @@ async function refuseNeeded(
     .join(', ');
   if (needed.length > 0)
     throw refusal(
-      `it is needed by ${who}`,
-      'Skep keeps what runs, and the newest two definitions of each LRP',
+      `it is required by ${who}`,
+      "Skep keeps images that are in use or belong to a service's two latest definitions",
     );
   const used = rows.find(({ isUsed }) => isUsed);
   if (used !== undefined)
     throw refusal(
-      `a container on ${used.cellId} has it`,
-      'it may have ended; to see it, type on that host: docker ps -a',
+      `it is used by a container on ${used.cellId}`,
+      'the container may be stopped; to find it, run on that host: docker ps -a',
     );
   if (older.length === 0) return;
   // A definition has a digest only from a registry or from a push.
   const isPinned = older.every((name) => name.includes('@'));
   if (!isPinned || (await readPushed(bbs, older, signal)).some(Boolean))
     throw refusal(
-      `an earlier definition of ${who} names it, and no registry is known to have it`,
+      `an earlier definition of ${who} uses it, and it may not be available from a registry`,
       'a rollback would need it: skep history NAME',
     );
 }
@@ -232,7 +232,7 @@ const listUnusedImages: Handler<'listUnusedImages'> = (context, { query }, { sig
 
 const pruneImages: Handler<'pruneImages'> = async (context, { body: { cell, ids } }, call) => {
   const { bbs } = context;
-  const message = `asked to remove ${plural(ids.length, 'unused image')} from ${cell ?? 'all cells'}`;
+  const message = `requested removal of ${plural(ids.length, 'unused image')} from ${cell ?? 'all hosts'}`;
   const line = putEvent(context, call, { type: 'image.removed', subject: 'images', message });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
   const answer = await askToPrune(context, cell, ids, call.signal);

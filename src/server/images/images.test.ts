@@ -157,7 +157,7 @@ test('when no cell answers, the user hears that the tag is not pinned', async ()
   const cells: Record<string, FakeCell> = { a: { held: 'silence' } };
   const { pin, context, clock, state } = desk(cells);
   expect(await pin()).toEqual({ pinned: undefined, ms: 4_000 });
-  const told = [expect.stringMatching(/no cell answered .* not pinned.* skep update NAME --image hub/)];
+  const told = [expect.stringMatching(/no host responded .* not pinned.* skep update NAME --image hub/)];
   expect(pinNotes(context, image, undefined)).toEqual(told);
   const lrp = buildDesired({ image });
   const outlook = imageOutlook(context, state(), lrp, lrp, never);
@@ -175,7 +175,7 @@ test('an LRP keeps its digest when the same name is given and the registry is aw
 });
 
 test.each([
-  [{}, [expect.stringMatching(/^no cell that answers has the image web:1, .* skep image push web:1$/)]],
+  [{}, [expect.stringMatching(/^no reachable host has image web:1, .* skep image push web:1$/)]],
   [{ held: loaded }, []],
 ])('the outlook of a pushed image, when the only cell has %j', async (cell, warnings) => {
   const { state, context } = desk({ a: cell });
@@ -193,7 +193,7 @@ test('the outlook names the folders whose data goes, and cells with different im
   const actual = [buildActual({ state: 'RUNNING', cellId: 'a' })];
   const look = imageOutlook(context, state({ desired: [before], actual }), before, before, never);
   expect(await look).toEqual({
-    warnings: [`cells have different images named ${image}: a | b`],
+    warnings: [`hosts have different images named ${image}: a | b`],
     deletes: ['/var/lib/db'],
   });
 });

@@ -56,7 +56,7 @@ const registryCells = 3;
 /** In a larger cluster, only some cells are asked what they have. */
 const heldCells = 32;
 const rememberedMax = 1_000;
-const noCell = 'no cell is ready to ask it';
+const noCell = 'no host is available to query the registry';
 /** Others may wait for the same answer, so a question ends only by its deadline. */
 const forAll = new AbortController().signal;
 
@@ -91,7 +91,8 @@ export async function pinImage(
   const pushed = await pushedId(context, image, signal, domain);
   if (pushed !== undefined) return pushed;
   if (pull === 'always' || isBuiltName(image)) return undefined;
-  if (asked === undefined || images === undefined) return digestToPin(image, before, { reason: 'not asked' });
+  if (asked === undefined || images === undefined)
+    return digestToPin(image, before, { reason: 'not checked' });
   const held = await asked;
   // The name of an image that is only on hosts is nobody else's business.
   if (isOnlyOnHosts(held)) return undefined;
@@ -297,7 +298,7 @@ export class CellImageLookup implements ImageLookup {
     const ms = this.#slow.has(registry) ? Math.min(withinMs, shortPatienceMs) : withinMs;
     const late = (): SkepError => {
       this.#slow.add(registry);
-      return new SkepError('Timeout', `${registry} did not answer within ${ms / 1_000} s`);
+      return new SkepError('Timeout', `${registry} did not respond within ${ms / 1_000} s`);
     };
     const question = async (): Promise<RegistryImage> => {
       const since = clock.monotonic();
@@ -338,7 +339,7 @@ export class CellImageLookup implements ImageLookup {
     } catch (error) {
       throw error instanceof AggregateError ? error.errors[0] : error;
     } finally {
-      stop.abort(new SkepError('Cancelled', 'another cell has answered'));
+      stop.abort(new SkepError('Cancelled', 'another host responded first'));
     }
   }
 }
@@ -363,7 +364,7 @@ async function lostImageWarnings(
   const running = runningImages(state, before).map(([, image]) => image);
   const pinned = imagesToRun(after).filter((image) => isExact(image) && !running.includes(image));
   if (pinned.length === 0) return [];
-  const late = () => new SkepError('Timeout', 'the store did not answer in time');
+  const late = () => new SkepError('Timeout', 'timed out reading the cluster state');
   // A plan also works without a majority.
   const pushes = await withDeadline(context.clock, lostDeadlineMs, signal, late, (within) =>
     readPushed(context.bbs, pinned, within),
@@ -372,10 +373,10 @@ async function lostImageWarnings(
   for (const pushed of pushes) {
     if (pushed === undefined || (await isOnCells(context, state, pushed, signal, lostDeadlineMs))) continue;
     const way = isBuiltName(pushed.image)
-      ? 'Build it again: skep up with the sources of that time'
+      ? 'Rebuild it by running skep up with the original sources'
       : `Push it again: skep image push ${pushed.image}`;
     warnings.push(
-      `no cell that answers has the image ${pushed.image}, so ${before.guid} cannot start with it. ${way}`,
+      `no reachable host has image ${pushed.image}, so ${before.guid} cannot start with it. ${way}`,
     );
   }
   return warnings;

@@ -93,7 +93,7 @@ async function pushTo(
         { kind: 'imageCopy', action: 'receive', images: [image] },
         { signal },
       );
-      const receiver = { wire: new ImageWire(socket, `cell ${cellId}`, clock, signal), bytes: 0 };
+      const receiver = { wire: new ImageWire(socket, `host ${cellId}`, clock, signal), bytes: 0 };
       receivers.push(receiver);
       return [cellId, receiver];
     } catch (error) {

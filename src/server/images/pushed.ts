@@ -33,7 +33,7 @@ const notedCells = 8;
 function pushedOf(record: StoredRecord | undefined): PushedImage | undefined {
   const pushed = record && readJson(pushedSchema, record.value);
   if (record === undefined || pushed !== undefined) return pushed;
-  throw new SkepError('Internal', `the record ${record.key} cannot be read`, {
+  throw new SkepError('Internal', `cannot read record ${record.key}`, {
     hint: 'push the image again',
   });
 }

@@ -25,7 +25,7 @@ const listRegistries: Handler<'listRegistries'> = async (context, _input, call) 
 const setRegistry: Handler<'setRegistry'> = async (context, { params: { host }, body }, call) => {
   const { signal } = call;
   const state = await currentState(context, signal);
-  refuseOlderHosts(state, capabilities.definitions, 'the logins of registries');
+  refuseOlderHosts(state, capabilities.definitions, 'registry credentials');
   const whole = hostOfPlace(host);
   if (whole !== host) refuseOlderHosts(state, capabilities.pathLogins);
   const { login } = body;
@@ -43,8 +43,10 @@ const setRegistry: Handler<'setRegistry'> = async (context, { params: { host }, 
   const sealed = login === undefined ? [] : [await sealedPut(context, host, login.password, signal)];
   const { revision } = await write(context, call, keys, ([record]) => {
     if (record?.revision !== before?.revision) {
-      const message = `somebody else changed ${host} meanwhile: nothing was saved`;
-      throw new SkepError('ResourceConflict', message, { hint: 'look at it again: skep registry ls' });
+      const message = `${host} was modified concurrently: nothing was saved`;
+      throw new SkepError('ResourceConflict', message, {
+        hint: 'review the current settings: skep registry ls',
+      });
     }
     const stored = storing(context, call, registry, login === undefined ? 'changed settings' : 'logged in');
     return { ...stored, puts: [...sealed, ...(stored.puts ?? [])] };
@@ -56,8 +58,8 @@ const logoutRegistry: Handler<'logoutRegistry'> = async (context, { params: { ho
   const { revision, result } = await write(context, call, [registryKey(host)], ([record]) => {
     const before = read(registrySchema, record);
     if (before?.username === undefined) {
-      const hint = '`skep registry ls` lists the logins';
-      throw new SkepError('ResourceNotFound', `the cluster has no login for ${host}`, { hint });
+      const hint = '`skep registry ls` lists the configured registries';
+      throw new SkepError('ResourceNotFound', `not logged in to ${host}`, { hint });
     }
     // The settings of a path are only for its login.
     const settings = hostOfPlace(host) === host ? before : { ...before, ca: undefined, plainHttp: false };
@@ -71,8 +73,9 @@ const logoutRegistry: Handler<'logoutRegistry'> = async (context, { params: { ho
 function storing(context: ApiContext, call: Call, registry: Registry, deed: string): Decision<Registry> {
   const { host, username } = registry;
   const text = registryText(registry);
-  const above = hostOfPlace(host) === host ? 'their hosts' : hostOfPlace(host);
-  const message = `${deed}; cells use ${text || `the settings of ${above}`}`;
+  const fallback =
+    hostOfPlace(host) === host ? 'their own settings' : `the settings for ${hostOfPlace(host)}`;
+  const message = `${deed}; hosts use ${text || fallback}`;
   const line = putEvent(context, call, { type: 'registry.changed', subject: host, message });
   const password = username === undefined ? [loginKey(host)] : [];
   if (text === '') return { puts: [line], deletes: [registryKey(host), ...password], result: registry };
@@ -91,14 +94,18 @@ function certificatesOf(pem: string): string {
   try {
     return blocks.map((block) => new X509Certificate(block).toString()).join('');
   } catch (cause) {
-    const hint = 'such a file begins with -----BEGIN CERTIFICATE-----';
-    throw new SkepError('InvalidRequest', 'the CA is not a certificate in PEM', { field: 'ca', hint, cause });
+    const hint = 'a PEM file starts with -----BEGIN CERTIFICATE-----';
+    throw new SkepError('InvalidRequest', 'the CA is not a valid PEM certificate', {
+      field: 'ca',
+      hint,
+      cause,
+    });
   }
 }
 
 /** Cells pull, so a cell tests. Returns the one that got in. */
 async function test(context: ApiContext, source: Source, signal: AbortSignal): Promise<CellId> {
-  let reason = `no cell is there to test ${source.host}`;
+  let reason = `no host is available to test ${source.host}`;
   for (const cellId of askable(context, context.replica.state).slice(0, testCells)) {
     try {
       await askCell(context, cellId, 'login', { source }, signal, testDeadlineMs);
@@ -108,11 +115,11 @@ async function test(context: ApiContext, source: Source, signal: AbortSignal): P
       // A second try with a wrong password could lock the account.
       if (error instanceof SkepError && error.code === 'InvalidRequest')
         throw new SkepError('InvalidRequest', `nothing was saved: ${error.message}`);
-      reason = `cell ${cellId}: ${messageOf(error)}`;
+      reason = `host ${cellId}: ${messageOf(error)}`;
     }
   }
   throw new SkepError('Unavailable', `nothing was saved: ${reason}`, {
-    hint: 'to save it without the test, add --no-test',
+    hint: 'to save without testing, add --no-test',
   });
 }
 

@@ -62,5 +62,8 @@ export async function sourcesForCell(context: CellContext, { host, repository }:
   if (imagesOfCell(replica.state, cellId).some(isMeant))
     return { sources: await sourcesOf(context, repository ?? host, signal) };
   // This server may be behind, so the cell should ask the next one.
-  throw new SkepError('Unavailable', `cell ${cellId} has nothing to run from ${repository ?? host}`);
+  throw new SkepError(
+    'Unavailable',
+    `no workload on host ${cellId} uses an image from ${repository ?? host}`,
+  );
 }

@@ -81,7 +81,7 @@ test('a volume that waits for a person is a problem, and its service is not on i
   });
   expect(volumes.map(({ state }) => state)).toEqual(['waiting', 'waiting']);
   expect(volumeProblems(replica.state, volume('queue'), 1)).toMatchObject([
-    { severity: 'error', hint: 'let it begin empty: skep volume cancel queue' },
+    { severity: 'error', hint: 'start with an empty volume: skep volume cancel queue' },
   ]);
 });
 

@@ -45,10 +45,10 @@ export async function beginRehearsal(
   const hold = { text: 'its data is being copied', since: now };
   const { revision } = await write(context, call, keys, (records) => {
     if (records.some(Boolean))
-      throw new SkepError('Busy', `the name ${name} is taken`, { hint: 'try again' });
+      throw new SkepError('Busy', `the name ${name} is already in use`, { hint: 'try again' });
     refuseMore(replica.state, plan.application);
     refusePastLimit('volume', replica.state.volumes.all.size, volumes.length);
-    const message = `the ${rehearsalLabel(rehearsal)} ${name} has begun`;
+    const message = `${rehearsalLabel(rehearsal)} ${name} started`;
     const puts = [
       put(key, rehearsal),
       { key: copyRevisionKey(rehearsal), value: encode('revision', draft.revision) },

@@ -44,7 +44,7 @@ export async function removeCopy(context: ApiContext, call: Call, rehearsal: Reh
 }
 
 async function stop(context: ApiContext, call: Call, rehearsal: Rehearsal, keys: readonly string[]) {
-  const message = `removed at the end of ${rehearsal.name}`;
+  const message = `removed when ${rehearsal.name} finished`;
   await changeRehearsal(
     context,
     call,
@@ -68,7 +68,7 @@ async function removeSecrets(context: ApiContext, call: Call, rehearsal: Rehears
   for (const { kind, name } of rehearsal.secrets) {
     const secret = secretOf(context.replica.state, { kind, name });
     if (secret === undefined) continue;
-    const stays = () => notes.push(`${kind} ${name} stays, because somebody else has changed it or uses it`);
+    const stays = () => notes.push(`${kind} ${name} was kept because it was modified or is in use elsewhere`);
     if (secret.versions.some(({ by }) => by !== actorOf(rehearsal))) stays();
     else
       await removeSecret(context, { params: { name }, query: { kind } }, call).catch((error: unknown) => {
@@ -98,7 +98,9 @@ async function removeVolumes(
         if (volume?.id !== volumeId) continue;
         const [user] = usersOf(context.replica.state, volume);
         if (user !== undefined || volume.job !== undefined) {
-          left.push(`volume ${stored.name}/${name} stays, because ${user?.guid ?? 'a job'} uses it`);
+          left.push(
+            `volume ${stored.name}/${name} was kept because it is in use by ${user?.guid ?? 'a job'}`,
+          );
           continue;
         }
         const { home, data, sets, spares = [] } = volume;

@@ -33,7 +33,7 @@ export const mayPass = (error: unknown): boolean => !(error instanceof SkepError
 export const isTermOver = (call: Call, error: unknown): boolean =>
   call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced');
 
-export const refusalText = (error: unknown): string => clipReason(`it cannot begin: ${messageOf(error)}`);
+export const refusalText = (error: unknown): string => clipReason(`it could not start: ${messageOf(error)}`);
 
 /** Call it in each pass. It begins the rehearsal of a new key. A refusal counts as a failure, and is stored too. */
 export async function demandRehearsal(
@@ -93,7 +93,7 @@ async function storeRefusal(
     result,
   };
   await write(context, call, [rehearsalKey(refused)], ([record]) => {
-    if (record !== undefined) throw new SkepError('Busy', `the name ${refused.name} is taken`);
+    if (record !== undefined) throw new SkepError('Busy', `the name ${refused.name} is already in use`);
     return {
       puts: [put(rehearsalKey(refused), refused), resultLine(context, call, refused)],
       result: undefined,

@@ -42,8 +42,7 @@ export function draftOf(subject: Subject, name: string): Draft {
         volumeOf(subject.state, { domain: subject.application, name: volume })?.driver !== undefined,
       lacks: (what) => void lacks.add(what),
     });
-    for (const path of foldersOutside(subject, real.lrp))
-      lacks.add(`its data in ${path}, which is in no volume`);
+    for (const path of foldersOutside(subject, real.lrp)) lacks.add(`its anonymous volume data in ${path}`);
     if (real.schedules !== undefined) lacks.add('its schedules');
     if (lacks.size > 0) notes.push(`${real.name} runs without ${[...lacks].join(', and without ')}`);
     const lrp = asOneShot(subject, real, withOwnSecrets(subject, copy, secrets));
@@ -57,10 +56,11 @@ export function draftOf(subject: Subject, name: string): Draft {
   const { drilled } = subject;
   if (drilled && ![...volumes.values()].some((one) => one?.id === drilled.id)) {
     volumes.set(drilled.name, drilled);
-    notes.push('no service runs on the volume, so the drill only compares the files');
+    notes.push('no running service uses the volume, so the drill only verifies the files');
   }
   const left = subject.services.flatMap((one) => (subject.completed.has(one.name) ? one.name : []));
-  if (left.length > 0) notes.push(`these have completed, and do not run again: ${left.join(', ')}`);
+  if (left.length > 0)
+    notes.push(`these services have already completed and will not run again: ${left.join(', ')}`);
   const none = { volumes: [], routes: [], secrets: [], middlewares: {}, externalNetworks: [] };
   return {
     revision: { v: 1, number: 1, name, services: pairs.map(({ service }) => service), digests, ...none },

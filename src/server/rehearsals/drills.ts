@@ -64,9 +64,12 @@ export async function beginDueDrill(
     await changeVolumes(context, call, [volume], {
       change(stored) {
         if (stored.id === volume.id) return { ...stored, lastDrill };
-        throw new SkepError('ResourceConflict', `volume ${volumeText(volume)} was replaced meanwhile`);
+        throw new SkepError(
+          'ResourceConflict',
+          `volume ${volumeText(volume)} was replaced during the operation`,
+        );
       },
-      line: { type: 'volume.failed', message: `its drill has failed: ${lastDrill.text}` },
+      line: { type: 'volume.failed', message: `its restore drill failed: ${lastDrill.text}` },
     });
   }
 }

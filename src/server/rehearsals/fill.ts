@@ -46,7 +46,7 @@ export async function fillVolumes(context: ApiContext, call: Call, seen: Rehears
   const rehearsal = await changeRehearsal(context, call, seen, (stored) => {
     const tries = (stored.tries ?? 0) + 1;
     if (tries > triesMax)
-      throw new SkepError('Unavailable', `the leader changed ${triesMax} times meanwhile`);
+      throw new SkepError('Unavailable', `the leader changed ${triesMax} times during the operation`);
     return { next: { ...stored, tries } };
   });
   const work = { context, call, rehearsal };
@@ -99,7 +99,10 @@ async function fill(
       puts: filled.map(({ id, name, set }, place) => {
         const own = decodeRecord('volume', records[place]);
         if (own?.id !== id || own.isNew !== true)
-          throw new SkepError('ResourceConflict', `somebody has changed the copy of volume ${name}`);
+          throw new SkepError(
+            'ResourceConflict',
+            `the test copy of volume ${name} was modified concurrently`,
+          );
         const { hold: _hold, ...next } = switchData(own, { id: set, cellId }, clock.now());
         return put(volumeKey(own), next);
       }),
@@ -120,7 +123,10 @@ function realVolume({ context, rehearsal }: Work, { name, id }: DataSource): Vol
   const names = { domain: rehearsal.application, name };
   const volume = volumeOf(context.replica.state, names);
   if (volume?.id === id) return volume;
-  throw new SkepError('ResourceNotFound', `volume ${volumeText(names)} was removed or renamed meanwhile`);
+  throw new SkepError(
+    'ResourceNotFound',
+    `volume ${volumeText(names)} was removed or renamed during the operation`,
+  );
 }
 
 async function copy(work: Work, cellId: CellId, some: readonly Filling[]): Promise<Filling[]> {
@@ -128,7 +134,7 @@ async function copy(work: Work, cellId: CellId, some: readonly Filling[]): Promi
   const copies = some.map((one) => {
     const real = realVolume(work, one.from);
     if (real.home === cellId) return { volume: namesOf(real), set: setOf(rehearsal, one) };
-    throw new SkepError('ResourceConflict', `volume ${volumeText(real)} has moved meanwhile`);
+    throw new SkepError('ResourceConflict', `volume ${volumeText(real)} was moved during the operation`);
   });
   const ask = { action: 'copyVolumes', copies, pauseLimitMs: rehearsal.pauseLimitMs } as const;
   const { pauseMs, snapshots } = await askAboutBackups(
@@ -171,7 +177,7 @@ async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]
     if (lacks.length > 0)
       throw new SkepError(
         'InvalidStateTransition',
-        `backup ${last.id} has nothing in ${lacks.join(', ')}, a VOLUME of the image`,
+        `backup ${last.id} has no data for the image VOLUME ${lacks.join(', ')}`,
       );
     fetched.push({ ...one, from: { ...one.from, bytes: last.bytes, backup: { id: last.id, at: last.at } } });
   }

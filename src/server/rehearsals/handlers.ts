@@ -68,7 +68,7 @@ const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) 
     try {
       return await conclude(context, call, rehearsal, {
         outcome: 'cancelled',
-        text: `${personOf(call.actor)} ended it`,
+        text: `cancelled by ${personOf(call.actor)}`,
       });
     } catch (error) {
       if (call.signal.aborted || !(error instanceof SkepError) || error.code !== 'Cancelled') throw error;
@@ -91,7 +91,7 @@ const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule
   const change = ({ drill: before, ...volume }: Volume): Volume => {
     if (volume.backup === undefined)
       throw new SkepError('ResourceNotFound', `volume ${volumeText(volume)} has no backups`, {
-        hint: `choose a target first: skep volume backup ${volumeText(volume)} --to TARGET`,
+        hint: `set a target first: skep volume backup ${volumeText(volume)} --to TARGET`,
       });
     const storedZone = (before ?? volume.backup).timeZone;
     const drill = { ...calendarToStore({ schedule, timeZone: timeZone ?? storedZone }, before), since };
@@ -101,7 +101,7 @@ const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule
   };
   const line = {
     type: 'volume.changed',
-    message: clipReason(`its drills have the schedule ${schedule}`),
+    message: clipReason(`restore drill schedule set to ${schedule}`),
   } as const;
   await changeVolumes(context, call, [params], { change, line });
   return { nextAt };

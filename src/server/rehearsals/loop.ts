@@ -102,7 +102,7 @@ class Driver {
     const giveUp = (text: string) =>
       conclude(context, call, rehearsal, { outcome: 'failed', text }, { mayKeep: false });
     if (full !== undefined)
-      return await giveUp(`the disk of ${full} is almost full, and the real services need it`);
+      return await giveUp(`the disk on ${full} is almost full, and the live services need the space`);
     if (phase === 'kept') {
       if (now < since + keepMs) return undefined;
       return await changeRehearsal(context, call, rehearsal, (stored) => ({
@@ -130,8 +130,7 @@ class Driver {
       signal: this.#term.call.signal,
     });
     const decoded = records[0] && decode('revision', records[0].value);
-    if (decoded?.ok !== true)
-      throw new SkepError('ResourceNotFound', 'the record of its services cannot be read');
+    if (decoded?.ok !== true) throw new SkepError('ResourceNotFound', 'cannot read its service definitions');
     this.#revisions.set(rehearsal.id, decoded.value);
     return decoded.value;
   }

@@ -44,20 +44,20 @@ export function drawnName({ rng }: ApiContext, application: string): string {
 export function refuseMore(state: ClusterState, application: string): void {
   const open = rehearsalsOf(state).filter(({ phase }) => phase !== 'over');
   const own = open.filter((one) => one.application === application);
-  const hint = 'wait for one to end, or remove one: skep rehearsal ls';
+  const hint = 'wait for one to finish, or remove one: skep rehearsal ls';
   if (own.length >= rehearsalLimits.perApplication)
-    throw new SkepError('Busy', `${application} has ${own.length} rehearsals already`, { hint });
+    throw new SkepError('Busy', `${application} already has ${own.length} rehearsals`, { hint });
   if (open.length >= rehearsalLimits.atOnce)
-    throw new SkepError('Busy', `the cluster has ${open.length} rehearsals already`, { hint });
+    throw new SkepError('Busy', `the cluster already has ${open.length} rehearsals`, { hint });
 }
 
 export function refuseWithoutAddresses({ cells }: ClusterState): void {
   if ([...cells.values()].some(({ value }) => cellKnows(value, capabilities.services))) return;
   throw new SkepError(
     'InvalidStateTransition',
-    'no host has service addresses, so Skep cannot keep a copy away from the real services',
+    'service networking is not available on any host, so a test copy cannot be isolated from the live services',
     {
-      hint: 'a host needs Docker and an IPv4 address other than 127.0.0.1. To see what it lacks: skep doctor',
+      hint: 'a host requires Docker and an IPv4 address other than 127.0.0.1. For details: skep doctor',
     },
   );
 }
@@ -76,7 +76,7 @@ export async function planFor(
   if (draft.services.length === 0 && subject.drilled === undefined)
     throw new SkepError(
       'InvalidRequest',
-      `no service of ${application} would run, so there is nothing to try`,
+      `no service in ${application} would run, so there is nothing to test`,
     );
   if (draft.revision.services.some(({ lrp }) => lrp.networkMode !== 'none'))
     refuseWithoutAddresses(replica.state);
@@ -131,7 +131,7 @@ async function measure(
   const late = () =>
     new SkepError(
       'Timeout',
-      `cell ${cellId} did not measure the volumes within ${measureDeadlineMs / 1_000} s`,
+      `host ${cellId} did not report the volume sizes within ${measureDeadlineMs / 1_000} s`,
     );
   const ask = { action: 'measure', volumes: live.map(namesOf) } as const;
   const { sets, freeBytes, totalBytes } = await withDeadline(
@@ -154,8 +154,8 @@ async function measure(
   if (neededBytes + spare > freeBytes)
     throw new SkepError(
       'InsufficientResources',
-      `the copy does not fit: it needs ${sizeText(neededBytes)} on ${cellId} and ${sizeText(spare)} to spare, but ${sizeText(freeBytes)} are free`,
-      { hint: 'make room there. `skep volume show` lists old copies that you can remove' },
+      `not enough disk space for the test copy: it requires ${sizeText(neededBytes)} on ${cellId} plus a reserve of ${sizeText(spare)}, but only ${sizeText(freeBytes)} is free`,
+      { hint: 'free up disk space. `skep volume show` lists old copies that you can remove' },
     );
   return { sources, room: { cellId, neededBytes, freeBytes } };
 }
@@ -176,7 +176,11 @@ async function refuseUnplaced(context: ApiContext, draft: Draft, volumes: Planne
   const [first] = (await planOf(context, withCopies, { kind: 'application', lrps, gone: [] }, call)).unplaced;
   if (first === undefined) return;
   const name = draft.services.find(({ guid }) => guid === first.guid)?.name;
-  throw new SkepError('InsufficientResources', `the copy of ${name} does not fit: ${first.refusal.message}`, {
-    hint: 'a copy runs beside the real services, on the cell that has their volumes. Make room there',
-  });
+  throw new SkepError(
+    'InsufficientResources',
+    `the test copy of ${name} cannot be scheduled: ${first.refusal.message}`,
+    {
+      hint: 'the test copy runs alongside the live services, on the host that stores their volumes. Free up capacity on that host',
+    },
+  );
 }

@@ -47,7 +47,7 @@ export async function changeRehearsal(
   const { result } = await write(context, call, [key, ...keys], ([record, ...others]) => {
     const stored = decodeRecord('rehearsal', record);
     if (stored?.id !== seen.id || stored.phase !== seen.phase)
-      throw new SkepError('Cancelled', `${seen.name} has changed meanwhile`, { hint: 'try again' });
+      throw new SkepError('Cancelled', `${seen.name} was modified concurrently`, { hint: 'try again' });
     const { next, puts = [], deletes } = change(stored, others);
     return { puts: [...(next === stored ? [] : [put(key, next)]), ...puts], deletes, result: next };
   });
@@ -58,7 +58,7 @@ export async function changeRehearsal(
 export function resultLine(context: ApiContext, call: Call, rehearsal: Rehearsal): Put {
   const { application: subject, name, result } = rehearsal;
   const how = result && `${outcomeWords[result.outcome]}: ${result.text}`;
-  const message = clipReason(`the ${rehearsalLabel(rehearsal)} ${name} ${how}`);
+  const message = clipReason(`${rehearsalLabel(rehearsal)} ${name} ${how}`);
   return putEvent(context, call, { type: 'rehearsal.ended', subject, message });
 }
 

@@ -117,9 +117,11 @@ test('a copy that finds no place is refused, and so is a fourth one', async () =
       params,
       body: { spec: buildShop([buildService('db', { memoryMb })]), keepMs: 60_000 },
     });
-  await expect(start(4_000)).rejects.toThrow(/the copy of db does not fit: insufficient resources/);
+  await expect(start(4_000)).rejects.toThrow(
+    /the test copy of db cannot be scheduled: insufficient resources/,
+  );
   for (let count = 0; count < 3; count++) await start(64);
-  await expect(start(64)).rejects.toThrow('shop has 3 rehearsals already');
+  await expect(start(64)).rejects.toThrow('shop already has 3 rehearsals');
 });
 
 test.each([
@@ -143,7 +145,7 @@ test.each([
   const said = watchProblems(world.state, world.server.clock.now()).map(({ text }) => text);
   expect(said).toEqual(
     outcome === 'fails'
-      ? [expect.stringMatching(/not passed its rehearsal \(skep rehearsal show shop-/)]
+      ? [expect.stringMatching(/did not pass its rehearsal \(skep rehearsal show shop-/)]
       : [],
   );
 });

@@ -25,8 +25,7 @@ const logsMax = 3;
 export const ownCopy = (lrp: DesiredLrp | undefined, { id }: Rehearsal): DesiredLrp | undefined =>
   lrp?.rehearsal?.id === id ? lrp : undefined;
 
-const removed = (name: string) =>
-  new SkepError('ResourceNotFound', `somebody has removed the copy of ${name}`);
+const removed = (name: string) => new SkepError('ResourceNotFound', `the test copy of ${name} was removed`);
 
 /** All LRPs come first, without instances. So the brain knows which volumes need one home. */
 async function createAll(context: ApiContext, call: Call, record: Versioned<Rehearsal>, revision: Revision) {
@@ -141,7 +140,7 @@ export async function watchServices(context: ApiContext, call: Call, rehearsal: 
     if (crashed === undefined && (!isEnd || ready + completed >= wanted))
       return wanted > 0 && completed === wanted ? { ...one, goal: 'completed' } : one;
     const text = crashed
-      ? `it started, and then crashed: ${crashed.crashReason}`
+      ? `it crashed after starting: ${crashed.crashReason}`
       : `it did not stay healthy: ${why}`;
     return { ...one, state: 'failed', text: clipReason(text) };
   });

@@ -49,8 +49,8 @@ export async function requestedSubject(
   if (adopted !== undefined)
     throw new SkepError(
       'InvalidStateTransition',
-      `volume ${adopted.name} would be adopted from Docker, and a rehearsal copies only volumes of Skep`,
-      { hint: 'bring the application up once as it runs in Docker, and then rehearse the change' },
+      `volume ${adopted.name} has not been adopted from Docker yet, and rehearsals can copy only Skep volumes`,
+      { hint: 'deploy the application unchanged first, then rehearse the change' },
     );
   const unchanged = services.filter(({ action, guid }) => action === 'keep' && hasCompleted(state, guid));
   return {
@@ -62,7 +62,7 @@ export async function requestedSubject(
     state,
     notes: volumes.flatMap((one) =>
       one.action === 'fill' || one.action === 'refill'
-        ? `volume ${one.name} is not filled from ${one.folder}`
+        ? `volume ${one.name} is not populated from ${one.folder}`
         : [],
     ),
   };
@@ -132,7 +132,7 @@ export async function drillSubject(
   const text = volumeText(volume);
   if (volume.backup?.last === undefined)
     throw new SkepError('ResourceNotFound', `volume ${text} has no backup`, {
-      hint: `make one first: skep volume backup ${text}${volume.backup ? '' : ' --to TARGET'}`,
+      hint: `create one first: skep volume backup ${text}${volume.backup ? '' : ' --to TARGET'}`,
     });
   const all = await runningSubject(context, volume.domain, signal);
   const guids = usersOf(all.state, volume).flatMap(({ kind, guid }) => (kind === 'lrp' ? guid : []));

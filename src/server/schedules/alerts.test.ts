@@ -48,7 +48,9 @@ test('a run without a place is one alert, when it gives up', async () => {
   expect(incidents()).toEqual([]);
   clock.set(30 * minute);
   await clock.advance(minute);
-  expect(incidents()).toMatchObject([{ ...failed, text: expect.stringContaining('it found no place') }]);
+  expect(incidents()).toMatchObject([
+    { ...failed, text: expect.stringContaining('it could not be scheduled') },
+  ]);
 });
 
 test('what a new leader finds in the way does not explain the slots before its time', () => {
@@ -62,7 +64,7 @@ test('what a new leader finds in the way does not explain the slots before its t
       scheduleSchema.parse({ ...record, doneUntil: since - 2 * minute, ...more }),
       since + afterMs,
     ).missed.map(({ at, reason }) => `${new Date(at).getUTCMinutes()} ${reason?.slice(0, 13)}`);
-  expect(missed(0)).toEqual(['2 no server led']);
-  expect(missed(minute)).toEqual(['2 no server led', '3 web has no re']);
-  expect(missed(0, { startWithinMs: 10_000, doneUntil: since - minute })).toEqual(['3 no server led']);
+  expect(missed(0)).toEqual(['2 the cluster h']);
+  expect(missed(minute)).toEqual(['2 the cluster h', '3 web has no re']);
+  expect(missed(0, { startWithinMs: 10_000, doneUntil: since - minute })).toEqual(['3 the cluster h']);
 });

@@ -64,7 +64,10 @@ test.each([
   await set('daily');
   await storeAsOlderRelease({ cron: firstSunday });
   const { notes } = await set(firstSunday, 'UTC', ['other']);
-  expect([await days(), notes]).toEqual([asBefore, [expect.stringContaining('more days than in cron')]]);
+  expect([await days(), notes]).toEqual([
+    asBefore,
+    [expect.stringContaining('more days than it would in cron')],
+  ]);
   const choices = [
     ...hints()
       .join()
@@ -122,5 +125,5 @@ test('a plan refuses more schedules than the cluster takes', async () => {
   const { world } = await begin();
   const schedules = Array.from({ length: 20 }, (_, at) => ({ name: `n${at}`, cron: 'daily' }));
   const services = Array.from({ length: 26 }, (_, at) => ({ ...buildService(`s${at}`), schedules }));
-  await expect(world.plan(buildShop(services))).rejects.toThrow('520 schedules, and takes at most 500');
+  await expect(world.plan(buildShop(services))).rejects.toThrow('520 schedules (the limit is 500)');
 });

@@ -77,7 +77,7 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   const check = (before: Schedule | undefined): void => {
     if (before !== undefined && replace !== true) {
       const hint = `to change it: skep schedule set ${name}, or add --replace`;
-      throw new SkepError('ResourceExists', `schedule "${name}" exists already`, { field: 'name', hint });
+      throw new SkepError('ResourceExists', `schedule "${name}" already exists`, { field: 'name', hint });
     }
     if (ifChangedAt !== undefined && before?.changedAt !== ifChangedAt) throw changedMeanwhile(name);
   };
@@ -85,10 +85,10 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   const { application } = result;
   const unclear = unclearTimesOf(result);
   const notes = [
-    application && `the next skep up of ${application} returns it to what the Compose file says`,
+    application && `the next skep up for ${application} will reset it to match the Compose file`,
     unclear && lineOf(unclear),
     isLineInOneWord(argsOf(job))
-      ? "its command is one word with spaces, and no shell splits it. For a shell, write: -- sh -c 'COMMAND'"
+      ? "its command is a single argument containing spaces, and is not run through a shell. To use a shell: -- sh -c 'COMMAND'"
       : undefined,
   ].filter((note) => note !== undefined);
   return {

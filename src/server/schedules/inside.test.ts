@@ -67,7 +67,7 @@ test('a run that may have begun is not repeated', async () => {
 
 test('the plans of an update and of skep up name the job that they would end', async () => {
   const { world } = await atThree();
-  const warning = expect.stringMatching(/^job night runs inside shop_web\/0.*skep task wait night-/);
+  const warning = expect.stringMatching(/^job night is running inside shop_web\/0.*skep task wait night-/);
   const body = { kind: 'update' as const, guid: 'shop_web', change: { memoryMb: 99 } };
   expect((await world.call('plan', { body })).warnings).toContainEqual(warning);
   const plan = await world.plan(buildShop([buildService('web', { image: 'web:2' })]));

@@ -23,7 +23,7 @@ export function serviceFault(state: ClusterState, job: Job): string | undefined 
   )
     return `its service ${job.service} has no sidecar ${job.sidecar}`;
   if (job.kind === 'like' || wantedInstances(lrp) > 0) return undefined;
-  return `its service ${job.service} ${lrp.autoscale === undefined ? 'is stopped' : 'sleeps'}`;
+  return `its service ${job.service} ${lrp.autoscale === undefined ? 'is stopped' : 'is scaled to zero'}`;
 }
 
 /** A ready instance with the lowest index. One that is about to be replaced comes last. */
@@ -49,6 +49,7 @@ function mayStillRun(state: ClusterState, schedule: Schedule, run: Run, now: Mil
 }
 
 // Alerts find the cause of a missed run by these reasons.
+// Alerts compare stored reasons with these two messages, so their wording must not change.
 export const earlierRunText = (task: Run['task']): string => `the earlier run ${task} has not ended`;
 export const noInstanceText = (service: ProcessGuid): string => `${service} has no ready instance`;
 
@@ -57,7 +58,7 @@ export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis)
   const { job, overlap, runs } = schedule;
   const open = runs.filter((run) => mayStillRun(state, schedule, run, now));
   if (open[0] !== undefined && overlap !== true) return earlierRunText(open[0].task);
-  if (open.length >= scheduleLimits.openRuns) return `${open.length} earlier runs have not ended`;
+  if (open.length >= scheduleLimits.openRuns) return `${open.length} previous runs have not finished`;
   if (job.kind !== 'in' || serviceFault(state, job) !== undefined) return undefined;
   const instance = instanceFor(state, job.service);
   if (instance === undefined) return noInstanceText(job.service);

@@ -16,7 +16,7 @@ export function scheduleProblems(state: ClusterState, now: Millis): FoundProblem
     [failureOf(state, value) ?? [], blockOf(state, value, now) ?? []].flat(),
   );
   return [
-    ...withFewLines(found, 3, (count) => `${count} more problems of schedules: skep schedule ls`),
+    ...withFewLines(found, 3, (count) => `${count} more schedule problems: skep schedule ls`),
     ...[...state.schedules.values()].flatMap(({ value }) => timesOf(state, value) ?? []),
     ...[...state.volumes.all.values()].flatMap(({ value }) => unclearBackupTimes(value)),
   ];
@@ -63,13 +63,13 @@ function blockOf(state: ClusterState, schedule: Schedule, now: Millis): FoundPro
           {
             text: 'pause the schedule',
             command: ['schedule', 'pause', name],
-            loses: 'its runs during the pause',
+            loses: 'any runs due while it is paused',
           },
         ),
       }
     : isAheadOfClock(schedule, now) && {
         text: `schedule ${name}: ${clockText(schedule)}`,
-        ...advice({ text: 'if the clock is right now', command: ['schedule', 'resume', name] }),
+        ...advice({ text: 'if the clock is now correct', command: ['schedule', 'resume', name] }),
       };
   if (!sentence) return undefined;
   const concerns = { application: applicationOf(state, schedule) };
@@ -86,7 +86,7 @@ function timesOf(state: ClusterState, schedule: Schedule): FoundProblem | undefi
   if (choice === undefined) return undefined;
   return problem('schedule.times', {
     subject: schedule.name,
-    short: `job ${schedule.name} has unclear times`,
+    short: `job ${schedule.name} has an ambiguous schedule`,
     text: `schedule ${schedule.name}: ${choice.text}`,
     hint: choice.hint,
     ways: choice.ways,

@@ -27,14 +27,14 @@ import { calendarOf } from './slots.ts';
 export const scheduleKey = (name: string): string => keyOf('schedule', { name });
 
 export const noSuchSchedule = ({ schedules }: ClusterState, name: string): SkepError =>
-  new SkepError('ResourceNotFound', `there is no schedule "${name}"`, {
+  new SkepError('ResourceNotFound', `schedule "${name}" not found`, {
     hint: didYouMean(name, schedules.keys()) ?? '`skep schedule ls` lists them',
   });
 
 export const maxTries = 5;
 
 export const changedMeanwhile = (name: string): SkepError =>
-  new SkepError('ResourceConflict', `schedule ${name} has changed meanwhile`, { hint: 'try again' });
+  new SkepError('ResourceConflict', `schedule ${name} was modified concurrently`, { hint: 'try again' });
 
 /** The schedule as a majority has it. This server's copy then has the tasks of its runs, too. */
 export async function latestSchedule(context: ApiContext, name: string, signal: AbortSignal) {
@@ -90,7 +90,7 @@ export function specToStore(given: ScheduleSpec, stored: Schedule | undefined): 
 export function refuseTooMany({ schedules }: ClusterState, added: number): void {
   const count = schedules.size + added;
   if (added === 0 || count <= scheduleLimits.schedules) return;
-  const message = `the cluster would have ${count} schedules, and takes at most ${scheduleLimits.schedules}`;
+  const message = `the cluster would have ${count} schedules (the limit is ${scheduleLimits.schedules})`;
   throw new SkepError('TooLarge', message, { hint: 'remove some first: skep schedule rm NAME' });
 }
 
@@ -100,9 +100,9 @@ export function refuseUnusable(state: ClusterState, name: string, spec: Schedule
   refuseOlderHosts(state, capabilities.schedules);
   if (spec.job.kind === 'in') refuseOlderHosts(state, capabilities.tasksInside);
   if (nextRun(calendarOf(spec), now) !== undefined) return;
-  throw new SkepError('InvalidRequest', `${JSON.stringify(spec.cron)} is no schedule: its time never comes`, {
+  throw new SkepError('InvalidRequest', `invalid schedule ${JSON.stringify(spec.cron)}: it would never run`, {
     field: 'cron',
-    hint: 'give it a time, and pause it: skep schedule pause NAME',
+    hint: 'set a valid time, then pause the schedule: skep schedule pause NAME',
   });
 }
 

@@ -41,14 +41,14 @@ export function settled(state: ClusterState, schedule: Schedule, run: Run, now: 
   const { cellId, startedAt, firstCompletedAt: endedAt = now, exitCode, cause } = task;
   const facts = { ...run, cellId, startedAt, endedAt, exitCode };
   if (!task.failed) return { ...facts, result: 'succeeded' };
-  if (cause?.code === 'asked') return { ...facts, result: 'cancelled', reason: `${cause.by} asked for it` };
+  if (cause?.code === 'asked') return { ...facts, result: 'cancelled', reason: `requested by ${cause.by}` };
   return { ...facts, result: 'failed', reason: shortReason(failureOf(task)) };
 }
 
 function failureOf(task: Task): string {
   const { cause, placementError } = task;
   if (cause?.code === 'task-expired' && placementError !== undefined)
-    return `it found no place: ${placementError.message}`;
+    return `it could not be scheduled: ${placementError.message}`;
   return taskFailureText(task);
 }
 

@@ -114,7 +114,7 @@ describe('slots', () => {
       '01-14T03:00 missed',
     ]);
     expect(problems()).toEqual([
-      expect.stringContaining('the run of 2027-01-14 03:00 UTC was missed: no server led'),
+      expect.stringContaining('the run at 2027-01-14 03:00 UTC was missed: the cluster had no leader'),
     ]);
   });
 
@@ -135,9 +135,7 @@ describe('slots', () => {
     await end();
     await at('2027-01-10T01:00');
     expect(history()).toEqual(['01-10T00:01..01-09T23:59 missed', '01-10T00:00 succeeded']);
-    expect(problems()).toEqual([
-      expect.stringMatching(/^schedule.blocked: .*nothing up to 2037-01-10 00:00/),
-    ]);
+    expect(problems()).toEqual([expect.stringMatching(/^schedule.blocked: .*runs up to 2037-01-10 00:00/)]);
     await world.call('resumeSchedule', { params });
     await at('2027-01-10T01:01');
     expect([history().at(-1), problems()]).toEqual(['01-10T01:01 open', []]);
@@ -225,7 +223,7 @@ describe('results', () => {
     expect(runs).toMatchObject([{ state: 'waiting', reason: expect.stringContaining('memory') }]);
     await at('2027-01-10T03:31');
     await at('2027-01-10T03:32');
-    expect(problems()).toEqual([expect.stringMatching(/failed: it found no place: .*memory/)]);
+    expect(problems()).toEqual([expect.stringMatching(/failed: it could not be scheduled: .*memory/)]);
   });
 
   test('a service that is stopped or gone is named before the slot and at the slot', async () => {
@@ -255,13 +253,17 @@ describe('results', () => {
 
 describe('refusals', () => {
   test.each<[string, Partial<Body>, string]>([
-    ['0 0 31 2 *', {}, 'its day never comes'],
-    ['never', {}, 'its time never comes'],
-    ['61 * * * *', {}, 'is no schedule'],
-    ['* * * * * *', {}, 'is no schedule'],
-    ['hourly', { timeZone: 'Mars' }, 'is no time zone'],
+    ['0 0 31 2 *', {}, 'that date never occurs'],
+    ['never', {}, 'it would never run'],
+    ['61 * * * *', {}, 'invalid schedule'],
+    ['* * * * * *', {}, 'invalid schedule'],
+    ['hourly', { timeZone: 'Mars' }, 'invalid time zone'],
     ['hourly', { job: { ...inside, service: 'wob' } }, 'wob'],
-    ['hourly', { job: { kind: 'image', task: { image: 'x', secrets: [{ name: 'pw' }] } } }, 'no secret "pw"'],
+    [
+      'hourly',
+      { job: { kind: 'image', task: { image: 'x', secrets: [{ name: 'pw' }] } } },
+      'secret "pw" not found',
+    ],
   ])('%s %j', async (cron, more, words) => {
     await expect((await begin()).add(cron, more)).rejects.toThrow(words);
   });
@@ -269,8 +271,10 @@ describe('refusals', () => {
   test('a name that is taken, and a change of what has changed meanwhile', async () => {
     const { add } = await begin();
     await add('hourly');
-    await expect(add('daily')).rejects.toThrow('exists already');
-    await expect(add('daily', { replace: true, ifChangedAt: 1 })).rejects.toThrow('has changed meanwhile');
+    await expect(add('daily')).rejects.toThrow('already exists');
+    await expect(add('daily', { replace: true, ifChangedAt: 1 })).rejects.toThrow(
+      'was modified concurrently',
+    );
   });
 
   test('a job inside an instance needs the right console, except to be paused or removed', async () => {
@@ -278,11 +282,13 @@ describe('refusals', () => {
     const body = { cron: 'hourly', job: inside, replace: true };
     await add('hourly', body);
     await expect(world.call('setSchedule', { params, body }, operator)).rejects.toThrow(
-      'may not access containers',
+      'not allowed to access containers',
     );
     await world.call('pauseSchedule', { params }, operator);
     for (const route of ['runSchedule', 'resumeSchedule'] as const)
-      await expect(world.call(route, { params }, operator)).rejects.toThrow('may not access containers');
+      await expect(world.call(route, { params }, operator)).rejects.toThrow(
+        'not allowed to access containers',
+      );
     await world.call('removeSchedule', { params }, operator);
   });
 
@@ -292,7 +298,7 @@ describe('refusals', () => {
       presenceKey('old' as CellId),
       encode('presence', buildCell('old', { knows: [], alsoKnows: [] })),
     );
-    await expect(add('hourly', { job: inside })).rejects.toThrow('cell old runs an older release');
+    await expect(add('hourly', { job: inside })).rejects.toThrow('host old is running an older release');
   });
 });
 
@@ -311,7 +317,7 @@ test('its secrets and volumes count as used, each run gets the newest version, a
     'in use by schedule night',
   );
   await expect(world.call('removeVolume', volume)).rejects.toMatchObject({
-    hint: 'first: skep schedule rm night',
+    hint: 'first run: skep schedule rm night',
   });
   await set('two');
   await at('2027-01-10T03:00');

@@ -31,8 +31,8 @@ export interface Due {
   readonly slot?: Millis;
 }
 
-const restoredReason = 'the cluster was restored, and Skep does not repeat what may have run before';
-const lateReason = 'no server led the cluster in time, or the clock jumped';
+const restoredReason = 'the cluster was restored, and this run may already have taken place';
+const lateReason = 'the cluster had no leader at the time, or the clock jumped';
 
 /** Only the newest slot may run, so a long outage starts no burst of runs. It waits for an obstacle within its window. */
 export function dueSlots(state: ClusterState, schedule: Schedule, now: Millis): Due {

@@ -17,17 +17,17 @@ function choiceOf({ schedule, timeZone }: Calendar, set: Setters): Sentence | un
   const meanings = twoMeanings(schedule);
   if (meanings !== undefined)
     return {
-      text: `"${schedule}" runs on more days than in cron, where a day must fit both day fields`,
+      text: `"${schedule}" runs on more days than it would in cron, where both day fields must match`,
       ...advice(
-        set.schedule('to keep its days', meanings.asStored),
-        set.schedule('for those of cron', meanings.asInCron),
+        set.schedule('to keep the current days', meanings.asStored),
+        set.schedule('to match cron', meanings.asInCron),
       ),
     };
   if (!isUnclearZone(timeZone)) return undefined;
   const name = resolveZone(timeZone);
   return {
-    text: `the time zone ${timeZone} means ${name}`,
-    ...advice(set.timeZone('name this zone or another one', name)),
+    text: `time zone ${timeZone} is interpreted as ${name}`,
+    ...advice(set.timeZone('specify the time zone explicitly', name)),
   };
 }
 
@@ -38,7 +38,7 @@ export function unclearTimesOf(schedule: Schedule): Sentence | undefined {
     (text: string, value: string): Way =>
       application === undefined
         ? { text, command: ['schedule', 'set', name, flag, value] }
-        : { text: `${text}: write "${key}: ${shellWord(value)}" in the Compose file` };
+        : { text: `${text}: set "${key}: ${shellWord(value)}" in the Compose file` };
   return choiceOf(calendarOf(schedule), {
     schedule: set('--schedule', 'cron'),
     timeZone: set('--time-zone', 'timeZone'),
@@ -58,7 +58,7 @@ export function unclearBackupTimes(volume: Volume): FoundProblem[] {
     if (choice === undefined) return [];
     return problem('volume.times', {
       subject: `${name}:${job}`,
-      short: `${job}s of ${name} have unclear times`,
+      short: `${job}s of ${name} have an ambiguous schedule`,
       text: `${job}s of volume ${name}: ${choice.text}`,
       hint: choice.hint,
       ways: choice.ways,

@@ -9,7 +9,7 @@ import { settled, taskOf } from './runs.ts';
 import { nextSlots } from './slots.ts';
 
 export const clockText = ({ timeZone, doneUntil }: Schedule): string =>
-  `the clock went back, and nothing up to ${timeIn(timeZone, doneUntil)} ${timeZone} runs again`;
+  `the clock moved backwards; runs up to ${timeIn(timeZone, doneUntil)} ${timeZone} will not be repeated`;
 
 export function scheduleView(state: ClusterState, schedule: Schedule, now: Millis): ScheduleView {
   const { v: _v, ...rest } = schedule;

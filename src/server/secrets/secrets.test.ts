@@ -146,12 +146,12 @@ test('an update that failed does not begin again, but the next version does', as
 test('no update deletes data, or begins while nobody knows whether it would', async () => {
   await run();
   await set('two');
-  await expect(pass(null)).rejects.toThrow('no cell said');
+  await expect(pass(null)).rejects.toThrow('no host reported');
   await pass(['/var/lib/db']);
   await pass();
   expect(await user()).toMatchObject({
     state: 'behind',
-    why: expect.stringContaining('without the data in /var/lib/db'),
+    why: expect.stringContaining('without the anonymous volume data in /var/lib/db'),
   });
 });
 

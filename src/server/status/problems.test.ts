@@ -188,14 +188,14 @@ const cases: readonly Case[] = [
     'volume.home data',
     away,
     {},
-    '! volume data is on gone, which is away',
-    'volume data: its home gone is away; ',
+    '! volume data is on gone, which is down',
+    'volume data: its host gone is down; ',
   ],
   [
     'volume.takeover data',
     { ...away, ...lrps({ web: [noPlace] }), desired: [buildDesired({ mounts: [mountOf('data')] })] },
     {},
-    'x volume data can be taken over',
+    'x volume data can fail over',
     'skep volume takeover data',
   ],
   [
@@ -248,7 +248,9 @@ test('nobody is told to give up a volume while its home reboots, unless that tak
   const specs = [buildDrained('gone', { upkeep: { kind: 'reboot', orderedAt: builtAt } })];
   const records = { ...away, specs, desired: [buildDesired({ mounts: [mountOf('data')] })] };
   const advice = async (afterMs: number) => (await ask(records, {}, afterMs)).problems.join('\n');
-  expect(await advice(minute)).toContain('volume data: its home gone is away; wait until it has rebooted');
+  expect(await advice(minute)).toContain(
+    'volume data: its host gone is down; wait for the host to finish rebooting',
+  );
   expect(await advice(minute)).not.toMatch(/--lost|takeover/);
   expect(await advice(16 * minute)).toContain('skep volume takeover data');
 });

@@ -37,7 +37,7 @@ function changesAround(state: ClusterState, work: Iterable<{ readonly guid: stri
     .filter(({ services }) => lrpsOf(state, services).some(isNear));
   return [
     ...updates.flatMap(changeOf),
-    ...applications.map(({ name }) => ({ text: `the change of application ${name}`, isPaused: false })),
+    ...applications.map(({ name }) => ({ text: `the deployment of application ${name}`, isPaused: false })),
   ];
 }
 
@@ -45,7 +45,7 @@ function changeOf(rollout: Rollout): Change[] {
   const { guid, kind, change } = rollout;
   const [phase, name] = [phaseOf(rollout), `the ${kind} of ${guid}`];
   if (change?.pause === undefined)
-    return [{ text: phase === 'watching' ? `the watch after ${name}` : name, isPaused: false }];
+    return [{ text: phase === 'watching' ? `the monitoring period after ${name}` : name, isPaused: false }];
   const hasFailed = phase === 'paused' && change.pause.problem !== undefined;
   return hasFailed ? [] : [{ text: `${name}, which is paused (skep resume ${guid})`, isPaused: true }];
 }
@@ -65,5 +65,5 @@ export function updatesBeforeDrain(state: ClusterState, cellId: CellId): string[
 
 export const drainWarnings = (state: ClusterState, cells: readonly CellId[]): string[] =>
   [...new Set(cells.flatMap((cellId) => updatesBeforeDrain(state, cellId)))].map(
-    (update) => `${update} has not ended, and a drain now may make it fail`,
+    (update) => `${update} has not finished, and draining now may cause it to fail`,
   );

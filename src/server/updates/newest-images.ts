@@ -42,12 +42,12 @@ export async function newestImages(
       signal,
     );
     if (imageDigest !== undefined && imageDigest !== old) {
-      notes.push(`${guid} takes a newer ${image}. Each of its instances that starts from now on runs it.`);
+      notes.push(`${guid} has a newer version of ${image}. Instances started from now on will use it.`);
       return { ...container, imageDigest };
     }
     const answer = context.images?.lastAnswer(image);
     if (answer !== undefined && 'reason' in answer)
-      notes.push(`${guid} keeps its ${image}: ${answer.reason}`);
+      notes.push(`${guid} keeps its current version of ${image}: ${answer.reason}`);
     return container;
   }
 

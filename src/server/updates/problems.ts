@@ -22,7 +22,7 @@ export function updateProblems(state: ClusterState): FoundProblem[] {
       text: `${guid}: ${rolloutText(guid, view)}`,
       ...lookAt('why', guid),
     };
-    const [waits, failed] = [`${kind} of ${guid} waits for you`, `${kind} of ${guid} has failed`];
+    const [waits, failed] = [`${kind} of ${guid} needs attention`, `${kind} of ${guid} failed`];
     // The PROBLEM line leaves the data out, because each volume has a line of its own.
     const text = view.data === undefined ? draft.text : `${draft.text}. Check ${view.data}`;
     const lines = [draft.text];

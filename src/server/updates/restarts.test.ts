@@ -49,7 +49,7 @@ test('its progress is in the answer of the LRP, in the status and in the journal
   expect(await changes()).toHaveLength(1);
   expect(messages()).toEqual([
     'restart of 2 instances, 1 at a time',
-    expect.stringMatching(/^the restart that .* asked for was stopped: 0 of 2 instances are new$/),
+    expect.stringMatching(/^the restart requested by .* was cancelled: 0 of 2 instances replaced$/),
   ]);
 });
 
@@ -67,7 +67,7 @@ test('one that stopped by itself shows why until somebody has seen it', async ()
 test('either all begin, one after the other, or none', async () => {
   expect(await refusal(begin({ guid: db }, { guid: web, indexes: [2] }))).toMatchObject({
     code: 'ResourceNotFound',
-    message: 'there is no instance web/2: its indexes are 0 to 1',
+    message: 'instance web/2 not found: valid indexes are 0 to 1',
   });
   expect(await refusal(begin({ guid: db }, { guid: 'none' as ProcessGuid }))).toMatchObject({
     code: 'ResourceNotFound',
@@ -79,7 +79,7 @@ test('either all begin, one after the other, or none', async () => {
   expect(second).toMatchObject({ after: { guid: 'db', id: restarts[0]?.id }, indexes: [1] });
   expect(await refusal(begin({ guid: web }))).toMatchObject({
     code: 'ResourceConflict',
-    message: expect.stringMatching(/^a restart of "web" by .* is in progress: 0 of 1 instances are new$/),
+    message: expect.stringMatching(/^a restart of "web" by .* is in progress: 0 of 1 instances replaced$/),
   });
 });
 
@@ -93,7 +93,7 @@ test('a server of an older release would undo it, so it is refused and the serve
   await put('host-b');
   expect(await refusal(begin({ guid: web }))).toMatchObject({
     code: 'InvalidStateTransition',
-    message: 'server host-b runs an older release, which would undo the restart',
+    message: 'server host-b is running an older release that would undo the restart',
   });
   await put('host-b', { knows: [rolloutRecords] });
   await begin({ guid: web });

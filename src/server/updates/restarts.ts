@@ -72,7 +72,7 @@ function describe({ indexes }: RestartRequest, desired: DesiredLrp, atOnce: numb
 function refuseOldServers(state: ClusterState): void {
   const older = olderServer(state, capabilities.rollouts);
   if (older === undefined) return;
-  const message = `server ${older} runs an older release, which would undo the restart`;
+  const message = `server ${older} is running an older release that would undo the restart`;
   throw new SkepError('InvalidStateTransition', message, {
     hint: 'upgrade it first: `skep upgrade`. Until then, `skep stop NAME/INDEX` replaces one instance',
   });
@@ -81,9 +81,9 @@ function refuseOldServers(state: ClusterState): void {
 function refuseTwice(lrps: readonly RestartRequest[]): void {
   const twice = lrps.find(({ guid }, place) => lrps.findIndex((one) => one.guid === guid) !== place);
   if (twice === undefined) return;
-  throw new SkepError('InvalidRequest', `LRP "${twice.guid}" is named twice`, {
+  throw new SkepError('InvalidRequest', `service "${twice.guid}" is specified twice`, {
     field: 'lrps',
-    hint: 'name it once, with all indexes',
+    hint: 'specify it once, with all indexes',
   });
 }
 
@@ -95,8 +95,11 @@ function refuseSecond(state: ClusterState, record: StoredRecord | undefined): vo
 function refuseUnwanted(desired: DesiredLrp, { guid, indexes = [] }: RestartRequest): void {
   const index = indexes.find((one) => !isWanted(desired, one));
   if (index === undefined) return;
-  const valid = wantedInstances(desired) === 0 ? 'it has none' : `its indexes are ${indexesText(desired)}`;
-  throw new SkepError('ResourceNotFound', `there is no instance ${instanceName(guid, index)}: ${valid}`, {
+  const valid =
+    wantedInstances(desired) === 0
+      ? 'the service has no instances'
+      : `valid indexes are ${indexesText(desired)}`;
+  throw new SkepError('ResourceNotFound', `instance ${instanceName(guid, index)} not found: ${valid}`, {
     field: 'indexes',
     hint: `\`skep ps ${guid}\` lists its instances`,
   });
@@ -117,9 +120,9 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
     if (before.change !== undefined && before.ended === undefined) throw notARestart(before);
     // It has ended by itself, and somebody has seen why.
     if (before.ended !== undefined) return { deletes: [key], result: counts };
-    const problem = { code: 'stopped', text: `${call.actor} stopped it` };
+    const problem = { code: 'stopped', text: `${call.actor} cancelled it` };
     const ended = endRollout(before, counts, context.clock.now(), problem);
-    const message = `the restart that ${before.by} asked for was stopped: ${counts.done} of ${counts.of} instances are new`;
+    const message = `the restart requested by ${before.by} was cancelled: ${counts.done} of ${counts.of} instances replaced`;
     const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });
     return { puts: [put(key, ended), line], result: counts };
   });
@@ -128,9 +131,9 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
 
 /** An update that just ended would leave two definitions side by side. */
 function notARestart({ guid, kind }: Rollout): SkepError {
-  const message = `no restart of "${guid}" is in progress, but ${kind === 'update' ? 'an' : 'a'} ${kind}`;
+  const message = `"${guid}" has ${kind === 'update' ? 'an' : 'a'} ${kind} in progress, not a restart`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: `pause it: skep pause ${guid}. Return to the definition before: skep cancel ${guid}`,
+    hint: `to pause it: skep pause ${guid}. To roll back to the previous definition: skep cancel ${guid}`,
   });
 }
 

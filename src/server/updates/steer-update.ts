@@ -31,7 +31,7 @@ export async function recallUpdate(
     const { ended: _ended, ...rollout } = stored;
     const back = { now: context.clock.now(), problem: { code: 'earlier', text } };
     const step = returnUpdate(state, livingLrp(state, guid, record), { ...rollout, change }, back);
-    const message = `the LRP returns to definition ${change.from}, because ${text}`;
+    const message = `rolling back to definition ${change.from} because ${text}`;
     const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });
     return { puts: [...putsOf(step), line], result: undefined };
   });
@@ -61,16 +61,16 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
       pause: () => ({ next: pauseUpdate(rollout, change, { at: now, by }) }),
       continue: () => ({ next: continueUpdate(rollout, change) }),
       abort: () => {
-        const problem = { code: 'aborted', text: `${by} rolled back` };
+        const problem = { code: 'aborted', text: `${by} requested a rollback` };
         return returnUpdate(state, desired, { ...rollout, change }, { now, by, problem });
       },
     };
     const step = steps[order]();
     const what = `the ${rollout.kind} to definition ${change.to}`;
     const message = {
-      pause: `${what} is paused`,
-      continue: `${what} continues`,
-      abort: `${what} is aborted: the LRP returns to definition ${change.from}`,
+      pause: `${what} was paused`,
+      continue: `${what} was resumed`,
+      abort: `${what} was cancelled: rolling back to definition ${change.from}`,
     }[order];
     const puts = [...putsOf(step), putEvent(context, call, { type: 'lrp.changed', subject: guid, message })];
     return { puts, result: step.next };

@@ -17,9 +17,9 @@ export function unfinishedTask(
   const state = before === undefined ? undefined : tasks.get(before.task)?.value.state;
   if (before?.isDone === true || (state !== 'PENDING' && state !== 'RUNNING')) return undefined;
   if (!hasOwn) return before;
-  const message = `the command of the update in progress has not ended: task ${before?.task}`;
+  const message = `the pre-update command of the current update has not finished: task ${before?.task}`;
   throw new SkepError('ResourceConflict', message, {
     field: 'before',
-    hint: `wait for it, or end it: skep task cancel ${before?.task}`,
+    hint: `wait for it, or cancel it: skep task cancel ${before?.task}`,
   });
 }

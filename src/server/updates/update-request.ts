@@ -124,8 +124,8 @@ function scaledAs(desired: DesiredLrp, request: UpdateRequest, now: Millis): Des
 /** Whoever decided saw another definition, so they decided about something else. */
 function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateRequest): void {
   if (ifDefinition === undefined || ifDefinition === generation) return;
-  const message = `${guid} is to run definition ${generation} now, and not ${ifDefinition}: nothing was changed`;
-  const hint = `look at it again: skep history ${guid}`;
+  const message = `${guid} is now at definition ${generation}, not ${ifDefinition}: nothing was changed`;
+  const hint = `review the latest changes: skep history ${guid}`;
   throw new SkepError('ResourceConflict', message, { field: 'ifDefinition', hint });
 }
 
@@ -133,8 +133,8 @@ function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateR
 function refuseCanary(desired: DesiredLrp, { canary }: UpdateRequest): void {
   const wanted = wantedInstances(desired);
   if (canary === undefined || canary < wanted) return;
-  const message = `${desired.guid} has ${wanted === 1 ? 'one instance' : `${wanted} instances`}, so a canary of ${canary} leaves none of them on the old definition`;
-  const hint = wanted > 1 ? `use ${wanted - 1} or less` : 'update it without a canary';
+  const message = `${desired.guid} has ${wanted === 1 ? 'one instance' : `${wanted} instances`}, so a canary of ${canary} would leave none on the old definition`;
+  const hint = wanted > 1 ? `use ${wanted - 1} or fewer` : 'update it without a canary';
   throw new SkepError('InvalidRequest', message, { field: 'canary', hint });
 }
 
@@ -146,9 +146,9 @@ export function goesOn(state: ClusterState, running: Rollout): SkepError {
   const what = `${kind === 'update' ? 'an' : 'a'} ${kind} of "${guid}"${target} by ${by}`;
   const hint =
     change === undefined
-      ? `wait until it has ended, or end it: \`skep cancel ${guid}\``
-      : `watch it: skep update --watch ${guid}. To continue from there with your own change, add --take-over`;
-  return new SkepError('ResourceConflict', `${what} is in progress: ${done} of ${of} instances are new`, {
+      ? `wait for it to finish, or cancel it: \`skep cancel ${guid}\``
+      : `to watch it: skep update --watch ${guid}. To supersede it with your change, add --take-over`;
+  return new SkepError('ResourceConflict', `${what} is in progress: ${done} of ${of} instances replaced`, {
     hint,
   });
 }
@@ -166,7 +166,7 @@ interface Target {
 function targetOf(state: ClusterState, desired: DesiredLrp, request: PinnedRequest): Target {
   const { to, change, imageDigest } = request;
   if (to !== undefined && change !== undefined) {
-    const message = '`change` makes a new definition and `to` names an old one: send only one of them';
+    const message = 'specify either `change` for a new definition or `to` for an existing one, not both';
     throw new SkepError('InvalidRequest', message, { field: 'to' });
   }
   if (to === undefined) {
@@ -177,9 +177,9 @@ function targetOf(state: ClusterState, desired: DesiredLrp, request: PinnedReque
   const defined = history.find((one) => one.number === to);
   if (defined !== undefined) return { defined: definedBy(defined), number: to, isKnown: true };
   const numbers = history.map((one) => one.number).join(', ');
-  throw new SkepError('ResourceNotFound', `LRP "${desired.guid}" has no definition ${to}`, {
+  throw new SkepError('ResourceNotFound', `service "${desired.guid}" has no definition ${to}`, {
     field: 'to',
-    hint: `it has ${numbers}: skep history ${desired.guid}`,
+    hint: `available definitions are ${numbers}: skep history ${desired.guid}`,
   });
 }
 

@@ -31,9 +31,9 @@ export const leftOutBefore = (next: DesiredLrp): string[] => [
     .filter(isOfOneInstance)
     .map(
       ({ path }) =>
-        `the command before the update has no volume at ${path}, because each instance has its own`,
+        `the pre-update command runs without the volume at ${path}, because that volume is per-instance`,
     ),
-  ...sidecarsLeftOut('the command before the update', next),
+  ...sidecarsLeftOut('the pre-update command', next),
 ];
 
 /** It has the new image, environment, mounts, options and network rules, but no ports or checks. The old instances still hold the devices. */
@@ -44,8 +44,8 @@ export function taskBefore(
   args: readonly string[],
   now: Millis,
 ): Task {
-  refuseBypass('the command before the update', next, {
-    hint: `leave --before out. --setup runs a command in each new instance, and skep exec ${next.guid} in one that runs`,
+  refuseBypass('the pre-update command', next, {
+    hint: `remove --before. Use --setup to run a command in each new instance, or skep exec ${next.guid} for a running one`,
   });
   refuseOlderTask(state, next, now);
   const service = networkRulesOf(next);

@@ -88,13 +88,13 @@ describe('it is refused, and nothing changes,', () => {
     [
       'with an unknown definition',
       { to: 7 },
-      { code: 'ResourceNotFound', hint: 'it has 1: skep history web' },
+      { code: 'ResourceNotFound', hint: 'available definitions are 1: skep history web' },
     ],
     ['with an old and a new definition', { ...second, to: 1 }, { code: 'InvalidRequest', field: 'to' }],
     [
       'with a canary of all instances',
       { ...second, canary: 2 },
-      { code: 'InvalidRequest', hint: 'use 1 or less' },
+      { code: 'InvalidRequest', hint: 'use 1 or fewer' },
     ],
     ['with an unknown field', { change: { imagee: 'web:2' } as never }, { code: 'InvalidRequest' }],
   ])('%s', async (_, request, expected) => {
@@ -108,7 +108,7 @@ describe('it is refused, and nothing changes,', () => {
     expect(await refusal(begin(second, 'wev' as ProcessGuid))).toMatchObject(unknown);
     expect(await refusal(planned(second, 'wev' as ProcessGuid))).toMatchObject(unknown);
     await server.client.call('removeLrp', { params: { guid: web } }, limits);
-    const removed = { code: 'ResourceNotFound', message: 'LRP "web" is being removed' };
+    const removed = { code: 'ResourceNotFound', message: 'service "web" is being removed' };
     expect(await refusal(begin(second))).toMatchObject(removed);
     expect(await refusal(planned(second))).toMatchObject(removed);
   });
@@ -137,7 +137,7 @@ describe('it is refused, and nothing changes,', () => {
     } as const;
     await seed(serverKey('host-b'), record);
     expect(await refusal(begin(second))).toMatchObject({
-      message: expect.stringMatching(/^server host-b runs/),
+      message: expect.stringMatching(/^server host-b is running/),
     });
     await seed(serverKey('host-b'), { ...record, knows: [rolloutRecords] });
     await Promise.all([begin(second), create(), task()]);
@@ -147,7 +147,7 @@ describe('it is refused, and nothing changes,', () => {
 test('an update that changes nothing restarts nothing', async () => {
   const same: UpdateRequest = { change: { image: 'web:1', labels: {}, env: [] } };
   expect(await planned(same)).toMatchObject({
-    summary: 'nothing would change: web runs this already',
+    summary: 'nothing would change: web is already up to date',
     differences: [],
   });
   const notes = [expect.stringContaining('not pinned')];
@@ -191,7 +191,7 @@ describe('while one goes on', () => {
     const refused = {
       code: 'ResourceConflict',
       message: expect.stringMatching(
-        /^an update of "web" to definition 2 by .* is in progress: 0 of 2 instances are new$/,
+        /^an update of "web" to definition 2 by .* is in progress: 0 of 2 instances replaced$/,
       ),
       hint: expect.stringContaining('--take-over'),
     };
@@ -246,7 +246,7 @@ describe('while one goes on', () => {
     expect(problems.join()).toContain('web: the update to definition 2 is paused');
     expect(verdict?.items).toContainEqual({
       level: 'warn',
-      text: 'update of web waits for you',
+      text: 'update of web needs attention',
       list: 'lrps',
     });
   });
@@ -261,13 +261,13 @@ describe('while one goes on', () => {
     expect(phases).toEqual(['paused', 'paused', 'replacing', 'replacing', 'returning', 'returning']);
     expect(wanted()).toMatchObject({ generation: 1, image: 'web:1' });
     expect(await history()).toMatchObject([
-      { number: 2, failed: { text: expect.stringMatching(/ rolled back$/) } },
+      { number: 2, failed: { text: expect.stringMatching(/ requested a rollback$/) } },
       {},
     ]);
     expect(messages().slice(1)).toEqual([
-      'the update to definition 2 is paused',
-      'the update to definition 2 continues',
-      'the update to definition 2 is aborted: the LRP returns to definition 1',
+      'the update to definition 2 was paused',
+      'the update to definition 2 was resumed',
+      'the update to definition 2 was cancelled: rolling back to definition 1',
     ]);
     expect(await planned({ to: 2, takeOver: true })).toMatchObject({
       warnings: expect.arrayContaining([
@@ -297,7 +297,7 @@ describe('a command before it', () => {
   test('never runs beside another one. Who takes over waits for it', async () => {
     await begin(migrated);
     const third: UpdateRequest = { change: { image: 'web:3' }, takeOver: true };
-    const refused = { hint: 'wait for it, or end it: skep task cancel web-before-2' };
+    const refused = { hint: 'wait for it, or cancel it: skep task cancel web-before-2' };
     expect(await refusal(begin({ ...third, before: ['migrate'] }))).toMatchObject(refused);
     expect(await refusal(planned({ ...third, before: ['migrate'] }))).toMatchObject(refused);
     await begin(third);

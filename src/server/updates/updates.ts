@@ -137,8 +137,8 @@ export async function beginUpdate(
 }
 
 const changedMeanwhile = (guid: string): SkepError =>
-  new SkepError('ResourceConflict', `somebody else has just changed ${guid}: nothing was changed`, {
-    hint: `look at it again: skep history ${guid}`,
+  new SkepError('ResourceConflict', `${guid} was modified concurrently: nothing was changed`, {
+    hint: `review the latest changes: skep history ${guid}`,
   });
 
 type Policy = Omit<UpdateRequest, 'before'> & Pick<RolloutChange, 'before' | 'withoutImage'>;
@@ -183,8 +183,8 @@ function rolloutOf(
 
 function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {
   const isSwitched = before.everyCell !== next.everyCell;
-  if (isSwitched && next.everyCell === true) return ['one instance on every cell that fits'];
-  if (isSwitched) return [`${next.instances} instances, and no longer one on every cell`];
+  if (isSwitched && next.everyCell === true) return ['one instance on every eligible host'];
+  if (isSwitched) return [`${next.instances} instances instead of one per host`];
   return before.instances === next.instances ? [] : [`instances ${before.instances} → ${next.instances}`];
 }
 
@@ -217,7 +217,7 @@ function describe(
     before.image !== next.image
       ? [`image ${before.image} → ${next.image}`]
       : fields.includes('imageDigest')
-        ? [`a new image ${next.image}`]
+        ? [`a new version of image ${next.image}`]
         : [];
   const others = fields.filter((field) => field !== 'image' && field !== 'imageDigest');
   const waived = next.noSnapshotFor === undefined ? [] : ['without a snapshot'];

@@ -54,25 +54,26 @@ function admitMount(state: ClusterState, work: Mounting, mount: Mount, made: rea
   const volume = made.find(({ name }) => name === id.name) ?? volumeOf(state, id);
 
   if (volume?.driver !== undefined) {
-    if (mount.each === true) throw notForEach(id, 'has a driver');
+    if (mount.each === true) throw notForEach(id, 'uses a driver');
     if (mount.readOnly !== true) refuseOtherWriter(state, volume);
     return mount;
   }
 
   const isForEach = mount.each === true || work.everyCell === true;
   if (!isForEach) return mount;
-  if (mount.each !== true && volume?.home !== undefined) throw notForEach(id, `lies on ${volume.home}`);
+  if (mount.each !== true && volume?.home !== undefined)
+    throw notForEach(id, `already exists on ${volume.home}`);
   if (id.name.length <= eachNameMax) return { ...mount, each: true };
   throw refusal(
-    `the name of a volume for each instance has ${id.name.length} characters`,
-    `use at most ${eachNameMax}`,
+    `the per-instance volume name is too long (${id.name.length} characters)`,
+    `use at most ${eachNameMax} characters`,
   );
 }
 
 const notForEach = (id: VolumeId, why: string): SkepError =>
   refusal(
-    `volume ${volumeText(id)} ${why}, so the instances cannot each have their own under that name`,
-    'choose another name for their volumes',
+    `volume ${volumeText(id)} ${why}, so its name cannot be used for per-instance volumes`,
+    'choose another volume name',
   );
 
 /**
@@ -113,7 +114,7 @@ function refuseOtherWriter(state: ClusterState, volume: Volume): void {
     if (writer === undefined) continue;
     throw new SkepError(
       'ResourceConflict',
-      `volume ${volumeText(volume)} is the same storage as ${volumeText(other)}, and ${writer.guid} of the application ${other.domain} writes to it`,
+      `volume ${volumeText(volume)} uses the same storage as ${volumeText(other)}, which ${writer.guid} in application ${other.domain} writes to`,
       {
         field: 'mounts',
         hint: 'only one application may write to a volume: mount it read-only, or use another directory',
@@ -125,10 +126,7 @@ function refuseOtherWriter(state: ClusterState, volume: Volume): void {
 export function admitTaskMounts<T extends Mounting>(state: ClusterState, task: T): T {
   const own = volumeMounts(task).find(({ each }) => each === true);
   if (own === undefined) return admitMounts(state, task);
-  throw refusal(
-    'a task has no instances, so it cannot have a volume for each',
-    `name one of them: ${own.volume}.0`,
-  );
+  throw refusal('tasks cannot use per-instance volumes', `specify one instance's volume: ${own.volume}.0`);
 }
 
 /**
@@ -141,8 +139,8 @@ export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
     volumeMounts(before).find(({ each }) => each === true) ?? volumeMounts(next).find(({ each }) => each);
   if (own === undefined) return;
   throw refusal(
-    `${next.guid} cannot switch to or from one instance on every cell: its volumes "${own.volume}" would get other names, and begin empty`,
-    'run it under a new name, and bring its data there with `skep volume export` and `skep volume import`',
+    `${next.guid} cannot switch to or from one instance per host: its "${own.volume}" volumes would get new names and start empty`,
+    'run it under a new name, and transfer the data with `skep volume export` and `skep volume import`',
   );
 }
 
@@ -168,17 +166,18 @@ export function ensureVolume(
       Object.entries(driver?.options ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)),
     ]);
   if (driverText(existing) !== driverText(request)) {
-    const has = existing.driver === undefined ? 'without a driver' : 'with another driver or other options';
-    const loses = existing.driver === undefined ? 'which deletes its data' : 'which deletes no files';
-    throw new SkepError('ResourceExists', `volume ${text} exists already, ${has}`, {
+    const has = existing.driver === undefined ? 'without a driver' : 'with a different driver or options';
+    const loses =
+      existing.driver === undefined ? 'which deletes its data' : 'which does not delete its files';
+    throw new SkepError('ResourceExists', `volume ${text} already exists ${has}`, {
       hint: `choose another name, or remove it first, ${loses}: skep volume rm ${text}`,
     });
   }
 
   if (request.home === undefined || request.home === existing.home) return existing;
   if (existing.home === undefined) return { ...existing, home: request.home };
-  throw new SkepError('ResourceExists', `volume ${text} exists already, on ${existing.home}`, {
-    hint: `to bring it to ${request.home}: skep volume move ${text} ${request.home}`,
+  throw new SkepError('ResourceExists', `volume ${text} already exists on ${existing.home}`, {
+    hint: `to move it to ${request.home}: skep volume move ${text} ${request.home}`,
   });
 }
 
@@ -188,11 +187,15 @@ export function startingEmpty(volume: Volume): Volume {
   if (volume.isNew === true) return { ...volume, startsEmpty: true };
   const text = volumeText(volume);
   if (volume.driver !== undefined)
-    throw new SkepError('InvalidRequest', `volume ${text} has a driver, so Skep cannot say what it holds`, {
-      field: 'empty',
-    });
-  throw new SkepError('ResourceExists', `volume ${text} holds data already`, {
-    hint: `to keep that under another name: skep volume rename ${text} NAME`,
+    throw new SkepError(
+      'InvalidRequest',
+      `volume ${text} uses a driver, so Skep cannot tell whether it is empty`,
+      {
+        field: 'empty',
+      },
+    );
+  throw new SkepError('ResourceExists', `volume ${text} already contains data`, {
+    hint: `to keep the data under another name: skep volume rename ${text} NAME`,
   });
 }
 
@@ -200,20 +203,21 @@ function refuseBadDriver({ driver, home }: Pick<Volume, 'driver' | 'home'>): voi
   const refuse = (message: string, hint: string) =>
     new SkepError('InvalidRequest', message, { field: 'driver', hint });
   if (driver === undefined) return;
-  if (home !== undefined) throw refuse('a volume with a driver has no home', 'leave the cell out');
+  if (home !== undefined)
+    throw refuse('a volume that uses a driver cannot be assigned to a host', 'remove --host');
   if (driver.name !== 'local') return;
   // Each cell would have an empty volume of its own, and an instance that moves would lose its data.
   if (!driver.options['type'] || !driver.options['device']) {
     const example = 'type=nfs, o=addr=nas.example.com and device=:/shop';
     throw refuse(
-      'the driver "local" needs the options type and device',
-      `for example ${example}. A volume on the disk of a cell needs no driver`,
+      'the "local" driver requires the type and device options',
+      `for example ${example}. Volumes on a host's own disk do not need a driver`,
     );
   }
   const source = boundDirectory({ driver })?.source;
   if (source !== undefined && !/^\/(?!(.*\/)?\.\.?(\/|$))/.test(source)) {
     throw refuse(
-      `with o=bind, device must be an absolute path without "..", and not "${source}"`,
+      `with o=bind, device must be an absolute path without ".." (got "${source}")`,
       'for example device=/srv/shop',
     );
   }

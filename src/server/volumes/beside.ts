@@ -24,14 +24,14 @@ const listDataBeside: Handler<'listDataBeside'> = async (context, { params }, { 
     return [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))]
       .filter(({ cellId, index }) => cellId === home && follows(index))
       .map((place) => ({
-        text: `${lrp.guid} starts without its data in ${placeText(place)}, which stays on ${home}`,
+        text: `${lrp.guid} will start without its data in ${placeText(place)}, which stays on ${home}`,
         expires: place.kind === 'image',
       }));
   });
   const ofBackups = volumes
     .filter(({ backup }) => backup?.localTo === home)
     .map((volume) => ({
-      text: `the backups of ${volumeText(volume)} stay on ${home}, so the next one needs another target: skep volume backup ${volumeText(volume)} --to TARGET`,
+      text: `the backups of ${volumeText(volume)} stay on ${home}, so future backups require a new target: skep volume backup ${volumeText(volume)} --to TARGET`,
       expires: false,
     }));
   const rows = [...(await Promise.all(ofLrps)).flat(), ...ofBackups];

@@ -104,12 +104,12 @@ function requireHome(volume: Volume | undefined, asked: Asked, cellId: CellId): 
   const isAsAsked =
     volume?.id === asked.volumeId && volume.epoch === asked.epoch && volume.data === asked.data;
   if (isAsAsked && volume.home === cellId) return volume;
-  throw notNow(`cell ${cellId} is not the home of volume ${volumeText(asked)} in epoch ${asked.epoch}`);
+  throw notNow(`volume ${volumeText(asked)} is not assigned to host ${cellId} in epoch ${asked.epoch}`);
 }
 
 /** Throws while the volume is held, or while a person must choose between the record and data on a disk. */
 function refuseWhileBlocked(state: ClusterState, volume: Volume): void {
-  if (volume.hold !== undefined) throw notNow(`volume ${volumeText(volume)} is held: ${volume.hold.text}`);
+  if (volume.hold !== undefined) throw notNow(`volume ${volumeText(volume)} is locked: ${volume.hold.text}`);
 
   const data = earlierData(foundSets(state, volume), volume);
   if (data !== undefined)
@@ -174,7 +174,7 @@ function admitTask(
   volume: Volume,
 ): Writing | undefined {
   const task = state.tasks.get(user.guid)?.value;
-  if (task?.cellId !== cellId) throw notNow(`task ${user.guid} is not assigned to cell ${cellId}`);
+  if (task?.cellId !== cellId) throw notNow(`task ${user.guid} is not assigned to host ${cellId}`);
   if (!writesTo(volumesOf(task), volume)) return undefined;
   refuseOnProblem(volume, olderTaskProblem(state, volume, task.image));
 
@@ -199,7 +199,7 @@ function admitInstance(
     .find((one) => one?.instanceGuid === user.instanceGuid && one.cellId === cellId);
   const lrp = actual && lrpOf(state, actual);
   if (actual === undefined || lrp === undefined)
-    throw notNow(`the instance is not assigned to cell ${cellId}`);
+    throw notNow(`the instance is not assigned to host ${cellId}`);
   if (lrp.generation !== lrpNamed(state, lrp.guid)?.generation) refuseOldDefinition(state, lrp);
 
   if (!writesTo(volumesOf(lrp, actual), volume)) return undefined;
@@ -222,7 +222,7 @@ function refuseOnProblem(volume: Volume, problem: VolumeProblem | undefined): vo
 function refuseOldDefinition(state: ClusterState, { guid, generation }: DesiredLrp): void {
   const change = activeRollout(state, guid)?.change;
   if (change !== undefined && change.back === undefined) return;
-  throw new SkepError('InvalidStateTransition', `${guid} is no longer to run definition ${generation}`);
+  throw new SkepError('InvalidStateTransition', `definition ${generation} of ${guid} is no longer current`);
 }
 
 /** Stores the sizes that a cell has measured, and removes the orders to delete that it has dealt with. */

@@ -32,15 +32,15 @@ function requireHomeWithData(state: ClusterState, volume: Volume): CellId {
   const { home, data, isNew } = volume;
   const text = volumeText(volume);
   if (home === undefined || isNew === true)
-    throw refusal(`volume ${text} holds nothing yet`, 'try again when something has used it');
+    throw refusal(`volume ${text} has no data yet`, 'try again after a container has used it');
   if (hasSet(state, { cellId: home, id: data })) return home;
   const copy = standbyCopyOf(volume);
   const hint =
     copy && hasSet(state, copy)
-      ? `to continue with its standby copy: skep volume takeover ${text}`
+      ? `to fail over to its standby copy: skep volume takeover ${text}`
       : `see: skep volume show ${text}`;
   throw refusal(
-    `the home of ${text}, ${home}, ${state.cells.has(home) ? 'does not find its data' : 'is away'}`,
+    `volume ${text} is on ${home}, which ${state.cells.has(home) ? 'cannot find its data' : 'is down'}`,
     hint,
   );
 }
@@ -61,7 +61,7 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   for (const one of all) refuseFixed(state, one);
   for (const one of all) refuseLaterState(state, one);
   requireCell(state, to);
-  if (volume.home === to) throw new SkepError('ResourceExists', `volume ${volumes[0]} is on ${to} already`);
+  if (volume.home === to) throw new SkepError('ResourceExists', `volume ${volumes[0]} is already on ${to}`);
   const from = requireHomeWithData(state, volume);
   refuseTarget(context, all, to);
 
@@ -77,11 +77,11 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   await changeVolumes(context, call, all, {
     change(one) {
       if (requireHomeWithData(state, one) === from) return withJob(one, job);
-      throw new SkepError('ResourceConflict', `volume ${volumeText(one)} has just left ${from}`, {
+      throw new SkepError('ResourceConflict', `volume ${volumeText(one)} is no longer on ${from}`, {
         hint: 'try again',
       });
     },
-    line: { type: 'volume.changed', message: `is to move from ${from} to ${to}` },
+    line: { type: 'volume.changed', message: `requested a move from ${from} to ${to}` },
   });
   return { job: job.id, from, volumes };
 };
@@ -93,7 +93,8 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
     change: (one) => letBeginEmpty(one, call.actor, context.clock.now()) ?? cancelJob(one, call.actor),
     line: ({ job }) => ({
       type: 'volume.changed',
-      message: job === undefined ? 'let it begin empty' : `its ${jobLabels[job.kind]} is to be cancelled`,
+      message:
+        job === undefined ? 'set to start empty' : `requested cancellation of the ${jobLabels[job.kind]}`,
     }),
   });
 
@@ -111,7 +112,7 @@ function letBeginEmpty(volume: Volume, actor: string, now: number): Volume | und
   const failed = volume.ended?.['restore'] ?? cutOff;
   if (failed === undefined) return undefined;
 
-  const restore = { ...failed, outcome: 'cancelled', text: `${actor} let it begin empty` } as const;
+  const restore = { ...failed, outcome: 'cancelled', text: `${actor} set it to start empty` } as const;
   return { ...idle, ended: { ...volume.ended, restore } };
 }
 
@@ -120,19 +121,16 @@ function cancelJob(volume: Volume, actor: string): Volume {
   const { job } = volume;
   const text = volumeText(volume);
   if (job === undefined)
-    throw refusal(
-      `no job runs on volume ${text}`,
-      `to see how the last ones ended: skep volume show ${text}`,
-    );
+    throw refusal(`no job is running on volume ${text}`, `to see recent results: skep volume show ${text}`);
   if (job.kind === 'move' && job.switched !== undefined)
     throw refusal(
-      `volume ${text} is on ${job.to} already`,
+      `volume ${text} is already on ${job.to}`,
       `to roll back: skep volume move ${text} ${job.from}`,
     );
   return job.cancelledBy === undefined ? { ...volume, job: { ...job, cancelledBy: actor } } : volume;
 }
 
-const onText = ({ everyMs }: { everyMs: number }) => `gets a standby copy every ${spanOf(everyMs)}`;
+const onText = ({ everyMs }: { everyMs: number }) => `standby copy enabled, syncing every ${spanOf(everyMs)}`;
 
 const planStandby: Handler<'planStandby'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
@@ -155,14 +153,18 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
   for (const one of all) refuseFixed(state, one);
   if (request.cell) requireCell(state, request.cell);
   if (request.cell && request.cell === volume.home)
-    throw new SkepError('InvalidRequest', `${request.cell} is the home of ${volumeText(volume)}`, {
-      field: 'cell',
-      hint: 'choose another cell for the copy',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `${request.cell} already has the active copy of ${volumeText(volume)}`,
+      {
+        field: 'cell',
+        hint: 'choose another host for the standby copy',
+      },
+    );
   const owners = request.cell ? whyOtherOwners(state, volume, request.cell) : undefined;
   if (owners !== undefined)
     throw new SkepError('InvalidStateTransition', owners, {
-      hint: 'choose a cell with the same userns-remap',
+      hint: 'choose a host with the same userns-remap',
     });
 
   const old = volume.standby || standbySettingSchema.parse({});
@@ -200,7 +202,7 @@ const removeStandby: Handler<'removeStandby'> = async (context, { params }, call
       if (standbyCopyOf(one) !== undefined) requireHomeWithData(state, one);
       return withStandby(one, false, context.clock.now());
     },
-    line: { type: 'volume.changed', message: 'has no standby copy any more' },
+    line: { type: 'volume.changed', message: 'standby copy disabled' },
   });
   return { volumes: all.map(volumeText) };
 };
@@ -221,7 +223,7 @@ const setLrpStandby: Handler<'setLrpStandby'> = async (context, { params: { guid
   );
   const why = whyNoStandby(uses.length, lrp.everyCell);
   if (why !== undefined)
-    throw new SkepError('InvalidRequest', `${guid} ${why}`, { hint: 'leave --standby out' });
+    throw new SkepError('InvalidRequest', `${guid} ${why}`, { hint: 'remove --standby' });
 
   const now = context.clock.now();
   const setting = standbySettingSchema.parse({});

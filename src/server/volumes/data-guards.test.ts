@@ -254,7 +254,7 @@ test('every route that changes something, and every leader loop, has a row or is
 
 test('a commit waits when it removes a service that runs as a sidecar', async () => {
   const data = await placedData('volume', 'main');
-  expect(await commit(data, { lrp: { sidecars: undefined } })).toBe('it removes the service side');
+  expect(await commit(data, { lrp: { sidecars: undefined } })).toBe('it removes service side');
 });
 
 /** No cell runs here, so the test says that the volume has been written. */
@@ -272,7 +272,9 @@ test('the old name of a renamed volume starts empty only when a person says so',
     params: { domain: 'shop', name: 'precious' },
     body: { domain: 'shop', name: 'orders' },
   });
-  await expect(world.plan(spec())).rejects.toThrow(/would start empty, but volume shop.orders had that name/);
+  await expect(world.plan(spec())).rejects.toThrow(
+    /would start empty, but volume shop.orders previously had that name/,
+  );
   const mounts = [{ kind: 'volume', volume: 'orders', path: '/precious' } as const];
   expect((await world.plan(spec({ mounts }))).services[0]?.leavesData).toEqual([]);
   const withEntry = { ...spec(), volumes: [{ name: 'precious' }] };

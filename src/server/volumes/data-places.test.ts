@@ -13,6 +13,6 @@ test.each([
   ['has lost its host', { actual }, 'stop files, put your own copy of the directory on'],
 ])('the advice for a host directory fits an LRP that %s', (_, records, steps) => {
   expect(directoryAdvice(buildState(records), 'files' as ProcessGuid, 'a' as CellId)).toBe(
-    `${steps} another host, and name that host in a constraint`,
+    `${steps} another host, and add a constraint for that host`,
   );
 });

@@ -120,7 +120,7 @@ export const hasDirectoryOn = (state: ClusterState, guid: ProcessGuid, cellId: s
 export function directoryAdvice({ cells, actual }: ClusterState, guid: ProcessGuid, cellId: CellId): string {
   const stop = actual.has(guid) ? `stop ${guid}, ` : '';
   const copy = cells.has(cellId) ? 'copy the directory to' : 'put your own copy of the directory on';
-  return `${stop}${copy} another host, and name that host in a constraint`;
+  return `${stop}${copy} another host, and add a constraint for that host`;
 }
 
 /** Whether the next instance of that index is sure to start on the cell of the place. */
@@ -159,11 +159,11 @@ export function mountedDataLeft(state: ClusterState, before: DesiredLrpSpec, nex
   const sentences = [
     ...unmounted.map((place) => `${next.guid} no longer mounts ${placeText(place)} at ${pathIn(place)}`),
     ...elsewhere.map(
-      (place) => `${next.guid} may start on another cell, without its data in ${placeText(place)}`,
+      (place) => `${next.guid} may start on another host without its data in ${placeText(place)}`,
     ),
   ];
   return [...new Set(sentences)];
 }
 
 /** For a plan. */
-export const leftDataWarning = (sentence: string): string => `${sentence}. That data stays on its cell`;
+export const leftDataWarning = (sentence: string): string => `${sentence}. The data remains on its host`;

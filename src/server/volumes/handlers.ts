@@ -56,7 +56,7 @@ const createVolume: Handler<'createVolume'> = async (context, { params, body }, 
     const line = {
       type: 'volume.created',
       subject: volumeText(params),
-      message: `was created${how}${body.empty === true ? ', and is to start empty' : ''}`,
+      message: `was created${how}${body.empty === true ? ' and will start empty' : ''}`,
     } as const;
     return { puts: [put(key, volume), putEvent(context, call, line)], result: { volume, isNew: true } };
   });
@@ -72,9 +72,9 @@ function refuseHome(state: ClusterState, cellId: CellId): void {
     ? 'it is drained'
     : (volumeDisk?.problem ?? (isFull(volumeDisk) ? 'its disk is full' : undefined));
   if (why === undefined) return;
-  throw new SkepError('InsufficientResources', `cell ${cellId} takes no new volume: ${why}`, {
+  throw new SkepError('InsufficientResources', `host ${cellId} is not accepting new volumes: ${why}`, {
     field: 'home',
-    hint: 'choose another cell, or leave the cell out',
+    hint: 'choose another host, or remove --host',
   });
 }
 
@@ -86,9 +86,9 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
   const { revision } = await write(context, call, [key], ([record]) => {
     const volume = decodeRecord('volume', record);
     if (volume !== undefined && (query.ifId ?? volume.id) !== volume.id) {
-      const message = `volume ${subject} was removed and created again meanwhile: nothing was changed`;
+      const message = `volume ${subject} was recreated during the operation: nothing was changed`;
       throw new SkepError('ResourceConflict', message, {
-        hint: `look at it again: skep volume show ${subject}`,
+        hint: `review its current state: skep volume show ${subject}`,
       });
     }
 

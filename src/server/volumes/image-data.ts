@@ -86,7 +86,7 @@ export async function directoriesWithData(
   const answers = await Promise.all(running.map(([cellId, image]) => lookup.held([cellId], image, signal)));
   const images = answers.flatMap((held) => [...held.values()].flatMap((image) => image ?? []));
   if (running.length > 0 && images.length === 0) {
-    throw new SkepError('Unavailable', 'no cell said whether its containers hold data');
+    throw new SkepError('Unavailable', 'no host reported whether its containers have data');
   }
   const declared = images.flatMap(({ volumes }) => volumes);
   return await directoriesAtStake(context, lrp, declared, signal);
@@ -100,9 +100,9 @@ export async function whyDataNeedsPerson(
 ): Promise<string | undefined> {
   const directories = await directoriesWithData(context, lrp, signal);
   if (directories.length > 0)
-    return `the new container would start without the data in ${directories.join(', ')}, a VOLUME of the image`;
+    return `the new container would start without the anonymous volume data in ${directories.join(', ')}`;
   const [left] = mountedDataLeft(context.replica.state, lrp, lrp);
-  return left && `${left}. To keep it on its cell: skep update ${lrp.guid} --sticky`;
+  return left && `${left}. To keep it on its host: skep update ${lrp.guid} --sticky`;
 }
 
 /**
@@ -140,7 +140,7 @@ export function leavingNotes(
       ...(image === undefined ? [] : [leavesText(guid, image.map(pathIn))]),
       ...host
         .filter(({ cellId }) => to !== undefined && to !== cellId)
-        .map((place) => `${guid} leaves its data in ${placeText(place)} behind on ${place.cellId}`),
+        .map((place) => `${guid} will leave its data in ${placeText(place)} behind on ${place.cellId}`),
     ];
   });
   return [...new Set(notes)];
@@ -163,11 +163,11 @@ export function imageDataNotes(state: ClusterState): string[] {
       ...(at('container').length > 0 ? [unkeptText(guid, at('container'))] : []),
       ...at('joining').map(
         (path) =>
-          `the data of ${guid} in ${path} joins the volume above it at the next start: skep restart ${guid}`,
+          `${guid}'s data in ${path} will move into the parent volume on the next start: skep restart ${guid}`,
       ),
     ];
   });
-  const more = `${notes.length - shownMax} more LRPs have data in a VOLUME of their image that is in no volume`;
+  const more = `${notes.length - shownMax} more services have data in anonymous volumes`;
   const kept = [...state.cells.values()].flatMap(({ value: { cellId, keptData } }) =>
     keptData ? `${keptData.newest} on ${cellId}${andMore(keptData.count - 1)}` : [],
   );
@@ -176,7 +176,9 @@ export function imageDataNotes(state: ClusterState): string[] {
     ...notes.sort().slice(0, shownMax),
     ...(notes.length > shownMax ? [more] : []),
     ...(kept.length > 0
-      ? [`cells keep data of earlier containers for ${keptDays} days: ${ofCells}. See: skep volume kept`]
+      ? [
+          `anonymous volumes from removed containers are kept for ${keptDays} days: ${ofCells}. See: skep volume kept`,
+        ]
       : []),
   ];
 }
@@ -220,14 +222,14 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
   const outside = directoryOutside(state, volume);
   if (outside === undefined) return [];
   const { of, path, place } = outside;
-  const text = `its backups and copies lack the data of ${of} in ${path}, a VOLUME of the image`;
+  const text = `its backups and copies do not include ${of}'s anonymous volume at ${path}`;
   const hint =
     place === 'joining'
-      ? `to bring it in: skep restart ${of}, then make a backup, because the earlier ones stay without it`
+      ? `to include it, run skep restart ${of}, then create a new backup. Earlier backups remain incomplete`
       : 'mount a volume at that directory';
   const ways =
     place === 'joining'
-      ? [{ text: 'bring it in; then make a backup', command: ['restart', of.replace(/:.*/, '')] }]
+      ? [{ text: 'restart to include it, then create a backup', command: ['restart', of.replace(/:.*/, '')] }]
       : undefined;
   return [{ severity: 'warning', text, hint, ways, isPartial: true }];
 }
@@ -243,7 +245,7 @@ export function refuseOlderHome(state: ClusterState, volumes: readonly Volume[],
     if (joined === undefined) continue;
     throw new SkepError(
       'InvalidStateTransition',
-      `cell ${cellId} runs an older release, so ${joined.of} would not find its data in ${joined.path} of volume ${volumeText(volume)} there`,
+      `host ${cellId} is running an older release, so ${joined.of} would not find its data for ${joined.path} in volume ${volumeText(volume)} there`,
       { hint: 'upgrade it first: `skep upgrade`' },
     );
   }

@@ -138,7 +138,7 @@ class Driver {
     const change = (one: Volume): Volume => {
       const isAsSeen = volumes.some(({ id, epoch }) => id === one.id && epoch === one.epoch);
       if (isAsSeen && one.job === undefined) return { ...one, job };
-      throw new SkepError('ResourceConflict', 'the volume changed meanwhile');
+      throw new SkepError('ResourceConflict', 'the volume was modified concurrently');
     };
     const [begun, ...others] = await changeVolumes(this.#context, this.#term.call, volumes, { change });
     if (begun !== undefined) this.#start(first.kind, [begun, ...others], job);
@@ -162,10 +162,10 @@ class Driver {
     try {
       // Half of a copy or of an undo would leave volumes that do not fit together.
       if (running.volumes.length < (running.job.volumes ?? 1))
-        throw new SkepError('Cancelled', 'other work on a volume came first');
+        throw new SkepError('Cancelled', 'superseded by another volume operation');
       const tries = (running.job.tries ?? 0) + 1;
       if (tries > triesMax)
-        throw new SkepError('Unavailable', `the leader changed ${triesMax} times meanwhile`);
+        throw new SkepError('Unavailable', `the leader changed ${triesMax} times during the operation`);
       await running.save((volume) => ({ ...volume, job: volume.job && { ...volume.job, tries } }));
       return await kind.run(running);
     } catch (error) {

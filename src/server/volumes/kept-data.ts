@@ -29,7 +29,7 @@ async function ask(
 
 const listKeptData: Handler<'listKeptData'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
-  const away = awayCells(state).map(({ cellId }) => ({ cellId, why: 'it is away' }));
+  const away = awayCells(state).map(({ cellId }) => ({ cellId, why: 'it is down' }));
   // A presence is written a moment after the container has gone, so it does not say whom to ask.
   const able = [...state.cells.values()].filter(({ value }) => keepsImageData(value));
   const questions = able.map(({ value: { cellId } }) => ({ cellId, params: { action: 'list' } as const }));
@@ -44,7 +44,7 @@ const listKeptData: Handler<'listKeptData'> = async (context, _input, call) => {
 const recoverKeptData: Handler<'recoverKeptData'> = async (context, { params, body }, call) => {
   const before = volumeOf(await latestState(context, call.signal), body);
   if (before !== undefined && (before.isNew !== true || before.driver !== undefined))
-    throw new SkepError('ResourceExists', `volume ${volumeText(body)} exists already`, {
+    throw new SkepError('ResourceExists', `volume ${volumeText(body)} already exists`, {
       field: 'name',
       hint: 'choose a new name',
     });
@@ -59,7 +59,7 @@ const removeKeptData: Handler<'removeKeptData'> = async (context, { params }, ca
   const { cell: cellId, id } = params;
   const removed = await ask(context, cellId, { action: 'remove', id }, call);
   const lines = removed.map(({ of: subject, path }) => {
-    const message = `its kept data of ${path} was deleted on ${cellId}`;
+    const message = `deleted its anonymous volume for ${path} on ${cellId}`;
     return putEvent(context, call, { type: 'volume.removed', subject, message, cellId });
   });
   await write(context, call, [], () => ({ puts: lines, result: undefined }));

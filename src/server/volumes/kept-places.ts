@@ -25,7 +25,7 @@ export async function keptPlaces(
   const { answers, silent } = await askCells(context, 'keptData', questions, signal);
   const unknown = silent.find(({ cellId }) => keepers.includes(cellId));
   if (unknown !== undefined) {
-    const message = `cell ${unknown.cellId} did not say whether it keeps data of ${lrp.guid}: ${unknown.why}`;
+    const message = `could not check whether host ${unknown.cellId} has data for ${lrp.guid}: ${unknown.why}`;
     throw new SkepError('Unavailable', message, { hint: `see: skep host show ${unknown.cellId}` });
   }
   return answers.flatMap(({ cellId, answer }) =>

@@ -25,14 +25,14 @@ export const isFound = (data: KnownDataMatch['data']): data is Found => 'volumeI
 
 export function knownText({ wanted, data, dockerName, wasRenamed }: KnownDataMatch): string {
   const start = `volume ${volumeText(wanted)} would start empty, but`;
-  const alike = `has the same name in Docker, ${dockerName},`;
+  const alike = `has the same Docker name (${dockerName})`;
   if (!isFound(data)) {
     const amount = data.bytes === undefined ? 'data' : `${sizeText(data.bytes)} of data`;
-    const kinship = wasRenamed === true ? 'had that name before,' : 'belongs to the same mount';
+    const kinship = wasRenamed === true ? 'previously had that name' : 'belongs to the same mount';
     const why = dockerName === undefined ? kinship : alike;
-    return `${start} volume ${volumeText(data)} ${why} and holds ${amount} on ${data.home}`;
+    return `${start} volume ${volumeText(data)} ${why} and contains ${amount} on ${data.home}`;
   }
-  const place = `has ${foundLabel(data)} of it from an earlier cluster, in ${data.folder}`;
+  const place = `has ${foundLabel(data)} from a previous cluster in ${data.folder}`;
   return dockerName === undefined
     ? `${start} ${data.cellId} ${place}`
     : `${start} volume ${volumeText(data)} ${alike} and ${data.cellId} ${place}`;
@@ -60,7 +60,7 @@ const emptyCommand = ({ wanted }: KnownDataMatch): string => `skep volume add ${
 
 /** For an instance that waits. It continues by itself after either command. */
 export const waysOn = (known: KnownDataMatch): string =>
-  `to bring the data over: ${bringCommands(known).join(' && ')}; or to start empty: ${emptyCommand(known)}`;
+  `to reuse the data: ${bringCommands(known).join(' && ')}; or to start empty: ${emptyCommand(known)}`;
 
 /** Each command ends its line, so that people can copy it. */
 export function knownRefusal(state: ClusterState, all: readonly KnownDataMatch[]): SkepError {
@@ -71,10 +71,11 @@ export function knownRefusal(state: ClusterState, all: readonly KnownDataMatch[]
     ...shown.flatMap(({ data, wanted }) => (isFound(data) ? [] : stopCommands(state, data, wanted))),
     ...shown.flatMap(bringCommands),
   ]);
-  const more = all.length > shown.length ? [`${all.length - shown.length} more volumes have known data`] : [];
+  const more =
+    all.length > shown.length ? [`${all.length - shown.length} more volumes have existing data`] : [];
   const hint = [
-    'choose one, then repeat this command',
-    `to ${users.length === 0 ? '' : `stop ${users.join(', ')} and `}bring the data over: ${[...bring].join(' && ')}`,
+    'choose an option, then run this command again',
+    `to ${users.length === 0 ? '' : `stop ${users.join(', ')} and `}reuse the data: ${[...bring].join(' && ')}`,
     `to start empty: ${shown.map(emptyCommand).join(' && ')}`,
   ];
   return new SkepError('InvalidStateTransition', [...shown.map(knownText), ...more].join('\n      '), {

@@ -148,13 +148,13 @@ function problemOf(volume: Volume, later: LaterWriter): VolumeProblem {
   const lrp = withSidecarName(later.lrp, later.sidecar);
   const name = withoutDigest(later.image);
   const restore = {
-    text: 'return to older data',
+    text: 'switch to an older copy',
     command: ['volume', 'restore', volumeText(volume)],
     loses: 'the writes since the backup',
   };
   return {
     severity: 'error',
-    text: `the store was restored, but ${lrp} has written to it with ${name} since that backup. So its earlier image does not start on this data`,
+    text: `the cluster state was restored, but ${lrp} has written to the volume using ${name} since that backup. The earlier image will not be started on this data`,
     ...advice(
       { text: 'repeat the update', command: ['update', lrp, '--image', name] },
       ...(volume.backup === undefined ? [] : [restore]),

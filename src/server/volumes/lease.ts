@@ -57,8 +57,8 @@ export async function takeLease(job: Job, lease: Lease): Promise<number> {
     const work = await workBefore(job, lease);
     if (work !== undefined) {
       if (clock.monotonic() >= giveUpAt)
-        throw new SkepError('Timeout', `after ${spanOf(workWaitMs)} it still waited for ${work}`, {
-          hint: 'nothing was stopped, so try again later',
+        throw new SkepError('Timeout', `timed out after ${spanOf(workWaitMs)} waiting for ${work}`, {
+          hint: 'nothing was stopped; try again later',
         });
       job.progress(`waiting for ${work}`);
       await awaitEnd(job, lease, work);
@@ -117,7 +117,7 @@ const taskOf = (state: ClusterState, { volumes }: Job): { readonly guid: string 
 
 function storedWork(state: ClusterState, job: Job, lease: Lease): string | undefined {
   const task = taskOf(state, job);
-  return task ? `the task ${task.guid} to end` : lease.waitsFor?.(state);
+  return task ? `task ${task.guid} to finish` : lease.waitsFor?.(state);
 }
 
 /** What the job waits for before it stops anything. Only the cells know of copies. */
@@ -129,7 +129,7 @@ async function workBefore(job: Job, lease: Lease): Promise<string | undefined> {
     .filter((cellId) => cellKnows(state.cells.get(cellId)?.value, capabilities.preparations));
   const questions = toEach(new Set(cells), { volumeIds: volumes.map(({ id }) => id) });
   const { answers } = await askCells(context, 'isCopying', questions, signal, askDeadlineMs);
-  const copy = answers.some(({ answer }) => answer) ? 'skep cp to end' : undefined;
+  const copy = answers.some(({ answer }) => answer) ? 'skep cp to finish' : undefined;
   return storedWork(context.replica.state, job, lease) ?? copy;
 }
 
@@ -167,10 +167,10 @@ export async function until(
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
   const look = (): void => {
     const lost = cells.find((cellId) => !replica.state.cells.has(cellId));
-    if (lost !== undefined) reject(new SkepError('Unavailable', `cell ${lost} is away`));
+    if (lost !== undefined) reject(new SkepError('Unavailable', `host ${lost} is down`));
     else if (isTrue(replica.state)) resolve(true);
   };
-  const late = new SkepError('Timeout', 'the time is up');
+  const late = new SkepError('Timeout', 'timed out');
   const unsubscribe = replica.subscribe(look);
   try {
     return await withDeadline(

@@ -13,7 +13,7 @@ export function noSuchVolume(state: ClusterState, id: VolumeId): SkepError {
     alike.length > 0
       ? `did you mean ${alike.sort().slice(0, 3).join(' or ')}?`
       : (didYouMean(volumeText(id), all.map(volumeText)) ?? '`skep volumes` lists the volumes');
-  return new SkepError('ResourceNotFound', `there is no volume "${volumeText(id)}"`, { field: 'name', hint });
+  return new SkepError('ResourceNotFound', `volume "${volumeText(id)}" not found`, { field: 'name', hint });
 }
 
 export function existingVolume(state: ClusterState, id: VolumeId): Volume {

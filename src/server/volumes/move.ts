@@ -53,17 +53,17 @@ export function refuseTarget(
 ): void {
   const why = whyNoTarget(replica.state, to);
   if (why !== undefined)
-    throw new SkepError('InvalidStateTransition', `cell ${to} ${why}`, { hint: `see: skep host show ${to}` });
+    throw new SkepError('InvalidStateTransition', `host ${to} ${why}`, { hint: `see: skep host show ${to}` });
   refuseOlderHome(replica.state, volumes, to);
   const [owners] = volumes.flatMap((volume) => whyOtherOwners(replica.state, volume, to) ?? []);
   if (owners !== undefined)
     throw new SkepError('InvalidStateTransition', owners, {
-      hint: 'choose a cell with the same userns-remap',
+      hint: 'choose a host with the same userns-remap',
     });
   const obstacle = explainer?.obstacleOn(replica.state, volumes, to);
   if (obstacle === undefined) return;
   throw new SkepError('InsufficientResources', obstacle, {
-    hint: 'choose another cell, or change that first',
+    hint: 'choose another host, or fix this first',
   });
 }
 
@@ -82,7 +82,7 @@ async function copyAndSwitch(move: Move): Promise<void> {
     const arrival = (await transfer.last()) as Arrival;
 
     const why = whyNoTarget(context.replica.state, to);
-    if (why !== undefined) throw new SkepError('Unavailable', `cell ${to} ${why}`);
+    if (why !== undefined) throw new SkepError('Unavailable', `host ${to} ${why}`);
     await switchHome(move, arrival, stopped);
   });
 }
@@ -122,7 +122,7 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<Stopped> {
   const { from, to } = move.job;
   let instances = 0;
   const awaySince = await takeLease(move, {
-    text: `it moves to ${to}`,
+    text: `it is being moved to ${to}`,
     cells: [from, to],
     catchUp: () => transfer.live(),
     waitsFor: (state) => updatesBeforePause(state, mounters(state, move.volumes))[0],
@@ -132,9 +132,13 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<Stopped> {
         move.volumes.every((one) => one.id !== id),
       );
       if (left !== undefined)
-        throw new SkepError('ResourceConflict', `volume ${volumeText(left)} is now mounted with it`, {
-          hint: 'move them again',
-        });
+        throw new SkepError(
+          'ResourceConflict',
+          `volume ${volumeText(left)} is now mounted together with it`,
+          {
+            hint: 'retry the move',
+          },
+        );
       refuseTarget(context, move.volumes, to);
       instances = runningOn(state, move, from);
     },
@@ -154,11 +158,11 @@ async function awaitStart(move: Move): Promise<void> {
   const size = sizeText(move.volumes.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
   const moved = `moved ${size} from ${from} to ${to}`;
   if (!isBack) {
-    const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances run there; \`skep why\` says what they wait for`;
+    const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances are running there; run \`skep why\` for details`;
     const end = { at: clock.now(), outcome: 'failed', text } as const;
     return await move.save((volume) => jobEnded(volume, end), { type: 'volume.failed', message: text });
   }
   const away =
-    instances === 0 ? 'No instance ran' : `The service was away for ${secondsText(clock.now() - awaySince)}`;
+    instances === 0 ? 'No instances were running' : `Downtime was ${secondsText(clock.now() - awaySince)}`;
   await move.finish((volume) => volume, `${moved}. ${away}`);
 }

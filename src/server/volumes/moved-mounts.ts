@@ -25,9 +25,9 @@ export function movedMounts(
     if (was.path === now.path || was.subpath !== now.subpath) return [];
     const isCorrected = now.path === path && now.subpath === undefined;
     const remedy = isCorrected
-      ? `add the subpath ${path.slice(was.path.length + 1)} to the new one`
-      : 'move the files inside the volume';
-    const warning = `${name} will not find its data in ${path}: volume ${now.volume} was mounted at ${was.path}, and its files keep their places when it is mounted at ${now.path}. Keep the mount, or ${remedy}`;
+      ? `add subpath ${path.slice(was.path.length + 1)} to the new mount`
+      : 'move the files within the volume';
+    const warning = `${name} will not find its data in ${path}: volume ${now.volume} was mounted at ${was.path}, and mounting it at ${now.path} does not relocate its files. Keep the old mount, or ${remedy}`;
     return { path, warning };
   });
 }

@@ -28,11 +28,11 @@ function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
     ...driverNotes(state, lrp),
     ...(mostOf(lrp) > 1 ? shared : []).map(
       (use) =>
-        `all instances of ${lrp.guid} run on one cell and write to volume ${volumeText(use)}. That breaks most databases: --volume-each gives each instance its own`,
+        `all instances of ${lrp.guid} run on the same host and write to volume ${volumeText(use)}, which corrupts most databases. Use --volume-each to give each instance its own volume`,
     ),
     ...folders.map(
       (source) =>
-        `${source} is another directory on each cell, and an instance may start on any cell that allows it. --sticky keeps it on one; a volume can also move and have copies`,
+        `each host has its own ${source}, and an instance can start on any host that allows it. Use --sticky to keep it on one host, or use a volume, which can be moved and copied`,
     ),
   ];
 }
@@ -43,7 +43,7 @@ function driverNotes(state: ClusterState, lrp: DesiredLrp): string[] {
   const plain = volumesOf(lrp).find((use) => volumeOf(state, use)?.driver === undefined);
   if (driver === undefined || plain === undefined) return [];
   return [
-    `volume ${volumeText(plain)} lies on the disk of a cell: --volume-driver only chooses cells. For a volume of that driver: skep volume add NAME --driver ${driver}`,
+    `volume ${volumeText(plain)} is stored on a host's disk: --volume-driver only affects placement. To create a volume with that driver: skep volume add NAME --driver ${driver}`,
   ];
 }
 
@@ -59,7 +59,6 @@ function changeNotes(state: ClusterState, before: DesiredLrp, next: DesiredLrp):
     first(mount).some((use) => volumeOf(state, use)?.isNew ?? !volumeOf(state, use)),
   );
   return empty.map(
-    (mount) =>
-      `volume ${text(mount)} is new: what the old instances have in ${mount.path} is not copied into it`,
+    (mount) => `volume ${text(mount)} is new: existing data in ${mount.path} is not copied into it`,
   );
 }

@@ -44,12 +44,12 @@ function lostDataProblems(volume: Volume): VolumeProblem[] {
   const name = volumeText(volume);
   const restore: Way = { text: 'restore a backup', command: ['volume', 'restore', name] };
   const empty: Way = {
-    text: 'let it begin empty',
+    text: 'start with an empty volume',
     command: ['volume', 'cancel', name],
     loses: 'all its data',
   };
   const ways = backup?.last === undefined ? [empty] : [restore, empty];
-  return [{ severity: 'error', text: `nothing starts on it: ${failure.text}`, ...advice(...ways) }];
+  return [{ severity: 'error', text: `it cannot be mounted: ${failure.text}`, ...advice(...ways) }];
 }
 
 function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
@@ -61,11 +61,11 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
   const offer = copy !== undefined && state.cells.has(copy.cellId) && { canTakeOver: true };
   if (!state.cells.has(home)) {
     const severity = usersOf(state, volume).length > 0 ? 'error' : 'warning';
-    const text = `its home ${home} is away`;
+    const text = `its host ${home} is down`;
     const orderedAt = state.cellSpecs.get(home)?.value.drain?.upkeep?.orderedAt;
     // Each way without the home loses data.
     if (orderedAt !== undefined && now - orderedAt < rebootMs)
-      return [{ severity, text, hint: 'wait until it has rebooted' }];
+      return [{ severity, text, hint: 'wait for the host to finish rebooting' }];
     return [{ severity, text, ...advice(...waysNow(state, volume, now)), ...offer }];
   }
   if (disk?.problem !== undefined) {
@@ -74,14 +74,18 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
   }
   if (isOutOfReach(state, volume)) {
     const ways = waysNow(state, volume, now).with(0, {
-      text: `mount the disk that has it at ${disk?.folder}`,
+      text: `mount the disk containing the data at ${disk?.folder}`,
     });
     return [{ severity: 'error', text: `its data is missing on ${home}`, ...advice(...ways), ...offer }];
   }
   if (!isFull(disk)) return [];
-  const text = `the disk of its home ${home} is full: ${formatMb(disk?.freeMb ?? 0)} free`;
+  const text = `the disk on its host ${home} is full: ${formatMb(disk?.freeMb ?? 0)} free`;
   return [
-    { severity: 'error', text, hint: `make room in ${disk?.folder}, or: skep volume move ${name} CELL` },
+    {
+      severity: 'error',
+      text,
+      hint: `free up space in ${disk?.folder}, or run: skep volume move ${name} HOST`,
+    },
   ];
 }
 
@@ -89,17 +93,17 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   const found = foundSets(state, volume);
   const data = earlierData(found, volume);
   if (data !== undefined) {
-    const text = `${data.cellId} has data of it from an earlier cluster, so nothing starts on it`;
+    const text = `${data.cellId} has data for it from a previous cluster, so it cannot be mounted`;
     return [
       {
         severity: 'error',
         text,
         ...advice(
-          { text: 'to bring the data over', command: ['volume', 'use', volumeText(volume), data.id] },
+          { text: 'to reuse the data', command: ['volume', 'use', volumeText(volume), data.id] },
           {
             text: 'to start empty',
             command: ['volume', 'add', volumeText(volume), '--empty'],
-            loses: 'the use of that data',
+            loses: 'access to that data',
           },
         ),
       },
@@ -127,14 +131,16 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
   if (dueAt === undefined || now - dueAt < backupLateMs[job?.kind === 'backup' ? 'begun' : 'waiting'])
     return [];
   const last =
-    backup?.last === undefined ? 'it has none yet' : `the last one is ${calmSpan(now - backup.last.at)} old`;
-  const text = `its backup is ${calmSpan(now - dueAt)} late, and ${last}`;
+    backup?.last === undefined
+      ? 'no backup exists yet'
+      : `the last one is ${calmSpan(now - backup.last.at)} old`;
+  const text = `its backup is ${calmSpan(now - dueAt)} overdue, and ${last}`;
   return [
     {
       severity: 'warning',
       text,
       ...advice({
-        text: 'see what it waits for',
+        text: 'see what it is waiting for',
         command: ['volume', 'show', volumeText(volume)],
         onlyReads: true,
       }),
@@ -148,14 +154,14 @@ function drillProblems(volume: Volume): VolumeProblem[] {
   const ways: Way[] = [{ text: 'try again', command: ['volume', 'backup', volumeText(volume), '--drill'] }];
   if (lastDrill.rehearsal !== undefined)
     ways.unshift({
-      text: 'read the report',
+      text: 'view the report',
       command: ['rehearsal', 'show', lastDrill.rehearsal],
       onlyReads: true,
     });
   return [
     {
       severity: 'error',
-      text: `the last drill of its backups failed: ${lastDrill.text}`,
+      text: `its last restore drill failed: ${lastDrill.text}`,
       ...advice(...ways),
     },
   ];
@@ -192,9 +198,13 @@ export function foundProblem(set: Found): VolumeProblem {
   const name = volumeText(set);
   return {
     severity: 'warning',
-    text: `${cellId} has ${foundLabel(set)} of epoch ${epoch} that the records do not name, in ${folder}`,
+    text: `${cellId} has ${foundLabel(set)} from epoch ${epoch} in ${folder} that the cluster state does not list`,
     ...advice(
-      { text: 'run on it', command: ['volume', 'use', name, id], loses: 'the writes that this data lacks' },
+      {
+        text: 'switch to it',
+        command: ['volume', 'use', name, id],
+        loses: 'any writes missing from that copy',
+      },
       { text: 'delete it', command: ['volume', 'rm', `${name}@${id}`], loses: 'that data' },
     ),
   };
@@ -217,9 +227,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
       const draft = { ...draftOf(code, name, one), ...ofHome };
       problems.push(problem(code, draft));
       if (one.canTakeOver === true && one.severity === 'error')
-        takeovers.push(
-          problem('volume.takeover', { ...draft, short: `volume ${name} can be taken over` }, []),
-        );
+        takeovers.push(problem('volume.takeover', { ...draft, short: `volume ${name} can fail over` }, []));
     }
   }
   for (const set of foundSets(state)) {
@@ -233,27 +241,27 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
     );
   }
   problems.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
-  const more = (count: number): string => `${count} more problems of volumes: skep volumes`;
+  const more = (count: number): string => `${count} more volume problems: skep volumes`;
   return [...takeovers, ...withFewLines(problems, shownMax, more)];
 }
 
 /** A phone shows only this, so it must say what is wrong. */
 const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
-  'volume.conflict': (volume) => `${volume} has two versions of its data`,
-  'volume.newer': (volume) => `${volume} is newer than its service`,
+  'volume.conflict': (volume) => `${volume} has conflicting copies`,
+  'volume.newer': (volume) => `${volume} was written by a newer image`,
   'volume.backup': (volume) => `backup of ${volume} failed`,
-  'volume.drill': (volume) => `drill of ${volume} failed`,
-  'volume.backup-late': (volume) => `backup of ${volume} is late`,
-  'volume.backup-target': (volume) => `backups of ${volume} need another place`,
-  'volume.incomplete': (volume) => `backups of ${volume} lack data`,
-  'volume.standby': (volume) => `standby copy of ${volume} needs a look`,
+  'volume.drill': (volume) => `restore drill for ${volume} failed`,
+  'volume.backup-late': (volume) => `backup of ${volume} is overdue`,
+  'volume.backup-target': (volume) => `${volume} needs another backup target`,
+  'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
+  'volume.standby': (volume) => `standby copy of ${volume} needs attention`,
 };
 
 /** The problem `volume.home` in a few words. The cases are those of `homeProblems`. */
 function homeShort(state: ClusterState, volume: Volume): string {
   const { home } = volume;
   if (home === undefined) return 'has no data';
-  if (!state.cells.has(home)) return `is on ${home}, which is away`;
+  if (!state.cells.has(home)) return `is on ${home}, which is down`;
   if (state.cells.get(home)?.value.volumeDisk?.problem !== undefined) return `cannot be read on ${home}`;
   return isOutOfReach(state, volume) ? `is missing on ${home}` : 'is on a full disk';
 }
@@ -261,7 +269,7 @@ function homeShort(state: ClusterState, volume: Volume): string {
 const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }: VolumeProblem): Draft => ({
   subject: name,
   severity,
-  short: shortOf[code]?.(`volume ${name}`) ?? `volume ${name} needs a look`,
+  short: shortOf[code]?.(`volume ${name}`) ?? `volume ${name} needs attention`,
   text: `volume ${name}: ${text}`,
   hint,
   ways,
@@ -275,5 +283,5 @@ export function oldCopyNotes(state: ClusterState): string[] {
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
   if (aside.length === 0) return [];
-  return [`old copies stay until you remove them: ${someOf(aside, shownMax)}`];
+  return [`old copies are kept until you remove them: ${someOf(aside, shownMax)}`];
 }

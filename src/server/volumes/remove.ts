@@ -56,7 +56,7 @@ export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boole
 function refuseUnlessLost(state: ClusterState, volume: Volume): void {
   if (isOutOfReach(state, volume)) return;
   const message = `volume ${volumeText(volume)} is not lost${volume.home ? `: it is on ${volume.home}` : ''}`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'leave --lost out' });
+  throw new SkepError('InvalidStateTransition', message, { hint: 'remove --lost' });
 }
 
 function refuseInUse(state: ClusterState, volume: Volume): void {
@@ -67,7 +67,7 @@ function refuseInUse(state: ClusterState, volume: Volume): void {
 }
 
 function removalText({ home, data, adopted }: Volume, isLost: boolean): string {
-  if (isLost) return `given up with its data on ${home}`;
+  if (isLost) return `removed as lost, abandoning its data on ${home}`;
   // An adopted Docker volume stays on its cell.
   return home && adopted?.set !== data ? `removed with its data on ${home}` : 'removed';
 }
@@ -109,8 +109,8 @@ export function setRemoval(
     };
   }
 
-  throw new SkepError('ResourceNotFound', `volume ${text} has no older data ${text}@${setId}`, {
-    hint: `to see what it has: skep volume show ${text}`,
+  throw new SkepError('ResourceNotFound', `volume ${text} has no old copy ${text}@${setId}`, {
+    hint: `to list its copies: skep volume show ${text}`,
   });
 }
 
@@ -121,7 +121,7 @@ function refuseNeededSet(volume: Volume, setId: string): void {
   const isSpare = volume.spares?.some(({ id }) => id === setId) === true;
   if (!isActive && !isStandby && !isSpare) return;
 
-  const what = isActive ? 'the active copy' : 'a part of the standby copy';
+  const what = isActive ? 'the active copy' : 'part of the standby copy';
   throw new SkepError('InvalidRequest', `${volumeText(volume)}@${setId} is ${what}`, {
     hint: 'see skep volume --help',
   });

@@ -21,7 +21,7 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
   const oldText = volumeText(from);
   const newText = volumeText(to);
   if (isSameVolume(from, to))
-    throw new SkepError('InvalidRequest', `volume ${oldText} has that name already`, { field: 'name' });
+    throw new SkepError('InvalidRequest', `volume ${oldText} already has that name`, { field: 'name' });
   refuseOlderHosts(state, capabilities.knownData, 'renamed volumes');
 
   const application = state.applications.get(from.domain)?.value;
@@ -41,7 +41,7 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
     const taken = decodeRecord('volume', target);
     if (volume === undefined) throw noSuchVolume(state, from);
     if (volume.id !== seen.id || volume.backup?.since !== seen.backup?.since) {
-      const message = `somebody else has just changed volume ${oldText}: nothing was changed`;
+      const message = `volume ${oldText} was modified concurrently: nothing was changed`;
       throw new SkepError('ResourceConflict', message, { hint: 'try again' });
     }
     refuseSource(context.replica.state, volume);
@@ -51,8 +51,12 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
     const puts = [
       put(volumeKey(to), next),
       ...(sealed ? [sealed] : []),
-      putEvent(context, call, { type: 'volume.renamed', subject: oldText, message: `is now ${newText}` }),
-      putEvent(context, call, { type: 'volume.renamed', subject: newText, message: `was ${oldText}` }),
+      putEvent(context, call, { type: 'volume.renamed', subject: oldText, message: `renamed to ${newText}` }),
+      putEvent(context, call, {
+        type: 'volume.renamed',
+        subject: newText,
+        message: `renamed from ${oldText}`,
+      }),
     ];
     if (taken?.home !== undefined) {
       // Its home may have made the empty directory already.

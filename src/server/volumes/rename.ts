@@ -18,8 +18,8 @@ function refuseBusy(volume: Volume): void {
   const text = volumeText(volume);
   if (volume.job === undefined) return;
   throw conflict(
-    `volume ${text} is busy with a ${jobLabels[volume.job.kind]}`,
-    `wait for it: skep volume show ${text}; or end it: skep volume cancel ${text}`,
+    `volume ${text} has a ${jobLabels[volume.job.kind]} in progress`,
+    `check its progress: skep volume show ${text}; or cancel it: skep volume cancel ${text}`,
   );
 }
 
@@ -30,7 +30,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
   if (driver !== undefined && driver.name !== 'local')
     throw new SkepError(
       'InvalidRequest',
-      `the driver ${driver.name} finds the files of volume ${text} by its name`,
+      `cannot rename volume ${text}: driver ${driver.name} locates its files by name`,
       {
         hint: 'keep the name, or copy the files to a new volume',
       },
@@ -43,20 +43,20 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
     const hint =
       users.length === 0
         ? 'try again when it has stopped'
-        : `first: ${stopCommands(state, volume).join(' && ')}`;
-    throw conflict(`volume ${text} is used by ${[...names].join(', ')}`, hint);
+        : `first run: ${stopCommands(state, volume).join(' && ')}`;
+    throw conflict(`volume ${text} is in use by ${[...names].join(', ')}`, hint);
   }
 
   const application = state.applications.get(volume.domain)?.value;
   if (application !== undefined && isApplying(application) && application.apply.kind !== 'down')
     throw conflict(
-      `${volume.domain} is being applied, and a service that is not applied yet may mount volume ${text}`,
-      'try again when that has ended: skep apps',
+      `${volume.domain} is being deployed, and a pending service may mount volume ${text}`,
+      'try again when the deployment has finished: skep apps',
     );
 
   refuseBusy(volume);
   if (hold !== undefined)
-    throw conflict(`volume ${text} is held: ${hold.text}`, `see: skep volume show ${text}`);
+    throw conflict(`volume ${text} is locked: ${hold.text}`, `see: skep volume show ${text}`);
 }
 
 /**
@@ -67,14 +67,14 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
   if (taken === undefined) return;
   const text = volumeText(taken);
   if (taken.isNew !== true || volume.driver !== undefined)
-    throw new SkepError('ResourceExists', `volume ${text} exists already`, {
-      hint: `choose another name, or give that volume one first: skep volume rename ${text} NAME`,
+    throw new SkepError('ResourceExists', `volume ${text} already exists`, {
+      hint: `choose another name, or rename that volume first: skep volume rename ${text} NAME`,
     });
   refuseBusy(taken);
   if (taken.backup !== undefined && taken.backup.ofCluster === undefined)
     throw conflict(
-      `volume ${text} holds nothing, but Skep would forget the password of its backups in ${taken.backup.target}`,
-      `first: skep volume backup ${text} --off`,
+      `volume ${text} is empty, but replacing it would delete the stored password for its backups in ${taken.backup.target}`,
+      `first run: skep volume backup ${text} --off`,
     );
 }
 

@@ -88,7 +88,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
       const { text } = endOf(volume);
       // A job that is due fails again and again. One line says all.
       if (this.job.by === undefined && volume.ended?.[kind]?.text === text) return undefined;
-      return { type: 'volume.failed', message: `the ${jobLabels[kind]} was given up: ${text}` };
+      return { type: 'volume.failed', message: `the ${jobLabels[kind]} was aborted: ${text}` };
     };
     await this.#write(ids, line, (volume) =>
       isOurs(volume) ? jobEnded(change(volume), endOf(volume)) : volume,
@@ -97,7 +97,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
 
   #check(volume: Volume | undefined): void {
     if (volume?.job?.id !== this.job.id)
-      throw new SkepError('Cancelled', 'other work on a volume came first');
+      throw new SkepError('Cancelled', 'superseded by another volume operation');
     if (volume.job.cancelledBy !== undefined) throw new SkepError('Cancelled', 'it was cancelled');
   }
 

@@ -9,7 +9,7 @@ test('a standby copy that userns-remap prevents says so', () => {
   const cells = [volumeCell('a'), volumeCell('b', { remappedTo: '300000:300000' })];
   expect(standbyProblems(buildState({ cells, raw: volumeTexts(volume) }), volume, 0)).toMatchObject([
     {
-      text: expect.stringContaining('0:0 on a, but 300000:300000 on b'),
+      text: expect.stringContaining('0:0 on a, but to 300000:300000 on b'),
       hint: expect.stringContaining('userns-remap'),
     },
   ]);

@@ -127,7 +127,7 @@ function offerTakeover(state: ClusterState, volume: Volume) {
   const copy = standbyCopyOf(volume);
   const lostAt = home && lostAtOf(state, home);
   if (!standby || !copy || !lostAt || standby.offeredFor === lostAt || !hasSet(state, copy)) return undefined;
-  const message = `its home ${home} is lost. ${copy.cellId} has a copy made ${atText(copy.at)}. To continue with that copy: skep volume takeover ${volumeText(volume)}`;
+  const message = `its host ${home} is lost. ${copy.cellId} has a standby copy, synced ${atText(copy.at)}. To fail over: skep volume takeover ${volumeText(volume)}`;
   return {
     volume: { ...volume, standby: { ...standby, offeredFor: lostAt } },
     line: { type: 'volume.offered', message } as const,
@@ -139,7 +139,7 @@ function announceOldHome(state: ClusterState, volume: Volume) {
   const set = volume.sets.find(({ isAwaited }) => isAwaited);
   if (set === undefined || !hasSet(state, set)) return undefined;
   const name = setName(volume, set);
-  const message = `its old home ${set.cellId} is back. ${name} there has the writes that the takeover left out. To return to it: skep volume use ${volumeText(volume)}. To delete it: skep volume rm ${name}`;
+  const message = `its previous host ${set.cellId} is back. Old copy ${name} contains the writes that were lost in the failover. To switch back to it: skep volume use ${volumeText(volume)}. To delete it: skep volume rm ${name}`;
   return {
     volume: {
       ...volume,
@@ -164,7 +164,7 @@ function chooseCell(
     settled.includes(cellId) || explainer?.obstacleOn(state, volumes, cellId) === undefined;
   const chosen = ranked.slice(0, askedCellsMax).find(isOfUse) ?? ranked[0];
   if (chosen !== undefined) return chosen;
-  throw new SkepError('InsufficientResources', 'no other cell can take it', { hint: 'see: skep hosts' });
+  throw new SkepError('InsufficientResources', 'no other host can store it', { hint: 'see: skep hosts' });
 }
 
 /** Copies the volumes to the standby cell, and replaces their standby copies with what has arrived. */
@@ -173,7 +173,7 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
   const lead = leadOf(job.volumes);
   const { standby, home: from } = lead ?? {};
   if (lead === undefined || !standby || from === undefined)
-    throw new SkepError('Cancelled', 'it was turned off');
+    throw new SkepError('Cancelled', 'the standby copy was disabled');
 
   const to = chooseCell(job, lead);
   await job.save((volume) => ({
@@ -195,7 +195,7 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
   if ('lateMs' in arrival) return await failForPause(job, arrival, limitMs, maySnapshot);
 
   const { pausedMs } = arrival;
-  const text = `has a standby copy on ${to}. ${pausedMs === 0 ? 'No container ran' : `The pause took ${secondsText(pausedMs)}`}`;
+  const text = `synced the standby copy to ${to}. ${pausedMs === 0 ? 'No containers were running' : `The pause took ${secondsText(pausedMs)}`}`;
   const isNews = standbyCopyOf(lead)?.cellId !== to || standby.failed !== undefined;
   await job.finish(
     (volume) => refreshed(volume, arrival.setOf(volume), pausedMs),
@@ -236,17 +236,17 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
     copy === undefined ? 'it has no standby copy yet' : `its standby copy is ${calmSpan(now - copy.at)} old`;
   const run = (flag: string) => ['volume', 'standby', volumeText(volume), flag];
   if (copy?.cellId === home && !hasTarget(state, volume))
-    return warn('its standby copy is on its own home', { text: 'add a cell, or uncordon one' });
+    return warn('its standby copy is on the same host', { text: 'add or uncordon a host' });
   if (!hasTarget(state, volume)) {
     const [owners] = [...state.cells.keys()].flatMap((cellId) => whyOtherOwners(state, volume, cellId) ?? []);
-    const text = `${stands}, and no other cell can take one`;
+    const text = `${stands}, and no other host can store one`;
     return owners === undefined
-      ? warn(text, { text: 'add a cell, or uncordon one' })
-      : warn(`${text}; ${owners}`, { text: 'add or uncordon a cell with the same userns-remap' });
+      ? warn(text, { text: 'add or uncordon a host' })
+      : warn(`${text}; ${owners}`, { text: 'add or uncordon a host with the same userns-remap' });
   }
   if (copy !== undefined && !hasSet(state, copy))
-    return warn(`its standby copy on ${copy.cellId} is out of reach`, {
-      text: 'Skep makes a new one. To do so now',
+    return warn(`its standby copy on ${copy.cellId} is unavailable`, {
+      text: 'Skep will create a new one. To do so now',
       command: run('--now'),
     });
   if (standby.failed !== undefined) {
@@ -273,7 +273,7 @@ function failure(
   if (standby.pause?.ranOut === true && said?.startsWith(ranOutText(limitMs)) !== false)
     return { why: ranOutText(limitMs), ways: pauseAdvice(facts).ways };
   const command = ['volume', 'standby', volumeText(volume), '--now'];
-  return { why: said ?? 'the last try failed', ways: [{ text: 'try again', command }] };
+  return { why: said ?? 'the last attempt failed', ways: [{ text: 'try again', command }] };
 }
 
 /** A refresh gets some time to begin, and more to end. */
@@ -288,11 +288,11 @@ function lateness(volume: Volume, standby: Standby, now: Millis) {
   const lateMs = now - Math.max(copy === undefined ? nextAt : copy.at + everyMs, since);
   if (copy && pause && nextAt > now && lateMs > Math.min(everyMs, graceMs.waiting))
     return {
-      why: `, but you asked for one every ${spanOf(everyMs)}. Skep waits longer, because the last pause took ${secondsText(pause.ms)}`,
+      why: `, but the sync interval is ${spanOf(everyMs)}. Skep is syncing less often because the last pause took ${secondsText(pause.ms)}`,
       ways: [
-        { text: 'refresh it', command: ['volume', 'standby', name, '--now'] },
+        { text: 'sync it now', command: ['volume', 'standby', name, '--now'] },
         {
-          text: 'accept the interval',
+          text: 'accept the longer interval',
           command: ['volume', 'standby', name, '--every', `${Math.ceil((nextAt - copy.at) / 60_000)}m`],
         },
       ],
@@ -300,6 +300,6 @@ function lateness(volume: Volume, standby: Standby, now: Millis) {
   if (lateMs <= Math.max(everyMs, graceMs.begun)) return undefined;
   return {
     why: '',
-    ways: [{ text: 'see what it waits for', command: ['volume', 'show', name], onlyReads: true }],
+    ways: [{ text: 'see what it is waiting for', command: ['volume', 'show', name], onlyReads: true }],
   };
 }

@@ -26,7 +26,7 @@ export async function surveyCells(
   const survey: Survey = {
     cells: answers.map(({ cellId, answer }) => ({ ...answer, cellId })),
     silent: [
-      ...away.map((cellId) => ({ cellId, why: 'it is away' })),
+      ...away.map((cellId) => ({ cellId, why: 'it is down' })),
       ...silent.map(({ cellId, why }) => ({ cellId, why })),
     ],
   };

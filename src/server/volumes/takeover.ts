@@ -33,13 +33,13 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
   const text = volumeText(volume);
   const from = volume.home;
   refuseFixed(state, volume);
-  if (from === undefined) throw refusal(`volume ${text} holds nothing yet`, 'there is nothing to take over');
+  if (from === undefined) throw refusal(`volume ${text} has no data yet`, 'there is nothing to fail over');
 
   const volumes = togetherWith(state, volume).filter(({ isNew }) => isNew !== true);
   if (state.cells.has(from) && volumes.every(({ data }) => hasSet(state, { cellId: from, id: data })))
     throw refusal(
-      `the home of ${text}, ${from}, is not lost`,
-      `to leave it without losing a write: skep volume move ${text} CELL`,
+      `volume ${text} is on ${from}, which is not lost`,
+      `to change hosts without losing data: skep volume move ${text} HOST`,
     );
 
   const to = requireCopy(state, volume, volume).cellId;
@@ -47,8 +47,8 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
   const elsewhere = pairs.find(({ copy }) => copy.cellId !== to);
   if (elsewhere !== undefined)
     throw refusal(
-      `the copies of ${text} and ${volumeText(elsewhere.volume)} are on different cells`,
-      `bring ${from} back`,
+      `the standby copies of ${text} and ${volumeText(elsewhere.volume)} are on different hosts`,
+      `bring ${from} back online`,
     );
 
   const obstacle = explainer?.obstacleOn(state, volumes, to);
@@ -60,7 +60,7 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
     warnings: [
       ...pairs.flatMap(olderDataWarning),
       ...mixedTimesWarning(pairs),
-      ...(obstacle === undefined ? [] : [`For now, ${obstacle}.`]),
+      ...(obstacle === undefined ? [] : [`Currently, ${obstacle}.`]),
     ],
   };
   return { takeover, pairs };
@@ -78,11 +78,11 @@ function requireCopy(state: ClusterState, volume: Volume, named: Volume): DataSe
   if (copy === undefined)
     throw refusal(
       `${subject} has no complete standby copy`,
-      `bring ${named.home} back, or see what else is left: skep volume show ${text}`,
+      `bring ${named.home} back online, or see other options: skep volume show ${text}`,
     );
   if (!hasSet(state, copy))
     throw refusal(
-      `${subject} has its copy on ${copy.cellId}, where it is out of reach`,
+      `${subject} has a standby copy on ${copy.cellId}, but it is unavailable`,
       `see: skep host show ${copy.cellId}`,
     );
   return copy;
@@ -101,7 +101,7 @@ function olderDataWarning({ volume, copy }: Pair): string[] {
   if (copy.epoch === volume.epoch) return [];
   const text = volumeText(volume);
   return [
-    `The copy of ${text} is from before its last move, restore or undo. Newer data may be in an old copy: skep volume show ${text}`,
+    `The standby copy of ${text} predates its last move, restore or rollback. An old copy may have newer data: skep volume show ${text}`,
   ];
 }
 
@@ -110,7 +110,7 @@ function mixedTimesWarning(pairs: readonly Pair[]): string[] {
   if (new Set(pairs.map(({ copy }) => copy.at)).size <= 1) return [];
   const names = pairs.map(({ volume }) => volumeText(volume)).join(', ');
   return [
-    `The copies of ${names} were made at different times. A program that needs them together may find them damaged.`,
+    `The copies of ${names} were synced at different times, so they may be inconsistent with each other.`,
   ];
 }
 
@@ -147,7 +147,7 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
     },
     line: (volume) => ({
       type: 'volume.takeover',
-      message: `${to} took over from ${from} with the copy made ${atText(requirePlannedCopy(volume, pairs, params).at)}. Later writes are missing. What ${from} holds is kept as the old copy ${volumeText(volume)}@${volume.epoch}`,
+      message: `failed over from ${from} to ${to}, using the copy synced ${atText(requirePlannedCopy(volume, pairs, params).at)}. Later writes are missing. The data on ${from} is kept as old copy ${volumeText(volume)}@${volume.epoch}`,
     }),
   });
   return takeover;
@@ -156,9 +156,9 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
 const copiesChanged = (named: VolumeId): SkepError =>
   new SkepError(
     'ResourceConflict',
-    'the copies are no longer those that were shown, so nothing was taken over',
+    'the standby copies have changed since the plan was shown, so the failover was cancelled',
     {
-      hint: `look again: skep volume takeover ${volumeText(named)}`,
+      hint: `review the new plan: skep volume takeover ${volumeText(named)}`,
     },
   );
 
@@ -172,7 +172,7 @@ async function confirmCopy(
   const set = { isIdle: true, volumeId: volume.id, setId: copy.id };
   await askCell(context, cellId, 'setReady', set, signal, readyDeadlineMs).catch((error: unknown) => {
     throw refusal(
-      `cell ${cellId} did not confirm its copy of ${volumeText(volume)}: ${messageOf(error)}`,
+      `host ${cellId} did not confirm its copy of ${volumeText(volume)}: ${messageOf(error)}`,
       `see: skep host show ${cellId}`,
     );
   });
@@ -188,7 +188,11 @@ function requirePlannedCopy(volume: Volume, pairs: readonly Pair[], named: Volum
 
 /** The record after a takeover. Its job and its hold end, and the data of the lost home becomes an old copy. */
 function switchToCopy(volume: Volume, copy: DataSet, lostAt: number, now: number): Volume {
-  const idle = jobEnded(volume, { at: now, outcome: 'failed', text: 'the standby copy was taken over' });
+  const idle = jobEnded(volume, {
+    at: now,
+    outcome: 'failed',
+    text: 'the volume failed over to its standby copy',
+  });
   const next = switchData(idle, copy, lostAt);
   return {
     ...next,

@@ -15,9 +15,9 @@ export function togetherWith(state: ClusterState, volume: Volume): [Volume, ...V
 /** Why the cell cannot receive a copy, as in "cell b is away". Undefined: it can. */
 export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId): string | undefined {
   const presence = cells.get(cellId)?.value;
-  if (presence === undefined) return 'is away';
+  if (presence === undefined) return 'is down';
   if (cellSpecs.get(cellId)?.value.drain !== undefined) return 'is drained';
-  if (presence.volumeDisk === undefined) return 'keeps no volumes';
+  if (presence.volumeDisk === undefined) return 'cannot store volumes';
   const { problem } = presence.volumeDisk;
   return problem === undefined ? undefined : `cannot use its disk: ${problem}`;
 }
@@ -31,7 +31,7 @@ export function whyOtherOwners(
   const [from, to] = [home && cells.get(home)?.value, cells.get(cellId)?.value];
   if (from === undefined || to === undefined || from.remappedTo === to.remappedTo) return undefined;
   const rootOn = ({ cellId: id, remappedTo = '0:0' }: typeof to): string => `${remappedTo} on ${id}`;
-  return `the files would have wrong owners: with Docker's userns-remap, root of a container is ${rootOn(from)}, but ${rootOn(to)}`;
+  return `file ownership would be wrong: Docker's userns-remap maps container root to ${rootOn(from)}, but to ${rootOn(to)}`;
 }
 
 /** Whether the cell is there, and does not say that the set is missing. */
@@ -48,17 +48,17 @@ export const everyCellUser = (state: ClusterState, volume: Volume): string | und
 export function refuseFixed(state: ClusterState, volume: Volume): void {
   const text = volumeText(volume);
   if (volume.driver !== undefined) {
-    throw new SkepError('InvalidRequest', `volume ${text} has a driver, so its data is on no cell`, {
-      hint: 'every cell mounts it by itself; copy it where it is stored',
+    throw new SkepError('InvalidRequest', `volume ${text} uses a driver, so its data is stored externally`, {
+      hint: 'any host can mount it directly; copy it on the storage server',
     });
   }
   const bound = everyCellUser(state, volume);
   if (bound === undefined) return;
   throw new SkepError(
     'InvalidRequest',
-    `volume ${text} belongs to its cell, because ${bound} runs on every cell`,
+    `volume ${text} is tied to its host because ${bound} runs on every host`,
     {
-      hint: `to keep its data elsewhere: skep volume backup ${text}`,
+      hint: `to back up its data elsewhere: skep volume backup ${text}`,
     },
   );
 }

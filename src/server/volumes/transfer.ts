@@ -18,7 +18,7 @@ export class CellFault extends SkepError {
 
   constructor(cellId: CellId, cause: unknown) {
     const known = cause instanceof SkepError ? cause : undefined;
-    super(known?.code ?? 'Unavailable', `cell ${cellId}: ${messageOf(cause)}`, { hint: known?.hint, cause });
+    super(known?.code ?? 'Unavailable', `host ${cellId}: ${messageOf(cause)}`, { hint: known?.hint, cause });
     this.cellId = cellId;
   }
 }
@@ -155,7 +155,7 @@ export class Transfer {
    */
   async last(pauseLimitMs?: number): Promise<Arrival | LatePause> {
     const { to } = this.#route;
-    this.#text = 'copying the rest';
+    this.#text = 'copying the final changes';
     const sent = await this.#order({ kind: 'last', pauseLimitMs }, ['sent', 'late']);
     if (sent.kind === 'late') return { lateMs: sent.pausedMs, expectedMs: sent.expectedMs };
 
@@ -190,7 +190,7 @@ export class Transfer {
   #placeOf({ id, epoch, home }: Volume): number {
     const place = this.#sets.findIndex(({ volume }) => volume.id === id && volume.epoch === epoch);
     if (place >= 0 && home === this.#route.from) return place;
-    throw new SkepError('ResourceConflict', 'other data of the volume has begun to count meanwhile');
+    throw new SkepError('ResourceConflict', "the volume's active copy changed during the transfer");
   }
 
   #changeSpares(change: (spares: readonly Spare[], id: string) => Spare[]): Promise<void> {
@@ -243,11 +243,11 @@ export class Transfer {
         const message = await this.#with(from, (wire) => wire.next());
         if (message instanceof Uint8Array) {
           this.#bytes += message.length;
-          this.#way = ', through the leader';
+          this.#way = ', via the leader';
           await this.#toReceiver(message);
           free(message);
         } else if (message.kind === 'went') this.#bytes += message.bytes;
-        else if (message.kind === 'pass') this.#text = `copying while it is in use, pass ${++this.#passes}`;
+        else if (message.kind === 'pass') this.#text = `copying while in use, pass ${++this.#passes}`;
         else if (['run', 'end', 'flush'].includes(message.kind)) await this.#toReceiver(message);
         else return oneOf(message, answers);
         this.#job.progress(this.#text + this.#way, this.#bytes);
@@ -255,7 +255,7 @@ export class Transfer {
     };
     const early = async (): Promise<never> => {
       await this.#received;
-      throw new CellFault(this.#route.to, 'it ended too early');
+      throw new CellFault(this.#route.to, 'the transfer ended unexpectedly');
     };
     return await Promise.race([relay(), early()]);
   }

@@ -80,7 +80,7 @@ function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
   if (volume === undefined && found.length === 0) throw noSuchVolume(state, id);
 
   const { home, data = '', epoch = 1, isNew, sets = [] } = volume ?? {};
-  const current = { id: data, epoch, kind: 'current', text: `the active copy, on ${home}` } as const;
+  const current = { id: data, epoch, kind: 'current', text: `active copy on ${home}` } as const;
   const named: SetRow[] = [
     ...(home === undefined || isNew === true ? [] : [{ ...current, cellId: home }]),
     ...sets.map((set) => ({
@@ -97,7 +97,7 @@ function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
   return [
     ...named
       .filter((row) => !found.some((set) => set.id === row.id))
-      .map((row) => (isMissing(row) ? { ...row, text: `${row.text}; missing on the disk` } : row)),
+      .map((row) => (isMissing(row) ? { ...row, text: `${row.text}; missing from disk` } : row)),
     ...found.map(
       (set): SetRow => ({
         id: set.id,
@@ -112,11 +112,7 @@ function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
 
 function foundText({ cellId, folder, hasCounted, replacedIn, at }: Found, now: number): string {
   const what =
-    hasCounted !== true
-      ? 'a copy that was made'
-      : replacedIn === undefined
-        ? 'data that began to count'
-        : 'data that was replaced';
+    hasCounted !== true ? 'copy created' : replacedIn === undefined ? 'copy activated' : 'copy replaced';
   return `${what}${at === undefined ? '' : ` ${spanOf(now - at)} ago`}, on ${cellId} in ${folder}`;
 }
 
@@ -134,7 +130,7 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
   const { result } = await write<{ job?: string }>(context, call, keys, ([record, discard]) => {
     const volume = decodeRecord('volume', record);
     if (discard !== undefined)
-      throw new SkepError('ResourceNotFound', `${subject}@${set.id} was removed meanwhile`);
+      throw new SkepError('ResourceNotFound', `${subject}@${set.id} was removed during the operation`);
 
     if (volume?.id === volumeId) {
       const begun = { id: randomName(context.rng), by: call.actor, since: now };
@@ -146,7 +142,7 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
     refuseOverwrite(subject, volume, set);
     const data = { id: volumeId, home: set.cellId, epoch: leastEpoch, data: set.id, sets: [] };
     const next: Volume = { v: 1, ...params, createdAt: now, ...settingsToKeep(volume), ...data };
-    const message = `the data ${set.id} on ${set.cellId} counts now`;
+    const message = `copy ${set.id} on ${set.cellId} is now active`;
     return {
       puts: [put(key, next), putEvent(context, call, { type: 'volume.switched', subject, message })],
       result: {},
@@ -166,9 +162,9 @@ function findOwner(state: ClusterState, id: VolumeId, set: SetRow): { volumeId: 
 /** Throws unless a cell has found the set, and today's volume of that name holds nothing. */
 function refuseOverwrite(subject: string, volume: Volume | undefined, set: SetRow): void {
   if (set.kind === 'found' && (volume === undefined || volume.isNew === true)) return;
-  const message = `${set.id} is the data of an earlier volume ${subject}, and today's has data of its own`;
+  const message = `${set.id} belongs to an earlier volume named ${subject}, and the current volume has its own data`;
   throw new SkepError('ResourceConflict', message, {
-    hint: `give today's another name first: skep volume rename ${subject} ${subject}-new`,
+    hint: `rename the current volume first: skep volume rename ${subject} ${subject}-new`,
   });
 }
 
@@ -183,20 +179,20 @@ function settingsToKeep(volume: Volume | undefined): Partial<Volume> {
 function usableSet(state: ClusterState, id: VolumeId, setId: string, now: number): SetRow {
   const text = volumeText(id);
   const set = setRows(state, id, now).find((row) => row.id === setId);
-  const hint = `to see its copies: skep volume use ${text}`;
+  const hint = `to list its copies: skep volume use ${text}`;
   if (set === undefined)
-    throw new SkepError('ResourceNotFound', `volume ${text} has no data ${setId}`, { field: 'set', hint });
+    throw new SkepError('ResourceNotFound', `volume ${text} has no copy ${setId}`, { field: 'set', hint });
 
   const volume = volumeOf(state, id);
   // After a restore, the operator may choose the copy that the record names.
   if (set.kind === 'current' && !(volume && laterSet(state, volume)))
-    throw new SkepError('InvalidRequest', `${setId} counts already`, { field: 'set', hint });
+    throw new SkepError('InvalidRequest', `${setId} is already the active copy`, { field: 'set', hint });
   if (set.kind === 'standby')
     throw new SkepError('InvalidRequest', `${setId} is the standby copy`, {
-      hint: `use: skep volume takeover ${text}`,
+      hint: `to fail over to it: skep volume takeover ${text}`,
     });
   if (!state.cells.has(set.cellId))
-    throw new SkepError('Unavailable', `${setId} is on ${set.cellId}, which is away`);
+    throw new SkepError('Unavailable', `${setId} is on ${set.cellId}, which is down`);
   return set;
 }
 

@@ -89,19 +89,19 @@ test('an undo returns to before the last update, and names the other users', () 
     volumes: [{ snapshot: { id: 's23', at: 30 }, others: ['report'] }],
   });
   expect(plan(1)).toMatchObject({ to: 1, volumes: [{ snapshot: { id: 's12' } }] });
-  expect(() => plan(7)).toThrow('as definition 7 left it');
+  expect(() => plan(7)).toThrow('no snapshot of the data from definition 7');
 });
 
 test('an undo never takes an older snapshot for that of the last update', () => {
-  const hint = expect.stringContaining('from before definition 2 ran: skep rollback db 1 --data');
+  const hint = expect.stringContaining('from before definition 2: skep rollback db 1 --data');
   expect(fixture(3, [written('data', 3, [snapshot(1, 2)])]).plan).toThrow(
     expect.objectContaining({ message: expect.stringContaining('to definition 3 has no snapshot'), hint }),
   );
   // The waived update to 3 has failed, so 2 runs again.
   const { state, desired } = fixture(2, [written('data', 2, [snapshot(1, 2)])]);
   const waived = { ...desired, noSnapshotFor: 3 };
-  expect(() => undoPlan(state, waived)).toThrow('to definition 3 was told to keep no snapshot');
-  expect(undoPlan(state, waived, 1).warnings).toEqual([expect.stringContaining('This one is older')]);
+  expect(() => undoPlan(state, waived)).toThrow('to definition 3 used --no-snapshot');
+  expect(undoPlan(state, waived, 1).warnings).toEqual([expect.stringContaining('This snapshot is older')]);
 });
 
 test('after a plain rollback it returns only the data', () => {
@@ -115,14 +115,14 @@ test('a volume without a snapshot may stay only if the new definition has not wr
   const plan = (second: Volume) =>
     fixture(2, [written('own.0', 2, [snapshot(1, 2)]), second], [mountOf('own', { each: true })]).plan();
   expect(plan(written('own.1', 1)).volumes.map(({ snapshot }) => snapshot?.id)).toEqual(['s12', undefined]);
-  expect(() => plan(written('own.1', 2, [], 'ext4'))).toThrow('volume own.1: snapshots need XFS or btrfs');
+  expect(() => plan(written('own.1', 2, [], 'ext4'))).toThrow('volume own.1: snapshots require XFS or btrfs');
 });
 
 test.each([
-  ['need XFS or btrfs', written('data', 2, [], 'ext4')],
-  ['has moved to ext4', written('data', 2, [snapshot(1, 2)], 'ext4')],
-  ['is away', written('data', 2, [snapshot(1, 2, 'gone')], 'gone')],
-  ['with a driver', buildVolume('data', undefined, { driver: nfs })],
+  ['require XFS or btrfs', written('data', 2, [], 'ext4')],
+  ['has since moved to ext4', written('data', 2, [snapshot(1, 2)], 'ext4')],
+  ['is down', written('data', 2, [snapshot(1, 2, 'gone')], 'gone')],
+  ['use a driver', buildVolume('data', undefined, { driver: nfs })],
 ])('an undo is refused: %s', (words, volume) => {
   expect(() => fixture(2, [volume]).plan()).toThrow(words);
 });
@@ -156,7 +156,7 @@ test('the advice after a failed image names only a way that exists', () => {
   };
   const plain = written('data', 2, [], 'ext4');
   expect(hint(written('data', 2, [snapshot(1, 2)]))).toMatch(/skep rollback db --data$/);
-  expect(hint(plain)).toMatch(/Volume data has no snapshot and no backup/);
+  expect(hint(plain)).toMatch(/Volume data has no snapshot or backup/);
 });
 
 test.each([

@@ -55,10 +55,10 @@ const snapshotsOf = ({ sets }: Volume, lrp: DesiredLrp): Snapshot[] =>
 
 /** Why a volume can have no snapshots. Undefined: its home can make them, or nobody knows. */
 function whyNoSnapshots({ cells }: ClusterState, { driver, home }: Volume): string | undefined {
-  if (driver !== undefined) return 'a volume with a driver has no snapshots';
+  if (driver !== undefined) return 'volumes that use a driver do not support snapshots';
   const disk = home && cells.get(home)?.value.volumeDisk;
   if (disk === undefined || disk.canSnapshot || disk.problem !== undefined) return undefined;
-  return `snapshots need XFS or btrfs at ${disk.folder} on ${home}`;
+  return `snapshots require XFS or btrfs at ${disk.folder} on ${home}`;
 }
 
 /**
@@ -71,7 +71,10 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
   const { before } = chooseSnapshot(state, desired, volumes, wanted);
   const old = lrpAt(state, desired, before.from);
   if (old === undefined)
-    throw new SkepError('ResourceNotFound', `definition ${before.from} of ${guid} is no longer kept`);
+    throw new SkepError(
+      'ResourceNotFound',
+      `definition ${before.from} of ${guid} is no longer in the history`,
+    );
   refuseBeforeTask(state, desired);
 
   const warnings = skippedSnapshotWarnings(desired, before);
@@ -79,9 +82,9 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
     const snapshot = matchingSnapshot(volume, desired, before);
     if (snapshot !== undefined) refuseAway(state, volume, snapshot);
     else if (volume.driver !== undefined && writesTo(desired, volume))
-      warnings.push(`volume ${volumeText(volume)} has a driver, so its data does not return`);
+      warnings.push(`volume ${volumeText(volume)} uses a driver, so its data will not be rolled back`);
     else if (writesTo(old, volume) && isTouched(volume, desired, before))
-      throw noSnapshot(state, desired, [volume], ` of definition ${before.from}`);
+      throw noSnapshot(state, desired, [volume], ` from definition ${before.from}`);
 
     return {
       domain: volume.domain,
@@ -100,13 +103,15 @@ function requireVolumes(state: ClusterState, desired: DesiredLrp): Volume[] {
   const { guid } = desired;
   const volumes = volumesUsedBy(state, desired);
   if (volumeMounts(desired).length === 0 || volumes.length === 0) {
-    const hint = `to return only the definition: skep rollback ${guid}`;
-    throw new SkepError('InvalidRequest', `${guid} has no volume, so it has no data to return`, { hint });
+    const hint = `to roll back only the definition: skep rollback ${guid}`;
+    throw new SkepError('InvalidRequest', `${guid} has no volumes, so there is no data to roll back`, {
+      hint,
+    });
   }
   if (volumes.length > volumesMax)
     throw new SkepError(
       'TooLarge',
-      `${guid} has ${volumes.length} volumes, and an undo takes ${volumesMax} at most`,
+      `${guid} has ${volumes.length} volumes, but a data rollback supports at most ${volumesMax}`,
     );
   return volumes;
 }
@@ -128,14 +133,14 @@ const otherUsers = (state: ClusterState, volume: Volume, { guid }: DesiredLrp): 
 function skippedSnapshotWarnings({ noSnapshotFor }: DesiredLrp, before: Snapshot['before']): string[] {
   if (noSnapshotFor === undefined) return [];
   return [
-    `the update to definition ${noSnapshotFor} kept no snapshot. This one is older: it is from before definition ${before.to} ran`,
+    `no snapshot was taken for the update to definition ${noSnapshotFor}. This snapshot is older, from before definition ${before.to}`,
   ];
 }
 
 const hostDirectoryWarnings = (lrp: DesiredLrp): string[] =>
   allMounts(lrp).flatMap((mount) =>
     mount.kind === 'host' && mount.readOnly !== true
-      ? `the host directory ${mount.source} does not return`
+      ? `host directory ${mount.source} will not be rolled back`
       : [],
   );
 
@@ -168,8 +173,8 @@ function chooseSnapshot(
   const numbers = [...new Set(all.map(({ before }) => before.from))];
   if (numbers.length === 0) throw noSnapshot(state, desired, volumes, '');
   const which = wanted === undefined ? 'an earlier definition' : `definition ${wanted}`;
-  throw new SkepError('ResourceNotFound', `no snapshot has the data of ${desired.guid} as ${which} left it`, {
-    hint: `there are snapshots for definition ${numbers.join(' and ')}: skep rollback ${desired.guid} ${numbers.at(-1)} --data`,
+  throw new SkepError('ResourceNotFound', `${desired.guid} has no snapshot of the data from ${which}`, {
+    hint: `snapshots are available for definition ${numbers.join(' and ')}: skep rollback ${desired.guid} ${numbers.at(-1)} --data`,
   });
 }
 
@@ -185,11 +190,11 @@ function refuseOlderSnapshot(
   if (noSnapshotFor === undefined && (newest === undefined || from === generation || to === generation))
     return;
 
-  const why = noSnapshotFor === undefined ? 'has no snapshot' : 'was told to keep no snapshot';
+  const why = noSnapshotFor === undefined ? 'has no snapshot' : 'used --no-snapshot';
   const older =
     from === undefined
       ? ''
-      : `. Or go further back, to the data from before definition ${to} ran: skep rollback ${guid} ${from} --data`;
+      : `. Or roll back further, to the data from before definition ${to}: skep rollback ${guid} ${from} --data`;
   throw new SkepError(
     'ResourceNotFound',
     `the update of ${guid} to definition ${noSnapshotFor ?? generation} ${why}, so its data cannot be rolled back`,
@@ -198,7 +203,7 @@ function refuseOlderSnapshot(
 }
 
 const withoutSnapshotHint = (guid: string): string =>
-  `return only the definition: skep rollback ${guid}. Or restore a backup: skep volume restore --help`;
+  `roll back only the definition: skep rollback ${guid}. Or restore a backup: skep volume restore --help`;
 
 function noSnapshot(
   state: ClusterState,
@@ -208,8 +213,8 @@ function noSnapshot(
 ): SkepError {
   const why =
     volumes.map((volume) => whyNoSnapshots(state, volume)).find(Boolean) ??
-    `an update makes one when it first starts on a volume, and a volume keeps the newest ${snapshotsKept}`;
-  return new SkepError('ResourceNotFound', `there is no snapshot${which} of ${listed(volumes)}: ${why}`, {
+    `snapshots are taken when an update first mounts a volume, and only the latest ${snapshotsKept} are kept`;
+  return new SkepError('ResourceNotFound', `no snapshot${which} found for ${listed(volumes)}: ${why}`, {
     hint: withoutSnapshotHint(guid),
   });
 }
@@ -218,17 +223,16 @@ function noSnapshot(
 function refuseAway({ cells }: ClusterState, volume: Volume, { id, cellId }: DataSet): void {
   const text = volumeText(volume);
   if (cellId !== volume.home) {
-    const message = `the snapshot of volume ${text} is on ${cellId}, and the volume has moved to ${volume.home} since`;
+    const message = `the snapshot of volume ${text} is on ${cellId}, but the volume has since moved to ${volume.home}`;
     throw new SkepError('InvalidStateTransition', message, {
       hint: `move it back first: skep volume move ${text} ${cellId}`,
     });
   }
-  if (!cells.has(cellId))
-    throw new SkepError('Unavailable', `${cellId}, the home of volume ${text}, is away`);
+  if (!cells.has(cellId)) throw new SkepError('Unavailable', `volume ${text} is on ${cellId}, which is down`);
   if (cells.get(cellId)?.value.volumeDisk?.missing?.includes(id))
     throw new SkepError(
       'ResourceNotFound',
-      `the snapshot of volume ${text} is missing on the disk of ${cellId}`,
+      `the snapshot of volume ${text} is missing from the disk on ${cellId}`,
     );
 }
 
@@ -268,14 +272,14 @@ export function snapshotOutlook(
       why === undefined
         ? []
         : [
-            `Skep keeps no snapshot of ${listed(some)}, so it cannot undo what the update does to the data: ${why}`,
+            `no snapshot of ${listed(some)} will be taken, so the data cannot be rolled back after this update: ${why}`,
           ],
     ),
   };
 }
 
 const toSnapshot = (text: string, guid: string): Advice =>
-  advice({ text, command: ['rollback', guid, '--data'], loses: 'the writes since the update began' });
+  advice({ text, command: ['rollback', guid, '--data'], loses: 'the writes since the update started' });
 
 /** Advises a backup from before the update. A restore takes the newest one, and a later one holds the damage too. */
 function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
@@ -291,9 +295,9 @@ function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
 /** What an update that has returned may have done to one volume. Undefined: its definition never wrote to it. */
 export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid, at, change }: Rollout) {
   if (change?.back === undefined || !volume.writers?.some(({ update }) => update === id)) return undefined;
-  const text = `definition ${change.to} of ${guid} may have changed the data, which has not returned with the definition`;
+  const text = `definition ${change.to} of ${guid} may have changed the data, which was not rolled back`;
   if (volume.sets.some(({ before }) => before?.update === id))
-    return { text, ...toSnapshot('to return the data too', guid) };
+    return { text, ...toSnapshot('to roll back the data too', guid) };
   const why = whyNoSnapshots(state, volume) ?? 'there is no snapshot';
   if (volume.backup === undefined) return { text, hint: `${why}, and there is no backup. Check the data` };
   return { text, ...toBackup(`${why}; if the data is damaged, restore a backup`, volume, at) };
@@ -321,10 +325,10 @@ export function dataReturnAdvice(
   const without = written.find(
     (volume) => !snapshotsOf(volume, lrp).some(({ before }) => before.to === definition),
   );
-  if (without === undefined) return toSnapshot('if the data is damaged, return to its snapshot', lrp.guid);
+  if (without === undefined) return toSnapshot('if the data is damaged, roll back to its snapshot', lrp.guid);
   const name = volumeText(without);
   const at = historyOf(state, lrp).find(({ number }) => number === definition)?.at ?? 0;
   return without.backup === undefined
-    ? advice({ text: `check the data. Volume ${name} has no snapshot and no backup to return to` })
+    ? advice({ text: `check the data. Volume ${name} has no snapshot or backup to restore` })
     : toBackup('if the data is damaged, restore a backup', without, at);
 }

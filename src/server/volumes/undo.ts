@@ -31,7 +31,7 @@ export const undoKind: JobKind<'undo'> = {
   atOnce: 16,
   async run(undo) {
     const { lrp, to } = undo.job;
-    const stoppedAt = await stopUsers(undo, `${lrp} returns to definition ${to} with its data`);
+    const stoppedAt = await stopUsers(undo, `${lrp} and its data are being rolled back to definition ${to}`);
 
     for (const volume of undo.volumes) {
       const set = snapshotOf(volume);
@@ -39,7 +39,7 @@ export const undoKind: JobKind<'undo'> = {
     }
 
     const change = (volume: Volume) => returnToSnapshot(volume, { lrp, to }, stoppedAt);
-    const text = `${lrp} has returned to definition ${to} with its data. The newer data is kept as an old copy`;
+    const text = `${lrp} and its data were rolled back to definition ${to}. The newer data is kept as an old copy`;
     await undo.finish(change, text, 'volume.switched', rollBackLrp(undo));
   },
 };
@@ -62,7 +62,7 @@ export const switchKind: JobKind<'switch'> = {
   atOnce: 16,
   async run(job) {
     const { set, leastEpoch } = job.job;
-    const stoppedAt = await stopUsers(job, 'other data is about to count');
+    const stoppedAt = await stopUsers(job, 'it is switching to another copy');
     const [old] = job.volumes;
     await requireReady(job, old, set, false);
 
@@ -79,7 +79,7 @@ export const switchKind: JobKind<'switch'> = {
           : switchWithSizes(volume, set, writtenUntil);
       return { ...next, epoch: Math.max(volume.epoch + 1, leastEpoch) };
     };
-    await job.finish(change, `the data ${set.id} on ${set.cellId} counts now`, 'volume.switched');
+    await job.finish(change, `copy ${set.id} on ${set.cellId} is now active`, 'volume.switched');
   },
 };
 
@@ -95,7 +95,7 @@ function snapshotOf({ job, sets, ...volume }: Volume) {
   if (id === undefined || set !== undefined) return set;
   throw new SkepError(
     'ResourceNotFound',
-    `the snapshot of volume ${volumeText(volume)} was dropped meanwhile`,
+    `the snapshot of volume ${volumeText(volume)} was removed during the operation`,
   );
 }
 
@@ -143,7 +143,7 @@ function rollBackLrp({ context, job, signal }: RunningJob<'undo'>): Alongside {
       const desired = livingLrp(state, guid, record);
       const old = lrpAt(state, desired, to);
       if (desired.epoch !== lrpEpoch || ![from, to].includes(desired.generation) || old === undefined)
-        throw new SkepError('ResourceConflict', `somebody else has changed ${guid} meanwhile`);
+        throw new SkepError('ResourceConflict', `${guid} was modified concurrently`);
       refuseBeforeTask(state, desired);
 
       const returned =
@@ -151,7 +151,7 @@ function rollBackLrp({ context, job, signal }: RunningJob<'undo'>): Alongside {
       const lrp = withSnapshotWaiver(returned, false);
       const next = lrp === desired ? [] : [put(desiredKey(guid), lrp)];
 
-      const message = `rollback to definition ${to}, with its data`;
+      const message = `rollback to definition ${to}, including data`;
       const call = { actor: job.by ?? '', signal };
       const stillCrashed = crashed.filter(({ revision }, at) => instances[at]?.revision === revision);
       return {

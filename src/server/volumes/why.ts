@@ -21,11 +21,11 @@ export function homesText(state: ClusterState, guid: string): string {
     const copy = standbyCopyOf(homed);
     const none = homed.standby ? '. It has no standby copy yet' : '';
     const standby =
-      copy === undefined ? none : `. Its standby copy on ${copy.cellId} was made ${atText(copy.at)}`;
-    return `it runs only on ${homed.home}, because volume ${volumeText(homed)} is there${standby}`;
+      copy === undefined ? none : `. Its standby copy on ${copy.cellId} was synced ${atText(copy.at)}`;
+    return `it can run only on ${homed.home}, where volume ${volumeText(homed)} is stored${standby}`;
   }
   return uses.some(({ mount }) => mount.each === true)
-    ? 'each instance runs only where its own volume is'
+    ? 'each instance can run only on the host that stores its volume'
     : '';
 }
 

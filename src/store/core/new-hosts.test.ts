@@ -43,7 +43,7 @@ test('only a volume that never had data may start empty, and one with a driver s
   expect(movedVolume(buildVolume('fresh', old, { isNew: true }))?.hold).toBeUndefined();
   const filling = buildVolume('filling', old, {
     isNew: true,
-    hold: { text: 'it gets imported data', since: 1 },
+    hold: { text: 'data is being imported', since: 1 },
   });
   expect(movedVolume(filling)?.hold).toBeDefined();
   const shared = buildVolume('shared', undefined, { driver: nfs });
@@ -125,5 +125,5 @@ test('the hold advises only what is possible, and a drill calls no host lost', (
   const put = { key: volumeKey(saved), value: encode('volume', saved) };
   const drilled = onNewHosts(put, { ...move, drillOf: 'living' }, 1)?.value;
   expect(drilled).toContain('the drill has no data for it');
-  expect(drilled).not.toMatch(/lost|Restore it|skep volume/);
+  expect(drilled).not.toMatch(/lost|Restore it|Retry the restore|skep volume/);
 });

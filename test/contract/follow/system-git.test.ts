@@ -108,8 +108,8 @@ test('refuses a mount that holds a submodule, or a file of Git LFS or git-crypt'
   const refused = findings.flatMap(({ severity, text }) => (severity === 'refused' ? text : []));
   expect([spec, ...refused]).toEqual([
     undefined,
-    expect.stringContaining('theme is a submodule or in Git LFS'),
-    expect.stringContaining('www/logo.png is a submodule or in Git LFS'),
+    expect.stringContaining('theme is a submodule or Git LFS file'),
+    expect.stringContaining('www/logo.png is a submodule or Git LFS file'),
     expect.stringContaining('app.ini is encrypted with git-crypt'),
   ]);
 });
@@ -157,11 +157,11 @@ test('says what is wrong with a repository that is gone, a branch, a key and a h
   const git = gitWith();
   const other = await git.keyPair(undefined, 'x', signal);
   const refusal = (change: Partial<Source>) => expect(git.headOf({ ...source, ...change }, signal)).rejects;
-  await refusal({ url: `${source.url}-gone` }).toThrow('has no such repository');
-  await refusal({ branch: 'live' }).toThrow(/has no branch live. It has main.*--branch/);
-  await refusal({ key: other.key }).toThrow('does not accept the key');
-  await refusal({ hostKeys: [other.publicKey] }).toThrow('shows another host key');
-  await expect(git.keyPair(other.publicKey, 'x', signal)).rejects.toThrow('no private key');
+  await refusal({ url: `${source.url}-gone` }).toThrow('the repository does not exist');
+  await refusal({ branch: 'live' }).toThrow(/has no branch live. Available branches: main.*--branch/);
+  await refusal({ key: other.key }).toThrow('rejected the key');
+  await refusal({ hostKeys: [other.publicKey] }).toThrow('host key has changed');
+  await expect(git.keyPair(other.publicKey, 'x', signal)).rejects.toThrow('private key is invalid');
   expect(await git.keyPair(other.key.trim().replaceAll('\n', '\r\n'), 'x', signal)).toEqual(other);
 });
 
@@ -196,12 +196,12 @@ test('logs in over HTTPS with a token that no command line has, and follows no r
   const git = gitWith(readerThatSays('0'));
   expect(await git.read(https, request, undefined, signal)).toMatchObject({ commit });
   const refusal = (change: Partial<Source>) => expect(git.headOf({ ...https, ...change }, signal)).rejects;
-  await refusal({ token: { ...token, value: 'old' } }).toThrow('wants a valid token');
+  await refusal({ token: { ...token, value: 'old' } }).toThrow('requires a valid token');
   await refusal({ ca: undefined }).toThrow('is not trusted');
   await refusal({ url: https.url.replace('stacks', 'moved') }).toThrow(
     new RegExp(`has moved.* with ${https.url}$`),
   );
-  await refusal({ url: https.url.replace(/\.git$/, '') }).toThrow(/wants \.git at the end of the URL/);
+  await refusal({ url: https.url.replace(/\.git$/, '') }).toThrow(/requires the URL to end in \.git/);
 
   const silent = createServer();
   const stop = new AbortController();

@@ -78,9 +78,9 @@ test('an engine over ssh:// is read, and ten requests at once need few logins', 
 });
 
 test.each([
-  ['missing', /cannot say which engine it uses: .*missing/],
-  ['stopped', /cannot reach its engine at unix:.*stopped\.sock: .*no such file/],
-  ['stranger', /cannot reach its engine at ssh:\/\/stranger: .*Host key verification failed/],
+  ['missing', /cannot determine which engine Docker is using: .*missing/],
+  ['stopped', /cannot connect to the Docker engine at unix:.*stopped\.sock: .*no such file/],
+  ['stranger', /cannot connect to the Docker engine at ssh:\/\/stranger: .*Host key verification failed/],
 ])('the context %s is an error, and no other engine is read', async (DOCKER_CONTEXT, message) => {
   expect(await read({ DOCKER_CONTEXT })).toEqual({
     message: expect.stringMatching(message),

@@ -148,7 +148,7 @@ test('while it cannot be copied, it stays and no move goes on without it', async
   const copy = vi.spyOn(files, 'copyIn').mockRejectedValue(new Error('No space left on device'));
   await end();
   expect(await kept()).toMatchObject([{ of: 'db/0', path: '/db/data' }]);
-  await expect(move()).rejects.toThrow('the data of db/0 in /db/data cannot join the volume: No space left');
+  await expect(move()).rejects.toThrow("cannot move db/0's data in /db/data into the volume: No space left");
   copy.mockRestore();
   expect(await move()).toBe('order-1');
 });
@@ -181,6 +181,8 @@ test('what a volume has adopted is never deleted as kept data', async () => {
   const { images, folders, source, end, signal } = await fixture(2);
   await end();
   await folders.adopt({ ...volume, id: 'set2', volumeId: 'volume2' }, { name, path: source });
-  await expect(images.answer({ action: 'remove', id: name }, signal)).rejects.toThrow('keeps no such data');
+  await expect(images.answer({ action: 'remove', id: name }, signal)).rejects.toThrow(
+    'the data was not found',
+  );
   expect(text(join(source, 'orders'))).toBe('order-1');
 });

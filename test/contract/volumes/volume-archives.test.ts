@@ -155,7 +155,7 @@ test.each([
 
 test('an import names the entry that leads out of the volume', async () => {
   await expect(importing(await archiveOf({ name: '../up' }))).rejects.toThrow(
-    /^the archive has an entry that leads out of the volume: \.\.\/up$/,
+    /^the archive contains a path outside the volume: \.\.\/up$/,
   );
 });
 
@@ -167,7 +167,7 @@ test.each<[string, (whole: Buffer) => Uint8Array]>([
   ['a tar.gz without its checksum', (whole) => gzipSync(whole).subarray(0, -4)],
 ])('an import of %s leaves no set', async (_, spoil) => {
   await expect(importing(spoil(await archiveOf({ name: 'a' }, { name: 'b' })))).rejects.toThrow(
-    'no complete tar',
+    'not a complete tar',
   );
   expect(await sets()).toEqual(['now']);
 });
@@ -181,8 +181,8 @@ test('an import waits for the end of the stream, also when tar has ended before'
 test('neither an import nor an export fills the disk', async () => {
   cell.freeBytes = 1_000;
   const part = packFrame('stdin', Buffer.alloc(1));
-  await expect(importing(Buffer.alloc(1), [part])).rejects.toThrow('does not fit');
-  await expect(serve({ action: 'export', volume, pauseLimitMs: 170_000 })).rejects.toThrow('MiB are free');
+  await expect(importing(Buffer.alloc(1), [part])).rejects.toThrow('not enough disk space');
+  await expect(serve({ action: 'export', volume, pauseLimitMs: 170_000 })).rejects.toThrow('MiB is free');
   expect(await sets()).toEqual(['now']);
 });
 

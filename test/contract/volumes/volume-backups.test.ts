@@ -160,7 +160,7 @@ describe('a backup', () => {
       pauseLimitMs: 1,
       commands: { instanceGuid: 'i', before: 'lock', after: 'unlock' },
     });
-    await expect(failing).rejects.toThrow('is too short: to read what has changed takes about');
+    await expect(failing).rejects.toThrow('is too short: reading the changes takes about');
     expect(pause).not.toHaveBeenCalled();
     expect([cell.commands, cell.isPaused, await listed()]).toEqual([['lock', 'unlock'], false, []]);
     expect(snapshotCount()).toBeGreaterThan(0);
@@ -168,7 +168,7 @@ describe('a backup', () => {
 
   test('fails when the first command does, and only reports a failure of the last', async () => {
     const failing = backUp({ commands: { instanceGuid: 'i', before: 'false', after: 'tidy' } });
-    await expect(failing).rejects.toThrow('the command before the backup failed: status 1: it said so');
+    await expect(failing).rejects.toThrow('the --before backup command failed: exit status 1: it said so');
     expect([cell.commands, snapshotCount()]).toEqual([['false', 'tidy'], 0]);
     expect((await backUp({ commands: { instanceGuid: 'i', after: 'false' } })).afterFailure).toContain(
       'status 1',
@@ -201,7 +201,7 @@ describe('a backup', () => {
     for (const pack of packs) fs.writeFileSync(pack, fs.readFileSync(pack).fill(0, 0, 8));
     await expect(
       serve({ action: 'tidyBackups', volume, repository, keep: { last: 1 }, verifyPercent: 100 }),
-    ).rejects.toThrow('restic has failed');
+    ).rejects.toThrow('restic failed');
   });
 });
 
@@ -299,8 +299,8 @@ while True:
   test.each([
     ['rm -r *', 'did not restore a directory'],
     ['mv data ../away; ln -s ../away data', 'did not restore a directory'],
-    ['rm data/ledger', '(0 entries with 0 bytes) differs from backup'],
-    ['mv data/ledger data/other', 'differs from backup'],
+    ['rm data/ledger', '(0 entries, 0 bytes) does not match backup'],
+    ['mv data/ledger data/other', 'does not match backup'],
   ])('fails and leaves no set when restic ends well after: %s', async (script, refusal) => {
     await expect(restore((await backUp()).backup.id, resticThat(script))).rejects.toThrow(refusal);
     expect(await sets()).toEqual(['now']);
@@ -309,12 +309,12 @@ while True:
   test.each([
     ['ln -s ../volumes data', 'a symlink'],
     ['touch data', 'a file'],
-    ['mkdir data; touch set.json', 'several entries'],
+    ['mkdir data; touch set.json', 'multiple entries'],
   ])('refuses a backup of: %s', async (script, what) => {
     const restic = `RESTIC_PASSWORD=${cheapPassword} restic --no-cache -r ${repository.target}`;
     shell(`mkdir odd; cd odd; ${script}; ${restic} backup --tag skep-backup *`, cell.root);
     const [id = ''] = await listed();
-    await expect(restore(id)).rejects.toThrow(`holds ${what} in place of the directory`);
+    await expect(restore(id)).rejects.toThrow(`contains ${what} instead of a volume directory`);
     expect(await sets()).toEqual(['now']);
   });
 
@@ -335,7 +335,7 @@ describe('a target on S3', () => {
 
   test('gets its bucket with the first backup', async () => {
     await onS3();
-    await expect(backUp()).rejects.toThrow('holds no repository');
+    await expect(backUp()).rejects.toThrow('does not contain a repository');
     const { backup } = await backUp({ mayCreate: true });
     await serve({ action: 'fetchBackup', set, repository, backupId: backup.id });
     expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('first');
@@ -343,7 +343,7 @@ describe('a target on S3', () => {
 
   test('that refuses the key says so', async () => {
     await onS3('wrong');
-    await expect(listed()).rejects.toThrow('refuses the access key');
+    await expect(listed()).rejects.toThrow('rejected the access key');
   });
 
   test('that is down says so', async () => {
@@ -355,7 +355,7 @@ describe('a target on S3', () => {
 describe('a target', () => {
   test('that is gone is not made again', async () => {
     fs.rmSync(repository.target, { recursive: true });
-    await expect(backUp()).rejects.toThrow('holds no repository');
+    await expect(backUp()).rejects.toThrow('does not contain a repository');
     expect(fs.existsSync(repository.target)).toBe(false);
   });
 
@@ -367,7 +367,7 @@ describe('a target', () => {
 
   test('that refuses the password says so', async () => {
     repository.keys = { password: 'wrong' };
-    await expect(backUp({ mayCreate: true })).rejects.toThrow('refuses the password');
+    await expect(backUp({ mayCreate: true })).rejects.toThrow('rejected the password');
   });
 
   test('that has become read-only says so', async () => {

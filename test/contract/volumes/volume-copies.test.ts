@@ -309,7 +309,7 @@ describe('the bytes', () => {
       await cells.copy(options);
       const [text = '', count] = cells.progress.mock.lastCall ?? [];
       expect(count).toBeGreaterThan(bytes);
-      return text.endsWith('through the leader');
+      return text.endsWith('via the leader');
     };
     return { ...cells, isRelayed };
   }
@@ -353,8 +353,8 @@ describe('the bytes', () => {
       socket.send = (data) => (data.length > 100_000 ? Promise.resolve(socket.close()) : send(data));
     });
     await expect(cells.copy()).rejects.toMatchObject({
-      message: 'cell a: its connection to the other cell was lost',
-      hint: 'try again: the next copy goes through the leader',
+      message: 'host a: the connection to the other host was lost',
+      hint: 'try again; the next attempt is relayed through the leader',
     });
     expect(await cells.isRelayed()).toBe(true);
   });

@@ -70,7 +70,7 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
 
   write('first-password');
   expect((await skep(`${up} --plan`, 11)).stdout).toMatch(
-    /\+ service db.*\+ service migrate.*\+ service web.*filled once from/s,
+    /\+ service db.*\+ service migrate.*\+ service web.*populated once from/s,
   );
   expect((await skep(`${up} --yes`)).stdout).toMatch(
     /^db +started.*\nmigrate +started +completed\nweb +started +1 of 1 ready\n$/,
@@ -78,14 +78,12 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
   expect((await skep('ps --app shop')).stdout).toMatch(/shop_migrate +0\/1 +completed/);
   expect((await skep('logs --app shop')).stdout).toContain('migrated');
   const first = await ids();
-  expect((await skep(up)).stderr).toContain('nothing to do');
+  expect((await skep(up)).stderr).toContain('is up to date');
   expect(await ids()).toEqual(first);
 
   write('second-password', 'exit 3');
   const bad = await skep(`${up} --yes`, 1);
-  expect(bad.stdout).toMatch(
-    /^db +failed .*status 3.*\nmigrate +not touched.*\nweb +not touched +db failed\n$/,
-  );
+  expect(bad.stdout).toMatch(/^db +failed .*status 3.*\nmigrate +skipped.*\nweb +skipped +db failed\n$/);
   expect((await ids()).filter((id) => first.includes(id))).toHaveLength(1);
 
   write('second-password');
@@ -93,7 +91,7 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
   expect(await starts()).toBe('seeded first first second');
   await skep('rollback shop --data --yes');
   const history = await skep('history shop');
-  expect(history.stdout).toMatch(/4 +runs now .*back to 1.*\n +3 .*\n +2 +failed /);
+  expect(history.stdout).toMatch(/4 +current .*rollback to 1.*\n +3 .*\n +2 +failed /);
   expect(JSON.stringify([bad, good, history, await skep('events')])).not.toMatch(/(first|second)-password/);
 
   await skep('down shop --yes');
@@ -101,7 +99,7 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
   write('first-password');
   writeFileSync(join(folder, 'seed/starts'), 'changed\n');
   expect((await skep(`${up} --yes`)).stderr).toMatch(
-    /has changed since it filled the volume.*keeps its data/s,
+    /has changed since the volume was populated.*keeps its data/s,
   );
   expect(await starts()).toBe('seeded first first first first');
 }, 900_000);

@@ -75,7 +75,9 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
     const question = { kind: 'update', guid: 'web', change: { image: missing } } as const;
     const { warnings } = await cluster.client().call('plan', { body: question }, call());
     expect(warnings).toContainEqual(
-      expect.stringMatching(/^no cell has image \S+none:1, and its registry gave none: .*manifest unknown/),
+      expect.stringMatching(
+        /^image \S+none:1 is not on any host, and is not available from its registry: .*manifest unknown/,
+      ),
     );
     const body = { change: { image: missing }, timeoutMs: 5_000 };
     await cluster.client().call('startUpdate', { params: { guid: 'web' }, body }, call());

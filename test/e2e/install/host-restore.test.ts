@@ -138,14 +138,16 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     const [first, second] = [await backUp('good'), await backUp('good')];
     const { code, text } = await restore('good', []);
     expect(text).toMatch(new RegExp(`Backup ${second} of cluster skep-old[^]*volume data .* good\\d+\\n`));
-    expect(text).toMatch(/volume queue: it has no backup[^]*Are the old hosts off\? .* Cannot prompt/);
+    expect(text).toMatch(
+      /volume queue: it has no backup[^]*the old hosts are powered off\. .* Cannot prompt/,
+    );
     expect(code).toBe(2);
     expect(await restore('good', ['--plan', '--at', first])).toMatchObject({
       code: 0,
       text: expect.stringContaining(`Backup ${first}`),
     });
     expect((await restore('good', ['--at', 'ffffffff'])).text).toMatch(
-      new RegExp(`no such backup\\n.*${second} .*${first} `),
+      new RegExp(`backup not found in the target\\n.*${second} .*${first} `),
     );
   });
 
@@ -153,23 +155,23 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     await backUp('locked');
     expect(await restore('locked', ['--yes'], 'guess')).toMatchObject({
       code: 2,
-      text: expect.stringContaining('this is not the passphrase'),
+      text: expect.stringContaining('incorrect passphrase'),
     });
   });
 
   it('refuses a target that is empty, or whose first backup has not ended', async () => {
     mkdirSync(join(top, 'empty'));
-    expect((await restore('empty')).text).toContain('holds no backup of a cluster');
+    expect((await restore('empty')).text).toContain('no cluster backups found');
     backUpVolume('half/volumes/v');
     cheapRepository(join(top, 'half/store'));
-    expect((await restore('half')).text).toContain('holds no complete backup');
+    expect((await restore('half')).text).toContain('has no complete backup');
   });
 
   it('names a volume whose repository is gone, before anything changes', async () => {
     await backUp('torn');
     rmSync(join(top, 'torn/volumes'), { recursive: true });
     expect((await restore('torn', ['--plan'])).text).toMatch(
-      /Missing afterwards:\n {2}volume data: .* holds no repository/,
+      /Will not be restored:\n {2}volume data: .* does not contain a repository/,
     );
   });
 
@@ -177,10 +179,10 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     [
       'a later release',
       { manifest: { storeFormat: 99, release: '9.0.0' } },
-      'a later release of Skep has made this backup: 9.0.0',
+      'this backup was created by a newer release of Skep: 9.0.0',
     ],
-    ['a store of another cluster', { clusterId: 'skep-other' }, 'are of different clusters'],
-    ['more data than the disk takes', { bytes: 2 ** 50 }, 'no host has that much left'],
+    ['a store of another cluster', { clusterId: 'skep-other' }, 'parts from different clusters'],
+    ['more data than the disk takes', { bytes: 2 ** 50 }, 'no host has enough free space'],
   ])('refuses a backup with %s', async (what, change, words) => {
     const name = what.replaceAll(' ', '').slice(0, 8);
     await backUp(name, change);
@@ -202,13 +204,13 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     truncateSync(path, 300);
     expect((await restore('file', ['--restore', path])).text).toContain('is damaged or truncated');
     await writeStore(path, { [serverKey('old')]: '{"v":99}' });
-    expect((await restore('file', ['--restore', path])).text).toContain('a later release of Skep has made');
+    expect((await restore('file', ['--restore', path])).text).toContain('created by a newer release of Skep');
   });
 
   it.each(releasedBackups)('takes the file that $commit has written', async ({ file }) => {
     const { code, text } = await restore('released', ['--restore', file, '--plan'], releasedPassphrase);
-    expect(text).toMatch(/must be off: old\.[^]*access back.*: ann \(admin\)/);
-    expect([code, text.includes('no passphrase opens')]).toEqual([0, false]);
+    expect(text).toMatch(/must be powered off: old\.[^]*regain access.*: ann \(admin\)/);
+    expect([code, text.includes(': cannot be decrypted')]).toEqual([0, false]);
   });
 
   it('stops while a server of the old cluster answers, but not in a drill, or for one of another cluster', async () => {
@@ -228,11 +230,11 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
       const words = ['--restore', path, '--plan'];
       expect(await restore('living', words)).toMatchObject({
         code: 4,
-        text: expect.stringContaining(`still answers at ${address}`),
+        text: expect.stringContaining(`still responding at ${address}`),
       });
       expect(await restore('living', [...words, '--drill'])).toMatchObject({
         code: 0,
-        text: expect.stringContaining('This is a drill'),
+        text: expect.stringContaining('This is a restore drill'),
       });
       await writeStore(path, { [serverKey('old')]: encode('server', record) });
       expect((await restore('living', words)).code).toBe(0);

@@ -70,7 +70,7 @@ test('a restore restarts no container, not even one that the backup does not kno
   await cluster.kill(first, 'SIGKILL');
   const restored = await cluster.skep(['backup', 'restore', file, ...flags]);
   expect(restored.code, restored.stderr).toBe(0);
-  expect(restored.stdout).toMatch(/The old store is now in .*etcd\.before-restore-/);
+  expect(restored.stdout).toMatch(/The previous cluster state was moved to .*etcd\.before-restore-/);
   expect(
     readdirSync(join(first.folder, 'data')).some((name) => name.startsWith('etcd.before-restore-')),
   ).toBe(true);

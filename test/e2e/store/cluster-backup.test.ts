@@ -49,22 +49,22 @@ test('one command backs up the store, the volumes of one moment and an image tha
 
   writeFileSync(at('passphrase'), `${passphrase}\n`);
   const to = `backup to ${nas.target} --passphrase-file ${at('passphrase')} --keep last=100 --pause-limit 5m --yes`;
-  expect(await skep(to, { code: 2 })).toContain('nobody can confirm the host key');
+  expect(await skep(to, { code: 2 })).toContain('cannot confirm the host key');
   const withHostKey = `${to} --host-key ${nas.hostKeyFile}`;
   const [line = ''] = /restrict ssh-ed25519 .*/.exec(await skep(withHostKey, { code: 2 })) ?? [];
   nas.authorise(line);
   const said = await skep(withHostKey);
   expect(said).toMatch(
-    /2 volumes \(a, b\).*1 image \(skep-test\/own.*Recovery sheet.*skep host add --restore sftp:/s,
+    /2 volumes \(a, b\).*1 image \(skep-test\/own.*Recovery details.*skep host add --restore sftp:/s,
   );
-  expect(said).toMatch(/holds the store, 2 volumes and 1 image.*nothing is missing/s);
-  expect(await skep('backup show')).toMatch(/Checked .* nothing was missing.* 2 +1 .* whole/s);
+  expect(said).toMatch(/contains the cluster state, 2 volumes and 1 image.*nothing is missing/s);
+  expect(await skep('backup show')).toMatch(/Checked .* nothing was missing.* 2 +1 .* complete/s);
 
   const inStore = (file: string) =>
     restic('store', passphrase, 'dump', '--tag=skep-cluster', 'latest', `/${file}`);
   writeFileSync(at('store'), inStore('cluster.skep-backup'));
   expect(await skep(`backup verify ${at('store')} --passphrase-file ${at('passphrase')}`)).toContain(
-    'passphrase is right',
+    'passphrase is correct',
   );
   const { volumes, images, imagesPassword } = parseManifest(inStore('manifest.json').toString());
   const [a = 0, b = 0] = volumes.map(({ repository, backup }) =>
@@ -81,7 +81,7 @@ test('one command backs up the store, the volumes of one moment and an image tha
   removeOwnImage();
   docker('load', restic('images', imagesPassword, 'dump', images[0]?.snapshot ?? '', '/image.tar'));
   expect(docker(`image inspect --format {{.RootFS.Layers}}{{.Created}} ${ownImage}`)).toBe(id);
-  expect(await skep('volume restore a --yes')).toContain('counts now');
+  expect(await skep('volume restore a --yes')).toContain('is now active');
 
   await skep('backup off --yes');
   const again = withHostKey.replace(' --keep last=100', '');

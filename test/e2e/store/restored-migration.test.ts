@@ -55,12 +55,12 @@ it('a migration runs once, and the plan says when its data has gone back', { tim
   await skep('backup', 'restore', backup, '--config', agent.configPath, '--yes');
   cluster.start(agent);
   await cluster.settled();
-  expect(await up('v2')).toContain('has completed before the store was restored');
+  expect(await up('v2')).toContain('completed before the cluster state was restored');
   expect(await runs()).toBe('v1\nv2\n');
 
   expect(await skep('volume', 'import', 'shop/data', archive, '--yes')).toContain(
     'skep restart shop_migrate',
   );
-  expect(await up('v2')).toContain('volume shop/data has gone back');
+  expect(await up('v2')).toContain('volume shop/data was reverted');
   expect(await runs()).toBe('v1\n');
 });

@@ -90,7 +90,7 @@ test('a restart outlives the client that asked for it, and fails no request', as
   await failedNothing();
   const events = await cluster.skep(['events', 'web']);
   expect(events.stdout).toMatch(
-    /restart of 4 instances, 1 at a time[\s\S]*has ended: 4 of 4 instances are new/,
+    /restart of 4 instances, 1 at a time[\s\S]*finished: 4 of 4 instances replaced/,
   );
 });
 

@@ -51,10 +51,10 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   await eventually('the command runs', () => access(join(home.folder, 'data/volumes', data, 'data/dump')));
   await cluster.kill(home, 'SIGKILL');
   cluster.start(home);
-  expect(await backingUp).toMatch(/its own host cell-2.*made backup.*verified 100 %/s);
+  expect(await backingUp).toMatch(/the same host \(cell-2\).*created backup.*verified 100%/s);
 
   expect(await skep('volume backup data --before false --verify', { code: 1 })).toContain(
-    'the command before the backup failed',
+    'the --before backup command failed',
   );
   expect((await cluster.client().call('status', {}, limits())).problems.join()).toContain(
     'its last backup failed',
@@ -66,12 +66,12 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   await skep(`update db --image ${olderImage} -e VERSION=1 --healthy-for 0s --watch-for 0s --yes`);
   const said = await skep('volume restore data --yes', { code: 1 });
   expect(said).toMatch(
-    /All writes since .* kept as an old copy on cell-2.*Warning: The backup was written by skep-test\/busybox:1/s,
+    /All writes since .* kept as an old copy on cell-2.*Warning: The data in this backup was written by skep-test\/busybox:1/s,
   );
   expect(said).toMatch(
-    /db crashes on it.*was restored from backup.*skep update db --image skep-test\/busybox:1/s,
+    /db is crashing.*was restored from backup.*skep update db --image skep-test\/busybox:1/s,
   );
-  expect(said).toContain('the data from before is kept on cell-2 as data@1');
+  expect(said).toContain('the previous data is kept on cell-2 as data@1');
   expect(said).toContain(`skep volume use data ${data}`);
 
   await skep('rm db --yes');
@@ -90,7 +90,7 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
     script: 'cat /data/version; ls /data',
   });
   expect(read).toContain('2\ndump\nversion\n');
-  expect(await skep('audit')).toMatch(/fresh.*asked for all its data/);
+  expect(await skep('audit')).toMatch(/fresh.*requested a full export/);
 }, 600_000);
 
 test('a Compose project takes the volume of another over, and its backups list, thin and restore', async () => {
@@ -111,7 +111,7 @@ test('a Compose project takes the volume of another over, and its backups list, 
   const [second, first] = await listed('blog');
 
   const said = await skep(`up -f ${file} news --yes`, { code: 4 });
-  await skep(/bring the data over: skep (.*)/.exec(said)?.[1] ?? '');
+  await skep(/reuse the data: skep (.*)/.exec(said)?.[1] ?? '');
   await skep(`up -f ${file} news --yes`);
   expect(await skep('exec news_db/0', { script: 'cat /data/post; echo later > /data/post' })).toContain(
     'first',
@@ -131,7 +131,7 @@ test('a password that Skep draws is shown once, and is in no record and no log',
   await skep('volume create empty');
   const command = `volume backup empty --to ${join(backups, 'empty')}`;
   const [, password = ''] =
-    /Password of the repository: (\w{32})\n.*the backups are lost/s.exec(await skep(command)) ?? [];
+    /Repository password: (\w{32})\n.*the backups cannot be restored/s.exec(await skep(command)) ?? [];
   expect(password).not.toBe('');
   expect(await skep(command)).not.toContain(password);
   const agent = cluster.agentNamed('cell-1');

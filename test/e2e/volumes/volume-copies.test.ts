@@ -56,7 +56,7 @@ test.skipIf(because(reason))(
     const moved = await attempt('volume move data h2');
     expect(moved).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/from h1 to h2\. The service was away for [\d.]+ s/),
+      stdout: expect.stringMatching(/from h1 to h2\. Downtime was [\d.]+ s/),
     });
     expect(moved.stderr).toContain('skep volume rm data@1 wal@1');
     await goesOn('h2', await rowsOn('h1', first.data));
@@ -68,7 +68,7 @@ test.skipIf(because(reason))(
     await net.rig.must('h3', 'iptables -I INPUT -p tcp --dport 7404 -j DROP');
     // The second and third refresh begin with an older copy.
     await skep('volume standby data --cell h3 --pause-limit 2m --now');
-    expect(await notDirect('h2')).toContain('port 7404 did not answer');
+    expect(await notDirect('h2')).toContain('port 7404 did not respond');
     await net.rig.must('h3', 'iptables -D INPUT -p tcp --dport 7404 -j DROP');
     await skep('volume standby data --now');
     const before = await rowsOn('h2', (await volume()).data);
@@ -89,7 +89,7 @@ test.skipIf(because(reason))(
       expect((await attempt(question)).stdout).toContain('skep volume takeover');
     const unanswered = await attempt('volume takeover data');
     expect(unanswered.stderr).toMatch(
-      /The copy of data on h3 is .* old.*will be missing.*may still be writing/s,
+      /The copy of data on h3 is .* old.*will be missing.*unreachable and still writing/s,
     );
     expect((await volume()).home).toBe('h2');
     await skep('volume takeover data --yes');
@@ -98,9 +98,9 @@ test.skipIf(because(reason))(
     await net.rig.run(['start', 'h2']);
     await net.whole();
     await eventually('the journal tells of the old data', async () =>
-      expect(await skep('events data')).toContain('h2 is back. data@2 there'),
+      expect(await skep('events data')).toContain('h2 is back. Old copy data@2'),
     );
-    expect(await skep('volume show data')).toMatch(/data@2 .* old copy, on h2/);
+    expect(await skep('volume show data')).toMatch(/data@2 .*old copy on h2/);
     const kept = await rowsOn('h2', second.data);
     expect(kept.length).toBeGreaterThan(copied.length);
     await eventually('h2 runs nothing', async () =>

@@ -37,7 +37,7 @@ test('[diego 320] an instance follows its volume, and never starts on an empty o
   await holds('+1\n');
   await skep('update db -e V=2 -y --healthy-for 0s --watch-for 0s');
   await holds('+1\n-1\n+2\n');
-  expect(await skep('why db')).toContain(`it runs only on ${server}, because volume data is there`);
+  expect(await skep('why db')).toContain(`it can run only on ${server}, where volume data is stored`);
 
   expect(await skep(`cell drain ${server}`, '', 5)).toContain('--move-volumes');
   await skep(`cell drain ${server} --move-volumes`);
@@ -49,7 +49,7 @@ test('[diego 320] an instance follows its volume, and never starts on an empty o
   await cluster.kill(cluster.agentNamed(other), 'SIGKILL');
   await eventually('its replacement waits', async () => {
     const { rows } = await cluster.client().call('listInstances', { query: {} }, limits());
-    expect(JSON.stringify(rows)).toContain('which is away');
+    expect(JSON.stringify(rows)).toContain('which is down');
   });
   expect(await skep('why db')).toContain('skep volume rm --lost data');
   expect(await runsOn()).toEqual([other]);

@@ -62,7 +62,7 @@ test('a volume begins with the files of the image, and an instance waits while i
   renameSync(on('volumes'), on('unmounted'));
   mkdirSync(on('volumes'));
   execFileSync('docker', ['kill', first?.id ?? '']);
-  await eventually('why says it', async () => expect(await skep('why db/0')).toContain('Mount its disk'));
+  await eventually('why says it', async () => expect(await skep('why db/0')).toContain('Mount the disk'));
   expect(await cluster.containers()).toEqual([]);
   renameSync(on('unmounted'), on('volumes'));
   await eventually('it runs on its data', async () =>
@@ -73,11 +73,11 @@ test('a volume begins with the files of the image, and an instance waits while i
 test('an update keeps a snapshot, and an undo returns to it although the leader dies meanwhile', async () => {
   const quick = '-y --healthy-for 0s --watch-for 0s';
   expect(await skep(`update db ${quick} -e V=2 --stop-grace 2s`)).toContain(
-    'Keeps a snapshot of data, tools',
+    'Takes a snapshot of data, tools',
   );
   const newer = await fileOf('data', 'log');
   expect(await skep('rollback db --data', '', 2)).toMatch(
-    /Volume data returns to .* UTC\. All writes of the/,
+    /Volume data will be rolled back to .* UTC\. Writes from the last/,
   );
 
   await skep('rollback db --data -y -d');
@@ -102,7 +102,7 @@ test('an update keeps a snapshot, and an undo returns to it although the leader 
 test('an update that returns by itself says how to return the data too', async () => {
   const broken = 'echo half >>/data/log; exit 1';
   expect(await skep('update db -y --healthy-for 2s', broken, 1)).toContain(
-    'to return the data too: skep rollback db --data',
+    'to roll back the data too: skep rollback db --data',
   );
   await skep('rollback db --data -y');
   expect(readFileSync(await fileOf('data', 'log'), 'utf8')).not.toContain('half');
@@ -116,7 +116,7 @@ test('a task gets an allowed host folder, but not what a link in it leads to', a
     await skep(`task run reads ${testImage} -v ${on('shared')}:/in:ro`, 'cat /in/note; touch /in/x || true'),
   ).toMatch(/from the host[^]*Read-only|Read-only[^]*from the host/);
   expect(await skep(`task run escapes ${testImage} -v ${on('shared', 'link')}:/in`, 'true', 1)).toContain(
-    `resolves to ${on('private')}, and cell cell-1 does not allow`,
+    `resolves to ${on('private')}, and host cell-1 does not allow`,
   );
 }, 600_000);
 
@@ -147,9 +147,9 @@ const logOf = (guid: string) => skep(`exec ${guid}/0`, `cat ${imageData}/seed ${
 
 test('data in a VOLUME without a mount survives a crash and a restart, and is kept after an update', async () => {
   expect(await skep(`run loose ${volumeImage} --stop-grace 0s`, appends)).toContain(
-    `loose has data in ${imageData}`,
+    `loose stores data in an anonymous volume at ${imageData}`,
   );
-  expect(await skep('status')).toContain(`NOTE  loose has data in ${imageData}`);
+  expect(await skep('status')).toContain(`NOTE  loose stores data in an anonymous volume at ${imageData}`);
   await docker('kill', await docker('ps', '-q', '--filter', `ancestor=${volumeImage}`));
   await eventually('it runs again', async () => expect(await logOf('loose')).toBe('image\nstart\nstart\n'));
   await skep('restart loose');
@@ -165,7 +165,7 @@ test('data in a VOLUME without a mount survives a crash and a restart, and is ke
     'start\nstart\nstart\n',
   );
 
-  expect(await skep('rm loose -y')).toContain(`loose leaves its data in ${imageData} behind`);
+  expect(await skep('rm loose -y')).toContain(`loose will leave behind its data in ${imageData}`);
   await eventually('status says it', async () =>
     expect(await skep('status')).toContain(`loose/0 in ${imageData} on cell-1`),
   );
@@ -187,12 +187,12 @@ test('the VOLUME of a sidecar survives a restart, and an update asks for it, als
   };
   await cluster.client().call('desireLrp', { body }, { signal: AbortSignal.timeout(60_000) });
   await eventually('status says it', async () =>
-    expect(await skep('status')).toContain(`pair has data in db:${imageData}`),
+    expect(await skep('status')).toContain(`pair stores data in an anonymous volume at db:${imageData}`),
   );
   await skep('restart pair');
   expect(await skep('exec pair/0:db', `cat ${imageData}/log`)).toBe('start\nstart\n');
 
-  const question = `This deletes the data of pair in db:${imageData}`;
+  const question = `pair will start without its data in db:${imageData}`;
   expect(await skep('update pair -e A=1 -y', '', 2)).toContain(question);
   await skep('stop pair');
   expect(await skep('update pair -e A=1 -y', '', 2)).toContain(question);

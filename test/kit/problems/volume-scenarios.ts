@@ -97,7 +97,7 @@ export const volumeScenarios = {
     },
     {
       records: [{ cells: [cell('a', { freeMb: 0, totalMb: 9_000 }), cell('b')] }, volume('a')],
-      advises: ['volume move data CELL'],
+      advises: ['volume move data HOST'],
     },
   ],
   'volume.conflict': [

@@ -209,7 +209,7 @@ export class Planter {
       params: site,
       body: { url, token: { user: mark('git'), value: mark('pat') } },
     });
-    await this.#until('listFollows', {}, 'cannot follow the repository');
+    await this.#until('listFollows', {}, 'cannot sync the repository');
     // These are refused, and a refusal can reach the events.
     const { request } = await x509Maker.request('z');
     const join = { tokenId: 'abcdefgh', secret: mark('join'), role: 'cell' as const, name: 'z', request };

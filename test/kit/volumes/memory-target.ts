@@ -63,7 +63,8 @@ export class MemoryTarget {
   #use({ target, keys }: Repository, action = 'read'): Stored {
     this.trouble(`${action} ${target}`);
     const stored = this.all.get(target);
-    if (stored === undefined) throw new SkepError('ResourceNotFound', `${target} holds no repository`);
+    if (stored === undefined)
+      throw new SkepError('ResourceNotFound', `${target} does not contain a repository`);
     if (!stored.passwords.includes(keys.password))
       throw new SkepError('ResourceExists', `${target} refuses the password`);
     if (action !== 'read') this.changes.push(`${action} ${target}`);

@@ -165,16 +165,16 @@ async function byHand(fixture: Fixture): Promise<void> {
   const { notes } = fixture;
   await fixture.push({ 'shop/compose.yaml': composeFile('2') }, 'Remove cron', 'waiting');
   const problems = JSON.stringify(await fixture.status());
-  notes.holds('a removal waits, and is a problem', problems.includes('it removes the service cron'));
+  notes.holds('a removal waits, and is a problem', problems.includes('it removes service cron'));
   await fixture.type('app approve shop --yes');
   notes.holds(
     'a rollback says that it pauses',
-    /pauses the following/.test(await fixture.type('rollback shop 1 --yes')),
+    /pauses Git deployments/.test(await fixture.type('rollback shop 1 --yes')),
   );
   await fixture.type('apps');
   notes.holds(
     'the history shows what was done by hand',
-    /by hand since: revision 4/.test(await fixture.type('history shop')),
+    /manual changes since then: revision 4/.test(await fixture.type('history shop')),
   );
   await fixture.type('app resume shop', 11);
   await fixture.type('app approve shop --yes');
@@ -188,7 +188,7 @@ async function refused(fixture: Fixture): Promise<void> {
   await fixture.push(link, 'Read a file of the server', 'refused');
   fixture.notes.holds(
     'a link that leads outside is refused',
-    /leads out of the repository/.test(await fixture.type('app status shop')),
+    /outside the repository/.test(await fixture.type('app status shop')),
   );
   await fixture.push(
     { 'shop/a.env': null, 'shop/compose.yaml': composeFile('2') },
@@ -205,7 +205,7 @@ async function rehearsed(fixture: Fixture): Promise<void> {
   await fixture.push({ 'shop/compose.yaml': composeFile('3', { refuse: 'real-row' }) }, 'Break it', 'failed');
   notes.holds(
     'a commit that fails only on the real data fails its rehearsal, and the real container stays',
-    /not passed its rehearsal/.test(await fixture.type('app status shop')) &&
+    /did not pass its rehearsal/.test(await fixture.type('app status shop')) &&
       (await fixture.containersOf('shop')) === before,
   );
 }

@@ -63,11 +63,11 @@ async function backUpTo(notes: Notes, command: string): Promise<void> {
     await rig.must(laptop, `printf '${line}\\r' > shop/keys`);
   };
   const talk = async (): Promise<void> => {
-    await answer('Are they the same?', 'y');
+    await answer('Do the fingerprints match?', 'y');
     await authorise(/restrict ssh-ed25519 \S+/.exec(await shows('Press Enter'))?.[0] ?? '');
     await answer('Press Enter', '');
-    await answer('Back the cluster up', 'y');
-    for (const question of ['New passphrase', 'Once more'])
+    await answer('Back up the cluster', 'y');
+    for (const question of ['New passphrase', 'Confirm passphrase'])
       await answer(question, 'five or more random words');
   };
   const [said] = await Promise.all([
@@ -76,7 +76,7 @@ async function backUpTo(notes: Notes, command: string): Promise<void> {
   ]);
   notes.holds(
     'the first backup holds the store and the volume',
-    said.includes('holds the store, 1 volume'),
+    said.includes('contains the cluster state, 1 volume'),
     said,
   );
 }

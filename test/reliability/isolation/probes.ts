@@ -116,7 +116,7 @@ const remapped: readonly Probe[] = [
   {
     what: 'remap: a standby copy with other ids is refused',
     script: 'skep volume standby remap --cell h1',
-    shows: /wrong owners.*300000:300000 on h2, but 0:0 on h1/s,
+    shows: /ownership would be wrong.*300000:300000 on h2, but to 0:0 on h1/s,
   },
   {
     what: 'remap: root is no real root',
@@ -154,18 +154,18 @@ skep cp -q remap:/data/f - | skep cp -q - remap:/tmp; skep exec remap -- stat -c
   {
     what: 'remap: a move to other ids is refused',
     script: 'skep volume move remap h1 --yes',
-    shows: /wrong owners.*300000:300000 on h2, but 0:0 on h1/s,
+    shows: /ownership would be wrong.*300000:300000 on h2, but to 0:0 on h1/s,
   },
   {
     what: 'remap: an import elsewhere warns',
     script: 'skep volume export remap >remap.tar; skep volume import out remap.tar --cell h1 --yes',
-    shows: /Warning: it belongs to 300000:300000/,
+    shows: /Warning: it is owned by 300000:300000/,
   },
   {
     what: 'remap: data with other owners is refused',
     script: `mkdir -p plain; touch plain/f; tar -C plain --owner=500000 --group=500000 -cf plain.tar .; skep volume import in plain.tar --cell h2 --yes
 skep run in ${image} -v in:/data ${briefly} -- sleep 999; skep why in`,
-    shows: /Warning: it belongs to 500000:500000.*containers see as nobody/s,
+    shows: /Warning: it is owned by 500000:500000.*appears as nobody/s,
   },
 ];
 

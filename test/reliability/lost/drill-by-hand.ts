@@ -47,7 +47,7 @@ export const drillByHand: Playable = {
     const running = await containers([living]);
     await seeRefusals(notes);
 
-    const first = await atTerminal(notes, drill, { 'Begin the drill': 'y', 'Wipe root': 'n' });
+    const first = await atTerminal(notes, drill, { 'Start the restore drill': 'y', 'Wipe root': 'n' });
     notes.holds('the drill fails', first.code === 9 && first.output.includes('notes/cache has no data'));
     const status = await type(notes, 'skep status --context drill; skep why notes_app --context drill');
     notes.holds('it calls no host lost', !status.includes('lost with'));
@@ -57,9 +57,12 @@ export const drillByHand: Playable = {
     notes.holds('the drill has the data', note === 'milk\n', note);
 
     const second = await atTerminal(notes, drill, { 'Continue the drill': 'y', 'Wipe root': 'y' });
-    notes.holds('the second plan has the volume', /volume notes\/data .* has it already/.test(second.output));
-    notes.holds('the drill passes', second.code === 0 && second.output.includes('The drill has passed'));
-    notes.holds('it names the empty volume', second.output.includes('notes/cache, which began empty'));
+    notes.holds(
+      'the second plan has the volume',
+      /volume notes\/data .* \(already restored\)/.test(second.output),
+    );
+    notes.holds('the drill passes', second.code === 0 && second.output.includes('Restore drill passed'));
+    notes.holds('it names the empty volume', second.output.includes('notes/cache, which started empty'));
     const list = 'ls -d /opt/skep /etc/skep /var/lib/skep /usr/bin/docker 2>/dev/null; true';
     const left = (await Promise.all(spares.map((host) => must(host, list)))).join('');
     const contexts = (await must(laptop, 'skep ctx ls -o name')).trim();
@@ -86,12 +89,12 @@ async function backUpNotes(notes: Notes): Promise<void> {
 async function seeRefusals(notes: Notes): Promise<void> {
   await must(laptop, `ssh ${living} tar -C / -cf - var/lib/skep/volumes | ssh h3 tar -C / -xf -`);
   const used = await attempt(notes, `${drill} --yes`);
-  notes.holds('a host with a volume is refused', used.code === 4 && used.output.includes('data of a volume'));
+  notes.holds('a host with a volume is refused', used.code === 4 && used.output.includes('has volume data'));
   await must('h3', 'rm -r /var/lib/skep');
   const real = await attempt(notes, `${restore} --plan root@h2`);
   notes.holds(
     'a real restore stops, because the new host reaches the old cluster',
-    real.code === 4 && real.output.includes('the old cluster still answers'),
+    real.code === 4 && real.output.includes('the old cluster is still responding'),
   );
 }
 

@@ -31,11 +31,14 @@ export async function drill(
   const [target, running] = [await must(nas, stateOfTarget), await containers(living)];
 
   const report = await type(notes, `${begin} --map h2=${spare}`);
-  notes.holds('the drill passes', report.includes('The drill has passed'));
+  notes.holds('the drill passes', report.includes('Restore drill passed'));
   notes.holds('the drill has the rows of PostgreSQL', (await type(notes, look)).trim() === '100000');
   await checkApart(notes, hosts, real);
   const refusal = await attempt(notes, `${wipe} root@${living[0]}`);
-  notes.holds('the wipe refuses a living host', refusal.code === 4 && refusal.output.includes('is no drill'));
+  notes.holds(
+    'the wipe refuses a living host',
+    refusal.code === 4 && refusal.output.includes('is not a restore drill'),
+  );
   await type(notes, wipe);
   const left = await must(spare, 'ls -d /opt/skep /etc/skep /var/lib/skep /usr/bin/docker 2>/dev/null; true');
   const contexts = (await must(laptop, 'skep ctx ls -o name')).trim();
@@ -69,6 +72,6 @@ async function checkApart(notes: Notes, { spare, nas }: Hosts, real: Visit): Pro
     (await schedules('')) !== '' && (await schedules('--context drill')) === '',
   );
   const { output } = await attempt(notes, 'skep backup now --context drill');
-  notes.holds('it makes no backup', output.includes('is a drill'), output);
+  notes.holds('it makes no backup', output.includes('is a restore drill'), output);
   for (const command of ['status', 'apps shop']) await attempt(notes, `skep ${command} --context drill`);
 }

@@ -179,7 +179,7 @@ export const lostWithS3: Playable = {
     const living = await attempt(notes, restore);
     notes.holds(
       'it stops while the old cluster answers',
-      living.code === 4 && living.output.includes('still answers'),
+      living.code === 4 && living.output.includes('still responding'),
     );
     await rig('kill', 'h1');
     const lostAt = Date.now();

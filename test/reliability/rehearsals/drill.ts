@@ -43,7 +43,7 @@ async function cannotStart(fixture: Fixture): Promise<void> {
   );
   notes.holds(
     'the failed drill is an alert',
-    await until('the alert', async () => /drill of volume \S+ failed/.test(await fixture.alerts())),
+    await until('the alert', async () => /drill for volume \S+ failed/.test(await fixture.alerts())),
   );
 }
 
@@ -62,7 +62,7 @@ async function scheduled(fixture: Fixture): Promise<void> {
     'drills change no setting of the backups',
     JSON.stringify((await volumeOf(fixture)).backup) === before,
   );
-  notes.holds('the problem ends with it', !(await types('skep status')).said.includes('drill of'));
+  notes.holds('the problem ends with it', !(await types('skep status')).said.includes('restore drill'));
 }
 
 async function damaged({ notes, types, must }: Fixture): Promise<void> {

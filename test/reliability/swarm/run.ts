@@ -34,7 +34,7 @@ async function moveShop(clients: Clients): Promise<void> {
   await type('! grep -r w0rd *.yml *.configs /var/log/agent.log && skep audit | grep secret.imported');
   await type('skep route front --yes');
   // Only the server is an edge host so far, and the old proxy has all three.
-  await type('skep up -f shop.yml --take-over --yes 2>&1 | grep -A1 "serves no routes"');
+  await type('skep up -f shop.yml --take-over --yes 2>&1 | grep -A1 "does not serve routes"');
   await type('skep route edge h1 h2 h3');
   await clients.report('skep route front');
   const output = await type('skep up -f shop.yml --take-over --yes');

@@ -166,12 +166,12 @@ async function updates(notes: Notes): Promise<void> {
   const id = await container();
   await publishForAnotherCpu('17.3');
   await type(notes, 'skep update db --auto-update 00:00-24:00 --yes', host);
-  await comesTrue('skep status 2>&1 | grep "17.3 has failed"');
+  await comesTrue('skep status 2>&1 | grep "17.3 failed"');
   const said = (await attempt(notes, 'skep status', host)).output.replaceAll(/\s+/g, ' ');
   notes.holds('an image that cannot be pulled stops nothing', (await container()) === id);
   notes.holds(
     'the problem names the reason, and that the data is untouched',
-    /changed no data.*no matching manifest/.test(said),
+    /no data was changed.*no matching manifest/.test(said),
   );
 
   await type(notes, 'skep update db --no-watch-image --yes', host);

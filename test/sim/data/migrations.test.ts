@@ -72,7 +72,7 @@ test('the plan says that it has completed, a commit repeats nothing, and a resta
   await shop.push();
   await shop.restore(await migrateAndSave(shop, 'COMPLETED'));
   expect((await shop.plan()).warnings.join()).toContain(
-    'migrate has completed before the store was restored',
+    'migrate completed before the cluster state was restored',
   );
   await shop.push();
   expect([headOf(shop)?.state, shop.writes.migrations]).toEqual(['applied', eachOnce]);
@@ -96,7 +96,7 @@ test.each([
   await shop.down();
   await shop.rename('shop/data', 'shop/orders');
   shop.file.places.db = 'orders';
-  expect((await shop.up()).warnings.join()).toContain('does not run again');
+  expect((await shop.up()).warnings.join()).toContain('will not run again');
   await shop.settle();
   expect([shop.instance('migrate')?.state, shop.writes.migrations]).toEqual(['COMPLETED', before]);
 });
@@ -129,7 +129,7 @@ test.each(['has failed', 'ran on a cell that is away', 'has another secret'])(
     await shop.push();
     expect(headOf(shop)).toMatchObject({
       state: 'waiting',
-      text: expect.stringContaining('may have run before'),
+      text: expect.stringContaining('may already have run before'),
     });
   },
 );
@@ -159,12 +159,12 @@ test('the plan warns while the data is older than the run', async () => {
     shop.writes.agreeToLeave('db');
     await shop.use('shop/data', set);
     await shop.stage.advance(5_000);
-    expect((await warnings()).includes('volume shop/data has gone back')).toBe(set === older);
+    expect((await warnings()).includes('volume shop/data was reverted')).toBe(set === older);
   }
   expect(shop.writes.migrations).toEqual(eachOnce);
   await shop.restart('migrate');
   await shop.settle();
-  expect(await warnings()).not.toContain('has gone back');
+  expect(await warnings()).not.toContain('was reverted');
 });
 
 test('no client gets the hashes of definitions', async () => {

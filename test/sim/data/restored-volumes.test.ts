@@ -65,8 +65,8 @@ test('the newest data is not offered or deleted as an old copy', async () => {
   await shop.restore(backup);
   expect(oldCopyNotes(shop.state)).toEqual([]);
   expect(problemsOf(shop).map(({ code }) => code)).toEqual(['volume.conflict']);
-  await expect(remove()).rejects.toThrow('has seen a later state');
-  await expect(shop.move('shop/data')).rejects.toThrow('has seen a later state');
+  await expect(remove()).rejects.toThrow('has a newer version');
+  await expect(shop.move('shop/data')).rejects.toThrow('has a newer version');
   await shop.use('shop/data', set);
   await shop.stage.until(() => shop.instance('db')?.state === 'RUNNING', 90_000);
 });
@@ -171,7 +171,7 @@ describe.each([
     const params = { guid: `shop_${service}` };
     const like = { change: { action: { kind: 'run', args: ['tidy'] } } };
     const update = { change: { memoryMb: 77 }, before: ['tidy'], stopFirst: true };
-    const refusal = { message: expect.stringContaining('the store was restored') };
+    const refusal = { message: expect.stringContaining('the cluster state was restored') };
     await expect(shop.ask('desireTaskLike', { params, body: like })).rejects.toMatchObject(refusal);
     await expect(shop.ask('startUpdate', { params, body: update })).rejects.toMatchObject(refusal);
   });
@@ -238,7 +238,9 @@ test('an apply says that it waits for the unknown writer of a host directory', a
   await shop.up();
   await shop.stage.until(() => shop.instance('files')?.state === 'CLAIMED', 5_000);
   const view = await shop.ask('getApplication', { params: { name: 'shop' } });
-  expect(JSON.stringify(view)).toContain('a container that the restored store does not know still has');
+  expect(JSON.stringify(view)).toContain(
+    'still in use by a container that is missing from the restored cluster state',
+  );
 });
 
 test('an instance gets the data in the VOLUME of its unknown container', async () => {

@@ -18,11 +18,11 @@ export async function exportVolume(work: Work, socket: Socket, { volume, pauseLi
   const { cell, files, signal } = work;
   const { folders } = cell.volumes;
   await cell.volumes.dataPath(volume);
-  const late = () => new SkepError('Timeout', 'the client has read nothing for 10 minutes');
+  const late = () => new SkepError('Timeout', 'the client has not read any data for 10 minutes');
   const write = (chunk: Uint8Array) =>
     within(cell.clock, clientDeadlineMs, late, socket.send(packFrame('stdout', chunk)));
   const pack = async ([folder = '']: readonly string[]): Promise<true> => {
-    work.report('sends the archive');
+    work.report('sending the archive');
     await files.pack(folder, write, signal);
     return true;
   };
@@ -39,7 +39,7 @@ export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'
   const { cell, files, signal } = work;
   const archive = dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
   return fillSet(work, set, async (folder) => {
-    work.report('unpacks the archive');
+    work.report('extracting the archive');
     await whileThereIsRoom(work, 'the archive', (inner) => files.unpack(folder, archive, inner));
     const { remappedTo } = cell.engine.status;
     if (remappedTo !== undefined) await files.shiftOwners(folder, remappedTo, signal);

@@ -8,8 +8,8 @@ import type { Work } from './work.ts';
 
 export async function backUpImage(work: Work, { repository, image, id, names }: AskOf<'backUpImage'>) {
   const { images, signal } = work;
-  if (images === undefined) throw new SkepError('InvalidConfig', 'this cell backs no images up');
-  work.report('writes the image');
+  if (images === undefined) throw new SkepError('InvalidConfig', 'this host does not support image backups');
+  work.report('uploading the image');
   await images.engine.pack(
     image,
     names,

@@ -45,7 +45,7 @@ export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitM
     () => readTogether(work, readers, pauseLimitMs),
   );
 
-  work.report('finishes the backup');
+  work.report('finishing the backup');
   const pauseMs = Math.round(Math.max(pausedMs, ...work.failedPausesMs));
   const made: Made[] = [];
   for (const reader of readers) {
@@ -59,7 +59,7 @@ export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitM
 /** Checks that the data is here, and reads the repository. It creates one only if the server allows that. */
 async function openReader(work: Work, { ask, repository }: OpenPart): Promise<VolumeReader> {
   await work.cell.volumes.dataPath(ask.volume);
-  work.report('opens the repository');
+  work.report('opening the repository');
   const known = await (ask.mayCreate ? snapshotsIfAny(repository) : repository.snapshots());
   if (known === undefined) await repository.create();
   return new VolumeReader(work, repository, ask, known ?? []);

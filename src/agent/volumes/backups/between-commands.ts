@@ -21,7 +21,7 @@ export async function betweenCommands<T>(
   const run = (when: 'before' | 'after', until: AbortSignal): Promise<string | undefined> =>
     runCommand(work, ask, when, until).then(
       () => undefined,
-      (error: unknown) => `the command ${when} the backup failed: ${messageOf(error)}`,
+      (error: unknown) => `the --${when} backup command failed: ${messageOf(error)}`,
     );
   const disarm = await armAfter(work, ask);
   // An agent that stops leaves the command to the watchdog.
@@ -47,15 +47,15 @@ async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal
   const command = commands?.[when];
   if (commands === undefined || !command) return;
 
-  work.report(`runs the command ${when} the backup`);
+  work.report(`running the --${when} command`);
   const id = await findContainer(cell, ask, signal);
-  if (id === undefined) throw new SkepError('NotRunning', 'its instance no longer runs');
+  if (id === undefined) throw new SkepError('NotRunning', 'the instance is no longer running');
   const { status, output } = await runBackupCommand(cell, id, { command, volumeId: volume.id }, signal);
   if (status === 0) return;
 
   const withoutSecrets = commandHider(command)(cell.secrets.hider(commands.instanceGuid)(output));
   const lastLines = withoutSecrets.trim().split('\n').slice(-2).join(' ').slice(-300);
-  throw new SkepError('Unavailable', `status ${status ?? 'unknown'}${lastLines && `: ${lastLines}`}`);
+  throw new SkepError('Unavailable', `exit status ${status ?? 'unknown'}${lastLines && `: ${lastLines}`}`);
 }
 
 /** Asks the watchdog to run the command after the backup if the agent dies. Returns the function that cancels this. */

@@ -15,7 +15,7 @@ export function runBackupCommand(
   { command, volumeId }: { readonly command: string; readonly volumeId: string },
   signal: AbortSignal,
 ): Promise<{ readonly status: number | undefined; readonly output: string }> {
-  const late = () => new SkepError('Timeout', 'it did not end within an hour');
+  const late = () => new SkepError('Timeout', 'timed out after 1 hour');
   return withDeadline(clock, deadlineMs, signal, late, async (within) => {
     const process = await runtime.exec(containerId, {
       args: ['sh', '-c', command],

@@ -34,10 +34,10 @@ export async function copyInOnePause(
   };
 
   if (copies.every(({ isSnapshot }) => isSnapshot)) {
-    work.report('makes a snapshot');
+    work.report('taking a snapshot');
     await catchUp(work.signal);
   } else {
-    work.report('copies the data on its disk');
+    work.report('making a local copy of the data');
     await whileThereIsRoom(work, 'the copy', catchUp);
   }
 
@@ -122,18 +122,18 @@ export async function inPasses<T>(
     // A pause of nobody has no limit.
     if (cannotFit(passMs, limitMs) && (await work.cell.volumes.isInUse(ids, work.signal))) continue;
     await passes.prepare();
-    work.report('pauses the containers and reads the rest');
+    work.report('pausing containers to read the final changes');
     const paused = await inPause(work, volumes, limitMs, (signal) => passes.paused(signal));
     if (paused !== undefined) return paused;
   }
 
-  const needs = `to read what has changed takes about ${secondsText(Math.max(passMs, limitMs))}`;
-  throw new SkepError('Timeout', `a pause of ${limitMs / 1_000} s is too short: ${needs}`, {
-    hint: 'allow a longer one with --pause-limit, choose a quieter time, or move the volume to a cell with XFS or btrfs',
+  const needs = `reading the changes takes about ${secondsText(Math.max(passMs, limitMs))}`;
+  throw new SkepError('Timeout', `the pause limit of ${limitMs / 1_000} s is too short: ${needs}`, {
+    hint: 'increase --pause-limit, choose a quieter time, or move the volume to a host with XFS or btrfs',
   });
 }
 
 export const pauseTooShort = (limitMs: number): SkepError =>
   new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {
-    hint: 'allow a longer one with --pause-limit, or choose a quieter time',
+    hint: 'increase --pause-limit, or choose a quieter time',
   });

@@ -11,7 +11,7 @@ export async function requireRoom({ cell }: Work, bytes: number): Promise<void> 
   const { freeBytes } = await cell.volumes.folders.disk();
   const mb = (count: number): number => Math.ceil(count / 2 ** 20);
   if (bytes * 1.1 < freeBytes) return;
-  const message = `a copy of the data needs ${mb(bytes * 1.1)} MiB on the cell, but ${mb(freeBytes)} MiB are free`;
+  const message = `copying the data requires ${mb(bytes * 1.1)} MiB on the host, but only ${mb(freeBytes)} MiB is free`;
   throw new SkepError('InsufficientResources', message, {
     hint: '`skep volume show` lists old copies that you can remove',
   });
@@ -28,8 +28,11 @@ export async function whileThereIsRoom(
     do {
       const { freeBytes, totalBytes } = await cell.volumes.folders.disk();
       if (freeBytes < Math.min(reserveMaxBytes, totalBytes / 10))
-        throw new SkepError('InsufficientResources', `${what} does not fit on the disk of the cell`, {
-          hint: what === 'the copy' ? 'make room there' : 'make room, or name another cell with --host HOST',
+        throw new SkepError('InsufficientResources', `not enough disk space on the host for ${what}`, {
+          hint:
+            what === 'the copy'
+              ? 'free up disk space on the host'
+              : 'free up disk space, or choose another host with --host HOST',
         });
     } while (await pause(cell.clock, 250, over.signal));
   };

@@ -54,7 +54,7 @@ export class BackupService implements StreamService<BackupAsk> {
   }
 
   async serve(socket: Socket, ask: BackupAsk, signal: AbortSignal): Promise<void> {
-    if (this.#tools === undefined) throw new SkepError('InvalidConfig', 'this cell makes no backups');
+    if (this.#tools === undefined) throw new SkepError('InvalidConfig', 'this host does not support backups');
     const over = new AbortController();
     const report = this.#reportProgress(socket, over.signal);
     if (ask.action !== 'import') void drain(socket);
@@ -73,7 +73,7 @@ export class BackupService implements StreamService<BackupAsk> {
 
   /** Sends what the cell is doing, at each change and as a heartbeat. Returns the function that sets it. */
   #reportProgress(socket: Socket, until: AbortSignal): Work['report'] {
-    let doing = 'is queued';
+    let doing = 'queued';
     // A socket that has closed also aborts the work, so a failed report needs no answer.
     const send = () => socket.send(packFrame('stderr', Buffer.from(doing))).catch(() => undefined);
     void (async () => {
@@ -171,7 +171,7 @@ async function list(repository: OpenRepository): Promise<Listing> {
 }
 
 async function tidy(work: Work, repository: OpenRepository, ask: AskOf<'tidyBackups'>): Promise<void> {
-  work.report('removes old backups');
+  work.report('removing old backups');
   const text = volumeText(ask.volume);
   const unfinished = (await repository.snapshots()).filter(
     ({ isBackup, volume }) => !isBackup && volume === text,
@@ -183,14 +183,14 @@ async function tidy(work: Work, repository: OpenRepository, ask: AskOf<'tidyBack
     ask.spared ?? [],
   );
   if (ask.verifyPercent === undefined) return;
-  work.report('verifies the repository');
+  work.report('verifying the repository');
   await repository.verify(ask.verifyPercent);
 }
 
 async function fetchBackup(work: Work, repository: OpenRepository, { set, backupId }: AskOf<'fetchBackup'>) {
-  work.report('fetches the backup');
+  work.report('downloading the backup');
   const backup = backupsAmong(await repository.snapshots()).find(({ id }) => id === backupId);
-  if (backup === undefined) throw new SkepError('ResourceNotFound', `backup ${backupId} is no longer there`);
+  if (backup === undefined) throw new SkepError('ResourceNotFound', `backup ${backupId} no longer exists`);
   await requireRoom(work, backup.bytes);
   await fillSet(work, set, async (folder) => {
     await repository.restore(backupId, folder);

@@ -82,13 +82,15 @@ export class VolumeReader {
 
   /** Makes a backup of the whole pass. */
   async finish(): Promise<Backup & { addedBytes: number }> {
-    if (this.#whole === undefined) throw new SkepError('Internal', 'no pass has read the volume at rest');
+    if (this.#whole === undefined)
+      throw new SkepError('Internal', 'the volume was never read in a consistent state');
     await this.repository.finish(this.#whole);
     const before = new Set(backupsAmong(this.#known).map(({ id }) => id));
     const made = backupsAmong(await this.repository.snapshots()).find(
       ({ id, volume }) => volume === volumeText(this.ask.volume) && !before.has(id),
     );
-    if (made === undefined) throw new SkepError('Unavailable', 'the repository does not list the new backup');
+    if (made === undefined)
+      throw new SkepError('Unavailable', 'the new backup is missing from the repository');
     return { ...made, addedBytes: this.#addedBytes };
   }
 
@@ -101,7 +103,7 @@ export class VolumeReader {
     const source = typeof options.of === 'string' ? volume.data : `${volume.data}:copy`;
     const notes = { volume: volumeText(volume), writers, source, syncedAt: this.#syncedAt, newestMtime };
     const onProgress = (percent: number): void => {
-      if (options.of !== 'paused') this.#work.report(`has read ${percent} %`);
+      if (options.of !== 'paused') this.#work.report(`${percent}% read`);
     };
     const made = await this.repository.pass(folder, { ...options, notes, onProgress });
     this.#addedBytes += made.addedBytes;

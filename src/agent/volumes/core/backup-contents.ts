@@ -43,20 +43,16 @@ export class Contents {
   requireOneDirectory(id: string): void {
     const [top, other] = this.#tops;
     if (top?.type === 'dir' && other === undefined) return;
-    const what = top === undefined ? 'nothing' : other === undefined ? `a ${top.type}` : 'several entries';
-    throw new SkepError(
-      'InvalidRequest',
-      `backup ${id} holds ${what} in place of the directory of a volume`,
-      {
-        hint: 'restore another backup',
-      },
-    );
+    const what = top === undefined ? 'nothing' : other === undefined ? `a ${top.type}` : 'multiple entries';
+    throw new SkepError('InvalidRequest', `backup ${id} contains ${what} instead of a volume directory`, {
+      hint: 'restore another backup',
+    });
   }
 
   requireSame(id: string, restored: Contents): void {
     if (restored.#sum === this.#sum) return;
-    const [held, wrote] = [this, restored].map((one) => `${one.#entries} entries with ${one.#bytes} bytes`);
-    const message = `what restic wrote (${wrote}) differs from backup ${id} (${held})`;
+    const [held, wrote] = [this, restored].map((one) => `${one.#entries} entries, ${one.#bytes} bytes`);
+    const message = `the restored data (${wrote}) does not match backup ${id} (${held})`;
     throw new SkepError('ResourceConflict', message, { hint: 'try again, or restore another backup' });
   }
 

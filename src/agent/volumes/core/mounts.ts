@@ -13,9 +13,12 @@ export function driverOf(record: AssignedVolume, allowPrivileged: boolean) {
   const { name: driver = '', options = {} } = record.driver ?? {};
   const { type } = options;
   if (driver === 'local' && (type === undefined || !(allowPrivileged || sharedTypes.includes(type)))) {
-    const what = type === undefined ? 'no type' : `type ${type}, which needs cell.allowPrivileged`;
-    const message = `volume ${volumeText(record)} has the local driver with ${what}`;
-    throw new SkepError('InvalidRequest', `${message}; every cell allows ${sharedTypes.join(', ')}`);
+    const what = type === undefined ? 'no type' : `type ${type}, which requires cell.allowPrivileged`;
+    const message = `volume ${volumeText(record)} uses the local driver with ${what}`;
+    throw new SkepError(
+      'InvalidRequest',
+      `${message}; types allowed on all hosts: ${sharedTypes.join(', ')}`,
+    );
   }
   // The engine keeps the options of a name for ever. A volume that is created again has another id.
   return { name: `skep-${record.domain}-${record.name}-${record.volumeId}`, driver, options };
@@ -39,10 +42,10 @@ export function inTheWay(
     if (sets.length === 0 || identity.instanceGuid === starting.instanceGuid) continue;
     const { kind, guid, index } = identity;
     const who = kind === 'lrp' ? instanceName(guid, index) : `task ${guid}`;
-    if (sets.some(({ setId }) => setId !== wanted.setId)) return `${who} still runs on other data`;
+    if (sets.some(({ setId }) => setId !== wanted.setId)) return `${who} is still running on another copy`;
     if (wanted.isReadOnly && sets.every(({ isReadOnly }) => isReadOnly)) continue;
     const isReplaced = kind === starting.kind && guid === starting.guid && index === starting.index;
-    if (isReplaced || !isAssigned(identity)) return `an earlier container of ${who} still runs`;
+    if (isReplaced || !isAssigned(identity)) return `a previous container for ${who} is still running`;
   }
   return undefined;
 }

@@ -2,19 +2,23 @@ import { expect, test } from 'vitest';
 import { isOnNetworkDisk, lastingFailure, resticFailure, resticVariables } from './restic-text.ts';
 
 test.each([
-  ['Fatal: EOF', '@@@\nHost key verification failed.\r\n', 'another host key'],
-  ['Fatal: EOF', 'bak@nas: Permission denied (publickey).\r\n', 'refuses the SSH key'],
+  ['Fatal: EOF', '@@@\nHost key verification failed.\r\n', 'host key that does not match'],
+  ['Fatal: EOF', 'bak@nas: Permission denied (publickey).\r\n', 'rejected the SSH key'],
   ['Fatal: EOF', 'ssh: connect to host nas port 22: Connection refused\r\n', 'port 22: Connection refused'],
   [
     'Fatal: unable to open config file: Stat: Access Denied.\nIs there a repository',
     '',
-    'refuses the access key',
+    'rejected the access key',
   ],
-  ['Fatal: unable to open config file: Lstat: file does not exist\nIs there', '', 'holds no repository'],
+  [
+    'Fatal: unable to open config file: Lstat: file does not exist\nIs there',
+    '',
+    'does not contain a repository',
+  ],
   [
     'Fatal: unable to open config file: Stat: The specified bucket does not exist.',
     '',
-    'holds no repository',
+    'does not contain a repository',
   ],
   ['ignoring error for /data/x: no space\nFatal: There were 1 errors\n', '', 'no space; There were 1 errors'],
   [
@@ -28,9 +32,13 @@ test.each([
 });
 
 test.each([
-  ['Stat(<config/0000000000>)', 'Stat: The specified bucket does not exist', 'T holds no repository'],
+  [
+    'Stat(<config/0000000000>)',
+    'Stat: The specified bucket does not exist',
+    'T does not contain a repository',
+  ],
   ['Stat(<config/0000000000>)', 'Stat: dial tcp: connection refused', 'connection refused'],
-  ['Save(<data/12>)', 'The request signature we calculated does not match', 'T refuses the access key'],
+  ['Save(<data/12>)', 'The request signature we calculated does not match', 'T rejected the access key'],
   ['Save(<data/12>)', 'write /x: no space left on device', 'no space left'],
   ['Save(<data/12>)', 'dial tcp: connection refused', 'it continues'],
 ])('restic repeats %s after: %s', (request, reason, meaning) => {
@@ -40,7 +48,7 @@ test.each([
 
 test('a restore ends at the first damaged data, and says that', () => {
   const line = 'ignoring error for /data/f15: ciphertext verification failed';
-  expect(lastingFailure('T', line, () => '')?.message).toMatch(/at T is damaged: the data of \/data\/f15/);
+  expect(lastingFailure('T', line, () => '')?.message).toMatch(/at T is damaged: cannot decrypt \/data\/f15/);
 });
 
 test('a target on S3 never runs on the keys of the host', () => {

@@ -121,7 +121,7 @@ export function resticVariables(target: BackupTarget, { password, s3 }: BackupKe
   if (target.kind === 'folder') return { ...common, RESTIC_REPOSITORY: `local:${target.path}` };
   if (target.kind === 'sftp') return { ...common, RESTIC_REPOSITORY: `sftp:${sshAlias}:${target.path}` };
   // Without keys restic would ask the metadata service of a cloud for those of the host.
-  if (s3 === undefined) throw new SkepError('InvalidRequest', 'a target on S3 needs an access key');
+  if (s3 === undefined) throw new SkepError('InvalidRequest', 'an S3 target requires an access key');
   return {
     ...common,
     RESTIC_REPOSITORY: `s3:${target.url}`,
@@ -154,25 +154,25 @@ ServerAliveInterval 30
 `;
 
 const failures = [
-  [/wrong password or no key found/, 'ResourceExists', 'refuses the password'],
+  [/wrong password or no key found/, 'ResourceExists', 'rejected the password'],
   [
     /Host key verification failed/,
     'InvalidRequest',
-    'shows another host key than the one that Skep was given',
+    'presented a host key that does not match the configured one',
   ],
-  [/Permission denied \(/, 'InvalidRequest', 'refuses the SSH key'],
-  [/Access Denied|signature we calculated|Access Key Id/i, 'InvalidRequest', 'refuses the access key'],
+  [/Permission denied \(/, 'InvalidRequest', 'rejected the SSH key'],
+  [/Access Denied|signature we calculated|Access Key Id/i, 'InvalidRequest', 'rejected the access key'],
   [
     /repository is already locked/,
     'Busy',
-    'is locked by another restic. Skep removes the lock of one that has been dead for 30 minutes',
+    'is locked by another restic process. Skep removes stale locks after 30 minutes',
   ],
   [
     /unable to open config file: .*(no such file|does not exist)/,
     'ResourceNotFound',
-    'holds no repository. Is its disk mounted?',
+    'does not contain a repository. Is the disk mounted?',
   ],
-  [/no space left|quota exceeded/i, 'InsufficientResources', 'is full: it has no space left'],
+  [/no space left|quota exceeded/i, 'InsufficientResources', 'has no space left'],
   [/read-only file system/, 'InvalidRequest', `is read-only. ${readOnlyPlaces}`],
 ] as const;
 
@@ -200,7 +200,7 @@ export function lastingFailure(target: string, line: string, sshSaid: () => stri
   if (file !== undefined)
     return new SkepError(
       'Unavailable',
-      `the repository at ${target} is damaged: the data of ${file.slice(0, 300)} cannot be decrypted`,
+      `the repository at ${target} is damaged: cannot decrypt ${file.slice(0, 300)}`,
     );
   const [, request, reason = ''] = /^(.*) returned error, retrying after \S+: (.*)/.exec(line) ?? [];
   if (request?.startsWith('Stat(<config'))
@@ -222,7 +222,7 @@ export function resticFailure(target: string, raw: string, sshSaid = ''): SkepEr
   const reason = sshSaid.trim().split('\n').at(-1) || [...reasons].join('; ').replace('Fatal: ', '');
   return new SkepError(
     'Unavailable',
-    `restic has failed at ${target}: ${reason.slice(0, 500) || 'it was killed'}`,
+    `restic failed for ${target}: ${reason.slice(0, 500) || 'the process was killed'}`,
   );
 }
 

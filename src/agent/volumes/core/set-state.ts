@@ -93,19 +93,19 @@ export function disagreement(
   if (record.isNew === true) {
     const hidesData = kept.some((label) => isEarlierDataOfName(label, record, assigned));
     if (record.startsEmpty === true || !hidesData) return undefined;
-    return `volume ${text} is new to the store, but the disk has data of that name. Choose the active copy: skep volume use ${text}; or to start empty: skep volume add ${text} --empty`;
+    return `volume ${text} is new to the cluster, but data with that name already exists on disk. Choose the active copy: skep volume use ${text}; or to start empty: skep volume add ${text} --empty`;
   }
 
   const active = kept.find(({ id }) => id === record.data);
   if (active?.volumeId === record.volumeId && active.isComplete) return undefined;
-  return `the data of volume ${text} is missing: ${path} is gone, or its set.json does not fit. Mount its disk, or see which other data there is: skep volume use ${text}`;
+  return `data for volume ${text} is missing: ${path} does not exist, or its set.json does not match. Mount the disk, or list other copies: skep volume use ${text}`;
 }
 
 function aheadText(label: SetLabel, record: AssignedVolume): string {
   const text = volumeText(record);
   return isRenamed(label, record)
-    ? `the store was restored, but the disk knows volume ${text} as ${volumeText(label)}. See what to do: skep volume show ${text}`
-    : `the store has epoch ${record.epoch} of volume ${text}, but the disk has seen a later state (epoch ${latestEpoch(label)}). If the store was restored, choose the active copy: skep volume use ${text}`;
+    ? `the cluster state was restored, but volume ${text} is named ${volumeText(label)} on disk. For options, run: skep volume show ${text}`
+    : `the cluster state has volume ${text} at epoch ${record.epoch}, but the data on disk is newer (epoch ${latestEpoch(label)}). If you restored the cluster state, choose the active copy: skep volume use ${text}`;
 }
 
 /**

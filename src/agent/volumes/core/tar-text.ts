@@ -9,7 +9,7 @@ export function programFailure(
 ): SkepError {
   const lines = stderr.split('\n').filter((line) => line !== '' && !line.includes('Removing leading'));
   const full = lines.find((line) => /No space left|quota exceeded|Wrote only/i.test(line));
-  const reason = full ?? lines[0] ?? `${program} has exited with status ${status}`;
+  const reason = full ?? lines[0] ?? `${program} exited with status ${status}`;
   return new SkepError(full === undefined ? 'Unavailable' : 'InsufficientResources', reason.slice(0, 500));
 }
 
@@ -19,14 +19,10 @@ export function archiveRefusal(stderr: string, isDamaged = damage.test(stderr)):
   const why = stderr.replace(/^tar: /, '');
   const [, outside] = /^(.*): Member name contains '\.\.'$/.exec(why) ?? [];
   if (outside !== undefined)
-    return new SkepError(
-      'InvalidRequest',
-      `the archive has an entry that leads out of the volume: ${outside}`,
-      {
-        hint: 'pack it from inside its directory: tar -C DIRECTORY -c .',
-      },
-    );
-  const what = isDamaged ? 'is no complete tar or tar.gz' : 'cannot be unpacked';
+    return new SkepError('InvalidRequest', `the archive contains a path outside the volume: ${outside}`, {
+      hint: 'create the archive from inside the directory: tar -C DIRECTORY -c .',
+    });
+  const what = isDamaged ? 'is not a complete tar or tar.gz file' : 'cannot be extracted';
   return new SkepError('InvalidRequest', `the archive ${what}: ${why}`);
 }
 

@@ -2,7 +2,7 @@
 import { type Check, check, type Found } from '../../../api/status/doctor-shapes.ts';
 import { formatMb } from '../../../base/core/text.ts';
 
-export const readOnlyPlaces = 'Under systemd the agent cannot write below /home, /root, /usr and /etc';
+export const readOnlyPlaces = 'Under systemd, the agent cannot write to /home, /root, /usr or /etc';
 
 export interface VolumeDirectoryFacts {
   readonly path: string;
@@ -14,7 +14,8 @@ export interface VolumeDirectoryFacts {
 /** A disk without snapshots is no fault: most hosts have ext4. */
 export function volumeDirectoryCheck(folder: Found<VolumeDirectoryFacts>): Check {
   const id = 'volumes.folder';
-  if ('missing' in folder) return check(id, 'bad', folder.missing, 'mount the disk of cell.volumeDir');
+  if ('missing' in folder)
+    return check(id, 'bad', folder.missing, 'mount the disk that contains cell.volumeDir');
   const { path, isReadOnly, freeBytes, canSnapshot } = folder.found;
   if (isReadOnly) {
     const remedy =
@@ -22,7 +23,7 @@ export function volumeDirectoryCheck(folder: Found<VolumeDirectoryFacts>): Check
     return check(id, 'bad', `${path} is read-only for the agent`, remedy);
   }
   const snapshots = canSnapshot
-    ? 'updates keep snapshots'
-    : 'no snapshots, so no undo of data (that needs cell.volumeDir on XFS or btrfs)';
+    ? 'snapshots are taken before updates'
+    : 'snapshots and data rollback are unavailable (they require cell.volumeDir on XFS or btrfs)';
   return check(id, 'ok', `${path}, ${formatMb(freeBytes / 2 ** 20)} free; ${snapshots}`);
 }

@@ -45,20 +45,20 @@ test.each([
 ])('%s cannot lead outside', async (_what, text) => {
   const links = { out: { link: '../private' }, above: { link: '..' }, 'www/a': { link: '../out' } };
   const answer = await read({ 'compose.yaml': text, ...links });
-  expect(answer.refused).toContain('leads out of the repository');
+  expect(answer.refused).toContain('outside the repository');
   expect(answer.spec).toBeUndefined();
   expect(JSON.stringify(answer)).not.toContain('of-the-server');
 });
 
 test.each([
-  [web('build: .'), 'A server never builds'],
-  [web('x-skep: { build: { command: [make, "{image}"] } }'), 'A server never builds'],
+  [web('build: .'), 'cannot build images'],
+  [web('x-skep: { build: { command: [make, "{image}"] } }'), 'cannot build images'],
   [web('environment: { DB_PASSWORD: hunter2x }'), 'skep secret set shop_DB_PASSWORD'],
-  [web('environment: { DB: "pg://ann:hunter2x@db" }'), 'This password comes from git'],
+  [web('environment: { DB: "pg://ann:hunter2x@db" }'), 'This password is stored in Git'],
   [web('environment: { A: "${DB_PASSWORD:-hunter2x}" }'), 'skep secret set shop_DB_PASSWORD'],
-  [web('command: redis-server --requirepass hunter2x'), 'This password comes from git'],
+  [web('command: redis-server --requirepass hunter2x'), 'This password is stored in Git'],
   [web('environment: { A: "${API_TOKEN}" }'), 'skep secret set shop_API_TOKEN'],
-  [web('secrets: [a]', 'secrets: { a: { file: compose.yaml } }'), 'A secret must come from the cluster'],
+  [web('secrets: [a]', 'secrets: { a: { file: compose.yaml } }'), 'Secrets must be stored in the cluster'],
   [web('hostname: "${STORED}"'), 'comes from the secret shop_STORED'],
   [web('configs: [a]', 'configs: { a: { content: "x ${STORED}" } }'), 'comes from the secret shop_STORED'],
 ])('refuses %j', async (text, reason) => {

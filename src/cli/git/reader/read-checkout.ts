@@ -24,7 +24,7 @@ import { type Translation, translate, withoutStored } from '../../../compose/tra
 import { itemAt } from '../../applications/disk.ts';
 import { textAt } from '../../applications/project-files.ts';
 
-const outside = 'it leads out of the repository';
+const outside = 'the path is outside the repository';
 
 /** Git keeps no empty directory, so people put one of these into it. */
 const placeholders = ['.gitkeep', '.keep', '.gitignore'];
@@ -48,10 +48,10 @@ class Checkout {
     const isBelow = (path: string, top: string): boolean => top === '.' || `${path}/`.startsWith(`${top}/`);
     const encrypted = this.#encrypted.find((one) => isBelow(one, inside));
     if (encrypted !== undefined)
-      return `${encrypted} is encrypted with git-crypt, and Skep has no key. Store its content with \`skep secret set\`, and name that secret in the file`;
+      return `${encrypted} is encrypted with git-crypt, which Skep cannot decrypt. Store its contents with \`skep secret set\`, and reference that secret in the Compose file`;
     const found = this.#unfetched.find((one) => isBelow(one, inside) || isBelow(inside, one));
     return (
-      found && `${found} is a submodule or in Git LFS, and Skep fetches neither. Commit the files themselves`
+      found && `${found} is a submodule or Git LFS file, which is not supported. Commit the files directly`
     );
   }
 
@@ -63,7 +63,7 @@ class Checkout {
       if (lack !== undefined) throw new Error(lack);
       return textAt(join(this.#root, inside));
     } catch (cause) {
-      throw new Error(`Skep cannot read ${path}: ${messageOf(cause)}`, { cause });
+      throw new Error(`cannot read ${path}: ${messageOf(cause)}`, { cause });
     }
   };
 
@@ -88,7 +88,7 @@ class Checkout {
         (inside === '.' || one.startsWith(`${inside}/`)) && pathInCheckout(this.#links, one) === undefined,
     );
     if (link !== undefined)
-      return { kind: 'unreadable', why: `its link ${link} leads out of the repository` };
+      return { kind: 'unreadable', why: `symlink ${link} points outside the repository` };
     const item = await itemAt(join(this.#root, inside), new AbortController().signal);
     if (item.kind !== 'folder' || !item.names?.every((name) => placeholders.includes(name))) return item;
     const { digest: _digest, ...empty } = item;
@@ -116,7 +116,7 @@ function filesOf(checkout: Checkout, { name, paths, envFiles }: CheckoutJob) {
   });
   const none = refusal(
     folder,
-    `This directory has no compose.yaml or docker-compose.yml. To read another path: skep app follow ${name} URL PATH`,
+    `This directory has no compose.yaml or docker-compose.yml. To use another path: skep app follow ${name} URL PATH`,
   );
   return {
     files: files.map((file) => joinPath(folder, file)),
@@ -164,13 +164,13 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
     top
       .at('services', service, 'build')
       .refuse(
-        'A server never builds. Let CI build the image and push it, to a registry or with `skep image push`. Then name its tag under image, and remove build.',
+        'Git deployments cannot build images. Build the image in CI, and push it to a registry or with `skep image push`. Then set image to its tag and remove build.',
       );
   for (const { volume } of backups)
     top
       .at('volumes', volume)
       .warn(
-        `A commit gives a volume no target of its own. To set it: skep volume backup ${project.name}/${volume} --to TARGET`,
+        `Git deployments cannot set a volume's backup target. To set it: skep volume backup ${project.name}/${volume} --to TARGET`,
       );
   return findings;
 }
@@ -184,7 +184,7 @@ function strictly({ name, stored }: CheckoutJob, finding: Finding): Finding {
   const text =
     variable === undefined
       ? finding.text
-      : `The variable ${variable} has no value. Set it in an env file of the repository, or store it: skep secret set ${name}_${variable}`;
+      : `The variable ${variable} has no value. Set it in an env file in the repository, or store it as a secret: skep secret set ${name}_${variable}`;
   return { ...finding, severity: 'refused', text };
 }
 
@@ -218,7 +218,7 @@ export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
     ...misplaced.map((name) =>
       refusal(
         files[0] ?? '',
-        `\${${name}} comes from the secret ${job.name}_${name}. Skep fills secrets only into environment variables, commands and checks. Set it in an env file of the repository.`,
+        `\${${name}} comes from the secret ${job.name}_${name}. Secrets are interpolated only in environment variables, commands and health checks. Set it in an env file in the repository.`,
       ),
     ),
   ];

@@ -22,7 +22,7 @@ export async function saveDrillContext(
   const status = await patiently(cli, cli.note, () => statusOf(server));
   const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, name, hosts));
   const why = await saveAndTestContext(cli, saved, server, status);
-  if (why !== undefined) cli.warn(`skep: the context ${saved.name} does not work from here: ${why}`);
+  if (why !== undefined) cli.warn(`skep: cannot connect to context ${saved.name} from this machine: ${why}`);
   return saved.name;
 }
 

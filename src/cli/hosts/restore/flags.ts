@@ -59,7 +59,7 @@ export function refuseWithoutRestore({
     return;
   throw new SkepError(
     'InvalidRequest',
-    '--drill, --at, --map, --passphrase-file, --old-passphrase-file, --without-secrets, --ssh-key and --host-key need --restore',
+    '--drill, --at, --map, --passphrase-file, --old-passphrase-file, --without-secrets, --ssh-key and --host-key require --restore',
   );
 }
 
@@ -79,7 +79,9 @@ function momentOf({ io }: Cli, text: string): Moment {
 function mapOf(text: string): [string, string] {
   const [, old, heir] = /^([^=]+)=(.+)$/.exec(text) ?? [];
   if (old !== undefined && heir !== undefined) return [old, heir];
-  throw new SkepError('InvalidRequest', `--map: ${JSON.stringify(text)} is not OLD=NEW`, { field: '--map' });
+  throw new SkepError('InvalidRequest', `invalid --map value ${JSON.stringify(text)}: expected OLD=NEW`, {
+    field: '--map',
+  });
 }
 
 export function restoreOptionsOf(

@@ -72,15 +72,16 @@ export async function replaceStore(
   const start = startStoreScript(`${cli.io.newRequestId()}-store`);
   await patiently(cli, cli.note, () => remote.must(start, { input }));
   const { code, stderr } = await awaitInstaller(cli, remote, () => undefined);
-  if (code !== 0) throw failureOf(code, stderr.replace(/^==> .*/, ''), 'the store was not restored: ');
+  if (code !== 0)
+    throw failureOf(code, stderr.replace(/^==> .*/, ''), 'could not restore the cluster state: ');
   await awaitAgent(cli, remote);
 }
 
 export async function awaitAgent(cli: Cli, remote: Remote): Promise<RecoveryView> {
   const view = await viewOn(cli, remote, 'cell');
   if (view !== undefined && view.cells.length > 0) return view;
-  throw new SkepError('Timeout', 'the store is restored, but the agent does not answer', {
-    hint: 'see why on the host: journalctl -u skep',
+  throw new SkepError('Timeout', 'the cluster state was restored, but the agent is not responding', {
+    hint: 'run on that host for details: journalctl -u skep',
   });
 }
 
@@ -106,5 +107,5 @@ export async function followRecovery(
     await server.must(stepScript, { input, output, deadlineMs: dataDeadlineMs });
   });
   if (last !== undefined) return last;
-  throw new SkepError('Internal', 'the server did not say how far the restore is');
+  throw new SkepError('Internal', 'the server did not report the restore progress');
 }

@@ -57,7 +57,7 @@ export function imageLoads(cli: Cli, visits: Visits, { images, move }: RestorePl
         cli.signal.throwIfAborted();
         if (errors.every((error) => error !== undefined))
           failures.push(
-            `Image ${nameOf(image)} was not loaded: ${errors[0]}. Type this command again, or build it again: skep up`,
+            `Could not load image ${nameOf(image)}: ${errors[0]}. Run this command again, or rebuild the image: skep up`,
           );
       }
       return failures;

@@ -49,11 +49,11 @@ test('it waits for the agent of a restored server, and continues', async () => {
 
 test.each([[[]], [[view()]]])('it says so when that agent brings no cell: %#', async (later) => {
   const { progress } = await begin(recovery.at, later);
-  await expect(progress()).rejects.toThrow('the store is restored, but the agent does not answer');
+  await expect(progress()).rejects.toThrow('the cluster state was restored, but the agent is not responding');
 });
 
 test.each([undefined, 3])('a silent server of another cluster or restore is refused: %s', async (at) => {
   const { progress, said } = await begin(at, [view('a')]);
   await expect(progress()).rejects.toThrow('nothing was changed');
-  expect(said.join()).toContain('a restore needs new hosts');
+  expect(said.join()).toContain('a restore requires new hosts');
 });

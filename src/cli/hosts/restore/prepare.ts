@@ -94,7 +94,7 @@ async function visitAll(cli: Cli, visits: Visits, destinations: readonly string[
   const closed = await forHosts(cli, named, async ({ destination }) => {
     const host = await visits.visit(destination);
     if (!host.facts.isRunning) return;
-    cli.note(`${destination}: waiting for the work of an earlier run`);
+    cli.note(`${destination}: waiting for a previous run to finish`);
     await awaitInstaller(cli, host.remote, () => undefined);
     await visits.revisit(host);
   });
@@ -122,11 +122,11 @@ export async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<R
       destination,
       error: new SkepError(
         'InvalidStateTransition',
-        `it is in cluster ${facts.cluster}, and a restore needs new hosts`,
+        `it belongs to cluster ${facts.cluster}, but a restore requires new hosts`,
         {
           hint: isDrillCluster(facts.cluster)
-            ? `leave it out, or remove that drill: skep host wipe ${shellWord(destination)}`
-            : `leave it out, or delete its data of Skep (volumes stay): ssh -t ${shellWord(destination)} ${purgeCommand}`,
+            ? `omit this host, or remove the drill: skep host wipe ${shellWord(destination)}`
+            : `omit this host, or delete its Skep data (volumes are kept): ssh -t ${shellWord(destination)} ${purgeCommand}`,
         },
       ),
     })),
@@ -150,9 +150,9 @@ function refuseClosedSecrets({ closedSecrets }: Saved, { withoutSecrets }: Resto
   if (closedSecrets.length === 0 || withoutSecrets) return;
   throw new SkepError(
     'InvalidRequest',
-    `nothing opens ${closedSecrets.slice(0, 10).join(', ')} in this backup`,
+    `cannot decrypt ${closedSecrets.slice(0, 10).join(', ')} in this backup`,
     {
-      hint: 'give its passphrase with --passphrase-file FILE, or an earlier one with --old-passphrase-file FILE. If it has none, add --without-secrets, and set them again afterwards',
+      hint: 'provide the passphrase with --passphrase-file FILE, or an earlier one with --old-passphrase-file FILE. If there is none, add --without-secrets and set the secrets again afterwards',
     },
   );
 }
@@ -168,8 +168,8 @@ async function refuseVolumes(cli: Cli, hosts: readonly Visited[], begun: Recover
   const refusals = await forHosts(cli, spare, async ({ remote }) => {
     const [set] = (await remote.must(setsScript)).split('/set.json');
     if (set?.trim())
-      throw new SkepError('InvalidStateTransition', `it has the data of a volume in ${set}`, {
-        hint: 'a drill needs hosts that may be wiped. Leave it out, or move that data away',
+      throw new SkepError('InvalidStateTransition', `it has volume data in ${set}`, {
+        hint: 'a drill requires hosts that can be wiped. Omit this host, or move the data elsewhere',
       });
   });
   stopAt(cli, refusals);
@@ -179,11 +179,15 @@ function refuseOtherBackup({ clusterId: own, recovery }: RecoveryView, saved: Sa
   const clusterId = recovery?.drillOf ?? own;
   if (recovery === undefined || (clusterId === saved.clusterId && recovery.asOf === saved.at)) return;
   const wipe =
-    recovery.drillOf === undefined ? `type on each host: ${purgeCommand}` : 'type: skep host wipe HOSTS';
-  const has = `cluster ${clusterId} from its backup of ${momentText(recovery.asOf)}`;
-  throw new SkepError('ResourceConflict', `these hosts have restored another backup already: ${has}`, {
-    hint: `to continue that restore, name that backup. To begin again, ${wipe}`,
-  });
+    recovery.drillOf === undefined ? `run on each host: ${purgeCommand}` : 'run: skep host wipe HOSTS';
+  const has = `cluster ${clusterId} as of ${momentText(recovery.asOf)}`;
+  throw new SkepError(
+    'ResourceConflict',
+    `a different backup has already been restored on these hosts: ${has}`,
+    {
+      hint: `to resume that restore, specify the same backup. To start over, ${wipe}`,
+    },
+  );
 }
 
 /** Traffic that was encrypted stays so, unless the user says otherwise. */

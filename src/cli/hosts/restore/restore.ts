@@ -57,8 +57,8 @@ export const restoreCluster = (
     const hosts = plural(found.plan.hosts.length, 'host');
     const what = options.isDrill ? 'drill' : 'restore';
     const question = options.isDrill
-      ? `Begin the drill on ${hosts}?`
-      : `Are the old hosts off? Then restore the cluster on ${hosts}?`;
+      ? `Start the restore drill on ${hosts}?`
+      : `Make sure the old hosts are powered off. Restore the cluster on ${hosts}?`;
     await confirm(cli, begun ? `Continue the ${what}?` : question);
     const work = { ...prepared, images: imageLoads(cli, visits, prepared.plan) };
     try {
@@ -67,7 +67,7 @@ export const restoreCluster = (
         : bringBack(cli, visits, work, options, ends.name));
     } catch (error) {
       await work.images.giveUp();
-      cli.warn(`The ${what} is not finished. Type the same command again: it continues where it stopped.`);
+      cli.warn(`The ${what} is incomplete. Run the same command again to resume.`);
       throw error;
     }
   });
@@ -123,8 +123,8 @@ async function startServices(
 function showRestorePlan(cli: Cli, { backup: { saved }, found, plan, begun }: Prepared): void {
   const print = isData(cli) ? cli.note : cli.print;
   const isDrill = plan.move.drillOf !== undefined;
-  const begunOn = `The ${isDrill ? 'drill' : 'restore'} has begun on these hosts:`;
-  showPlan(cli, found, begun === undefined ? 'The new hosts:' : begunOn);
+  const begunOn = `The ${isDrill ? 'drill' : 'restore'} has already started on these hosts:`;
+  showPlan(cli, found, begun === undefined ? 'New hosts:' : begunOn);
   const example = found.plan.hosts[0]?.name ?? 'HOST';
   for (const line of restoreLines(saved, plan, example, cli.io.clock.now())) print(line);
   if (begun !== undefined) return;
@@ -138,7 +138,7 @@ async function setUpHosts(
   { backup, found, plan, begun, images }: Work,
 ): Promise<Remote> {
   const restoreOn = async (remote: Remote, tell: Tell): Promise<void> => {
-    tell('restoring the store');
+    tell('restoring the cluster state');
     images.begin(remote.destination);
     await replaceStore(cli, remote, backup, plan.move);
   };
@@ -159,9 +159,9 @@ async function setUpHosts(
   if (server !== undefined && failures.length === 0) return server;
   throw new SkepError(
     'Unavailable',
-    `${plural(failures.length, 'host')} could not be added, so no service was started`,
+    `${plural(failures.length, 'host')} could not be added, so no services were started`,
     {
-      hint: 'fix the cause, or leave that host out',
+      hint: 'fix the cause, or omit that host',
     },
   );
 }
@@ -179,7 +179,7 @@ async function claimTarget(
   } catch (error) {
     cli.signal.throwIfAborted();
     return [
-      `The new cluster makes no backups, because it does not own the target: ${messageOf(error)}. Fix that, then type this command again.`,
+      `The new cluster is not being backed up because it does not own the target: ${messageOf(error)}. Fix the cause, then run this command again.`,
     ];
   }
 }
@@ -199,7 +199,7 @@ function progressTeller(cli: Cli): (view: RecoveryView) => void {
     const restoring = volumes.filter(({ state }) => state === 'restoring').map(({ volume }) => volume);
     const starting = lrps.filter(({ isStarting }) => isStarting).map(({ guid }) => guid);
     const line = [
-      ...(restoring.length > 0 ? [`Restoring the data of ${someOf(restoring, 5)}…`] : []),
+      ...(restoring.length > 0 ? [`Restoring data for ${someOf(restoring, 5)}…`] : []),
       ...(starting.length > 0 ? [`Starting ${someOf(starting, 5)}…`] : []),
     ].join(' ');
     if (line !== told && line !== '') cli.note(line);
@@ -216,10 +216,10 @@ async function report(cli: Cli, prepared: Prepared, outcome: Outcome): Promise<b
   else {
     cli.print(
       faults.length === 0
-        ? 'The cluster is back, and its services run.'
-        : 'The cluster is back, but not all of it.',
+        ? 'The cluster was restored, and its services are running.'
+        : 'The cluster was only partially restored.',
     );
-    cli.print('Left for you:');
+    cli.print('Next steps:');
     for (const line of left) cli.print(`  ${line}`);
   }
   return faults.length === 0;

@@ -37,7 +37,8 @@ export function hostWipeCommand(host: Host): Command {
       runCli(host, command, (cli) =>
         withVisits(cli, async (visits) => {
           const drilled = await drilledHosts(cli, visits, [...new Set(hosts.map(checkDestination))]);
-          for (const { destination, facts } of drilled) cli.note(`${destination} holds ${facts.cluster}.`);
+          for (const { destination, facts } of drilled)
+            cli.note(`${destination} belongs to ${facts.cluster}.`);
           if (plan === true) return exitCodes.done;
           if (drilled.length > 0) await confirm(cli, questionOf(drilled));
           return await wipe(cli, drilled);
@@ -51,7 +52,7 @@ const questionOf = (hosts: readonly Visited[]): string =>
   `Wipe ${someOf(
     hosts.map(({ destination }) => destination),
     10,
-  )}? That deletes Skep and all data of the drill there.`;
+  )}? This removes Skep and all data from the drill.`;
 
 /** Asks each host anew. One without a cluster is wiped already. */
 async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<Visited[]> {
@@ -60,11 +61,15 @@ async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly str
   const refusals = await forHosts(cli, named, async ({ destination }) => {
     const host = await visits.revisit(await visits.visit(destination));
     const { cluster } = host.facts;
-    if (cluster === '') return cli.note(`${destination} holds no drill.`);
+    if (cluster === '') return cli.note(`${destination} is not part of a restore drill.`);
     if (isDrill(cluster)) return void drilled.push(host);
-    throw new SkepError('InvalidStateTransition', `it is in cluster ${cluster}, which is no drill`, {
-      hint: 'leave it out. To take a host out of a real cluster: skep host rm',
-    });
+    throw new SkepError(
+      'InvalidStateTransition',
+      `it belongs to cluster ${cluster}, which is not a restore drill`,
+      {
+        hint: 'omit this host. To remove a host from a live cluster: skep host rm',
+      },
+    );
   });
   printRefusals(cli, refusals);
   const [first] = refusals;
@@ -80,11 +85,11 @@ async function wipe(cli: Cli, hosts: readonly Visited[]): Promise<number> {
   const failures = await forHosts(cli, hosts, async ({ destination, remote }) => {
     cli.note(`Wiping ${destination}…`);
     const left = (await remote.must(wipeScript, { deadlineMs: wipeDeadlineMs })).trim();
-    cli.note(`${destination} is wiped${left && `, but ${left}`}.`);
+    cli.note(`Wiped ${destination}${left && `, but ${left}`}.`);
   });
   printRefusals(cli, failures);
   if (failures.length > 0) {
-    cli.warn(`skep: the data of the drill may still be there. Type: ${commandOf(failures)}`);
+    cli.warn(`skep: data from the drill may remain on the hosts. Run: ${commandOf(failures)}`);
     return exitCodes.partial;
   }
   for (const id of new Set(hosts.map(({ facts }) => facts.cluster))) {
@@ -110,6 +115,6 @@ export async function offerWipe(cli: Cli, visits: Visits, destinations: readonly
     if (isWanted) return await wipe(cli, hosts);
   }
   const command = commandOf(destinations.map((destination) => ({ destination })));
-  cli.warn(`The hosts hold your data and your secrets. To wipe them: ${command}`);
+  cli.warn(`The hosts still contain your data and secrets. To wipe them: ${command}`);
   return exitCodes.done;
 }

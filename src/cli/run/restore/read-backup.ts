@@ -106,7 +106,7 @@ async function dataOf(
   if (typeof place === 'string') return { lack: place };
   const { from, choose } = place;
   if (isOutside(from.target))
-    return { lack: `its backups are in ${from.target}, which is not below ${backupFolder}` };
+    return { lack: `its backups are in ${from.target}, which is outside ${backupFolder}` };
   try {
     const all = backupsAmong(snapshotsIn(await restic.snapshots(from)));
     const backup = choose(all);
@@ -116,7 +116,7 @@ async function dataOf(
     return { from, backup, ...(skipped.length > 0 && { skipped }) };
   } catch (error) {
     const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';
-    return { lack: isGone ? `${from.target} holds no repository` : messageOf(error) };
+    return { lack: isGone ? `${from.target} does not contain a repository` : messageOf(error) };
   }
 }
 
@@ -137,7 +137,7 @@ async function ofFile(path: string, reading: Reading): Promise<Contents> {
   if (moment !== undefined && 'id' in moment)
     throw new SkepError(
       'InvalidRequest',
-      'with a file, --at takes a time, which chooses the backups of the volumes',
+      'when restoring from a file, --at must be a time, which selects the volume backups',
     );
   const records = await readStore(path, reading);
   const secrets = await secretsIn(records.file);
@@ -153,10 +153,10 @@ async function ofFile(path: string, reading: Reading): Promise<Contents> {
       const key = backupKeysKey('backup', volume);
       const sealed = records.sealed(key);
       if (sealed === undefined)
-        return `its backups belong to those of the cluster: name that target, and not the file`;
+        return 'it is part of the cluster backups: specify their target instead of the file';
       const opener = keys.get(keyIdIn(sealed) ?? '');
       const from = opener && readJson(repositorySchema, `${openValue(opener, key, sealed)}`);
-      if (!from) return 'nothing opens the password of its backups';
+      if (!from) return 'its backup password cannot be decrypted';
       return { from, choose: (all) => newestOf(volume, all, moment?.until) };
     },
   };
@@ -182,7 +182,7 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
   const manifest = parseManifest(readFileSync(manifestPath, 'utf8'));
   const records = await readStore(path, reading);
   if (records.file.header.clusterId !== manifest.clusterId)
-    throw new SkepError('InvalidRequest', `the parts of backup ${snapshot} are of different clusters`, {
+    throw new SkepError('InvalidRequest', `backup ${snapshot} contains parts from different clusters`, {
       hint: choices(all),
     });
   // The passphrase may have changed since. The newest backup has the older keys too.
@@ -200,7 +200,7 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
     placeOf(volume) {
       const entry = manifest.volumes.find(({ id }) => id === volume.id);
       const gap = manifest.gaps.find(({ name }) => name === volumeText(volume));
-      if (entry === undefined) return gap?.kind === 'off' ? 'its backup was turned off' : 'it has no backup';
+      if (entry === undefined) return gap?.kind === 'off' ? 'its backups were disabled' : 'it has no backup';
       const from = repositoryOfVolume(target, login, entry);
       // Only the manifest's backups are consistent across volumes that are mounted together.
       const isFree = !manifest.volumes.some(
@@ -238,15 +238,15 @@ async function storeOf({ target, login }: Target, reading: Reading): Promise<Rep
   if (isOutside(target))
     throw new SkepError(
       'InvalidRequest',
-      `new hosts read backups only below ${backupFolder}, and not in ${target}`,
+      `new hosts can only read backups under ${backupFolder}, not in ${target}`,
       {
-        hint: `mount it on each host at ${backupFolder}/NAME, and name that directory`,
+        hint: `mount it at ${backupFolder}/NAME on each host, and specify that directory`,
       },
     );
   const passphrase = await reading.passphrase();
   if (passphrase) return repositoryAt(target, storePath, login, passphrase.normalize('NFC'));
-  throw new SkepError('InvalidRequest', 'the backup needs its passphrase', {
-    hint: 'type it at a terminal, or add --passphrase-file FILE',
+  throw new SkepError('InvalidRequest', 'this backup requires a passphrase', {
+    hint: 'run the command in a terminal, or add --passphrase-file FILE',
   });
 }
 
@@ -255,16 +255,16 @@ async function backupsAt(target: string, store: Repository, restic: RemoteRestic
   const listed = await restic.snapshots(store).catch((error: unknown) => {
     const code = error instanceof SkepError ? error.code : undefined;
     if (code === 'ResourceExists')
-      throw new SkepError('InvalidRequest', `this is not the passphrase of ${target}`);
+      throw new SkepError('InvalidRequest', `incorrect passphrase for ${target}`);
     if (code !== 'ResourceNotFound') throw error;
-    throw new SkepError('ResourceNotFound', `${target} holds no backup of a cluster`, {
-      hint: "name the target as you gave it to 'skep backup to'. It has the directory store",
+    throw new SkepError('ResourceNotFound', `no cluster backups found in ${target}`, {
+      hint: 'specify the same target you passed to \'skep backup to\'. It contains a directory named "store"',
     });
   });
   const all = backupsIn(taggedIn(listed));
   if (all.length > 0) return all;
-  throw new SkepError('ResourceNotFound', `${target} holds no complete backup: the first one has not ended`, {
-    hint: "if you have a file of 'skep backup save', name that",
+  throw new SkepError('ResourceNotFound', `${target} has no complete backup: the first one did not finish`, {
+    hint: "if you have a file from 'skep backup save', specify that instead",
   });
 }
 
@@ -280,7 +280,7 @@ function chosen(all: readonly Tagged[], moment: Moment | undefined): Tagged {
     ({ id, at }) => !moment || ('id' in moment ? id === moment.id : at - (at % 1_000) <= moment.until),
   );
   if (found !== undefined) return found;
-  throw new SkepError('ResourceNotFound', 'the target has no such backup', {
+  throw new SkepError('ResourceNotFound', 'backup not found in the target', {
     field: '--at',
     hint: choices(all),
   });

@@ -70,9 +70,9 @@ async function findRestic(host: HostShell): Promise<string> {
   const why = stderr.trim().split('\n').at(-1);
   throw new SkepError(
     'InvalidStateTransition',
-    `${host.destination} has no restic to read the backup: ${why}`,
+    `restic is required to read the backup, but is not available on ${host.destination}: ${why}`,
     {
-      hint: "make 'apt-get download restic' work there, or put restic on its PATH",
+      hint: "make sure 'apt-get download restic' works on that host, or install restic on its PATH",
     },
   );
 }
@@ -80,7 +80,7 @@ async function findRestic(host: HostShell): Promise<string> {
 /** Shell lines that set the variables and write the files. */
 function keyLines({ target: typed, keys }: Repository): string {
   const target = parseTarget(typed);
-  if (target === undefined) throw new SkepError('InvalidRequest', `${typed} is no target`);
+  if (target === undefined) throw new SkepError('InvalidRequest', `invalid backup target ${typed}`);
   const files = target.kind === 'sftp' &&
     keys.ssh && {
       key: `${keys.ssh.key.replaceAll('\r', '').trimEnd()}\n`,
@@ -126,6 +126,9 @@ echo '${sshMark}' >&2; cat log >&2; exit $status`;
   if (code === 0) return stdout;
   const [said = '', sshSaid = ''] = stderr.split(`${sshMark}\n`);
   const lasting = said.split('\n').map((line) => lastingFailure(target, line, () => sshSaid));
-  const late = new SkepError('Timeout', `${target} has not answered ${host.destination} within ${seconds} s`);
+  const late = new SkepError(
+    'Timeout',
+    `${target} did not respond to ${host.destination} within ${seconds} s`,
+  );
   throw lasting.find(Boolean) ?? (code === statusOfTimeout ? late : resticFailure(target, said, sshSaid));
 }

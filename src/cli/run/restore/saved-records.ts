@@ -44,9 +44,13 @@ export class SavedRecords {
     for await (const portion of readBackup(file))
       for (const { key, value } of portion) records.#add(key, value);
     if (records.#others.has(caSetKey)) return records;
-    throw new SkepError('InvalidRequest', 'this backup is of a cluster without TLS, and new hosts get TLS', {
-      hint: 'restore it by hand, on a host with "insecure: true": skep backup restore FILE',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      'this backup is from a cluster without TLS, but new hosts use TLS',
+      {
+        hint: 'restore it manually on a host with "insecure: true": skep backup restore FILE',
+      },
+    );
   }
 
   #add(key: string, value: string): void {
@@ -90,14 +94,18 @@ async function refuseUnreadable(file: VerifiedBackup): Promise<void> {
   const [first] = corrupt;
   if (first === undefined) return;
   if (await hasLaterRecord(file))
-    throw new SkepError('InvalidRequest', `a later release of Skep has made this backup: ${header.version}`, {
-      hint: 'use that release, or a newer one',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `this backup was created by a newer release of Skep: ${header.version}`,
+      {
+        hint: 'use that release or later',
+      },
+    );
   throw new SkepError(
     'InvalidRequest',
-    `the backup has a record that cannot be read: ${first.key} (${first.reason})`,
+    `the backup contains an unreadable record: ${first.key} (${first.reason})`,
     {
-      hint: 'choose another backup, or restore this one by hand: skep backup restore --skip-corrupt',
+      hint: 'choose another backup, or restore this one manually: skep backup restore --skip-corrupt',
     },
   );
 }
@@ -171,19 +179,19 @@ function uncoveredIn(records: SavedRecords, lrps: readonly DesiredLrp[]): string
   const folders = lrps.flatMap((lrp) =>
     allMounts(lrp).flatMap((mount) =>
       mount.kind === 'host' && !systemPath.test(mount.source)
-        ? `the host directory ${mount.source} of ${lrp.guid}`
+        ? `host directory ${mount.source}, mounted by ${lrp.guid}`
         : [],
     ),
   );
   const bound = records.all('volume').flatMap((volume) => {
     const folder = boundDirectory(volume);
-    return folder ? `the host directory ${folder.source} of volume ${volumeText(volume)}` : [];
+    return folder ? `host directory ${folder.source}, used by volume ${volumeText(volume)}` : [];
   });
   const unmounted = records
     .all('actual')
     .flatMap(({ guid, imageData }) =>
       (imageData?.folders ?? []).flatMap(({ path, place }) =>
-        place === 'volume' ? [] : `what ${guid} had in ${path}, a VOLUME of its image`,
+        place === 'volume' ? [] : `${guid}'s anonymous volume at ${path}`,
       ),
     );
   return [...new Set([...folders, ...bound, ...unmounted])];
@@ -226,7 +234,7 @@ export function factsIn(records: SavedRecords, now: number) {
     meshRange: records.all('meshHost')[0]?.range,
     users: users
       .filter(({ expiresAt, renews }) => renews === true || expiresAt > now)
-      .map(({ name, role, application }) => `${name} (${role}${application ? ` of ${application}` : ''})`),
+      .map(({ name, role, application }) => `${name} (${role}${application ? ` for ${application}` : ''})`),
     work: [...lrps.map(workOfLrp), ...records.all('schedule').flatMap((one) => workOfSchedule(one, lrps))],
     uncovered: uncoveredIn(records, lrps),
     drillLacks: drillLacksIn(records, lrps),

@@ -97,8 +97,8 @@ describe('one cause is one incident', () => {
     expect(incidents[0]?.hint).toMatch(/^for volume shop\/data: .*skep volume takeover/);
     expect(incidents[0]?.affected).toEqual([
       'shop_db is down',
-      expect.stringMatching(/^volume shop\/data can be taken over: .*skep volume takeover/),
-      'volume shop/data is on b, which is away',
+      expect.stringMatching(/^volume shop\/data can fail over: .*skep volume takeover/),
+      'volume shop/data is on b, which is down',
       'server b does not answer',
       'route shop.test has no instance',
       'blog_web was running there, and is ready again',
@@ -170,9 +170,7 @@ describe('one cause is one incident', () => {
     expect(incidents).toMatchObject([
       { key: `update.failed web ${builtAt}`, isEvent: true, covers: ['volume.changed data'] },
     ]);
-    expect(incidents[0]?.text).toMatch(
-      /web\/0 crashed.*volume data: .* has not returned with the definition/,
-    );
+    expect(incidents[0]?.text).toMatch(/web\/0 crashed.*volume data: .* which was not rolled back/);
   });
 });
 

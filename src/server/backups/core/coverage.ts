@@ -29,9 +29,9 @@ export const isEmpty = ({ isNew, hold }: Volume): boolean => isNew === true && h
 export function gapOfVolume(volume: Volume): Gap | undefined {
   const name = volumeText(volume);
   if (volume.driver !== undefined)
-    return { kind: 'driver', name, text: `volume ${name} has a driver, so no cell holds its data` };
-  if (volume.noBackup === true) return { kind: 'off', name, text: `volume ${name} says "backup: off"` };
-  if (isEmpty(volume)) return { kind: 'empty', name, text: `volume ${name} holds no data yet` };
+    return { kind: 'driver', name, text: `volume ${name} uses a driver, so its data is stored externally` };
+  if (volume.noBackup === true) return { kind: 'off', name, text: `volume ${name} has "backup: off"` };
+  if (isEmpty(volume)) return { kind: 'empty', name, text: `volume ${name} has no data yet` };
   return undefined;
 }
 
@@ -44,8 +44,8 @@ export const coveredVolumes = (state: ClusterState): Volume[] =>
 /** What no backup of the cluster holds, however well it goes. */
 export const lastingGaps = (state: ClusterState): Gap[] => [
   ...realVolumes(state).flatMap((volume) => gapOfVolume(volume) ?? []),
-  ...gapsOf('host', hostPlaces(state), 'is in no volume'),
-  ...gapsOf('unmounted', unmountedPlaces(state), 'is in no volume'),
+  ...gapsOf('host', hostPlaces(state), 'is not in a named volume'),
+  ...gapsOf('unmounted', unmountedPlaces(state), 'is not in a named volume'),
 ];
 
 interface UsedPlace {

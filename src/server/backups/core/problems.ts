@@ -30,20 +30,20 @@ export function clusterBackupProblems(state: ClusterState, now: number): FoundPr
 const foreignProblem = ({ target, foreignSince }: ClusterBackup): FoundProblem =>
   problem('backup.foreign', {
     since: foreignSince,
-    short: 'another cluster owns the backups',
-    text: `another cluster has taken ${target}, probably by a restore. So this one writes and removes no backups`,
+    short: 'another cluster owns the backup target',
+    text: `another cluster has taken over ${target}, probably during a restore. This cluster no longer creates or removes backups`,
     ...advice(
-      { text: 'if that cluster has replaced this one, switch these hosts off' },
-      { text: 'choose another target with `skep backup to`, or take this one back with its --take-over' },
+      { text: 'if that cluster has replaced this one, power off these hosts' },
+      { text: 'choose another target with `skep backup to`, or add --take-over to reclaim this one' },
     ),
   });
 
 function failedProblem({ ended }: ClusterBackup): FoundProblem | undefined {
   if (ended?.failure === undefined) return undefined;
-  const text = `the last backup of the cluster failed: ${ended.failure}`;
+  const text = `the last cluster backup failed: ${ended.failure}`;
   return problem('backup.failed', {
     since: ended.since,
-    short: 'backup of the cluster failed',
+    short: 'cluster backup failed',
     text,
     ...again,
   });
@@ -53,8 +53,8 @@ function damagedProblem({ checked }: ClusterBackup): FoundProblem | undefined {
   if (!checked?.faults.length) return undefined;
   return problem('backup.damaged', {
     since: checked.at,
-    short: 'backup of the cluster is damaged',
-    text: `a restore of the newest backup would fail in part: ${someOf(checked.faults, 3, ';')}`,
+    short: 'cluster backup is damaged',
+    text: `the latest backup cannot be fully restored: ${someOf(checked.faults, 3, ';')}`,
     ...again,
   });
 }
@@ -62,8 +62,8 @@ function damagedProblem({ checked }: ClusterBackup): FoundProblem | undefined {
 function incompleteProblem({ last }: ClusterBackup): FoundProblem | undefined {
   const texts = last?.gaps.filter(isFailure).map(({ text }) => text) ?? [];
   if (texts.length === 0) return undefined;
-  const text = `the newest backup of the cluster covers less than it should: ${someOf(texts, 3, ';')}`;
-  return problem('backup.incomplete', { short: 'backup of the cluster lacks data', text, ...again });
+  const text = `the latest cluster backup is incomplete: ${someOf(texts, 3, ';')}`;
+  return problem('backup.incomplete', { short: 'cluster backup is incomplete', text, ...again });
 }
 
 /** The status asks every second, and a time zone takes a millisecond. */
@@ -74,11 +74,12 @@ function lateProblem(backup: ClusterBackup, now: number): FoundProblem | undefin
   if (!dueTimes.has(backup)) dueTimes.set(backup, run?.since ?? dueRun(backup)?.at);
   const dueAt = dueTimes.get(backup);
   if (dueAt === undefined || now - dueAt < lateMs[run === undefined ? 'waiting' : 'begun']) return undefined;
-  const before = last === undefined ? 'there is none yet' : `the last one is ${calmSpan(now - last.at)} old`;
+  const before =
+    last === undefined ? 'no backup exists yet' : `the last one is ${calmSpan(now - last.at)} old`;
   return problem('backup.late', {
     since: dueAt,
-    short: 'backup of the cluster is late',
-    text: `the backup of the cluster is ${calmSpan(now - dueAt)} late, and ${before}`,
+    short: 'cluster backup is overdue',
+    text: `the cluster backup is ${calmSpan(now - dueAt)} overdue, and ${before}`,
     ...lookAt('backup', 'show'),
   });
 }
@@ -86,8 +87,8 @@ function lateProblem(backup: ClusterBackup, now: number): FoundProblem | undefin
 function localProblem({ localTo, target }: ClusterBackup): FoundProblem | undefined {
   if (localTo === undefined) return undefined;
   return problem('backup.local', {
-    short: 'backups of the cluster need another place',
-    text: `the backups of the cluster lie on its own host ${localTo}, in ${target}: if that host is lost, they are lost too`,
+    short: 'cluster backups are stored locally',
+    text: `cluster backups are stored in ${target} on cluster host ${localTo}, and would be lost with it`,
     ...advice({ text: 'choose a target on another machine with `skep backup to`' }),
   });
 }
@@ -125,9 +126,9 @@ export function lossOf(state: ClusterState, now: number): Loss {
   const others = last.gaps.filter(({ kind }) => kind !== 'off' && kind !== 'volume').map(({ name }) => name);
   const kept = withData.length - missing.length;
   const parts = [
-    `${upTo(now - last.oldestAt)} of the store${kept === 0 ? '' : ` and ${plural(kept, 'volume')}`}`,
+    `${upTo(now - last.oldestAt)} of changes to the cluster state${kept === 0 ? '' : ` and ${plural(kept, 'volume')}`}`,
     ...withoutBackup(missing),
-    ...(others.length === 0 ? [] : [`not covered: ${someOf(others, 3)}`]),
+    ...(others.length === 0 ? [] : [`not backed up: ${someOf(others, 3)}`]),
   ];
   return { text: parts.join('; '), isOpen: missing.some((one) => gapOfVolume(one) === undefined) };
 }
@@ -138,7 +139,9 @@ function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now
   const times = volumes.flatMap((one) => madeAt(one) ?? []);
   const parts = [
     `all services and secrets (${whyNoBackup(state.clusterBackup?.value)})`,
-    ...(times.length === 0 ? [] : [`${upTo(now - Math.min(...times))} of ${plural(times.length, 'volume')}`]),
+    ...(times.length === 0
+      ? []
+      : [`${upTo(now - Math.min(...times))} of changes to ${plural(times.length, 'volume')}`]),
     ...withoutBackup(volumes.filter((one) => madeAt(one) === undefined)).map((text) => text + where),
   ];
   return { text: parts.join('; '), isOpen: true };
@@ -148,8 +151,8 @@ function whyNoBackup(backup: ClusterBackup | undefined): string {
   if (backup === undefined) return 'to back them up: skep backup to TARGET';
   if (backup.foreignSince !== undefined) return 'another cluster owns the target';
   return backup.localTo === undefined
-    ? 'the target has no backup yet'
-    : `their backups lie on ${backup.localTo}`;
+    ? 'the target has no backups yet'
+    : `their backups are stored on ${backup.localTo}`;
 }
 
 /** A drill, and a cluster that runs nothing, have nothing to lose. */
@@ -167,7 +170,7 @@ export function hasSomethingToLose({
 export function lossChecks(state: ClusterState, now: number): Check[] {
   if (!hasSomethingToLose(state)) return [];
   const { text, isOpen } = lossOf(state, now);
-  const value = `a loss of all hosts would cost ${text}`;
+  const value = `if all hosts failed, you would lose ${text}`;
   const backup = state.clusterBackup?.value;
   const isWell = backup !== undefined && (backup.localTo ?? backup.foreignSince) === undefined;
   const remedy = isWell ? 'skep backup now' : 'skep backup to TARGET';

@@ -52,8 +52,8 @@ function hasHadItsTurn({ id, repeats }: BackupRun, { backup }: Volume): boolean 
 }
 
 function lackOfData({ cells }: ClusterState, { isNew, home }: Volume): string | undefined {
-  if (isNew === true || home === undefined) return 'it still waits for its data';
-  return cells.has(home) ? undefined : `its home ${home} is away`;
+  if (isNew === true || home === undefined) return 'it is still waiting for its data';
+  return cells.has(home) ? undefined : `its host ${home} is down`;
 }
 
 /** Why the run can make no backup of the volume now. */
@@ -61,7 +61,7 @@ function obstacleOf(state: ClusterState, run: BackupRun, volume: Volume): string
   const lack = lackOfData(state, volume);
   if (lack !== undefined) return lack;
   const busy = groupOf(state, volume).find(({ job }) => job && (job.kind !== 'backup' || job.run !== run.id));
-  return busy?.job && `volume ${volumeText(busy)} is busy with a ${jobLabels[busy.job.kind]}`;
+  return busy?.job && `volume ${volumeText(busy)} has a ${jobLabels[busy.job.kind]} in progress`;
 }
 
 /** The volumes that a job should back up now together with this one. Undefined: the run needs no such job. */
@@ -90,24 +90,24 @@ export function awaitedVolumes(state: ClusterState, run: BackupRun, now: number)
 /** Why the run has no new backup of a volume. Undefined: it has one. */
 export function failureOf(state: ClusterState, run: BackupRun, volume: Volume): string | undefined {
   if (hasHadItsTurn(run, volume)) return volume.backup?.inRun?.failure;
-  return obstacleOf(state, run, volume) ?? 'it was not ready when the other volumes had their turn';
+  return obstacleOf(state, run, volume) ?? 'it was not ready when the other volumes were backed up';
 }
 
 /** What the run does now, for people. */
 export function activityText(state: ClusterState, run: BackupRun, now: number): string {
   switch (run.step) {
     case 'open':
-      return awaitsRestore(state, run) ? 'waits for the end of the restore' : 'opens the target';
+      return awaitsRestore(state, run) ? 'waiting for the restore to finish' : 'opening the target';
     case 'volumes': {
       const texts = awaitedVolumes(state, run, now).map((volume) => {
         const doing = obstacleOf(state, run, volume) ?? volume.job?.progress?.text ?? 'queued';
         return `${volumeText(volume)} (${doing})`;
       });
-      return texts.length === 0 ? 'has backed up the volumes' : `backs up ${someOf(texts, 3)}`;
+      return texts.length === 0 ? 'finished backing up volumes' : `backing up ${someOf(texts, 3)}`;
     }
     case 'store':
-      return 'writes the images and the store';
+      return 'backing up images and the cluster state';
     case 'tidy':
-      return 'removes old backups, and checks the new one if that is due';
+      return 'removing old backups and running any scheduled check';
   }
 }

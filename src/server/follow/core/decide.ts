@@ -7,11 +7,11 @@ import type { Follow, Head } from '../../../model/follow.ts';
 const volumeReasons: Record<ApplicationPlan['volumes'][number]['action'], string | undefined> = {
   create: undefined,
   fill: undefined,
-  adopt: 'adopts a Docker volume as the volume',
-  leave: 'leaves no user for the volume',
-  outdated: 'changes the directory that has filled the volume',
-  refill: 'replaces the data of the volume',
-  update: 'changes the standby copy or the backup of the volume',
+  adopt: 'adopts a Docker volume as volume',
+  leave: 'removes the last mount of volume',
+  outdated: 'changes the source directory of volume',
+  refill: 'replaces the data in volume',
+  update: 'changes the standby or backup settings of volume',
 };
 
 /** Why a person must see the plan first. */
@@ -19,19 +19,21 @@ function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
   return [
     ...services.flatMap(
       ({ name, action, deletes, startsWithout, differences, leavesData = [], removesSidecars = [] }) => [
-        ...(action === 'remove' ? [`it removes the service ${name}`] : []),
-        ...removesSidecars.map((sidecar) => `it removes the service ${sidecar}`),
+        ...(action === 'remove' ? [`it removes service ${name}`] : []),
+        ...removesSidecars.map((sidecar) => `it removes service ${sidecar}`),
         ...leavesData,
-        ...(deletes.length > 0 ? [`it deletes the data of ${name} in ${deletes.join(', ')}`] : []),
+        ...(deletes.length > 0 ? [`it starts ${name} without its data in ${deletes.join(', ')}`] : []),
         // Its last run may have done a part of its work.
         ...(differences.some(({ before, after }) => after === 'runs again' && before !== 'crashed')
-          ? [`it runs ${name} again, whose last run has not completed`]
+          ? [`it reruns ${name}, whose last run did not complete`]
           : []),
         ...(startsWithout === undefined ? [] : [`it starts ${name} without its data`]),
       ],
     ),
     ...services.flatMap(({ name, mayRepeat }) =>
-      mayRepeat === true ? `it runs ${name}, which may have run before the store was restored` : [],
+      mayRepeat === true
+        ? `it runs ${name}, which may already have run before the cluster state was restored`
+        : [],
     ),
     ...volumes.flatMap(({ name, action }) =>
       volumeReasons[action] ? `it ${volumeReasons[action]} ${name}` : [],
@@ -60,18 +62,24 @@ export function decideCommit(
   if (!plan.hasChanges) return { state: 'applied' };
   const unfilled = plan.volumes.find(({ action }) => action === 'fill');
   if (unfilled !== undefined) {
-    const text = `the new volume ${unfilled.name} must be filled from a directory. Run \`skep up\` once in a checkout, or mount the directory with :ro`;
+    const text = `new volume ${unfilled.name} must be populated from a directory. Run \`skep up\` once in a checkout, or mount the directory with :ro`;
     return { state: 'refused', text };
   }
   const reasons = [
-    ...(isRewritten ? ['it does not come after the commit in force, as after a forced push'] : []),
+    ...(isRewritten
+      ? ['it is not a descendant of the deployed commit, possibly because of a force push']
+      : []),
     ...reasonsToWait(plan),
     ...dropped,
   ];
   if (approval?.digest === digest && approval.basis === plan.basis) return { state: 'applying' };
   if (reasons.length > 0) return { state: 'waiting', text: someOf(reasons, 5, ';') };
   if (!isFirst || approvesFirst === true) return { state: 'applying' };
-  return { state: 'waiting', text: 'it is the first commit, and changes what runs', isHarmless: true };
+  return {
+    state: 'waiting',
+    text: 'it is the first commit, and would change the running application',
+    isHarmless: true,
+  };
 }
 
 /** A removal or a route cannot be tried on a copy, and a rehearsal pauses the real services. */
@@ -95,7 +103,7 @@ export function outcomeOf(
   if (facts === undefined) return { state: 'lost' };
   if (facts.outcome === undefined) return { state: 'applying' };
   if (facts.outcome === 'done') return { state: 'applied' };
-  return { state: 'failed', text: facts.text ?? 'another command has replaced its apply' };
+  return { state: 'failed', text: facts.text ?? 'its deployment was superseded by another command' };
 }
 
 export const retryMaxMs = 15 * 60_000;

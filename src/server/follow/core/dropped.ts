@@ -60,10 +60,10 @@ export function droppedBy(
       ...(values.size > 0 ? [`it drops ${someOf([...values], 5)} from ${name}`] : []),
       ...(unset
         ? [
-            `it has no value for \${${unset.variable}}, so ${name} gets ${after.image} in place of ${before.image}`,
+            `it has no value for \${${unset.variable}}, so ${name} would use ${after.image} instead of ${before.image}`,
           ]
         : []),
-      ...vanishedFiles(before, after).map((path) => `it lacks the file that ${name} has at ${path}`),
+      ...vanishedFiles(before, after).map((path) => `it is missing the file that ${name} mounts at ${path}`),
     ];
   });
 }

@@ -18,15 +18,15 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
   const about = { subject: name, concerns: { application: name } };
   if (paused !== undefined) {
     if (paused.cause === 'asked' || paused.cause === 'down') return [];
-    const text = `${name} gets no commits, because ${pauseText(paused)}`;
+    const text = `Git deployments for ${name} are paused because ${pauseText(paused)}`;
     const draft = {
       since: paused.at,
-      short: `${name} gets no commits`,
+      short: `Git deployments for ${name} are paused`,
       text,
       ...advice({
-        text: 'apply the newest commit',
+        text: 'deploy the latest commit',
         command: ['app', 'resume', name],
-        loses: 'rollbacks and changes by hand',
+        loses: 'rollbacks and manual changes',
       }),
     };
     return [problem('follow.paused', { ...about, ...draft })];
@@ -34,7 +34,7 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
   const found: FoundProblem[] = [];
   const status = lookAt('app', 'status', name);
   if (failure !== undefined && now - failure.since >= failureShownAfterMs) {
-    const short = `${name} gets no commits`;
+    const short = `${name} cannot deploy from Git`;
     found.push(
       problem('follow.failing', {
         ...about,
@@ -50,17 +50,21 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
   const isHeld = awaitsRehearsal(head) && now - (head?.since ?? now) >= failureShownAfterMs;
   if (isHeld && found.length === 0)
     found.push(
-      problem('follow.failing', { ...draft, short: `${name} gets no commits`, ...lookAt('rehearsal', 'ls') }),
+      problem('follow.failing', {
+        ...draft,
+        short: `${name} cannot deploy from Git`,
+        ...lookAt('rehearsal', 'ls'),
+      }),
     );
   if (head?.state === 'waiting')
     found.push(
       problem('follow.waiting', {
         ...draft,
-        short: `a commit of ${name} waits`,
+        short: `a commit for ${name} needs approval`,
         ...advice({
-          text: 'see its plan, and approve it',
+          text: 'review and approve its plan',
           command: ['app', 'approve', name],
-          loses: 'what its plan removes',
+          loses: 'anything the plan removes',
         }),
       }),
     );
@@ -68,7 +72,7 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
     found.push(
       problem('follow.failed', {
         ...draft,
-        short: `a commit of ${name} ${head.state === 'failed' ? 'failed' : 'is refused'}`,
+        short: `a commit for ${name} ${head.state === 'failed' ? 'failed' : 'was rejected'}`,
         ...status,
       }),
     );

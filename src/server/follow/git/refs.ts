@@ -17,7 +17,7 @@ export async function headOf(session: Session, source: Source): Promise<string> 
   const commit = refs.get(`${ref}^{}`) ?? refs.get(ref);
   if (commit === undefined) throw new SkepError('ResourceNotFound', await missingText(session, source));
   if (commitSchema.safeParse(commit).success) return commit;
-  throw new SkepError('Unavailable', 'the repository does not name its commits by SHA-1');
+  throw new SkepError('Unavailable', 'only repositories with SHA-1 commit IDs are supported');
 }
 
 async function listRefs(session: Session, { url, isTag }: Source, refs: readonly string[]) {
@@ -45,7 +45,7 @@ async function missingText(session: Session, source: Source): Promise<string> {
   );
   const others =
     names.length === 0
-      ? 'Push one'
-      : `It has ${someOf(names, 5)}. Repeat \`skep app follow\` with --branch NAME`;
+      ? 'Push a branch first'
+      : `Available branches: ${someOf(names, 5)}. Run \`skep app follow\` again with --branch NAME`;
   return `the repository has no branch ${source.branch}. ${others}`;
 }

@@ -153,7 +153,7 @@ export class Session {
     ];
     const options = { ...this.#running, cwd: this.folder, env: this.#env, onOutput, ...more };
     const { status, stderr } = await runProgram('sh', args, options);
-    if (status === 124) throw new SkepError('Timeout', `there was no result within ${spanOf(ms)}`);
+    if (status === 124) throw new SkepError('Timeout', `timed out after ${spanOf(ms)}`);
     const shown = this.#hidden.reduce((text, secret) => text.replaceAll(secret, '[token]'), stderr);
     return { status, stderr: shown, output: Buffer.concat(chunks).toString() };
   }
@@ -166,8 +166,12 @@ export class Session {
 
   tooLarge(): SkepError {
     const { bytes, files } = this.limits;
-    return new SkepError('TooLarge', `the commit has more than ${formatBytes(bytes)} or ${files} files`, {
-      hint: 'keep the Compose files in a smaller repository, or on a branch of their own',
-    });
+    return new SkepError(
+      'TooLarge',
+      `the commit exceeds the limit of ${formatBytes(bytes)} or ${files} files`,
+      {
+        hint: 'keep the Compose files in a smaller repository or on a separate branch',
+      },
+    );
   }
 }

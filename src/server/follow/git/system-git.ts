@@ -56,7 +56,8 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
     hostKeysOf: (url, signal) => runInSession(signal, (session) => hostKeysOf(session, url)),
     keyPair: (key, comment, signal) => runInSession(signal, (session) => keyPair(session, key, comment)),
     async read(source, request, since, signal) {
-      if (reads >= readsMax) throw new SkepError('Busy', `the server is fetching ${readsMax} other commits`);
+      if (reads >= readsMax)
+        throw new SkepError('Busy', `the server is already fetching ${readsMax} other commits`);
       reads++;
       return await runInSession(signal, async (session) => {
         await session.logIn(source);
@@ -88,11 +89,11 @@ async function readFiles(
     .catch((error: unknown) => {
       // Another try would hold up the readers of other applications again.
       if (!(error instanceof SkepError) || error.code !== 'Timeout') throw error;
-      throw new SkepError('TooLarge', `Skep gave up reading its files, because ${error.message}`);
+      throw new SkepError('TooLarge', `could not read its files: ${error.message}`);
     });
   if (status === 0) return checkoutAnswerSchema.parse(JSON.parse(output));
   if (stderr.includes('heap out of memory'))
-    throw new SkepError('TooLarge', 'its files need too much memory');
+    throw new SkepError('TooLarge', 'ran out of memory while reading its files');
   const why = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? `status ${status}`;
   throw new SkepError('Unavailable', `the process that reads the files failed: ${gitReason(why)}`);
 }
@@ -109,9 +110,9 @@ async function hostKeysOf(session: Session, url: string) {
   if (keys.length === 0)
     throw new SkepError(
       'Unavailable',
-      `no SSH server answers at port ${port} of ${host}${stderr ? `: ${gitReason(stderr)}` : ''}`,
+      `no SSH server is responding on ${host} port ${port}${stderr ? `: ${gitReason(stderr)}` : ''}`,
       {
-        hint: 'the servers of the cluster must reach it',
+        hint: "it must be reachable from the cluster's servers",
       },
     );
   return keys.sort().map((key) => {
@@ -131,9 +132,9 @@ async function keyPair(session: Session, given: string | undefined, comment: str
   if (status === 127 || (status !== 0 && given === undefined))
     throw new SkepError('Unavailable', gitReason(stderr));
   if (status !== 0)
-    throw new SkepError('InvalidRequest', 'this is no private key for SSH, or it has a passphrase', {
+    throw new SkepError('InvalidRequest', 'the SSH private key is invalid or protected by a passphrase', {
       field: 'key',
-      hint: 'leave --key out, and Skep makes a deploy key',
+      hint: 'omit --key to have Skep generate a deploy key',
     });
   const publicKey = [...output.trim().split(' ').slice(0, 2), comment].join(' ');
   return { key: await readFile(file, 'utf8'), publicKey };

@@ -25,7 +25,7 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
   [
     'cells have different ones',
     { held: held({ a: has('1'), b: has('2'), c: has('1') }) },
-    ['cells have different images named web:2: a, c | b'],
+    ['hosts have different images named web:2: a, c | b'],
   ],
   [
     'many cells have different ones',
@@ -35,18 +35,18 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
         z: has('2'),
       }),
     },
-    ['cells have different images named web:2: a, b, c, d, e and 2 more | z'],
+    ['hosts have different images named web:2: a, b, c, d, e and 2 more | z'],
   ],
   [
     'nobody has it',
     { held: held({ a: undefined }), found: { reason: 'manifest unknown' } },
-    ['no cell has image web:2, and its registry gave none: manifest unknown'],
+    ['image web:2 is not on any host, and is not available from its registry: manifest unknown'],
   ],
   [
     'no cell answers',
     { held: held({}), found: { reason: 'silent' } },
     [
-      'the registry gave no image web:2: silent. An instance starts only if a cell has the image or can pull it: skep image ls',
+      'could not get image web:2 from the registry: silent. Instances can start only on a host that has the image or can pull it: skep image ls',
     ],
   ],
   [
@@ -57,7 +57,7 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
   [
     'two kinds of store have different ones',
     { held: held({ a: has('1', { fingerprint: 'f' }), b: has('2', { fingerprint: 'g' }) }) },
-    ['cells have different images named web:2: a | b'],
+    ['hosts have different images named web:2: a | b'],
   ],
   [
     'the registry is away, and a cell has it',
@@ -67,18 +67,18 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
   [
     'no cell has its CPU',
     { after: pinned, found: { digest: imageDigest, platforms: [arm64] } },
-    ['image web:2 is made for linux/arm64, but the cells have linux/x64'],
+    ['image web:2 is built for linux/arm64, but the hosts are linux/x64'],
   ],
   [
     'no cell has the CPU of what was loaded',
     { held: held({ a: has('1', { platform: arm64 }) }) },
-    ['image web:2 is made for linux/arm64, but the cells have linux/x64'],
+    ['image web:2 is built for linux/arm64, but the hosts are linux/x64'],
   ],
   [
     'nobody says what runs now',
     { after: pinned, running: [undefined] },
     [
-      'the cells that run web did not answer. If its image has a VOLUME without a mount, the new instances start without that data. To check, repeat the command when they answer',
+      'the hosts running web did not respond. If it has data in an anonymous volume, the new instances will start without it. To check, run the command again when they respond',
     ],
   ],
 ])('warnings: %s', (_, facts, warnings) => {

@@ -67,7 +67,7 @@ export function outlookOf(facts: OutlookFacts): ImageOutlook {
     after.imageDigest === undefined ? nowhere(facts) : undefined,
     unfit(facts),
     isUnknown
-      ? `the cells that run ${facts.guid} did not answer. If its image has a VOLUME without a mount, the new instances start without that data. To check, repeat the command when they answer`
+      ? `the hosts running ${facts.guid} did not respond. If it has data in an anonymous volume, the new instances will start without it. To check, run the command again when they respond`
       : undefined,
   ];
   return {
@@ -95,23 +95,23 @@ function differing({ after, held }: OutlookFacts): string | undefined {
       namedCells,
     ),
   );
-  return `cells have different images named ${after.image}: ${named.join(' | ')}`;
+  return `hosts have different images named ${after.image}: ${named.join(' | ')}`;
 }
 
 function nowhere({ after, held, found }: OutlookFacts): string | undefined {
   const isSomewhere = [...held.values()].some((image) => image !== undefined);
   if (!isSomewhere && isBuiltName(after.image))
-    return `no cell has image ${after.image} yet. Only skep up with its sources can build it`;
+    return `image ${after.image} is not on any host yet. To build it, run skep up from its source directory`;
   if (isSomewhere || found === undefined || 'digest' in found) return undefined;
   if (found.isUnanswered === true) return notPinned(after.image);
-  const why = `the registry gave no image ${after.image}: ${found.reason}`;
+  const why = `could not get image ${after.image} from the registry: ${found.reason}`;
   return held.size === 0
-    ? `${why}. An instance starts only if a cell has the image or can pull it: skep image ls`
-    : `no cell has image ${after.image}, and its registry gave none: ${found.reason}`;
+    ? `${why}. Instances can start only on a host that has the image or can pull it: skep image ls`
+    : `image ${after.image} is not on any host, and is not available from its registry: ${found.reason}`;
 }
 
 export const notPinned = (image: string): string =>
-  `no cell answered a question about image ${image}, so its tag is not pinned. Each cell runs what it has under that name, or pulls it. To pin it later: skep update NAME --image ${image}`;
+  `no host responded to the lookup of image ${image}, so its tag is not pinned to a digest. Each host uses its local image with that name, or pulls it. To pin it later: skep update NAME --image ${image}`;
 
 function unfit({ after, held, found, platforms }: OutlookFacts): string | undefined {
   const known = found !== undefined && 'digest' in found ? found.platforms : [];
@@ -122,5 +122,5 @@ function unfit({ after, held, found, platforms }: OutlookFacts): string | undefi
     return undefined;
   const names = (list: readonly Platform[]) =>
     [...new Set(list.map(({ os, arch }) => `${os}/${arch}`))].join(', ');
-  return `image ${after.image} is made for ${names(made)}, but the cells have ${names(platforms)}`;
+  return `image ${after.image} is built for ${names(made)}, but the hosts are ${names(platforms)}`;
 }

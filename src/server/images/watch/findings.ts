@@ -25,9 +25,9 @@ export function refuseWatch(
   refuseOlderHosts(state, capabilities.imageWatch);
   if (watchImage.rehearse === true) refuseOlderHosts(state, capabilities.rehearsals);
   if (watchImage.rehearse === true && watchImage.autoUpdate === undefined)
-    throw new SkepError('InvalidRequest', 'Skep rehearses a new image only before an automatic update', {
+    throw new SkepError('InvalidRequest', 'rehearsing new images requires automatic updates', {
       field: 'watchImage.rehearse',
-      hint: 'name the hours of such updates too: autoUpdate, or --auto-update',
+      hint: 'set an update window with autoUpdate or --auto-update',
     });
   const storedZone = state.desired.get(guid)?.value.watchImage?.timeZone;
   refuseUnclearZone(watchImage.timeZone ?? 'UTC', storedZone, 'watchImage.timeZone');
@@ -76,8 +76,8 @@ export const isPaused = ({ notBefore = 0 }: ImageWatch, now: Millis): boolean =>
 
 /** Why no registry can know a newer image. */
 export function whyUnwatchable({ image, pull }: DesiredLrp, isOwn: boolean): string | undefined {
-  if (isExact(image)) return 'its name has a digest, so it always means the same image';
-  if (isOwn || isBuiltName(image)) return 'it was built, loaded or pushed, and comes from no registry';
+  if (isExact(image)) return 'it is pinned to a digest, so it never changes';
+  if (isOwn || isBuiltName(image)) return 'it was built, loaded or pushed rather than pulled from a registry';
   return pull === 'never' ? 'its pull policy is never' : undefined;
 }
 
@@ -127,9 +127,9 @@ export function whyNoUpdate(state: ClusterState, lrp: DesiredLrp, watch: ImageWa
   if (earlier?.failed !== undefined) return 'this image has failed before';
   if (earlier !== undefined || tried.includes(newer.digest)) return `${lrp.guid} has run this image before`;
   // A local image may have the name of a stranger's image in a registry.
-  if (lrp.imageDigest === undefined) return 'it does not know which exact image runs';
+  if (lrp.imageDigest === undefined) return 'the digest of the running image is unknown';
   if (newer.major === undefined || running?.major === undefined)
-    return 'no version tag shows that the major version stays the same';
+    return 'there is no version tag to confirm that the major version is unchanged';
   if (newer.major !== running.major)
     return `the major version would change from ${running.major} to ${newer.major}`;
   if (lrp.completes === 'must') return `${lrp.guid} would run again`;

@@ -126,7 +126,7 @@ async function ask(
     return await askCell(context, cellId, 'imageNews', question, signal, answerDeadlineMs);
   } catch (error) {
     signal.throwIfAborted();
-    return { failure: `cell ${cellId} could not ask: ${messageOf(error)}` };
+    return { failure: `host ${cellId} could not query the registry: ${messageOf(error)}` };
   }
 }
 

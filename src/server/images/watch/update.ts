@@ -54,7 +54,7 @@ function isDue(state: ClusterState, { lrp, setting, watch }: Watched, now: Milli
 export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefined {
   const application = state.applications.get(lrp.domain)?.value;
   if (activeRollout(state, lrp.guid) !== undefined || (application !== undefined && isApplying(application)))
-    return 'another change has not ended';
+    return 'another change is in progress';
   if (lrp.instances === 0 && !isAsleep(lrp)) return `${lrp.guid} is stopped`;
   for (const index of wantedIndexes(lrp)) {
     const instance = state.actual.get(lrp.guid)?.get(index)?.ordinary?.value;
@@ -64,8 +64,8 @@ export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefi
         volumeOf(state, use)?.job !== undefined ||
         mountersOf(state, use).some((one) => one.instance === undefined),
     );
-    if (isUsed) return 'a task, a copy or a backup uses its volume';
-    if (jobInside(state, instance.cellId, instance.instanceGuid ?? '')) return 'a job runs inside it';
+    if (isUsed) return 'its volume is in use by a task, copy or backup';
+    if (jobInside(state, instance.cellId, instance.instanceGuid ?? '')) return 'a job is running inside it';
   }
   return undefined;
 }
@@ -92,7 +92,7 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     });
     if (state === 'going') return false;
     if (state === 'failed')
-      return await refuse(`it has not passed its rehearsal (skep rehearsal show ${name}): ${text}`);
+      return await refuse(`it did not pass its rehearsal (skep rehearsal show ${name}): ${text}`);
   }
   const request = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
   // A job may have begun while the cells were asked.

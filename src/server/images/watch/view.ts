@@ -23,16 +23,17 @@ export const rollbackNewsMs = 24 * hourMs;
 export const overdueMs = 48 * hourMs;
 
 const newName = ({ lrp, watch }: Watched): string =>
-  watch.newer?.image === lrp.image ? `a new image of ${lrp.image}` : `${watch.newer?.image}`;
+  watch.newer?.image === lrp.image ? `a new version of ${lrp.image}` : `${watch.newer?.image}`;
 
 /** Why the newer image does not run yet. `isPlanned`: Skep will update without the user. */
 function outlookOf(state: ClusterState, { lrp, setting, watch }: Watched) {
   if (setting.autoUpdate === undefined) return { text: '', isPlanned: false };
   const never = whyNoUpdate(state, lrp, watch);
-  if (never !== undefined) return { text: `Skep does not update it, because ${never}`, isPlanned: false };
+  if (never !== undefined)
+    return { text: `It will not be updated automatically because ${never}`, isPlanned: false };
   const waits = whyNotNow(state, lrp);
   return {
-    text: `Skep updates it at ${hoursText(setting)}${setting.rehearse ? ' after a rehearsal' : ''}${waits ? `, but ${waits}` : ''}`,
+    text: `It will be updated at ${hoursText(setting)}${setting.rehearse ? ' after a rehearsal' : ''}${waits ? `, but ${waits}` : ''}`,
     isPlanned: true,
   };
 }
@@ -49,14 +50,14 @@ function failureProblem({ lrp: { guid, image }, watch }: Watched, now: Millis): 
       subject: guid,
       concerns: { lrp: guid },
       since: failure.since,
-      short: `the image of ${guid} is not watched`,
-      text: `${guid}: Skep cannot look for a newer image than ${image}: ${failure.text}`,
+      short: `image check for ${guid} is failing`,
+      text: `${guid}: cannot check for updates to ${image}: ${failure.text}`,
       ...advice(
-        { text: 'see the logins', command: ['registry', 'ls'], onlyReads: true },
+        { text: 'check the registry credentials', command: ['registry', 'ls'], onlyReads: true },
         {
           text: 'stop watching',
           command: ['update', guid, '--no-watch-image'],
-          loses: 'news of newer images',
+          loses: 'image update notifications',
         },
       ),
     }),
@@ -72,8 +73,8 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
   if (tried?.failed !== undefined && now - tried.failed.at < rollbackNewsMs) {
     const data = dataText(state, lrp, tried);
     // The reason comes last, because a channel may cut a long text.
-    const text = `${guid}: ${newName(watched)} has failed. Skep has rolled back, and does not try this image again${data.text}. The reason: ${tried.failed.text}`;
-    const short = `the new image of ${guid} has failed`;
+    const text = `${guid}: ${newName(watched)} failed. Skep rolled back and will not retry this image${data.text}. Reason: ${tried.failed.text}`;
+    const short = `image update for ${guid} failed`;
     return [problem('image.rollback', { ...about, ...data, since: tried.failed.at, short, text })];
   }
   const outlook = outlookOf(state, watched);
@@ -82,8 +83,8 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
     problem('image.newer', {
       ...about,
       since: watch.newer.since,
-      short: `${guid} can get ${newName(watched)}`,
-      text: [`${guid} runs ${lrp.image}, and the registry has ${newName(watched)}`, outlook.text]
+      short: `${guid} can be updated to ${newName(watched)}`,
+      text: [`${guid} is running ${lrp.image}, and ${newName(watched)} is available`, outlook.text]
         .filter(Boolean)
         .join('. '),
       ...advice({ text: 'to update it', command: ['update', guid, '--image', watch.newer.image] }),
@@ -94,10 +95,10 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
 function dataText(state: ClusterState, lrp: DesiredLrp, { mounts = [], number, failed }: Definition) {
   const written = mounts.filter(({ readOnly }) => readOnly !== true).map(({ path }) => path);
   const history = lookAt('history', lrp.guid);
-  if (failed?.neverRan === true) return { text: '. It never ran, so it has changed no data', ...history };
-  if (written.length === 0) return { text: '. Any data that it wrote elsewhere did not return', ...history };
+  if (failed?.neverRan === true) return { text: '. It never ran, so no data was changed', ...history };
+  if (written.length === 0) return { text: '. Any data it wrote elsewhere was not rolled back', ...history };
   return {
-    text: `. The data did not return: the new image may have changed the files in ${written.join(' and ')}`,
+    text: `. The data was not rolled back: the new image may have changed files in ${written.join(' and ')}`,
     ...(dataReturnAdvice(state, lrp, number) ?? history),
   };
 }

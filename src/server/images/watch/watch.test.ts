@@ -48,7 +48,7 @@ test('to begin or stop watching replaces no instance, and a newer version is onl
   ]);
   await world.up(shopOf({}));
   await world.pass(2 * minute);
-  expect(problems(world)).toEqual(['image.newer shop_db runs db:17.2, and the registry has db:17.4']);
+  expect(problems(world)).toEqual(['image.newer shop_db is running db:17.2, and db:17.4 is available']);
   expect(world.newsQuestions).toEqual(['db:17.2']);
   const status = await world.call('status', {});
   expect([status.verdict?.level, status.problems, status.problemList]).toEqual(['ok', [], []]);
@@ -68,7 +68,7 @@ test('it updates only within the hours, and no `skep up` of the old file takes t
   await world.pass(minute);
   expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.2', []]);
   expect(problems(world, 49 * 60 * minute)).toEqual([
-    expect.stringMatching(/^image.newer .*Skep updates it at/),
+    expect.stringMatching(/^image.newer .*It will be updated at/),
   ]);
   await world.elect();
   await world.pass(3 * minute);
@@ -76,7 +76,7 @@ test('it updates only within the hours, and no `skep up` of the old file takes t
   expect(world.started).toEqual(['db/0 1', 'db/0 2']);
   expect(await world.plan(shopOf(hours))).toMatchObject({
     hasChanges: false,
-    warnings: [expect.stringContaining('service db keeps db:17.4')],
+    warnings: [expect.stringContaining('service db stays on db:17.4')],
   });
   expect((await world.plan(shopOf(hours, { image: 'db:17.1' }))).services[0]?.differences[0]?.after).toMatch(
     /17\.1/,
@@ -99,7 +99,7 @@ test('a bad version is rolled back, is reported with its data, and is never trie
   await world.pass(5 * minute);
   expect(world.lrp('db')?.image).toBe('db:17.2');
   expect(problems(world)).toEqual([
-    expect.stringMatching(/^image.rollback .*The data did not return.* \/data/),
+    expect.stringMatching(/^image.rollback .*The data was not rolled back.* \/data/),
   ]);
   expect(problems(world, 25 * 60 * minute)).toEqual([
     expect.stringMatching(/^image.newer .*has failed before/),
@@ -120,7 +120,7 @@ test('an image that cannot be pulled stops nothing, and its alert casts no doubt
   await world.pass(5 * minute);
   expect([world.lrp('db')?.image, world.stopped]).toEqual(['db:17.2', []]);
   expect(incidents(world)).toMatchObject([
-    { text: expect.stringMatching(/changed no data.*no matching manifest/) },
+    { text: expect.stringMatching(/no data was changed.*no matching manifest/) },
   ]);
 });
 
@@ -137,7 +137,7 @@ test('a rollback is one alert, which says that the data did not return', async (
   expect(incidents(world)).toMatchObject([
     {
       isEvent: true,
-      text: expect.stringMatching(/The data did not return.*crashed/),
+      text: expect.stringMatching(/The data was not rolled back.*crashed/),
       logOf: { lrp: 'shop_db', which: 'update' },
     },
   ]);
@@ -168,14 +168,14 @@ test('it does not update a service that has data in a VOLUME of its image', asyn
   await world.pass(3 * minute);
   expect(world.started).toEqual(['db/0 1']);
   expect(problems(world)).toEqual([
-    expect.stringMatching(/^image.newer .*without the data in \/var\/lib\/db/),
+    expect.stringMatching(/^image.newer .*without the anonymous volume data in \/var\/lib\/db/),
   ]);
 });
 
 test.each([
   ['17', undefined],
   ['18', 'would change from 17 to 18'],
-  [undefined, 'no version tag shows'],
+  [undefined, 'no version tag to confirm'],
 ])('latest moves from 17 to major version %s', async (major, refusal) => {
   const world = await running(always, { image: 'db:latest' });
   world.registry.set('db:latest', { digest: digest('b'), major });
@@ -219,8 +219,11 @@ test('a pause that began while the clock was a year ahead does not stop the ques
 
 test('an image that cannot be watched is a problem at once, and an unknown time zone is refused', async () => {
   const world = await running({}, { image: `db@${digest('a')}` });
-  expect([problems(world), world.newsQuestions]).toEqual([[expect.stringContaining('has a digest')], []]);
-  await expect(world.plan(shopOf({ ...always, timeZone: 'Mars/Base' }))).rejects.toThrow(/is no time zone/);
+  expect([problems(world), world.newsQuestions]).toEqual([
+    [expect.stringContaining('pinned to a digest')],
+    [],
+  ]);
+  await expect(world.plan(shopOf({ ...always, timeZone: 'Mars/Base' }))).rejects.toThrow(/invalid time zone/);
 });
 
 test('it waits for a job inside an instance, which the update would end', async () => {
@@ -232,7 +235,7 @@ test('it waits for a job inside an instance, which the update would end', async 
   publish(world);
   await world.pass(3 * minute);
   expect(world.lrp('db')?.image).toBe('db:17.2');
-  expect(problems(world, 49 * 60 * minute)).toEqual([expect.stringContaining('a job runs inside it')]);
+  expect(problems(world, 49 * 60 * minute)).toEqual([expect.stringContaining('a job is running inside it')]);
   await world.call('cancelTask', { params: { guid: task } });
   await world.pass(3 * minute);
   expect(world.lrp('db')?.image).toBe('db:17.4');
@@ -244,7 +247,9 @@ test('no registry hears the name of an image that was only loaded on the hosts',
   await world.up(shopOf({}));
   await world.pass(2 * minute);
   expect(world.newsQuestions).toEqual([]);
-  expect(problems(world)).toEqual([expect.stringMatching(/^image.unchecked .*comes from no registry/)]);
+  expect(problems(world)).toEqual([
+    expect.stringMatching(/^image.unchecked .*rather than pulled from a registry/),
+  ]);
 });
 
 test('a new image for another platform restarts nothing, and a deleted tag hides no later one', async () => {

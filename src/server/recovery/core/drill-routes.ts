@@ -27,7 +27,11 @@ export function refuseInDrill(clusterId: string, name: Name): void {
   if (!isDrill(clusterId)) return;
   const { method, right } = paths[name];
   if (method === 'GET' || openRights.includes(right) || openRoutes.includes(name)) return;
-  throw new SkepError('InvalidStateTransition', `cluster ${clusterId} is a drill, and takes no such change`, {
-    hint: 'you can look, and use skep exec, skep forward and skep restart. To choose another cluster: skep ctx ls',
-  });
+  throw new SkepError(
+    'InvalidStateTransition',
+    `cluster ${clusterId} is a restore drill, so this change is not allowed`,
+    {
+      hint: 'you can use read-only commands, skep exec, skep forward and skep restart. To choose another cluster: skep ctx ls',
+    },
+  );
 }

@@ -106,7 +106,7 @@ test('a container keeps what it takes back of the default rights, and a sidecar 
   const { copy, lacks } = copied({ ...rights, sidecars: [{ name: 'vpn', image: 'vpn', privileged: true }] });
   expect(copy).toMatchObject({ capDrop: ['ALL'], capAdd: ['CHOWN'] });
   expect(rightsOf(copy)).toEqual([]);
-  expect(lacks).toEqual(['the right SYS_ADMIN', 'privileges']);
+  expect(lacks).toEqual(['the SYS_ADMIN privilege', 'privileges']);
 });
 
 test('the steps around an upload stay', () => {

@@ -88,14 +88,14 @@ function mountOf(mount: Mount, everyCell: boolean, { hasDriver, isElsewhere, lac
     (mount.readOnly === true && !isElsewhere && !mayHoldSocket(mount.source))
   )
     return [{ kind: 'host', source: mount.source, path: mount.path, readOnly: true }];
-  else lacks(`${mount.source} of the host at ${mount.path}`);
+  else lacks(`the bind mount of ${mount.source} at ${mount.path}`);
   return [];
 }
 
 function containerOf(real: DesiredLrpSpec | Sidecar, everyCell: boolean, copying: Copying) {
   const isPlain = (asked: object): boolean => rightsOf({ privileged: false, ...asked }).length === 0;
   for (const { name } of rightsOf({ ...real, sidecars: undefined }).filter((one) => !one.isDockers))
-    copying.lacks(real.privileged ? 'privileges' : `the right ${name}`);
+    copying.lacks(real.privileged ? 'privileges' : `the ${name} privilege`);
   if ((real.gpus ?? real.devices) !== undefined) copying.lacks('its devices');
   return {
     ...picked(real, containerFields),
@@ -148,9 +148,9 @@ export function copyOf(real: DesiredLrpSpec, copying: Copying): DesiredLrpSpec {
   const everyCell = real.everyCell === true;
   const kinds = new Set(allLeaves(real).map(({ kind }) => kind));
   if (kinds.has('upload')) lacks('its uploads');
-  if (kinds.has('download')) lacks('downloads from outside the copy');
+  if (kinds.has('download')) lacks('downloads from outside the test copy');
   if (real.networks !== undefined) lacks('its shared networks');
-  if (real.service?.mayReach !== undefined) lacks('its way to other applications');
+  if (real.service?.mayReach !== undefined) lacks('access to other applications');
   const network =
     real.networkMode === 'none'
       ? { networkMode: real.networkMode }

@@ -32,7 +32,7 @@ import {
 function serving(serve: (client: Socket, signal: AbortSignal) => Promise<void>) {
   return async (client: Socket): Promise<void> => {
     const gone = new AbortController();
-    void client.closed.then(() => gone.abort(new SkepError('Cancelled', 'the client went away')));
+    void client.closed.then(() => gone.abort(new SkepError('Cancelled', 'the client disconnected')));
     try {
       await serve(client, gone.signal);
     } catch (error) {
@@ -64,7 +64,7 @@ export async function prepareExport(
   const line = putEvent(context, call, {
     type: 'volume.exported',
     subject: volumeText(found),
-    message: 'asked for all its data',
+    message: 'requested a full export',
   });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
   const { id, data, domain, name, epoch, backup } = found;
@@ -126,7 +126,7 @@ async function upload({ clock }: ApiContext, client: Socket, cellId: CellId, cel
     // When the cell has left, its last frame says why. The client is still read, or it could not close.
     for await (const message of client.messages) await cell.send(message).catch(() => undefined);
   })().catch(() => undefined);
-  const peer = `cell ${cellId}`;
+  const peer = `host ${cellId}`;
   const tell = (text: string): void =>
     void client.send(packFrame('stderr', Buffer.from(text))).catch(() => undefined);
   try {

@@ -67,10 +67,10 @@ export function commandsLrp(
   const names = users.filter(({ guid, readOnly }) => (runIn === undefined ? !readOnly : guid === runIn));
   if (names.length === 1 || (names.length === 0 && runIn === undefined)) return { service: names[0]?.guid };
   const message =
-    runIn === undefined ? 'several LRPs write to the volume' : `${runIn} does not mount the volume`;
-  throw new SkepError('InvalidRequest', `${message}, so it is not clear where the commands run`, {
+    runIn === undefined ? 'multiple services write to the volume' : `${runIn} does not mount the volume`;
+  throw new SkepError('InvalidRequest', `${message}, so Skep cannot tell where to run the backup commands`, {
     field: 'runIn',
-    hint: `name one of ${users.map(({ guid }) => guid).join(', ') || 'its LRPs'}: skep volume backup ${volumeText(volume)} --in LRP`,
+    hint: `specify one of ${users.map(({ guid }) => guid).join(', ') || 'its services'}: skep volume backup ${volumeText(volume)} --in SERVICE`,
   });
 }
 
@@ -99,7 +99,7 @@ function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) 
   const named = commandsLrp(state, volume, settings);
   const { instanceGuid, lrp } = running.find((one) => one.lrp.guid === named.service) ?? {};
   if (instanceGuid === undefined || lrp === undefined)
-    return { writers, note: '; no instance ran, so the commands were left out' };
+    return { writers, note: '; no instance was running, so the commands were skipped' };
   const sidecar = named.sidecar ?? containersMounting(lrp, volume)[0]?.sidecar;
   return { writers, commands: { instanceGuid, sidecar, before, after }, note: '' };
 }
@@ -136,7 +136,7 @@ interface Part {
 
 async function partOf({ context, signal }: Job, volume: Volume): Promise<Part> {
   const { backup: settings, id, data, epoch } = volume;
-  if (settings === undefined) throw new SkepError('InvalidRequest', 'it has no target');
+  if (settings === undefined) throw new SkepError('InvalidRequest', 'it has no backup target');
   const repository = await storedRepository(context, 'backup', volume, signal);
   const isOfCluster = settings.ofCluster !== undefined;
   if (isOfCluster && settings.isNew === true) await ensureRepository(context, repository, signal);
@@ -215,24 +215,25 @@ async function tidy(job: Job, home: CellId, made: Part & Made, now: number) {
   let tidyFailure: string | undefined;
   try {
     const spared = await sparedBackups(job, volume);
-    if (spared === undefined) note = '; old backups stay, because the target of the cluster does not answer';
+    if (spared === undefined)
+      note = "; old backups were kept because the cluster's backup target is not responding";
     else {
       const { repository } = ask;
       const order = { volume: ask.volume, repository, keep: settings.keep, verifyPercent, spared };
       await askAboutBackups(job, home, { action: 'tidyBackups', ...order }, z.unknown());
       if (verifyPercent !== undefined) {
         await job.save((one) => (one.id === volume.id ? noting(one, { verifiedAt: now }) : one));
-        note = `; verified ${verifyPercent} % of the repository`;
+        note = `; verified ${verifyPercent}% of the repository`;
       }
     }
   } catch (error) {
-    tidyFailure = `${verifyPercent ? 'the verification' : 'removing old backups'} failed: ${messageOf(error)}`;
+    tidyFailure = `${verifyPercent ? 'verification' : 'removing old backups'} failed: ${messageOf(error)}`;
   }
 
   const failure = [tidyFailure, afterFailure].filter(Boolean).join(', and ');
   const pause = backup.pauseMs === 0 ? 'no pause' : `a pause of ${(backup.pauseMs / 1_000).toFixed(1)} s`;
   return {
-    failure: failure === '' ? undefined : `backup ${backup.id} was made, but ${failure}`,
-    text: `made backup ${backup.id} of ${sizeText(backup.bytes)} (${sizeText(backup.addedBytes)} new) with ${pause}${note}${made.note}`,
+    failure: failure === '' ? undefined : `backup ${backup.id} was created, but ${failure}`,
+    text: `created backup ${backup.id} of ${sizeText(backup.bytes)} (${sizeText(backup.addedBytes)} new) with ${pause}${note}${made.note}`,
   };
 }

@@ -66,8 +66,8 @@ test.each([
   '* * * * * *',
   '0 0 30 2 *',
   '2027-01-01T00:00:00',
-])('%j is no schedule', (schedule) => {
-  expect(() => nextRun({ schedule, timeZone: 'UTC' }, since)).toThrow('is no schedule');
+])('%j invalid schedule', (schedule) => {
+  expect(() => nextRun({ schedule, timeZone: 'UTC' }, since)).toThrow('invalid schedule');
 });
 
 test('02:30 comes once on both days on which the clocks change', () => {
@@ -80,7 +80,7 @@ test('02:30 comes once on both days on which the clocks change', () => {
     const second = nextRun(berlin, first + 60_000) ?? 0;
     expect([first, second].map((one) => new Date(one).toISOString().slice(5, 10))).toEqual([day, dayAfter]);
   }
-  expect(() => nextRun({ ...berlin, timeZone: 'Mars' }, since)).toThrow('no time zone');
+  expect(() => nextRun({ ...berlin, timeZone: 'Mars' }, since)).toThrow('invalid time zone');
 });
 
 const ended = (outcome: 'done' | 'failed', time: string) => ({
@@ -98,10 +98,10 @@ test.each<[string, Volume, string | undefined]>([
 });
 
 test.each<[string, Volume, string | undefined]>([
-  ['a directory of the home', volumeWith({ localTo: a }), 'its own host host-a'],
+  ['a directory of the home', volumeWith({ localTo: a }), 'the same host (host-a)'],
   ['a network disk', volumeWith({}), undefined],
-  ['a directory that a move left behind', volumeWith({ localTo: b }), 'a directory of host-b'],
-  ['a server that the volume has moved to', volumeWith({ target: 'sftp:u@10.0.0.1:/b' }), 'its own host'],
+  ['a directory that a move left behind', volumeWith({ localTo: b }), 'a directory on host-b'],
+  ['a server that the volume has moved to', volumeWith({ target: 'sftp:u@10.0.0.1:/b' }), 'the same host'],
   ['a server that the volume has left', volumeWith({ target: 's3:nas/b', localTo: b }), undefined],
 ])('the warning about %s', (_, volume, text) => {
   expect(targetWarning(volume, '10.0.0.1')).toEqual(text && expect.stringContaining(text));
@@ -114,7 +114,7 @@ test('the newest backup of the volume itself comes before that of another', () =
   const other = { ...backup, id: 'bbbbbbbb', volume: 'old/data' };
   expect(chosenBackup([other, backup], 'data', undefined)).toBe(backup);
   expect(chosenBackup([other, backup], 'new', undefined)).toBe(other);
-  expect(() => chosenBackup([backup], 'data', 'cccccccc')).toThrow('there is no backup');
+  expect(() => chosenBackup([backup], 'data', 'cccccccc')).toThrow('backup "cccccccc" not found');
 });
 
 test('the question names the period, a home that may still write, and another image', () => {
@@ -192,7 +192,7 @@ test('new data goes to the volumes of its application, and never away from one t
     buildState({ cells: cells.map((id) => volumeCell(id)), desired, raw: volumeTexts(data, logs) });
   expect(receivingCell(stateWith(a, b), fresh, undefined)).toBe(b);
   expect(() => refuseApart(stateWith(a, b), data, a)).toThrow('together with logs, which is on host-b');
-  expect(() => receivingCell(stateWith(a), data, undefined)).toThrow('is away');
+  expect(() => receivingCell(stateWith(a), data, undefined)).toThrow('is down');
   expect(() => refuseApart(stateWith(a), data, a)).not.toThrow();
 });
 

@@ -51,8 +51,8 @@ const passwordChars = 32;
 function settingsOf(volume: Volume): VolumeBackup {
   if (volume.backup !== undefined) return volume.backup;
   const text = volumeText(volume);
-  throw new SkepError('ResourceNotFound', `volume ${text} has no target for backups`, {
-    hint: `choose one: skep volume backup ${text} --to TARGET`,
+  throw new SkepError('ResourceNotFound', `volume ${text} has no backup target`, {
+    hint: `set one: skep volume backup ${text} --to TARGET`,
   });
 }
 
@@ -60,10 +60,14 @@ function refuseSharedTarget(state: ClusterState, volume: Volume, target: string)
   for (const { value: other } of state.volumes.all.values()) {
     if (other.id === volume.id || !other.backup || targetKey(other.backup.target) !== targetKey(target))
       continue;
-    throw new SkepError('ResourceExists', `${target} holds the backups of volume ${volumeText(other)}`, {
-      field: 'target',
-      hint: 'each volume needs a repository of its own',
-    });
+    throw new SkepError(
+      'ResourceExists',
+      `${target} is already the backup target for volume ${volumeText(other)}`,
+      {
+        field: 'target',
+        hint: 'each volume requires its own repository',
+      },
+    );
   }
 }
 
@@ -92,10 +96,12 @@ async function tryRepository(
     : undefined;
 
   const warnings = [
-    ...(found === undefined ? ['the volume has no home yet, so nobody has tried the target'] : []),
-    ...(!isSame && found?.backups.length ? [`the target holds ${found.backups.length} backups already`] : []),
+    ...(found === undefined ? ['the volume is not on a host yet, so the target was not tested'] : []),
+    ...(!isSame && found?.backups.length
+      ? [`the target already contains ${found.backups.length} backups`]
+      : []),
     ...(!isSame && stored && stored.password !== keys.password
-      ? [`Skep has forgotten the password of ${previous?.target}`]
+      ? [`the stored password for ${previous?.target} was deleted`]
       : []),
   ];
   const facts = {
@@ -151,7 +157,7 @@ function chooseKeys(
 /** Throws the error of a listing. If the target holds a repository already, it says how to give the password. */
 function askForPassword(volume: Volume, error: unknown): never {
   if (!(error instanceof SkepError) || error.code !== 'ResourceExists') throw error;
-  const hint = `it holds a repository. Give its password: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`;
+  const hint = `the target already contains a repository. Provide its password: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`;
   throw new SkepError(error.code, error.message, { field: 'password', hint });
 }
 
@@ -188,10 +194,14 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   const staysInCluster =
     volume.backup?.ofCluster !== undefined && targetKey(target) === targetKey(volume.backup.target);
   if (staysInCluster && hasKeys)
-    throw new SkepError('InvalidRequest', `${target} lies in the target of the cluster, whose keys count`, {
-      field: 'target',
-      hint: 'name another target, or change the login with skep backup to',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `${target} is inside the cluster's backup target and uses its credentials`,
+      {
+        field: 'target',
+        hint: 'specify another target, or change the credentials with skep backup to',
+      },
+    );
   if (application !== undefined)
     refuseUngranted(application, state.grants.get(application)?.value, [
       ...(staysInCluster ? [] : [{ kind: 'backupTargets', name: target } as const]),
@@ -224,14 +234,14 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     if (old.backup?.since !== volume.backup?.since)
       throw new SkepError(
         'ResourceConflict',
-        'somebody else has just changed the backups: nothing was changed',
+        'the backup settings were modified concurrently: nothing was changed',
       );
     if (tried !== undefined) refuseWhileInUse(old);
     refuseSharedTarget(context.replica.state, old, target);
 
     const result = { ...withBackups(old, { ...merged(old), ...tried?.facts }), noBackup: undefined };
     const commands = given.before || given.after ? ', with new commands' : '';
-    const message = clipReason(`its backups go to ${target}, schedule ${wanted.schedule}${commands}`);
+    const message = clipReason(`backup target set to ${target}, schedule ${wanted.schedule}${commands}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
     return { puts: [put(key, result), line, ...(tried ? [tried.sealed] : [])], result };
   });
@@ -265,8 +275,8 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     refuseWhileInUse(volume);
     refuseLosingSettings(state, volume);
     const { target, ofCluster } = settingsOf(volume);
-    const forgotten = ofCluster === undefined ? `; Skep has forgotten the password of ${target}` : '';
-    const message = clipReason(`has no backups any more${forgotten}`);
+    const forgotten = ofCluster === undefined ? `; deleted the stored password for ${target}` : '';
+    const message = clipReason(`backups disabled${forgotten}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
     // Otherwise the next backup of the cluster would take it.
     const off = state.clusterBackup && { noBackup: true };
@@ -317,7 +327,7 @@ async function backupsFor(
   if (exists || (from === undefined && volume.backup?.isNew === true)) return { volume, cell, backups };
 
   const owner = from === undefined ? volume.backup?.localTo : undefined;
-  throw new SkepError('ResourceNotFound', `${cell} finds no repository at ${repository.target}`, {
+  throw new SkepError('ResourceNotFound', `${cell} found no repository at ${repository.target}`, {
     hint:
       owner && owner !== cell
         ? `it was on ${owner}: add --host ${owner}`

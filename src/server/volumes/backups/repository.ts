@@ -40,8 +40,8 @@ export async function storedRepository(
     return repositoryIn(await storedTarget(context, signal), volumePath(known.id));
   const text = await openSealed(context, backupKeysKey(kind, volume), signal);
   if (text !== undefined) return repositorySchema.parse(JSON.parse(text));
-  throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the password of the backups`, {
-    hint: `see skep doctor, or set it again: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`,
+  throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the backup password`, {
+    hint: `run skep doctor, or set it again: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`,
   });
 }
 
@@ -56,7 +56,7 @@ export async function openAsk(
     { kind: 'volume', ask: { action: 'backup', backup } },
     { signal },
   );
-  const stop = (): void => socket.close(1000, 'nobody waits any more');
+  const stop = (): void => socket.close(1000, 'the request was cancelled');
   if (signal.aborted) stop();
   signal.addEventListener('abort', stop, { once: true });
   void socket.closed.then(() => signal.removeEventListener('abort', stop));
@@ -79,7 +79,7 @@ export async function askAboutBackups<T>(
   const { context, signal } = asker;
   const socket = await openAsk(context, cellId, ask, signal);
   try {
-    const from = incoming(socket, `cell ${cellId}`, context.clock, silenceMaxMs);
+    const from = incoming(socket, `host ${cellId}`, context.clock, silenceMaxMs);
     return answer.parse(await json(dataOf(from, (text) => asker.progress?.(`${cellId} ${text}`))));
   } catch (error) {
     throw signal.aborted ? signal.reason : error;
@@ -97,7 +97,7 @@ export function listing(
   call: Call,
 ): Promise<Listing> {
   const late = () =>
-    new SkepError('Timeout', `${repository.target} did not answer within ${listDeadlineMs / 1_000} s`);
+    new SkepError('Timeout', `${repository.target} did not respond within ${listDeadlineMs / 1_000} s`);
   return withDeadline(context.clock, listDeadlineMs, call.signal, late, (signal) =>
     askAboutBackups({ context, signal }, cellId, { action: 'listBackups', repository }, listingSchema),
   );
@@ -112,11 +112,11 @@ export function refuseWrongKeys({
 }): void {
   const kind = parseTarget(target)?.kind;
   const refusal = (field: string, message: string) => new SkepError('InvalidRequest', message, { field });
-  if (kind === 's3' && keys.s3 === undefined) throw refusal('s3', 'a target on S3 needs an access key');
+  if (kind === 's3' && keys.s3 === undefined) throw refusal('s3', 'an S3 target requires an access key');
   if (kind === 'sftp' && keys.ssh === undefined)
-    throw refusal('ssh', 'a target on SFTP needs an SSH key and a host key');
-  if (kind !== 's3' && keys.s3 !== undefined) throw refusal('s3', `${target} takes no access key`);
-  if (kind !== 'sftp' && keys.ssh !== undefined) throw refusal('ssh', `${target} takes no SSH key`);
+    throw refusal('ssh', 'an SFTP target requires an SSH key and a host key');
+  if (kind !== 's3' && keys.s3 !== undefined) throw refusal('s3', `${target} does not use an access key`);
+  if (kind !== 'sftp' && keys.ssh !== undefined) throw refusal('ssh', `${target} does not use an SSH key`);
 }
 
 /**
@@ -144,9 +144,9 @@ export function writersOf(
 
 export function refuseDriver(volume: Volume | undefined): void {
   if (volume?.driver === undefined) return;
-  const message = `volume ${volumeText(volume)} has a driver, so no cell holds its data`;
+  const message = `volume ${volumeText(volume)} uses a driver, so its data is stored externally`;
   throw new SkepError('InvalidRequest', message, {
-    hint: 'back up and restore it on the server that holds it',
+    hint: 'back it up and restore it on the storage server',
   });
 }
 
@@ -155,7 +155,7 @@ export function homeWithData(state: ClusterState, volume: Volume): CellId {
   refuseDriver(volume);
   const { home } = volume;
   if (home === undefined || volume.isNew === true)
-    throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} holds no data yet`);
+    throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} has no data yet`);
   if (state.cells.has(home)) return home;
-  throw new SkepError('Unavailable', `${home}, the home of volume ${volumeText(volume)}, is away`);
+  throw new SkepError('Unavailable', `volume ${volumeText(volume)} is on ${home}, which is down`);
 }

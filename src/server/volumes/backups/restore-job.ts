@@ -52,21 +52,21 @@ export function receivingCell(state: ClusterState, volume: Volume, wanted: CellI
   if (named === undefined) {
     const best = cellForData(state, volume);
     if (best !== undefined) return best;
-    throw new SkepError('InsufficientResources', 'no cell takes new work', {
-      hint: 'name one with --host HOST',
+    throw new SkepError('InsufficientResources', 'no host is accepting new workloads', {
+      hint: 'specify one with --host HOST',
     });
   }
 
-  const another = { field: 'cell', hint: 'name another cell with --host HOST' };
+  const another = { field: 'cell', hint: 'choose another host with --host HOST' };
   if (state.cells.get(named)?.value.rootless !== undefined)
     throw new SkepError(
       'InvalidStateTransition',
-      `cell ${named} runs without root, so it keeps no volumes`,
+      `the agent on host ${named} is not running as root, so it cannot store volumes`,
       another,
     );
   if (state.cells.has(named)) return named;
   if (named !== volume.home) throw noSuchCell(state, named);
-  throw new SkepError('Unavailable', `${named}, the home of volume ${volumeText(volume)}, is away`, another);
+  throw new SkepError('Unavailable', `volume ${volumeText(volume)} is on ${named}, which is down`, another);
 }
 
 /**
@@ -81,7 +81,7 @@ export function refuseApart(state: ClusterState, volume: Volume, to: CellId): vo
     const message = `volume ${volumeText(volume)} is mounted together with ${volumeText(id)}, which is on ${home}`;
     throw new SkepError('InvalidRequest', message, {
       field: 'cell',
-      hint: `choose that cell: --host ${home}`,
+      hint: `use the same host: --host ${home}`,
     });
   }
 }
@@ -94,7 +94,7 @@ export function refuseLimits(state: ClusterState, volume: Volume): void {
 
 export function refuseUnlessNew(volume: Volume): void {
   if (volume.isNew !== true)
-    throw new SkepError('ResourceExists', `volume ${volumeText(volume)} holds data already`);
+    throw new SkepError('ResourceExists', `volume ${volumeText(volume)} already contains data`);
 }
 
 /**
@@ -115,7 +115,7 @@ export async function beginNewData(
     if (volume?.id !== seen.id || volume.epoch !== seen.epoch)
       throw new SkepError(
         'ResourceConflict',
-        `volume ${subject} got other data meanwhile: nothing was changed`,
+        `the data in volume ${subject} was replaced by another operation: nothing was changed`,
       );
     if (job.kind === 'import' && job.ifNew === true) refuseUnlessNew(volume);
 
@@ -124,19 +124,17 @@ export async function beginNewData(
     const next = { ...withJob(volume, job), ...hold };
     const discards = discardGivenUp(volume, next, job.since);
 
-    const message = clipReason(`asked for ${sourceText(job)} on ${job.to}`);
+    const message = clipReason(`requested ${sourceText(job)} on ${job.to}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject, message });
     return { puts: [put(key, next), ...discards, ...more, line], result: undefined };
   });
 }
 
 const holdText = (job: JobOf<Kind>): string =>
-  job.kind === 'import' ? 'it gets imported data' : `backup ${job.backup.id} is being restored`;
+  job.kind === 'import' ? 'data is being imported' : `backup ${job.backup.id} is being restored`;
 
 const sourceText = (job: JobOf<Kind>): string =>
-  job.kind === 'import'
-    ? 'the data of an archive'
-    : `the data of backup ${job.backup.id}, made ${atText(job.backup.at)},`;
+  job.kind === 'import' ? 'the imported data' : `backup ${job.backup.id} (created ${atText(job.backup.at)})`;
 
 export const setOf = ({ id: volumeId, domain, name, epoch }: Volume, id: string) => ({
   id,
@@ -193,7 +191,7 @@ function refuseMissing({ job }: Running, lacks: readonly string[] = []): void {
   if (lacks.length === 0 || job.allowMissing === true) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `${sourceText(job)} has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program would start empty there. The volume keeps its data`,
+    `${sourceText(job)} has no files for the image VOLUME ${clipReason(lacks.join(', '))}, so that directory would be empty. The volume was not changed`,
     { hint: `to continue anyway, add --allow-missing to skep volume ${job.kind}` },
   );
 }
@@ -226,7 +224,7 @@ async function activateRestoredCopy(running: Running, set: string): Promise<void
 
   const at = context.clock.now();
   const after = switchData(volume, { id: set, cellId: job.to }, at);
-  const text = `${sourceText(job)} counts now on ${job.to}${oldCopyText(volume, after)}${warningsText(volume, completed)}`;
+  const text = `${sourceText(job)} is now active on ${job.to}${oldCopyText(volume, after)}${warningsText(volume, completed)}`;
   await running.finish((stored) => switchToRestored(stored, job, set, at), text, 'volume.restored');
 }
 
@@ -244,13 +242,13 @@ function switchToRestored(volume: Volume, job: JobOf<Kind>, set: string, at: num
 
 function oldCopyText(before: Volume, after: Volume): string {
   const old = after.sets.find(({ id }) => id === before.data);
-  return old ? `; the data from before is kept on ${old.cellId} as ${setName(after, old)}` : '';
+  return old ? `; the previous data is kept on ${old.cellId} as ${setName(after, old)}` : '';
 }
 
 function warningsText(volume: Volume, { lacks = [], owners }: z.infer<typeof completedSchema>): string {
   const missing =
     lacks.length === 0
       ? ''
-      : `. Warning: it has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program starts empty there. To roll back: skep volume use ${volumeText(volume)}`;
+      : `. Warning: it has no files for the image VOLUME ${clipReason(lacks.join(', '))}, so that directory starts empty. To roll back: skep volume use ${volumeText(volume)}`;
   return owners === undefined ? missing : `${missing}. Warning: ${owners}`;
 }

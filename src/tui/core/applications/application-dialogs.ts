@@ -38,7 +38,7 @@ function planLines(plan: ApplicationPlan): Line[] {
     ...plan.services.flatMap(({ name, deletes }): Line[] =>
       deletes.length === 0
         ? []
-        : [{ text: `This deletes the data that ${name} stores in ${deletes.join(', ')}`, role: 'bad' }],
+        : [{ text: `${name} will start without its data in ${deletes.join(', ')}`, role: 'bad' }],
     ),
     ...planEntries(plan).entries.flatMap(([sign, title, ...details]): Line[] => [
       { text: `${sign} ${title}`, role: roles[sign] ?? 'strong' },

@@ -94,10 +94,10 @@ describe('u', () => {
     driver.press('enter');
     driver.send(planned);
     driver.press('enter');
-    const message = 'shop-api is to run definition 5 now, and not 3: nothing was changed';
+    const message = 'shop-api is now at definition 5, not 3: nothing was changed';
     const error = { code: 'ResourceConflict', message, field: 'ifDefinition' } as const;
     expect(driver.send({ kind: 'failed', id: 'do0', error })).toMatchObject([{ route: 'plan' }]);
-    expect(driver.screen()).toContain('shop-api is to run definition 5 now');
+    expect(driver.screen()).toContain('shop-api is now at definition 5');
   });
 
   test('warns of what the update cannot keep', () => {

@@ -10,11 +10,11 @@ import type { Saved } from './saved.ts';
 
 /** What the user agrees to. */
 export const drillConsequenceLines = ({ drillLacks }: Saved): string[] => [
-  'This is a drill. It only reads the target, and calls no host of the living cluster.',
-  '  Its containers reach only each other, and publish no ports. Routes get certificates of its own CA.',
-  '  It has no schedules, alerts, sinks, followed repositories, public addresses, users or backups.',
+  'This is a restore drill. It only reads from the target and does not contact the live cluster.',
+  "  Containers can reach only each other and publish no ports. Routes use certificates from the drill's own CA.",
+  '  Schedules, alerts, log sinks, Git deployments, floating IPs, users and backups are disabled.',
   ...drillLacks.map((text) => `  ${text}`),
-  'The hosts hold your data and your secrets until you wipe them.',
+  'Your data and secrets remain on these hosts until you wipe them.',
 ];
 
 const contextFlag = (context: string): string => `--context ${shellWord(context)}`;
@@ -36,18 +36,20 @@ export function drillFaultLines(
     const { data } = plan.volumes.find((one) => volumeText(one) === volume) ?? {};
     if (data === undefined || !('lack' in data)) return `Volume ${volume} has no data: ${text}.`;
     const cancel = `skep volume cancel ${shellWord(volume)} ${contextFlag(context)}`;
-    return `Volume ${volume} has no data: ${data.lack}. To let it begin empty, type ${cancel}, and then this command again.`;
+    return `Volume ${volume} has no data: ${data.lack}. To start with an empty volume, run ${cancel}, then run this command again.`;
   };
   return [
     ...failures,
     ...view.volumes.filter(({ state }) => state !== 'ready').map(lackOf),
     ...emptied(saved, view).flatMap((one) =>
-      'backup' in one.data ? `Volume ${volumeText(one)} began empty, and not from its backup.` : [],
+      'backup' in one.data
+        ? `Volume ${volumeText(one)} started empty instead of being restored from its backup.`
+        : [],
     ),
-    ...saved.lostImages.map((image) => `Image ${image} is in no registry and in no backup.`),
-    ...saved.closedSecrets.map((name) => `The passphrase does not open ${name}.`),
+    ...saved.lostImages.map((image) => `Image ${image} is not in any registry or backup.`),
+    ...saved.closedSecrets.map((name) => `The passphrase cannot decrypt ${name}.`),
     ...view.lrps.map(
-      ({ guid, text }) => `${guid} does not run: ${text}. See: skep why ${guid} ${contextFlag(context)}`,
+      ({ guid, text }) => `${guid} is not running: ${text}. See: skep why ${guid} ${contextFlag(context)}`,
     ),
   ];
 }
@@ -70,18 +72,18 @@ export function drillReportLines(saved: Saved, { view, faults, tookMs, context }
   const bytes = backups.reduce((sum, one) => sum + one.bytes, 0);
   const oldestAt = Math.min(saved.at, ...backups.map(({ at }) => at));
   const lacking = emptied(saved, view).flatMap((one) =>
-    'lack' in one.data ? `volume ${volumeText(one)}, which began empty: ${one.data.lack}` : [],
+    'lack' in one.data ? `volume ${volumeText(one)}, which started empty: ${one.data.lack}` : [],
   );
   const section = (title: string, lines: readonly string[]): string[] =>
     lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)];
   return [
-    faults.length === 0 ? 'The drill has passed: all services run.' : 'The drill has failed.',
-    `  Back       the store and ${backups.length} of ${plural(saved.volumes.length, 'volume')}, with ${formatBytes(bytes)}`,
-    `  Would lose what was written after ${momentText(oldestAt)}, at most`,
-    ...(tookMs === undefined ? [] : [`  Took       ${spanOf(tookMs)}`]),
-    ...section('What is wrong:', faults),
-    ...section('In no backup:', [...lacking, ...saved.uncovered]),
-    ...section('Not tried:', saved.drillLacks),
-    `To look at it, add ${contextFlag(context)} to a command, such as skep ps or skep exec.`,
+    faults.length === 0 ? 'Restore drill passed: all services are running.' : 'Restore drill failed.',
+    `  Restored   the cluster state and ${backups.length} of ${plural(saved.volumes.length, 'volume')} (${formatBytes(bytes)})`,
+    `  Data loss  at most the writes after ${momentText(oldestAt)}`,
+    ...(tookMs === undefined ? [] : [`  Duration   ${spanOf(tookMs)}`]),
+    ...section('Problems:', faults),
+    ...section('Not backed up:', [...lacking, ...saved.uncovered]),
+    ...section('Not tested:', saved.drillLacks),
+    `To inspect the drill, add ${contextFlag(context)} to a command such as skep ps or skep exec.`,
   ];
 }

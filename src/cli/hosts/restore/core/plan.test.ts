@@ -89,12 +89,14 @@ test('the plan tells the age of each part, the new homes, and what will be missi
     lostImages: ['tool:1'],
     uncovered: ['the host directory /srv/www of web'],
   });
-  expect(text).toMatch(/store +8 h +- +the servers\n +volume data +9 h +2G +a\n +image app:1 +- +1G +a, b\n/);
   expect(text).toMatch(
-    /Missing afterwards:\n {2}volume queue: it has no backup.*\n {2}image tool:1.*\n.*\/srv\/www/,
+    /cluster state +8 h +- +the servers\n +volume data +9 h +2G +a\n +image app:1 +- +1G +a, b\n/,
+  );
+  expect(text).toMatch(
+    /Will not be restored:\n {2}volume queue: it has no backup.*\n {2}image tool:1.*\n.*\/srv\/www/,
   );
   expect(consequenceLines(saved).join('\n')).toMatch(
-    /must be off: old1, old2\. .* jobs[^]*access back.*: ann \(admin\)/,
+    /must be powered off: old1, old2\. .* jobs[^]*regain access.*: ann \(admin\)/,
   );
 });
 
@@ -114,7 +116,7 @@ test.each(['node.hostname == old1', 'node.labels.disk == ssd'])(
       work: [work('db', { constraints: [rule], volumes: [['data']] })],
     };
     expect(plan(change).text).toContain(
-      `db needs ${rule}, which no new host meets. It will wait. To let a new host take that place, add --map old1=a`,
+      `db requires ${rule}, which no new host satisfies. It will remain pending. To assign a new host in its place, add --map old1=a`,
     );
     const mapped = plan(change, { maps: [['old1', 'root@b']] });
     expect([mapped.misfits, mapped.homes]).toEqual([[], { data: 'b' }]);
@@ -128,8 +130,8 @@ test.each(['node.hostname == old1', 'node.labels.disk == ssd'])(
 );
 
 test('--map refuses names that it does not know', () => {
-  expect(() => plan({}, { maps: [['old9', 'a']] })).toThrow('the backup has no host old9');
-  expect(() => plan({}, { maps: [['old1', 'z']] })).toThrow('z is none of the new hosts');
+  expect(() => plan({}, { maps: [['old9', 'a']] })).toThrow('host old9 not found in the backup');
+  expect(() => plan({}, { maps: [['old1', 'z']] })).toThrow('z is not one of the new hosts');
 });
 
 test('the volume of a host follows its heir, and a second one keeps its name', () => {
@@ -144,14 +146,14 @@ test('the volume of a host follows its heir, and a second one keeps its name', (
     },
   );
   expect(homes).toEqual({ 'cache.b': 'b', 'cache.old2': 'b' });
-  expect(text).toContain('volume cache.old2 belongs to old2, so nothing will mount it');
+  expect(text).toContain('volume cache.old2 is tied to old2, so nothing will mount it');
 });
 
 test('a volume goes where it has room, and too little disk is refused', () => {
   const hosts = [host('old1', { freeBytes: 5 * gb }), host('b', { freeBytes: 12 * gb })];
   expect(plan({ volumes: [volume('data', 10)] }, { hosts }).homes).toEqual({ data: 'b' });
   expect(() => plan({ volumes: [volume('data', 10), volume('more', 5)] }, { hosts })).toThrow(
-    'the data of more needs 5G, and no host has that much left: old1 has 4G, b has 1G',
+    'restoring more requires 5G, but no host has enough free space: old1 has 4G, b has 1G',
   );
 });
 
@@ -161,7 +163,9 @@ test('an image for another CPU is refused, and takes the volumes of its service 
     volumes: [volume('data', 1)],
     work: [work('db', { images: ['docker.io/library/app:1'], volumes: [['data']] })],
   };
-  expect(() => plan(change)).toThrow('image app:1 is made for linux/arm64, and no new host can take it');
+  expect(() => plan(change)).toThrow(
+    'image app:1 is built for linux/arm64 and cannot be loaded on any of the new hosts',
+  );
   const mixed = plan(change, { hosts: [host('a'), host('b', { arch: 'arm64' })] });
   expect([mixed.homes, mixed.images[0]?.hosts.map(({ name }) => name)]).toEqual([{ data: 'b' }, ['b']]);
 });
@@ -182,14 +186,14 @@ test('a second run orders only what still waits, beside what is back, with the h
   const { homes, text } = plan(change, { begun });
   expect(homes).toEqual({ wal: 'b' });
   expect(text).toMatch(
-    /volume data +- +- +b, which has it already\n +volume queue +9 h +1G +a, which is restoring it\n +volume wal +9 h +1G +b\n/,
+    /volume data +- +- +b \(already restored\)\n +volume queue +9 h +1G +a \(restoring\)\n +volume wal +9 h +1G +b\n/,
   );
-  expect(() => plan(change, { begun, maps: [['old1', 'b']] })).toThrow('--map cannot change');
+  expect(() => plan(change, { begun, maps: [['old1', 'b']] })).toThrow('--map cannot be changed');
 });
 
 test('the plan of an earlier backup says that a new one follows', () => {
   const said = (newer: number) => consequenceLines(plan({ newer }).saved).join('\n');
-  expect(said(2)).toMatch(/has 2 newer backups\. .*Skep makes a new one/);
+  expect(said(2)).toMatch(/has 2 newer backups\. .*Skep creates a new backup/);
   expect(said(0)).not.toContain('newer');
 });
 
@@ -206,7 +210,7 @@ test('the report gives each volume without data its commands, and names the DNS'
     /data has no data: damaged[^]*skep volume restore data ID[^]*queue has no data: it has no backup[^]*skep volume cancel queue$/,
   );
   expect(choreLines(made.saved, made, outcome)[0]).toBe(
-    'Point the DNS records of shop.example.com to 10.0.0.5.',
+    'Point the DNS records for shop.example.com to 10.0.0.5.',
   );
 });
 
@@ -235,7 +239,7 @@ test('the report of a drill says what is back, what is wrong, and what it has no
   };
   const faults = drillFaultLines(made.saved, made, { view, failures: [] }, 'drill');
   expect(drillReportLines(made.saved, { view, faults, tookMs: 60_000, context: 'drill' }).join('\n')).toMatch(
-    /^The drill has failed[^]*1 of 2 volumes, with 2G[^]*after 1970-01-01 01:00[^]*queue has no data: it has no backup.*cancel queue --context drill[^]*skep why redis --context drill\nNot tried:\n {2}vpn/,
+    /^Restore drill failed[^]*1 of 2 volumes \(2G\)[^]*after 1970-01-01 01:00[^]*queue has no data: it has no backup.*cancel queue --context drill[^]*skep why redis --context drill\nNot tested:\n {2}vpn/,
   );
 });
 
@@ -253,9 +257,9 @@ test('a drill names the volumes that began empty, and fails if one has a backup'
     return drillReportLines(made.saved, { view, faults, tookMs: 1, context: 'drill' }).join('\n');
   };
   expect(report('queue')).toMatch(
-    /has passed[^]*1 of 2 volumes[^]*In no backup:\n {2}volume queue, which began empty/,
+    /drill passed[^]*1 of 2 volumes[^]*Not backed up:\n {2}volume queue, which started empty/,
   );
-  expect(report('queue', 'data')).toMatch(/has failed[^]*0 of 2 volumes[^]*Volume data began empty/);
+  expect(report('queue', 'data')).toMatch(/drill failed[^]*0 of 2 volumes[^]*Volume data started empty/);
 });
 
 test('a drill and a real restore never continue each other', () => {
@@ -263,8 +267,8 @@ test('a drill and a real restore never continue each other', () => {
     ...emptyView,
     recovery: { v: 1 as const, at: 1, asOf: 1, heirs: {}, drillOf },
   });
-  expect(() => refuseOtherPurpose(begun(), true)).toThrow('which is no drill');
-  expect(() => refuseOtherPurpose(begun('skep-1'), false)).toThrow('cannot become the real cluster');
+  expect(() => refuseOtherPurpose(begun(), true)).toThrow('not a restore drill');
+  expect(() => refuseOtherPurpose(begun('skep-1'), false)).toThrow('cannot become the live cluster');
   expect(() => refuseOtherPurpose(begun('skep-1'), true)).not.toThrow();
   expect(() => refuseOtherPurpose(begun(), false)).not.toThrow();
 });

@@ -86,10 +86,10 @@ function heirsOf({ saved, hosts, maps, begun }: PlanInput): Heirs {
     const heir = hosts.find(
       ({ name, destination }) => [name, destination].includes(typed) || destination.endsWith(`@${typed}`),
     );
-    if (!oldNames.includes(old)) throw wrongMap(`the backup has no host ${old}`, oldNames);
+    if (!oldNames.includes(old)) throw wrongMap(`host ${old} not found in the backup`, oldNames);
     if (heir !== undefined) return [old, heir.name];
     throw wrongMap(
-      `${typed} is none of the new hosts`,
+      `${typed} is not one of the new hosts`,
       hosts.map(({ name }) => name),
     );
   });
@@ -98,10 +98,10 @@ function heirsOf({ saved, hosts, maps, begun }: PlanInput): Heirs {
   if (chosen.every(([old, name]) => heirOf(heirs, old) === name)) return heirs;
   throw new SkepError(
     'InvalidStateTransition',
-    '--map cannot change, because the store is restored already',
+    '--map cannot be changed after the cluster state has been restored',
     {
       field: '--map',
-      hint: 'leave it out. Afterwards change the constraints in your files, or set labels: skep host label',
+      hint: 'remove --map. After the restore, edit the constraints in your files, or set labels: skep host label',
     },
   );
 }
@@ -109,7 +109,7 @@ function heirsOf({ saved, hosts, maps, begun }: PlanInput): Heirs {
 const wrongMap = (message: string, names: readonly string[]): SkepError =>
   new SkepError('InvalidRequest', `--map: ${message}`, {
     field: '--map',
-    hint: `there are ${someOf(names, 50)}`,
+    hint: `available hosts: ${someOf(names, 50)}`,
   });
 
 function moveOf(saved: Saved, heirs: Heirs): Move {
@@ -189,9 +189,9 @@ function planImages({ saved, hosts, begun }: PlanInput, free: Free): RestorePlan
     if (able.length === 0)
       throw new SkepError(
         'InvalidStateTransition',
-        `image ${name} is made for ${image.platform}, and no new host can take it`,
+        `image ${name} is built for ${image.platform} and cannot be loaded on any of the new hosts`,
         {
-          hint: `name at least one ${image.platform} host that reaches the target. Nothing was changed`,
+          hint: `specify at least one ${image.platform} host that can access the target. Nothing was changed`,
         },
       );
     // Any cell may need it. After a cut, the cells that have it would count it twice.
@@ -269,15 +269,15 @@ function takeRoom(hosts: readonly NewHost[], volumes: readonly SavedVolume[], fr
     return home;
   }
   if (hosts.length === 0)
-    throw new SkepError('InvalidStateTransition', `none of these hosts can be the home of ${names}`, {
-      hint: 'name all hosts of the restore, and mount the target on them if it is a directory',
+    throw new SkepError('InvalidStateTransition', `none of these hosts can store ${names}`, {
+      hint: 'specify all hosts in the restore. If the target is a directory, mount it on each of them',
     });
   const left = hosts.map((host) => `${host.name} has ${formatBytes(Math.max(0, free.get(host) ?? 0))}`);
   throw new SkepError(
     'InsufficientResources',
-    `the data of ${names} needs ${formatBytes(bytes)}, and no host has that much left: ${someOf(left, 5)}`,
+    `restoring ${names} requires ${formatBytes(bytes)}, but no host has enough free space: ${someOf(left, 5)}`,
     {
-      hint: `Skep keeps ${formatBytes(reserveBytes)} free. Mount a larger disk at /var/lib/skep, or name more hosts. Nothing was changed`,
+      hint: `Skep reserves ${formatBytes(reserveBytes)}. Mount a larger disk at /var/lib/skep, or add more hosts. Nothing was changed`,
     },
   );
 }

@@ -34,14 +34,14 @@ function volumePart({ data, home, state, ...id }: VolumePlan): Part[] {
 function placeOf({ hosts, state }: Part): string {
   const names = hosts.join(', ');
   if (state === undefined) return names || 'the servers';
-  if (state === 'restoring') return `${names}, which is restoring it`;
-  return state === 'empty' ? 'somebody has let it begin empty' : `${names || 'a host'}, which has it already`;
+  if (state === 'restoring') return `${names} (restoring)`;
+  return state === 'empty' ? 'started empty on request' : `${names || 'a host'} (already restored)`;
 }
 
 /** What comes back. */
 export function partsOf(saved: Saved, { volumes, images }: RestorePlan): Part[] {
   return [
-    { part: 'store', at: saved.at, bytes: undefined, hosts: [] },
+    { part: 'cluster state', at: saved.at, bytes: undefined, hosts: [] },
     ...volumes.flatMap(volumePart),
     ...images.map(({ image: { names, bytes }, hosts }) => ({
       part: `image ${names[0]?.replace(/@.*/, '')}`,
@@ -57,13 +57,13 @@ export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
   return [
     ...volumes.flatMap(({ data, state, ...id }) =>
       state === 'waiting' && 'lack' in data
-        ? `volume ${volumeText(id)}: ${data.lack}. What mounts it waits for you`
+        ? `volume ${volumeText(id)}: ${data.lack}. Services that mount it will not start until you resolve this`
         : [],
     ),
-    ...saved.lostImages.map((image) => `image ${image}: no registry and no backup has it`),
-    ...saved.closedSecrets.map((name) => `${name}: no passphrase opens it`),
+    ...saved.lostImages.map((image) => `image ${image}: not in any registry or backup`),
+    ...saved.closedSecrets.map((name) => `${name}: cannot be decrypted`),
     ...saved.uncovered,
-    'the logs, the metrics, and the settings in /etc/skep of the old hosts',
+    "logs, metrics and the old hosts' settings in /etc/skep",
   ];
 }
 
@@ -92,8 +92,8 @@ function skippedLines(plan: RestorePlan): string[] {
 
 function misfitText({ work, rule, oldHost }: Misfit, example: string): string {
   const way =
-    oldHost === undefined ? '' : ` To let a new host take that place, add --map ${oldHost}=${example}`;
-  return `Warning: ${work} needs ${rule}, which no new host meets. It will wait.${way}`;
+    oldHost === undefined ? '' : ` To assign a new host in its place, add --map ${oldHost}=${example}`;
+  return `Warning: ${work} requires ${rule}, which no new host satisfies. It will remain pending.${way}`;
 }
 
 /** @param example the name of a new host */
@@ -110,20 +110,20 @@ export function restoreLines(saved: Saved, plan: RestorePlan, example: string, n
   const notes = [
     ...Object.entries(plan.move.heirs).map(([old, heir]) =>
       old === heir
-        ? `The new ${heir} takes the place of the old one, with its labels.`
-        : `${heir} takes the place of ${old}, with its labels and in constraints.`,
+        ? `The new ${heir} replaces the old one and inherits its labels.`
+        : `${heir} replaces ${old} in constraints and inherits its labels.`,
     ),
     ...plan.misfits.map((misfit) => misfitText(misfit, example)),
     ...unbound.map(
       (one) =>
-        `Warning: volume ${volumeText(one)} belongs to ${one.oldHome}, so nothing will mount it. To give it to a new host, add --map ${one.oldHome}=HOST`,
+        `Warning: volume ${volumeText(one)} is tied to ${one.oldHome}, so nothing will mount it. To assign it to a new host, add --map ${one.oldHome}=HOST`,
     ),
   ];
   const which = saved.snapshot === undefined ? 'The backup' : `Backup ${saved.snapshot}`;
   return [
-    `${which} of cluster ${saved.clusterId}, made ${momentText(saved.at)}:`,
+    `${which} of cluster ${saved.clusterId}, created ${momentText(saved.at)}:`,
     ...renderTable(columns, partsOf(saved, plan), { headers: true, wide: false }).map((line) => `  ${line}`),
-    'Missing afterwards:',
+    'Will not be restored:',
     ...missingOf(saved, plan).map((text) => `  ${text}`),
     ...skippedLines(plan),
     ...notes,
@@ -139,14 +139,14 @@ const oldNamesOf = ({ hosts }: Saved): string =>
 /** What the user agrees to. */
 export function consequenceLines(saved: Saved): string[] {
   const lines = [
-    `The old hosts must be off: ${oldNamesOf(saved)}. One that still runs would keep running its services and jobs.`,
-    'The new cluster refuses them until you add them. Their data stays.',
+    `The old hosts must be powered off: ${oldNamesOf(saved)}. Otherwise, they will keep running their services and jobs.`,
+    'The new cluster rejects them until you add them again. Their data is not affected.',
     saved.users.length > 0 &&
-      `These users get their access back, also if it was revoked after the backup: ${saved.users.join(', ')}.`,
+      `These users will regain access, even if it was revoked after the backup: ${saved.users.join(', ')}.`,
     saved.snapshot !== undefined &&
-      'The new cluster becomes the owner of the target, and keeps this login for its backups.',
+      'The new cluster takes ownership of the target and stores these credentials for its backups.',
     saved.newer > 0 &&
-      `The target has ${plural(saved.newer, 'newer backup')}. When the data is back, Skep makes a new one, which a later restore takes first. Like every backup, it may push others out.`,
+      `The target has ${plural(saved.newer, 'newer backup')}. After the restore, Skep creates a new backup, which becomes the default for future restores. Retention may then delete older ones.`,
   ];
   return lines.filter((line) => line !== false);
 }
@@ -168,12 +168,12 @@ function volumeTasks({ volume, text }: RecoveryView['volumes'][number], plan: Re
     `Volume ${volume} has no data: ${data !== undefined && 'lack' in data ? data.lack : text}.`,
     ...(hasBackup
       ? [
-          '  to try again, type this command again',
+          '  to retry, run this command again',
           `  to list its other backups: skep volume backups ${name}`,
           `  to restore one of them: skep volume restore ${name} ID`,
         ]
-      : [`  to fill it from an archive: skep volume import ${name} FILE`]),
-    `  to let it begin empty: skep volume cancel ${name}`,
+      : [`  to import an archive: skep volume import ${name} FILE`]),
+    `  to start with an empty volume: skep volume cancel ${name}`,
   ];
 }
 
@@ -184,13 +184,13 @@ export function faultLines(saved: Saved, plan: RestorePlan, { view, failures }: 
     ...view.volumes.filter(({ state }) => state !== 'ready').flatMap((one) => volumeTasks(one, plan)),
     ...saved.lostImages.map(
       (image) =>
-        `Image ${image} is missing. On a machine that has ${isBuiltName(image) ? 'its files: skep up' : `it: skep image push ${shellWord(image)}`}`,
+        `Image ${image} is missing. On a machine that has ${isBuiltName(image) ? 'its sources, run: skep up' : `it, run: skep image push ${shellWord(image)}`}`,
     ),
-    ...saved.closedSecrets.map((name) => `Set ${name} again. To see how: skep doctor`),
+    ...saved.closedSecrets.map((name) => `Set ${name} again. For instructions, run: skep doctor`),
     ...view.lrps
       .slice(0, namedMax)
-      .map(({ guid, text }) => `${guid} does not run: ${text}. See: skep why ${guid}`),
-    ...(view.lrps.length > namedMax ? ['More services do not run. See: skep status'] : []),
+      .map(({ guid, text }) => `${guid} is not running: ${text}. See: skep why ${guid}`),
+    ...(view.lrps.length > namedMax ? ['Additional services are not running. See: skep status'] : []),
   ];
 }
 
@@ -199,17 +199,15 @@ export function choreLines(saved: Saved, plan: RestorePlan, { servers, edge }: O
   const { siteNames, publicAddresses, users, follows, snapshot } = saved;
   const lines = [
     publicAddresses.length > 0 &&
-      `See that your network sends ${publicAddresses.join(', ')} to the new hosts: skep address ls`,
+      `Make sure your network routes ${publicAddresses.join(', ')} to the new hosts: skep address ls`,
     siteNames.length > 0 &&
-      `${publicAddresses.length > 0 ? 'Otherwise point' : 'Point'} the DNS records of ${someOf(siteNames, namedMax)} to ${someOf(edge, 5)}.`,
+      `${publicAddresses.length > 0 ? 'Otherwise, point' : 'Point'} the DNS records for ${someOf(siteNames, namedMax)} to ${someOf(edge, 5)}.`,
     plan.remapped.length > 0 &&
-      `Before the next skep up, name the new hosts in the constraints of ${someOf(plan.remapped, namedMax)}.`,
-    ...follows.map(
-      (name) => `${name} does not follow its repository until you type: skep app resume ${name}`,
-    ),
-    users.length > 0 && `Other users must type: skep ctx set --address ${servers[0]}`,
-    snapshot === undefined && 'Let Skep back up everything from now on: skep backup to TARGET',
-    'If somebody else may have the old disks, replace the CAs: skep cert rotate-ca start',
+      `Before the next skep up, update the constraints for ${someOf(plan.remapped, namedMax)} to use the new hosts.`,
+    ...follows.map((name) => `Git deployments for ${name} are paused until you run: skep app resume ${name}`),
+    users.length > 0 && `Other users must run: skep ctx set --address ${servers[0]}`,
+    snapshot === undefined && 'Set up full cluster backups: skep backup to TARGET',
+    'If someone else may have the old disks, rotate the CAs: skep cert rotate-ca start',
   ];
   return lines.filter((line) => line !== false);
 }

@@ -40,9 +40,9 @@ export function refuseLiving(answering: readonly string[]): void {
   if (answering.length === 0) return;
   throw new SkepError(
     'ResourceConflict',
-    `the old cluster still answers at ${answering.join(', ')}, so nothing was restored`,
+    `the old cluster is still responding at ${answering.join(', ')}, so nothing was restored`,
     {
-      hint: 'a server that is left has newer data than a backup. If most servers are lost, type there: skep server recover. To restore the backup anyway, first switch all old hosts off',
+      hint: 'a surviving server has newer data than a backup. If quorum is lost, run on that server: skep server recover. To restore the backup anyway, power off all old hosts first',
     },
   );
 }
@@ -51,10 +51,18 @@ export function refuseLiving(answering: readonly string[]): void {
 export function refuseOtherPurpose({ clusterId, recovery }: RecoveryView, isDrill: boolean): void {
   if (isDrill === (recovery?.drillOf !== undefined)) return;
   throw isDrill
-    ? new SkepError('ResourceConflict', `these hosts are in cluster ${clusterId}, which is no drill`, {
-        hint: 'name spare hosts',
-      })
-    : new SkepError('ResourceConflict', 'these hosts hold a drill, which cannot become the real cluster', {
-        hint: 'to continue the drill, add --drill. To restore in earnest, first type: skep host wipe HOSTS',
-      });
+    ? new SkepError(
+        'ResourceConflict',
+        `these hosts belong to cluster ${clusterId}, which is not a restore drill`,
+        {
+          hint: 'specify spare hosts',
+        },
+      )
+    : new SkepError(
+        'ResourceConflict',
+        'these hosts are running a restore drill, which cannot become the live cluster',
+        {
+          hint: 'to continue the drill, add --drill. For a real restore, first run: skep host wipe HOSTS',
+        },
+      );
 }
