@@ -59,8 +59,8 @@ test.each<[Role, readonly Right[]]>([
 test('a refusal says who one is, what one has and what is needed', () => {
   expect(refusal(caller('viewer'), 'change')).toMatchObject({
     code: 'Unauthorized',
-    message: 'alice (viewer) may not change workloads, hosts or settings',
-    hint: expect.stringContaining('needed: operator or admin'),
+    message: 'alice (viewer) is not allowed to change workloads, hosts or settings',
+    hint: expect.stringContaining('required role: operator or admin'),
   });
   const nobody: Caller = { ...caller(), how: 'nothing', refusal: 'the certificate expired at noon' };
   expect(refusal(nobody, 'read')).toMatchObject({
@@ -91,7 +91,7 @@ test('streams that enter a container need console, those that look do not, an up
 
 test('[diego 358] a cell is the one that its certificate names', () => {
   expect(() => authorizeCell({ ...caller('cell'), name: 'c-1' }, 'c-1')).not.toThrow();
-  expect(() => authorizeCell({ ...caller('cell'), name: 'c-1' }, 'c-2')).toThrow(/not for c-2/);
+  expect(() => authorizeCell({ ...caller('cell'), name: 'c-1' }, 'c-2')).toThrow(/not c-2/);
 });
 
 describe('a shell on a host', () => {

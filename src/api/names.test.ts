@@ -32,12 +32,12 @@ test.each<[string, NameQuestion, string]>([
 });
 
 test.each<[string, NameQuestion, object]>([
-  ['shop_', {}, { code: 'InvalidRequest', message: '"shop_" may mean shop_db, shop_web' }],
+  ['shop_', {}, { code: 'InvalidRequest', message: '"shop_" is ambiguous: it matches shop_db, shop_web' }],
   ['shop_d', { isWhole: true }, { message: 'resource "shop_d"', hint: 'did you mean "shop_db"?' }],
   ['db', {}, { hint: 'include the application in the name: shop_db' }],
   ['data', {}, { hint: 'include the application in the name: shop/data' }],
-  ['host:web', {}, { code: 'ResourceNotFound', message: 'there is no host "web"' }],
-  ['app:web', { kinds: ['lrp'] }, { message: 'there is no LRP "app:web"' }],
+  ['host:web', {}, { code: 'ResourceNotFound', message: 'host "web" not found' }],
+  ['app:web', { kinds: ['lrp'] }, { message: 'service "app:web" not found' }],
   ['', { kinds: ['host'] }, { code: 'ResourceNotFound' }],
 ])('"%s" with %j is refused', (typed, question, error) => {
   expect(() => meaningOf(typed, known, question)).toThrow(expect.objectContaining(error));

@@ -38,7 +38,7 @@ test.each([
     'annotation',
     'must be at most 10240 bytes',
   ],
-  ['[diego 78] negative max pids', { maxPids: -1 }, 'maxPids', 'maxPids: must be 0 or more (got -1)'],
+  ['[diego 78] negative max pids', { maxPids: -1 }, 'maxPids', 'maxPids: must be at least 0 (got -1)'],
   ['a negative number of instances', { instances: -1 }, 'instances', 'instances: must be 0 or more (got -1)'],
   ['half an instance', { instances: 1.5 }, 'instances', 'instances: must be a whole number (got 1.5)'],
   ['an absurd number of instances', { instances: 1e9 }, 'instances', 'instances: must be at most 100000'],

@@ -251,12 +251,12 @@ test('status says that routes do not answer on 127.0.0.1, and names the cure', a
   const knows = wordsOf('cells').filter((word) => word !== 'services');
   await seed({ cells: [first, second].map((id) => buildCell(id, { knows })) });
   expect(await skep('status')).toMatch(
-    /✗ routes and ports are unreachable.*PROBLEM .*c-1 has the address 127.0.0.1.*install.sh --advertise-addr/s,
+    /✗ routes and ports are unreachable.*PROBLEM .*c-1 advertises the address 127.0.0.1.*install.sh --advertise-addr/s,
   );
   for (const name of ['ok.test', 'other.test']) await skep(`route rm ${name} -y`);
   expect(await skep('status')).not.toContain('do not answer');
   await skep('update web -p 8080:80 -y');
-  expect(await skep('status')).toContain('c-1 has the address 127.0.0.1');
+  expect(await skep('status')).toContain('c-1 advertises the address 127.0.0.1');
 });
 
 test('a range that holds every address is not shown as a limit', async () => {

@@ -20,7 +20,7 @@ test('what a server without quorum answers is said to be old, once, on standard 
     expect(err.match(/^Warning: this response may be out of date/gm)).toHaveLength(1);
     const status = await skep(['status']);
     expect(status.err).toBe('');
-    expect(status.out.match(/may be old/g)).toHaveLength(1);
+    expect(status.out.match(/may be stale/g)).toHaveLength(1);
   } finally {
     fixture.api.bbs.setAvailable(true);
   }
@@ -113,7 +113,7 @@ test('a watch says when what it shows may be old, and when it is current again',
   const run = runCli(['ps', '-w', 'web'], { server: fixture.api.socketPath });
   await expect.poll(() => run.out.text).toContain('web/0');
   fixture.api.bbs.setAvailable(false);
-  await expect.poll(() => run.err.text).toMatch(/may be old/);
+  await expect.poll(() => run.err.text).toMatch(/may be stale/);
   fixture.api.bbs.setAvailable(true);
   await expect.poll(() => run.err.text).toMatch(/up to date again/);
   run.signal('SIGINT');

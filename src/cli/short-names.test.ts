@@ -102,10 +102,10 @@ test('stop asks, and goes against the dependencies; start brings the numbers of 
     code: 2,
     err: expect.stringContaining('Stop shop_db, shop_web?'),
   });
-  expect((await skep('stop --yes -d')).err).toMatch(/shop_web keeps.*shop_db keeps/s);
+  expect((await skep('stop --yes -d')).err).toMatch(/shop_web is kept.*shop_db is kept/s);
   expect(['shop_db', 'shop_web', 'alone'].map((guid) => lrp(guid)?.instances)).toEqual([0, 0, 1]);
   expect((await skep('restart')).err).toContain('no service in shop is running');
-  expect((await skep('start -d')).err).toMatch(/shop_db will have 1 instance.*shop_web will have 2/s);
+  expect((await skep('start -d')).err).toMatch(/Scaling shop_db to 1 instance.*Scaling shop_web to 2/s);
   expect((await skep('start web -d')).err).toBe('shop_web is not stopped.\n');
   await skep('stop alone db -d');
   await skep('start alone -d');
@@ -117,7 +117,7 @@ test('start of a service starts what it depends on, and nothing else', async () 
   await skep('start db -d');
   expect(['shop_db', 'shop_web'].map((guid) => lrp(guid)?.instances)).toEqual([1, 0]);
   await skep('stop db -d');
-  expect((await skep('start web -d')).err).toMatch(/shop_db will have 1 instance.*shop_web will have 2/s);
+  expect((await skep('start web -d')).err).toMatch(/Scaling shop_db to 1 instance.*Scaling shop_web to 2/s);
 });
 
 test('stop names start, and so does each command that needs an instance', async () => {
@@ -190,7 +190,7 @@ test('forward without a port takes the only one, and lists several', async () =>
   await withPorts();
   expect((await skep('forward db')).err).toContain('shop_db has no known TCP ports');
   await withPorts(80, 443);
-  expect((await skep('forward db')).err).toMatch(/shop_db has 80, 443\n.*skep forward shop_db 8080:80/);
+  expect((await skep('forward db')).err).toMatch(/shop_db exposes 80, 443\n.*skep forward shop_db 8080:80/);
   await withPorts(5_432);
   expect(await execRequest('forward db')).toMatchObject({ kind: 'forward', port: 5_432 });
 });
@@ -200,7 +200,7 @@ test('exec enters a task, and still the sidecar of an LRP named task', async () 
   await fixture.seed({ tasks: [buildTask({ guid: 'long', ...running })] });
   for (const name of ['long', 'task:long'])
     expect(await execRequest(`exec ${name} id`)).toMatchObject({ instanceGuid: 'a-1', args: ['id'] });
-  expect((await skep('exec task:proxy id')).err).toContain('there is no task "proxy"');
+  expect((await skep('exec task:proxy id')).err).toContain('task "proxy" not found');
   await fixture.seedLrp('task', 1);
   expect((await skep('exec task:proxy id')).err).toMatch(/task\/0 has no sidecar/);
 });
@@ -307,7 +307,7 @@ test('exec takes -u, -e and -w; the audit gets no value, and an older cell refus
   });
   const events = JSON.stringify([...fixture.api.replica.state.events.values()]);
   expect([events.includes('asked to run'), events.includes('s3cret')]).toEqual([true, false]);
-  expect((await skep('exec -w srv db ls')).err).toContain('begins with /');
+  expect((await skep('exec -w srv db ls')).err).toContain('an absolute path');
   await fixture.seed({ cells: [buildCell('c-1')] });
   expect((await skep('exec -w /srv db ls')).err).toContain('does not support -e and -w');
   expect(fixture.api.opened).toEqual([]);
@@ -334,7 +334,7 @@ test.each([
   ['restart -t 5', 'stop_grace_period'],
   ['cp db:/etc/hosts', 'TARGET is missing: local path'],
   ['forward db:5432', 'skep forward shop_db 5432'],
-  ['forward db 1500:1 1500:2', 'local port 1500 twice'],
+  ['forward db 1500:1 1500:2', 'local port 1500 is specified twice'],
   ['cp -r src db:/srv', 'directories are always copied recursively'],
   ['exec -d db sleep 9', 'skep console'],
   ['logs -p shop', 'skep -p NAME logs'],

@@ -97,7 +97,7 @@ describe('all instances of an LRP', () => {
       'web/0: b2',
       'web/0: c',
     ]);
-    expect(world.texts()).toContain('-- the server has gone; trying again --');
+    expect(world.texts()).toContain('-- the server has gone; retrying --');
     expect(world.texts()).toContain('-- reconnected --');
     await world.end();
   });

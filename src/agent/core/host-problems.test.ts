@@ -42,7 +42,7 @@ test.each<[string, Partial<HostLook>, RegExp]>([
     /out of inodes/,
   ],
   ['read-only', withDisk({ error: 'EROFS' }), /is read-only; .*remount,rw/],
-  ['broken', withDisk({ error: 'EIO' }), /fails: EIO/],
+  ['broken', withDisk({ error: 'EIO' }), /is failing: EIO/],
   ['slow', withDisk({ writeMs: 9_000 }), /a small write takes 8 s/],
   ['few descriptors', { openFiles: 1_000 }, /limit of 1024 open files/],
   ['no descriptor, not even to look', { openFiles: undefined }, /limit of 1024 open files/],
@@ -81,6 +81,6 @@ test('hosts with the same trouble share a sentence, and a later release may know
   const [shared, other] = problemLines(
     hostProblems([...hosts, { host: 'f', troubles: [{ code: 'fan.off', path: '/y' }] }]),
   );
-  expect(shared).toMatch(/^a, b, c and 2 more: the disk of \/x is full/);
+  expect(shared).toMatch(/^a, b, c and 2 more: the disk containing \/x is full/);
   expect(other).toMatch(/^f: fan.off \/y; /);
 });

@@ -49,6 +49,6 @@ test.each<[string, LogEnd, Recorded | undefined, string]>([
     'no word at all',
     {},
     { crashReason: 'container vanished' },
-    '-- web/2 ended (container vanished) on cell-4 --',
+    '-- web/2 exited (container vanished) on cell-4 --',
   ],
 ])('%s', (_, end, record, text) => expect(says(end, record)).toBe(text));

@@ -96,12 +96,12 @@ describe('an LRP', () => {
     [
       'has a tag that only a lost cell has',
       lrp([{ suspect: onLost, ordinary: { placementError: refusal({ code: 'tags', wanted: ['ssd'] }) } }]),
-      'bad only host-e has tag ssd, and host-e is lost',
+      'bad only host-e has tag ssd, and host-e is down',
     ],
     [
       'has a tag that no cell has',
       lrp([{ ordinary: { placementError: refusal({ code: 'tags', wanted: ['gpu'] }) } }]),
-      'bad no cell has tag gpu',
+      'bad no host has tag gpu',
     ],
     [
       'is too large',
@@ -111,14 +111,14 @@ describe('an LRP', () => {
     [
       'ran out of memory and runs again',
       lrp([{ ordinary: { ...running, crashCount: 2, crashCause: { code: 'out-of-memory', status: 137 } } }]),
-      'warn out of memory twice; runs again',
+      'warn out of memory twice; running again',
     ],
     [
       'is nearly out of memory again',
       lrp([{ ordinary: { ...running, crashCount: 2, crashCause: { code: 'out-of-memory' } } }], now, 94.2),
       'warn out of memory twice; at 94% again',
     ],
-    ['is nearly out of memory', lrp([{ ordinary: running }], now, 90), 'warn uses 90% of its memory limit'],
+    ['is nearly out of memory', lrp([{ ordinary: running }], now, 90), 'warn at 90% of its memory limit'],
     [
       'crashed long ago',
       lrp([{ ordinary: { ...running, crashCount: 2 } }], builtAt + defaults.crashResetAfterMs),
@@ -127,7 +127,7 @@ describe('an LRP', () => {
     [
       'moves from a lost cell',
       lrp([{ ordinary: running }, { suspect: onLost, ordinary: { state: 'CLAIMED', cellId: 'host-c' } }]),
-      'warn /1 moves to host-c: pulling image (1 of 2 layers)',
+      'warn /1 moving to host-c: pulling image (1 of 2 layers)',
     ],
     [
       'is replaced on its own cell',
@@ -137,15 +137,15 @@ describe('an LRP', () => {
     [
       'loses its only instance for now',
       lrp([{ suspect: onLost, ordinary: { state: 'CLAIMED', cellId: 'host-a' } }]),
-      'bad moves to host-a',
+      'bad moving to host-a',
     ],
     [
       'leaves a drained cell and works on',
       lrp([{ evacuating: leaving, ordinary: {} }]),
-      'warn leaves host-b',
+      'warn leaving host-b',
     ],
     ['waits for a storm to end', lrp([{ suspect: onLost }]), 'bad host-e is down; waiting for it'],
-    ['just starts', lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-a' } }]), 'ok starts on host-a'],
+    ['just starts', lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-a' } }]), 'ok starting on host-a'],
     ['has no record yet', lrp([{}]), 'ok waiting to start'],
     [
       'stops for a restart',
@@ -181,7 +181,7 @@ describe('an LRP', () => {
     expect([why(0), why(2), why(2, now)].map((row) => `${row.health} ${row.why}`)).toEqual([
       'idle stopped',
       'idle stopping',
-      'idle is being removed',
+      'idle being removed',
     ]);
   });
 });
@@ -199,17 +199,17 @@ test('the next try is a moment of its own, and who shows it adds the time', () =
   expect(timedWhy(values, builtAt)).toBe('exit 3; retry in 8m');
   expect(timedWhy(values, builtAt + 9 * 60_000)).toBe('exit 3; retrying now');
   expect(timedWhy({ state: 'lost', why: 'no answer; ran search', since: builtAt }, builtAt + 130_000)).toBe(
-    'no answer for 2m; ran search',
+    'no response for 2m; ran search',
   );
   expect(timedWhy({ state: 'ready', why: '', since: builtAt }, now)).toBe('');
 });
 
 test.each<readonly [slot: keyof IndexRecords, slots: Slots, expected: string]>([
-  ['suspect', { suspect: onLost, ordinary: {} }, 'bad host-e is lost; kept until its replacement is ready'],
+  ['suspect', { suspect: onLost, ordinary: {} }, 'bad host-e is down; kept until its replacement is ready'],
   [
     'evacuating',
     { evacuating: leaving, ordinary: {} },
-    'warn leaves host-b; kept until its replacement is ready',
+    'warn leaving host-b; kept until its replacement is ready',
   ],
   [
     'ordinary',
@@ -219,7 +219,7 @@ test.each<readonly [slot: keyof IndexRecords, slots: Slots, expected: string]>([
   [
     'ordinary',
     { ordinary: { ...running, retire: { reason: 'scaled to 2', since: now } } },
-    'idle stops: scaled to 2',
+    'idle stopping: scaled to 2',
   ],
   [
     'ordinary',
@@ -236,8 +236,8 @@ const ended = { state: 'COMPLETED', failed: true, firstCompletedAt: builtAt } as
 
 test.each<readonly [change: Parameters<typeof buildTask>[0], expected: string]>([
   [{ state: 'RUNNING' }, 'ok'],
-  [{}, 'ok is waiting to be scheduled'],
-  [{ createdAt: builtAt - defaults.startLateMs }, 'warn is waiting to be scheduled'],
+  [{}, 'ok waiting to be scheduled'],
+  [{ createdAt: builtAt - defaults.startLateMs }, 'warn waiting to be scheduled'],
   [{ placementError: noMemory, memoryMb: 14 * 1_024 }, 'warn needs 14G memory; at most 12G free, on host-d'],
   [{ rejectionCount: 1, crashCause: { code: 'image-not-found' } }, 'warn image not found'],
   [{ state: 'COMPLETED' }, 'idle done'],

@@ -43,7 +43,7 @@ export function timedWhy(values: Readonly<Record<string, Scalar>>, now: Millis):
   const { why, retryAt, since, state } = values;
   const text = typeof why === 'string' ? why : '';
   if (state === 'lost' && typeof since === 'number' && text.startsWith(noAnswer))
-    return `${noAnswer} for ${roughSpan(now - since)}${text.slice(noAnswer.length)}`;
+    return `no response for ${roughSpan(now - since)}${text.slice(noAnswer.length)}`;
   if (typeof retryAt !== 'number') return text;
   return `${text}; ${retryAt <= now ? 'retrying now' : `retry in ${roughSpan(retryAt - now)}`}`;
 }
@@ -60,8 +60,8 @@ export interface RowFacts {
   memoryOf(lrp: ActualLrp): number | null;
 }
 
-/** How the reason of a lost cell begins. */
-export const noAnswer = 'no response';
+/** Starts the reason of a lost cell. Released clients match on it, so only `timedWhy` rewords it. */
+export const noAnswer = 'no answer';
 
 const severities: Readonly<Record<InstanceProblem, Severity>> = {
   crashed: 'bad',

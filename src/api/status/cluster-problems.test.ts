@@ -17,12 +17,12 @@ test('servers that are well have no problem', () => {
 });
 
 test.each<[what: string, change: Partial<ServerFacts>, first: string, said: string]>([
-  ['a stale copy', { stale: 'no quorum' }, 'server a is out of sync', 'may be old: no quorum'],
-  ['no leader', { hasLeader: false }, 'no server leads', 'no server leads'],
+  ['a stale copy', { stale: 'no quorum' }, 'server a is out of sync', 'may be stale: no quorum'],
+  ['no leader', { hasLeader: false }, 'no leader', 'no leader'],
   [
     'one server of three lost',
     { servers: silent('b') },
-    'server b does not answer',
+    'server b is not responding',
     'one more failure would break quorum',
   ],
   [
@@ -35,7 +35,7 @@ test.each<[what: string, change: Partial<ServerFacts>, first: string, said: stri
   [
     'a server that answers and follows nothing',
     { servers: cutOff },
-    'server b is cut off',
+    'server b is isolated',
     'b is isolated from the other servers (1 of 3 servers): one more failure would break quorum',
   ],
   [

@@ -84,7 +84,7 @@ describe('an instance', () => {
       'that runs',
       buildActual({ state: 'RUNNING', cellId: 'a', since: ago(90), routable: true }),
       {},
-      'has run on a for 1 min',
+      'has been running on a for 1 min',
     ],
     [
       'that runs but is not ready',
@@ -96,7 +96,7 @@ describe('an instance', () => {
         checkOutput: 'connection refused',
       }),
       {},
-      'has run on a for 5 s, but is not ready: connection refused',
+      'has been running on a for 5 s, but is not ready: connection refused',
     ],
     [
       'that crashed before',
@@ -109,13 +109,13 @@ describe('an instance', () => {
         crashReason: 'out of memory',
       }),
       {},
-      'has run on a for 5 s; it previously crashed 2 times, last error: out of memory',
+      'has been running on a for 5 s; it previously crashed 2 times, last error: out of memory',
     ],
     [
       'on a cell that is not present',
       buildActual({ state: 'RUNNING', cellId: 'z', since: ago(5), routable: true }),
       {},
-      'has run on z for 5 s, but the host is not responding',
+      'has been running on z for 5 s, but the host is not responding',
     ],
     [
       'that starts',
@@ -123,7 +123,7 @@ describe('an instance', () => {
       {},
       'has been starting on a for 5 s (its image is being pulled, or its container is being created)',
     ],
-    ['that waits', buildActual({ since: ago(2) }), {}, 'has had been waiting to be scheduled for 2 s'],
+    ['that waits', buildActual({ since: ago(2) }), {}, 'has been waiting to be scheduled for 2 s'],
     [
       'that waits without a leader',
       buildActual({ since: ago(2) }),
@@ -160,7 +160,7 @@ describe('an instance', () => {
       'that crashed and abandoned',
       buildActual({ state: 'CRASHED', since: ago(10), crashCount: 200, crashReason: 'exited with status 1' }),
       {},
-      'crashed 200 times, last: exited with status 1; it will not be restarted',
+      'crashed 200 times, last error: exited with status 1; it will not be restarted',
     ],
     [
       'that is being stopped',
@@ -212,7 +212,7 @@ describe('what to do about a crash', () => {
     ['image-not-found', /an image that exists: skep update web/],
     ['image-login', /skep registry login/],
     ['command', /a command/],
-    ['start-timeout', /raise start_period/],
+    ['start-timeout', /increase start_period/],
     ['port-taken', /fix the reported error/],
     ['out-of-memory', /skep update web -m SIZE/],
     ['a-code-of-a-later-release', /^view the crash logs/],
@@ -255,12 +255,14 @@ describe('an LRP', () => {
     explain(stateOf({ ...(desired ? { desired } : {}), actuals }), { guid: 'web', now })?.summary;
 
   test('says how many run, and what keeps the first of the others', () => {
-    expect(summary(buildDesired({ instances: 2 }), [running(0), running(1)])).toBe('all 2 instances run');
+    expect(summary(buildDesired({ instances: 2 }), [running(0), running(1)])).toBe(
+      'all 2 instances are running',
+    );
     expect(summary(buildDesired(), [running(0)])).toBe('its only instance is running');
     const crashing = { crashCount: 3, crashReason: 'Exited with status 1', since: ago(20) };
     const loops = [running(0), { ...running(1), ...crashing }, { ...running(2), ...crashing, crashCount: 2 }];
     expect(summary(buildDesired({ instances: 3 }), loops)).toBe(
-      '3 are running, but 2 keep crashing (web/1 3 times, last: Exited with status 1)',
+      '3 are running, but 2 keep crashing (web/1 3 times, last error: Exited with status 1)',
     );
     expect(summary(buildDesired(), [{ ...running(0), ...crashing }])).toMatch(
       /is running, but keeps crashing/,
@@ -270,7 +272,7 @@ describe('an LRP', () => {
     );
     expect(
       summary(buildDesired({ instances: 2 }), [running(0), buildActual({ index: 1, since: ago(2) })]),
-    ).toBe('1 of 2 ready; web/1 has had been waiting to be scheduled for 2 s');
+    ).toBe('1 of 2 ready; web/1 has been waiting to be scheduled for 2 s');
     expect(summary(buildDesired({ instances: 2 }), [running(0)])).toContain(
       'the scheduler has not created the others yet',
     );
@@ -299,22 +301,26 @@ describe('an LRP', () => {
 
 describe('a task', () => {
   test.each<[string, Task, string]>([
-    ['waits', buildTask({ createdAt: ago(3) }), 'has had been waiting to be scheduled for 3 s'],
+    ['waits', buildTask({ createdAt: ago(3) }), 'has been waiting to be scheduled for 3 s'],
     [
       'was rejected',
       buildTask({ createdAt: ago(3), rejectionCount: 1, rejectionReason: 'no such image' }),
-      'has had been waiting to be scheduled for 3 s; 1 of 3 start attempts failed, last error: no such image',
+      'has been waiting to be scheduled for 3 s; 1 of 3 start attempts failed, last error: no such image',
     ],
     [
       'is assigned',
       buildTask({ createdAt: ago(3), cellId: 'a' }),
       'is assigned to a, which has not started it yet (waiting for 3 s)',
     ],
-    ['runs', buildTask({ state: 'RUNNING', cellId: 'a', startedAt: ago(4) }), 'has run on a for 4 s'],
+    [
+      'runs',
+      buildTask({ state: 'RUNNING', cellId: 'a', startedAt: ago(4) }),
+      'has been running on a for 4 s',
+    ],
     [
       'runs on a lost cell',
       buildTask({ state: 'RUNNING', cellId: 'z', startedAt: ago(4) }),
-      'has run on z for 4 s, but the host is not responding',
+      'has been running on z for 4 s, but the host is not responding',
     ],
     [
       'is done',
@@ -357,7 +363,7 @@ describe('an instance that waits for another', () => {
       now,
     );
     expect(summary).toContain(
-      'still runs on a until its replacement is ready; its replacement has been starting on b',
+      'keeps running on a until its replacement is ready; its replacement has been starting on b',
     );
   });
   test('in a storm says so, and how to end it', () => {

@@ -48,7 +48,7 @@ test('the URL comes from standard input, a file, or a terminal that does not sho
   expect(asked.err).toMatch(/^URL \(not shown\): \n/);
   expect(asked.err + asked.out).not.toContain('s3cret');
   expect(calls.map(({ method, url }) => `${method} ${url}`)).toEqual(['POST /', 'GET /b', 'POST /s3cret']);
-  expect((await skep('alert ls')).out).toMatch(/^ntfy .* errors of shop, blog /m);
+  expect((await skep('alert ls')).out).toMatch(/^ntfy .* errors for shop, blog /m);
   expect((await skep('alert ls -o name')).out).toBe('chat\nheartbeat\nntfy\n');
 });
 
@@ -152,11 +152,11 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
   expect((await skep('alert mute web --for 2h --reason repair')).err).toBe(
     'Muted alerts for web for 2h. To unmute: skep alert unmute web\n',
   );
-  expect((await skep('alert mute wbe')).err).toContain('is called wbe');
+  expect((await skep('alert mute wbe')).err).toContain('wbe does not currently match');
   const { out } = await skep('alert ls');
   expect(out).toMatch(/^error +\w+ +muted +web \^\[\[2J is down$/m);
   expect(out).toMatch(/^ending +\w+ +cleared; resolves unless it recurs +db is down$/m);
-  expect(out).toMatch(/^ops .* unused, 1 waiting /m);
+  expect(out).toMatch(/^ops .* unused, 1 queued /m);
   expect(out).toMatch(/^web +(1h59m|2h) .* repair$/m);
   await skep('alert unmute web');
   expect(await listed()).toMatchObject({

@@ -24,7 +24,7 @@ test.skipIf(because(noRoot))('a user is added, takes the file, and is who the ce
   expect(await skep(['ps'])).toMatchObject({ code: 0 });
   expect(await skep(['token', 'ls'])).toMatchObject({
     code: 8,
-    err: expect.stringContaining('alice (viewer) may not'),
+    err: expect.stringContaining('alice (viewer) is not allowed to'),
   });
 });
 

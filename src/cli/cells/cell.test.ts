@@ -110,7 +110,7 @@ describe('usage', () => {
     [['cell', 'drain', '--monitor'], 3, 'no drain is in progress'],
     [['cell', 'show', 'nope'], 3, 'there is no cell "nope"'],
     [['brain', 'settings', 'maxStartin=3'], 2, 'did you mean "maxStarting"'],
-    [['brain', 'settings', 'maxStarting=lots'], 2, 'maxStarting: "lots" is not a number'],
+    [['brain', 'settings', 'maxStarting=lots'], 2, 'maxStarting: "lots" is not a non-negative number'],
     [['brain', 'settings', 'preemption=1'], 2, 'is not true or false'],
   ])('%j is refused with status %d', async (args, code, message) => {
     const run = await skep(args);
@@ -162,7 +162,7 @@ describe('drain', () => {
     expect(run.err.text).toContain('the drain continues: skep host drain --watch a');
     expect(specOf('a')?.drain).toBeDefined();
     const again = start(['cell', 'drain', '--monitor']);
-    await eventually(() => expect(again.err.text).toContain('web/0 waits'));
+    await eventually(() => expect(again.err.text).toContain('web/0 is waiting'));
     expect((await skep(['cell', 'undrain', 'a'])).code).toBe(0);
     expect(await again.code).toBe(1);
     expect(again.err.text).toContain('The drain of a was cancelled');

@@ -22,14 +22,14 @@ const view = (rows: DrainRow[], change: Partial<DrainView> = {}): DrainView => (
 
 test.each([
   [row(0, 'queued'), 'web/0 is queued'],
-  [row(0, 'queued', { isLast: true }), 'web/0 stops last'],
+  [row(0, 'queued', { isLast: true }), 'web/0 will stop last'],
   [
     row(0, 'waiting', { why: 'no memory' }),
     'web/0 is waiting for its replacement to be scheduled: no memory',
   ],
   [row(0, 'starting', { to: 'b' }), 'web/0 is starting on b'],
-  [row(0, 'not ready', { to: 'b', why: 'refused' }), 'web/0 runs on b, but is not ready yet: refused'],
-  [row(0, 'crashed', { why: 'exit 1' }), 'the replacement of web/0 crashed: exit 1'],
+  [row(0, 'not ready', { to: 'b', why: 'refused' }), 'web/0 is running on b, but is not ready yet: refused'],
+  [row(0, 'crashed', { why: 'exit 1' }), 'the replacement for web/0 crashed: exit 1'],
   [row(0, 'healthy', { to: 'b' }), 'web/0 is healthy on b'],
   [row(0, 'stopping', { why: 'its replacement runs on b' }), expect.stringContaining('runs on b')],
 ])('a row: %j', (given, said) => expect(rowLine(given)).toEqual(said));
@@ -48,7 +48,7 @@ test('the summary counts, and names the deadline that is still to come', () => {
 test('the summary of a drain whose beginning is known has a bar, and how long it still takes at this pace', () => {
   const seen = view([row(3, 'queued')], { instances: 4, remainingMs: 40_000 });
   expect(drainSummary(seen, 1_000)).toBe(
-    'a: [###############-----] 3 of 4 have left, 1 instance and 0 tasks left, 1 queued, about 40s to go',
+    'a: [###############-----] 3 of 4 drained, 1 instance and 0 tasks left, 1 queued, about 40s to go',
   );
 });
 
@@ -86,7 +86,7 @@ describe('from look to look', () => {
     const reporter = new DrainReporter('a');
     const left = (tasks: number) => view([], { left: { ordinary: 0, evacuating: 0, suspect: 0, tasks } });
     reporter.lines(left(2));
-    expect(reporter.lines(left(1))).toEqual(['a still runs 1 task']);
+    expect(reporter.lines(left(1))).toEqual(['a is still running 1 task']);
   });
   test('a drain that was taken back has failed', () => {
     expect(new DrainReporter('a').verdict(view([row(0, 'waiting')])).exit).toBe(1);

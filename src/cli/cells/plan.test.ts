@@ -28,7 +28,7 @@ describe('skep plan', () => {
     expect({ code, err }).toEqual({ code: 0, err: '' });
     expect(out).toBe(
       [
-        'draining host-1 would move 2 instances to 2 other cells: everything fits',
+        'draining host-1 would move 2 instances to 2 other hosts: everything fits',
         '',
         'INSTANCE  FROM    TO',
         'web/0     host-1  host-3',
@@ -42,7 +42,7 @@ describe('skep plan', () => {
     const { code, out } = await skep('plan', 'scale', 'web', '8');
     expect(code).toBe(5);
     expect(out).toMatch(
-      /^web would go from 3 to 8 instances; 3 would start on 2 cells; 2 would find no place/,
+      /^web would go from 3 to 8 instances; 3 would start on 2 hosts; 2 could not be scheduled/,
     );
     expect(out).toMatch(/^NO PLACE FOR +NEAREST +LACKS +WHY\nweb\/6 +host-\d +\d+ MiB memory +insufficient/m);
   });
@@ -74,10 +74,10 @@ describe('skep plan', () => {
   });
 
   test.each([
-    [['plan', 'drain', 'host-9'], 3, /no cell "host-9"/],
-    [['plan', 'lose', 'nowhere'], 3, /no host or zone "nowhere"/],
+    [['plan', 'drain', 'host-9'], 3, /host "host-9" not found/],
+    [['plan', 'lose', 'nowhere'], 3, /host or zone "nowhere" not found/],
     [['plan', 'lose', 'a', 'host-2'], 2, /"a" is a zone: specify either a single zone or a list of hosts/],
-    [['plan', 'scale', 'nope', '3'], 3, /no LRP "nope"/],
+    [['plan', 'scale', 'nope', '3'], 3, /service "nope" not found/],
     [['plan', 'scale', 'web', 'many'], 2, /many/],
     [['plan', 'rebalance', '--max-moves', '0'], 2, /--max-moves/],
     [['plan', 'frob'], 2, /frob/],
@@ -137,7 +137,7 @@ describe('skep rebalance', () => {
     expect((await skep('rebalance', '--stop', '--plan')).code).toBe(2);
     expect((await skep('events')).out).toMatch(/rebalance cancelled with 1 of 1 moves left/);
     await skep('brain', 'settings', 'autoRebalance=true');
-    expect((await skep('rebalance', '--stop')).err).toMatch(/To end that: .*autoRebalance=false/);
+    expect((await skep('rebalance', '--stop')).err).toMatch(/To disable it: .*autoRebalance=false/);
   });
 
   test('writes nothing when the cells are even', async () => {

@@ -22,7 +22,7 @@ export async function previewScale(cli: Cli, name: string, instances: number): P
 
 export async function previewDrain(cli: Cli, names: readonly string[]): Promise<number> {
   const known = (await presentCells(cli)).map(({ presence }) => presence.cellId);
-  const cells = names.map((name) => nameAmong('host', name, known, 'cell') as CellId);
+  const cells = names.map((name) => nameAmong('host', name, known) as CellId);
   return await preview(cli, { kind: 'drain', cells });
 }
 

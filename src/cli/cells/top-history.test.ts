@@ -85,9 +85,9 @@ test.each([
   ['--at 2999-01-01', 'a time in the past'],
   ['--at soon', 'a time such as'],
   ['--every 90s', 'whole number of minutes'],
-  ['--every 1m --since 720h', 'at most 1440'],
+  ['--every 1m --since 720h', 'maximum is 1440'],
   ['--routes --volumes', 'cannot be used together'],
-  ['nope --since 1h', 'knows no service, task, schedule or host "nope"'],
+  ['nope --since 1h', 'service, task, schedule or host "nope" not found'],
   ['--cell b', 'there is no cell "b"'],
 ])('top %s is refused', async (args, reason) => {
   const { code, err } = await top(args);

@@ -122,7 +122,7 @@ test.each<[string, () => Headers[]]>([
   ],
 ])('an archive with %s is refused, and writes nothing', async (_, entries) => {
   await expect(unpack(chunksOf(await tarOf(...entries())))).rejects.toThrow(
-    /outside the copy|EEXIST|hard link/,
+    /outside the destination|EEXIST|hard link/,
   );
   expect([listed('to'), listed('outside')]).toEqual([[], ['precious']]);
   expect(fs.readFileSync(at('outside/precious'), 'utf8')).toBe('mine');
@@ -138,7 +138,7 @@ test('a link that an earlier copy has left is never followed', async () => {
     { name: 'top/dir', type: 'directory' },
     { name: 'top/dir/precious' },
   );
-  await expect(unpack(chunksOf(through))).rejects.toThrow('cannot replace');
+  await expect(unpack(chunksOf(through))).rejects.toThrow('cannot overwrite');
   expect(fs.readdirSync(at('to/copy'))).toEqual(['dir', 'file']);
   await unpack(chunksOf(await tarOf(top, { name: 'top/file' })));
   expect(fs.readFileSync(at('outside/precious'), 'utf8')).toBe('mine');
@@ -151,7 +151,7 @@ test.each([0, 512, 1_000, 1_027, 1_536, 2_560, 3_072])(
     fs.mkdirSync(at('to/copy'));
     fs.writeFileSync(at('to/copy/a'), 'old');
     const cut = (await tarOf(top, { name: 'top/a' }, { name: 'top/b' })).subarray(0, bytes);
-    await expect(unpack(chunksOf(cut))).rejects.toThrow('is not whole: unexpected end of archive');
+    await expect(unpack(chunksOf(cut))).rejects.toThrow('is incomplete: unexpected end of archive');
     await expect(unpack(chunksOf(cut, new SkepError('Unavailable', 'lost')))).rejects.toThrow('lost');
     expect(listed('to')).toEqual(['copy', 'copy/a']);
     expect(fs.readFileSync(at('to/copy/a'), 'utf8')).toBe('old');

@@ -156,8 +156,8 @@ describe('standing prose', () => {
   });
 
   test.each([
-    [{ inZone: 1 }, /: fewest per zone, then lowest score:/],
-    [{ inZone: 1, label: 'r1', inLabel: 0 }, /: fewest per label, then per zone, then lowest score:/],
+    [{ inZone: 1 }, /by zone spread, then lowest score:/],
+    [{ inZone: 1, label: 'r1', inLabel: 0 }, /by label spread, zone spread, then lowest score:/],
   ])('what decides first is said first: %j', (change, order) => {
     const ranking = standing.ranking.map((row) => ({ ...row, ...change }));
     expect(scoreLines({ ...standing, ranking }, plain).join('\n')).toMatch(order);
@@ -193,11 +193,11 @@ test('what has no place: each cell and what it lacks, and what helps', () => {
   expect(whyLines(why, now, plain, 0).slice(3)).toEqual([
     '  CELL    FREE  LACKS',
     '  host-d   12G     2G  -',
-    '  host-e     -      -  lost 2m ago; search/0 ran here',
+    '  host-e     -      -  down for 2m; search/0 ran here',
     '',
     'Possible fixes',
-    '  host-e comes back: search/0 runs there again',
-    '  it asks for 12G: it starts on host-d: skep update search -m 12288',
+    '  bring host-e back: search/0 runs there again',
+    '  request 12G: it starts on host-d: skep update search -m 12288',
     '  add a larger host: it needs 14G free',
   ]);
 });

@@ -116,7 +116,9 @@ describe('names', () => {
     ['wo', 'worker'],
   ])('%s means %s', (name, meant) => expect(nameAmong('lrp', name, known)).toBe(meant));
   test('ambiguous: the candidates are named', () => {
-    expect(() => nameAmong('lrp', 'w', known)).toThrow('"w" may mean web, web-admin, wiki, worker');
+    expect(() => nameAmong('lrp', 'w', known)).toThrow(
+      '"w" is ambiguous: it matches web, web-admin, wiki, worker',
+    );
   });
   test('unknown: the nearest is named', () => {
     expect(() => nameAmong('lrp', 'wroker', known)).toThrow(

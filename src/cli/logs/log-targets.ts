@@ -174,7 +174,7 @@ async function isSidecarGone(
 async function findCell({ client, signal }: Cli, name: string): Promise<CellId> {
   const { rows, lost = [] } = await client.call('listCells', {}, { signal });
   const known = [...rows.map(({ presence }) => presence.cellId), ...lost.map(({ cellId }) => cellId)];
-  return nameAmong('host', name, known, 'cell') as CellId;
+  return nameAmong('host', name, known) as CellId;
 }
 
 const instancesOn = ({ client, signal }: Cli, cell: string | undefined): Promise<ActualLrp[]> =>

@@ -79,7 +79,9 @@ describe('a script that is older than the stored logs', () => {
     const args = ['logs', 'web', '-n', '1', '--grep', '3'];
     expect(await skep(args)).toEqual({ code: 0, out: '', err: '' });
     expect((await skep(args, { terminal: true })).err).toContain('--history');
-    expect((await skep(['logs', 'web', '--grep', '3'])).err).toMatch(/only the last 100 lines.*--history/);
+    expect((await skep(['logs', 'web', '--grep', '3'])).err).toMatch(
+      /only searched the last 100 lines.*--history/,
+    );
   });
 
   test('greps only the last lines of a task', async () => {
@@ -187,7 +189,7 @@ describe('what is missing', () => {
     engine.set('there', lines(2, 4));
     const { code, out, err } = await skep(['logs', 'web', '--since', time(0), '--until', time(3)]);
     expect([code, numbersIn(out)]).toEqual([0, [1, 2, 3]]);
-    expect(err).toMatch(/lines on old from .* may be missing: it runs an older release/);
+    expect(err).toMatch(/logs on old from .* may be missing: it is running an older release/);
   });
 
   test('what a full disk kept of an ended container comes from memory, and what it lost is named', async () => {
@@ -217,7 +219,9 @@ describe('what is missing', () => {
     const task = buildTask({ guid: 'night', state: 'RUNNING', cellId: 'lost', attempt: 'try' as never });
     const actual = [{ ...running('lost', 'cut'), presence: 'SUSPECT' } as const];
     await seed({ roster, tasks: [task], desired: [buildDesired()], actual });
-    const away = expect.stringMatching(/^-- [^\n]* on lost [^\n]*the host that stores them is down[^\n]*\n$/);
+    const away = expect.stringMatching(
+      /^-- [^\n]* on lost [^\n]*the host (that stores them )?is down[^\n]*\n$/,
+    );
     expect(await skep(['logs', 'night'])).toEqual({ code: 9, out: '', err: away });
     expect(await skep(['logs', 'web'])).toEqual({ code: 0, out: '', err: away });
   });
@@ -309,5 +313,5 @@ test('in a search -n counts the matches, and each has the lines of its own conta
   await updated();
   expect(await numbers('web/0', '--history', '--grep', '[12]', '-n', '1', '-C', '1')).toEqual([1, 2, 4]);
   expect(await numbers('web/0', '--history', '--grep', '[25]', '-n', '1', '-B', '1')).toEqual([3, 5]);
-  expect((await skep(['logs', 'web', '-A', '1'])).err).toContain('need --grep');
+  expect((await skep(['logs', 'web', '-A', '1'])).err).toContain('require --grep');
 });

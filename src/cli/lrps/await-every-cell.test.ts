@@ -50,7 +50,7 @@ test('an update makes one on every cell of a number of instances, and a number a
   await fitting('c-0', 'c-1');
   await fixture.api.seed({ puts: [runningPut('ship', 0), runningPut('ship', 1)] });
   expect(await everywhere.code).toBe(0);
-  expect(everywhere.err.text).toMatch(/^ship changes:\n {2}one on every cell no → yes\n/);
+  expect(everywhere.err.text).toMatch(/^ship changes:\n {2}one per host no → yes\n/);
   expect(everywhere.out.text).toBe('ship: 2 of 2 ready\n');
   const back = await fixture.skep(['update', 'ship', '--no-every-cell', '-n', '1', '--plan']);
   expect(back.out).toMatch(/ship would go from 2 to 1 instance; 1 would stop/);
@@ -68,8 +68,6 @@ test('refuses a number of instances, and scale says why', async () => {
   expect(await fixture.skep(['run', 'ship', 'busybox', '--every-cell', '-d'])).toMatchObject({ code: 0 });
   expect(await fixture.skep(['scale', 'ship', '3'])).toMatchObject({
     code: 2,
-    err: expect.stringMatching(
-      /one instance on every cell that fits.*skep update ship --no-every-cell -n N/s,
-    ),
+    err: expect.stringMatching(/one instance on every eligible host.*skep update ship --no-every-cell -n N/s),
   });
 });

@@ -39,7 +39,7 @@ test('each option is stored, shown as a difference, and removed by --no-…', as
 
 test.each([
   ['--cap-add NET_ADMN', '(got "NET_ADMN")'],
-  ['--stop-signal 99', 'is not a signal'],
+  ['--stop-signal 99', 'must be a signal'],
   ['--ulimit nofile', 'NAME=SOFT[:HARD]'],
   ['--ulimit nofile=-1', 'use a number'],
   ['--ulimit nofile=9:1', 'must not exceed'],
@@ -47,8 +47,8 @@ test.each([
   ['--sysctl vm.max_map_count=1', 'Set others on the host'],
   ['--shm-size 64', 'with a unit'],
   ['--hostname a/b', 'must be a host'],
-  ['--tmpfs /a/..', 'not a directory'],
-  ['--tmpfs /a:bind', 'not a list of options'],
+  ['--tmpfs /a/..', 'must be a directory'],
+  ['--tmpfs /a:bind', 'must be a list of options'],
   ['--add-host mail', 'NAME=ADDRESS'],
   ['--add-host mail=there', 'not an IP address'],
   ['--network host', 'networkMode'],
@@ -73,8 +73,8 @@ test('an operator declares networks', async () => {
 });
 
 test.each<[Partial<DesiredLrpInput>, string]>([
-  [{ networkMode: 'none', ports: [80] }, 'has no ports'],
-  [{ networkMode: 'host', service: { egress: [] } }, 'cannot limit'],
+  [{ networkMode: 'none', ports: [80] }, 'cannot have ports'],
+  [{ networkMode: 'host', service: { egress: [] } }, 'cannot restrict'],
   [{ networkMode: 'host', fixedPorts: [{ containerPort: 80, hostPort: 81 }] }, 'cannot map port 80 to 81'],
   [{ service: { dnsrr: true } }, 'an address for each instance'],
 ])('%j contradicts itself', async (fields, said) => {
@@ -97,7 +97,7 @@ test('an older release never gets to drop an option', async () => {
     expect(JSON.parse(text)).toMatchObject({ v: 2 });
   await fixture.seed({ cells: [buildCell('old')] });
   for (const verb of ['run', 'task run'])
-    expect((await skep(`${verb} web app -d --init`)).err).toContain('cell old runs an older release');
+    expect((await skep(`${verb} web app -d --init`)).err).toContain('host old is running an older release');
 });
 
 test('rate limits of logs reach the labels of a container, and an older cell is named', async () => {
@@ -112,5 +112,5 @@ test('rate limits of logs reach the labels of a container, and an older cell is 
   await skep('update web -y -d --no-log-lines');
   expect(limitOf()).toEqual({ bytes: 1_536 });
   await fixture.seed({ cells: [buildCell('old')] });
-  expect((await skep('run new busybox -d --log-lines 5')).err).toContain('does not know log rate limits');
+  expect((await skep('run new busybox -d --log-lines 5')).err).toContain('does not support log rate limits');
 });

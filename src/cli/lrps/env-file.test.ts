@@ -22,7 +22,7 @@ describe('-e', () => {
 
   test('takes the value of a name alone from here', () => {
     expect(parseEnvVar('HOME', { HOME: '/root' })).toEqual({ name: 'HOME', value: '/root' });
-    expect(told(() => parseEnvVar('NOPE', {}))).toMatch(/^-e: there is no variable NOPE here/);
+    expect(told(() => parseEnvVar('NOPE', {}))).toMatch(/^-e: variable NOPE is not set/);
   });
 
   test.each(['=secret', 'a secret=secret', 'two secrets', '$secret'])('never repeats %j', (text) => {
@@ -60,9 +60,9 @@ describe('--env-file', () => {
     ['A=1\noops secret\n', /^f:2: missing "=" on this line/],
     ['=secret', /^f:1: missing variable name before "="/],
     ['a secret=secret', /^f:1: the variable name contains whitespace/],
-    ['export FOO=secret', /^f:1: "export" is not allowed in an env file\nwrite FOO=VALUE/],
-    ['X=1\nKEY="-----BEGIN\nsecret==\n-----END-----"\n', /^f:2: the value of KEY continues .*-e KEY$/s],
-    ["KEY='secret\nsecret'", /^f:1: the value of KEY continues/],
+    ['export FOO=secret', /^f:1: "export" is not allowed in an env file\nuse FOO=VALUE/],
+    ['X=1\nKEY="-----BEGIN\nsecret==\n-----END-----"\n', /^f:2: the value of KEY spans .*-e KEY$/s],
+    ["KEY='secret\nsecret'", /^f:1: the value of KEY spans/],
   ])('refuses %j by its line, and never repeats a value', (text, message) => {
     const said = told(() => variablesOf(text));
     expect(said).toMatch(message);

@@ -53,7 +53,7 @@ describe('run and scale', () => {
 
   test('refuse the pace of a check by its flag', async () => {
     const { err } = await skep(['run', 'web', 'busybox', '--check', 'http,timeout=0:80/']);
-    expect(err).toMatch(/--check timeout in ms: must be 1 or more/);
+    expect(err).toMatch(/--check timeout in ms: must be at least 1/);
   });
 
   test('run another program than the image, and say what a space in its name means', async () => {
@@ -77,7 +77,7 @@ describe('run and scale', () => {
   test('say that a password that is only a variable is not encrypted', async () => {
     const { code, err } = await skep('run web busybox -d -e DB_PASSWORD=hunter2 -e LEVEL=info'.split(' '));
     expect([code, err.includes('hunter2')]).toEqual([0, false]);
-    expect(err).toMatch(/value of DB_PASSWORD without encryption.* --secret NAME,env=DB_PASSWORD/);
+    expect(err).toMatch(/value of DB_PASSWORD is stored unencrypted.* --secret NAME,env=DB_PASSWORD/);
   });
 
   test('say once which values of env files keep their quotes', async () => {
@@ -108,7 +108,9 @@ describe('run and scale', () => {
       puts: [{ key: actualKey('huge' as ProcessGuid, 0), value: encode('actual', actual) }],
     });
     expect(await run.code).toBe(5);
-    expect(run.err.text).toMatch(/insufficient resources: memory; nearest: c-1 lacks 1 GiB/);
+    expect(run.err.text).toMatch(
+      /insufficient resources: memory; the closest match is c-1, which lacks 1 GiB/,
+    );
     expect(run.err.text).toMatch(/as soon as there is capacity.*To undo: skep rm huge/);
   });
 
@@ -155,7 +157,7 @@ describe('run and scale', () => {
     expect(late).toMatchObject({ code: 6, err: expect.stringMatching(/stopped waiting after/) });
     const run = start(['scale', 'web', '3']);
     await fixture.api.seed({ puts: [runningPut('web', 1, { routable: false })] });
-    await eventually(() => expect(run.err.text).toMatch(/web\/1 is running, not ready yet/));
+    await eventually(() => expect(run.err.text).toMatch(/web\/1 is running \(not ready yet\)/));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
     expect(run.err.text).toMatch(/Stopped watching/);
@@ -208,7 +210,7 @@ describe('stop and rm', () => {
   test('rm asks on a terminal, and no is no', async () => {
     await seedLrp('web', 1);
     const run = start(['rm', 'web'], { terminal: true });
-    await eventually(() => expect(run.err.text).toMatch(/Remove web with 1 instance\? \[y\/N\] $/));
+    await eventually(() => expect(run.err.text).toMatch(/Remove web \(1 instance\)\? \[y\/N\] $/));
     run.stdin.type('\n');
     expect(await run.code).toBe(10);
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.removedAt).toBeUndefined();
@@ -254,7 +256,7 @@ describe('stop and rm', () => {
       puts: [{ key: restoredKey, value: encode('restored', restored) }, on('h2', 0), on('h3', 1)],
     });
     expect((await skep(['status'])).out).toMatch(
-      /^NOTE +restored at \d\d:\d\d UTC; unknown containers still running: 1 \(late\/0\); skep rm late ends them$/m,
+      /^NOTE +restored at \d\d:\d\d UTC; unknown containers still running: 1 \(late\/0\); run skep rm late to stop them$/m,
     );
     expect(await skep(['why', 'late'])).toMatchObject({
       code: 3,
@@ -268,7 +270,7 @@ describe('stop and rm', () => {
       expect(run.err.text).toContain('waiting for 1 older container to stop: late/0 on h2'),
     );
     expect(run.err.text).not.toContain('removed');
-    expect((await skep(['events'])).out).toContain('removed; 2 instances to stop');
+    expect((await skep(['events'])).out).toContain('removed; stopping 2 instances');
     await fixture.api.seed({ deletes: [straysKey('h2' as CellId)] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(

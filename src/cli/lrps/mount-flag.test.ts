@@ -13,8 +13,8 @@ test.each([
 });
 
 test.each([
-  ['/data', 'needs a name'],
-  ['/data:ro', 'needs a name'],
+  ['/data', 'name is required'],
+  ['/data:ro', 'name is required'],
   ['data', 'expected NAME:/PATH'],
   [':/data', 'expected NAME:/PATH'],
   ['data:relative', 'expected NAME:/PATH'],

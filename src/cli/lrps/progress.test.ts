@@ -62,7 +62,7 @@ describe('the verdict', () => {
     const verdict = judge({ wanted: 2, instances: [running(0), unplaced(1)] }, settleMs);
     expect(verdict).toMatchObject({
       lines: [
-        'web/1 cannot be scheduled: insufficient resources: memory; nearest: c-2 lacks 64 MiB of memory',
+        'web/1 cannot be scheduled: insufficient resources: memory; the closest match is c-2, which lacks 64 MiB of memory',
       ],
     });
     expect(judge({ wanted: 1, instances: [crashed(0)] }, 0)).toMatchObject({

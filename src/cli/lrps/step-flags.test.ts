@@ -30,9 +30,9 @@ test('the flags make a tree, and a plain command needs no shell', () => {
 
 test('a wrong flag is refused without its URL', () => {
   expect(() => setupOf({ download: ['https://a/s3cret'] })).toThrow(
-    /^--download needs a URL and a directory[^3]*$/,
+    /^--download requires a URL and a directory[^3]*$/,
   );
-  expect(() => uploadsOf(['https://a/s3cret'])).toThrow(/^--upload needs a file and a URL[^3]*$/);
+  expect(() => uploadsOf(['https://a/s3cret'])).toThrow(/^--upload requires a file and a URL[^3]*$/);
 });
 
 test('an update replaces the downloads or the commands, and no part of another tree', () => {

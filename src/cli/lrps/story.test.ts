@@ -19,7 +19,7 @@ test('a cell needs no time, and an unknown name is still an error', async () => 
     code: 0,
     out: expect.stringMatching(/^cell a at /),
   });
-  expect((await fixture.skep(['why', 'b'])).err).toContain('there is no LRP');
+  expect((await fixture.skep(['why', 'b'])).err).toContain('service "b" not found');
 });
 
 test('a time before 1970 is refused in the words of the flag', async () =>

@@ -227,7 +227,7 @@ test("Skep's own HAProxy is not in the way right after the last route, but anoth
 
 test('a route outlives its LRP, and the others take its share', async () => {
   await skep('route add a.test blue green');
-  expect(await skep('rm green -y -d')).toContain('The route a.test stays');
+  expect(await skep('rm green -y -d')).toContain('Route a.test was kept');
   expect(told()[0]?.targets).toMatchObject([{ guid: 'blue' }]);
   expect(await skep('routes')).toContain('blue:80 100%, green:8080 removed');
   await skep('rm blue -y -d');

@@ -81,7 +81,10 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
     response.writeHead(url.startsWith('/good') ? 204 : 404).end(url),
   );
   const wrong = await skep(`sink add http://ann:s3cret@${loki.host}/s3cret-path --tenant s3cret-team`);
-  expect([wrong.code, wrong.err]).toEqual([1, expect.stringMatching(/from cell a failed: .* status 404/)]);
+  expect([wrong.code, wrong.err]).toEqual([
+    1,
+    expect.stringMatching(/from host a to loki failed: .* status 404/),
+  ]);
   const added = await skep(`sink add syslog://${syslog.host} --app shop`);
   expect([added.code, added.err]).toEqual([
     0,
@@ -120,8 +123,13 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
 test('an older cell is named, and an older server is a reason to wait', async () => {
   await fixture.seed({ cells: [buildCell('old')] });
   const { code, err } = await skep('sink add syslog://logs.test');
-  expect([code, err]).toEqual([1, expect.stringContaining('cell old is running no lines')]);
-  expect((await skep('sink ls')).err).toBe('syslog: cell old is running no lines: skep upgrade\n');
+  expect([code, err]).toEqual([
+    1,
+    expect.stringContaining('host old is running an older release that cannot send logs'),
+  ]);
+  expect((await skep('sink ls')).err).toBe(
+    'syslog: host old is running an older release that cannot send logs: skep upgrade\n',
+  );
   expect((await skep('status -o json')).out).toContain('"sink.older"');
   expect((await skep('debug newer')).out).toContain('Sinks: syslog');
   const server = {
@@ -133,7 +141,9 @@ test('an older cell is named, and an older server is a reason to wait', async ()
     startedAt: 1,
   } as const;
   await fixture.api.seed({ puts: [put(serverKey('old'), server)] });
-  expect((await skep('sink add syslog://other.test')).err).toContain('server old runs an older release');
+  expect((await skep('sink add syslog://other.test')).err).toContain(
+    'server old is running an older release',
+  );
 });
 
 test.each([
@@ -141,8 +151,8 @@ test.each([
   ['sink add syslog://other.test --name syslog', 'to change it, add --replace'],
   ['sink add syslog://other.test --replace', 'specify the sink to replace'],
   ['sink add http://loki.test --tenant a\nb', 'letters, digits'],
-  ['sink rm loki --yes', 'no log sinks are configured loki'],
-  ['sink test loki', 'no log sinks are configured loki'],
+  ['sink rm loki --yes', 'sink "loki" not found'],
+  ['sink test loki', 'sink "loki" not found'],
 ])('%j is refused', async (line, words) => {
   await skep('sink add syslog://logs.test --no-test');
   const { code, err } = await skep(line);

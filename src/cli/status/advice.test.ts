@@ -120,7 +120,7 @@ test('a lost host is one problem, with what it broke and the ways out', async ()
     const run = runCli(words.split(' '), { server: api.socketPath });
     expect([await run.code, run.err.text]).toEqual([0, '']);
     expect(run.out.text).toMatch(
-      /PROBLEM {2}1 host is away: b .*\n +- db is down.*\n +- volume data: its host b is down\n +Try: start that host/,
+      /PROBLEM {2}1 host is down: b .*\n +- db is down.*\n +- volume data: its host b is down\n +Try: power it on/,
     );
     expect(run.out.text.match(/skep volume takeover data.*\n.*/g)).toEqual([
       expect.stringMatching(/data\n +loses the writes since .* ago$/),

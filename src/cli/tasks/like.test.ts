@@ -173,7 +173,7 @@ test('a task whose image is missing says once that it runs, names the image, and
   const err = running.err.text;
   expect(err.match(/is running/g)?.length ?? 0).toBeLessThanOrEqual(1);
   expect(err).toMatch(/job failed: image not found \(postgres:17\)\n$/);
-  expect(err).not.toContain('missing here');
+  expect(err).not.toContain('is missing');
 });
 
 test('it gets the own volume of an instance, and the cell with its host directory', async () => {
@@ -218,7 +218,7 @@ test('it waits while a backup holds the volume, and exits with the status of the
   const run = start(['task', 'run', 't', '--like', 'db', '--', 'false']);
   await eventually(() => expect(tasks()).toHaveLength(1));
   await change(refusal({ code: 'volume-held', wanted: ['data'], said: 'a backup' }));
-  await eventually(() => expect(run.err.text).toMatch(/t waits: /));
+  await eventually(() => expect(run.err.text).toMatch(/t is waiting: /));
   await change({ state: 'COMPLETED', failed: true, exitCode: 7 });
   expect(await run.code).toBe(7);
 });

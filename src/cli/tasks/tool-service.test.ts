@@ -58,7 +58,7 @@ test('the task gets what the file says now, and nothing else starts or changes',
   expect(await run('-dy')).toMatchObject({
     image: 'tool:1',
     secrets: [{}],
-    err: expect.stringContaining('depends on db, which does not run'),
+    err: expect.stringContaining('depends on db, which is not running'),
   });
   expect(await run('-d')).toMatchObject({ image: 'tool:1' });
   const { edge, schedules } = fixture.api.replica.state;

@@ -140,7 +140,7 @@ test.each<[Answer, number]>([
     await clock.advanceUntil(() => task()?.callbackError !== undefined, 60_000);
     await clock.advance(25_000);
     expect([posts.length, task()?.state]).toEqual([tries, 'COMPLETED']);
-    expect(explainTask(replica.state, task() as Task).summary).toContain('its callback is tried again');
+    expect(explainTask(replica.state, task() as Task).summary).toContain('its callback will be retried');
     await clock.advanceUntil(() => task()?.callbackGaveUpAt !== undefined, 180_000);
     const sent = posts.length;
     expect(sent).toBeGreaterThanOrEqual(3 * tries);
@@ -233,7 +233,7 @@ test('without its own cell, one that its placement allows sends it, and never on
   broken.add('c');
   await ended(more);
   await clock.advance(5 * 60_000);
-  expect(task()?.callbackError).toBe('cell c could not send it: its engine hangs');
+  expect(task()?.callbackError).toBe('host c could not send it: its engine hangs');
   broken.delete('d');
   await clock.advance(31_000);
   expect(posts.map(({ cellId }) => cellId)).toEqual(['d', 'c', 'd']);

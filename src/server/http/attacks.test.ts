@@ -114,7 +114,7 @@ test("a cell's certificate is no operator's, nor an operator's a cell's", async 
   }
   expect(await refusal(change(cell))).toMatchObject({
     code: 'Unauthorized',
-    message: expect.stringContaining('c-1 (cell) may not change'),
+    message: expect.stringContaining('c-1 (cell) is not allowed to change'),
   });
   const operator = await server.holder('olga', ['operator', 'console']);
   expect(await refusal(session(operator, 'c-1'))).toMatchObject({ code: 'Unauthorized' });
@@ -128,7 +128,7 @@ test('a cell speaks for itself only', async () => {
   const cell = await server.holder('c-2', ['cell']);
   expect(await refusal(session(cell, 'c-1'))).toMatchObject({
     code: 'Unauthorized',
-    message: expect.stringContaining('not for c-1'),
+    message: expect.stringContaining('not c-1'),
   });
   const socket = await session(cell, 'c-2');
   const presence = {
@@ -170,7 +170,7 @@ test('a viewer changes nothing and enters nothing; an operator without console e
   });
   expect(await refusal(change(viewer))).toMatchObject({
     code: 'Unauthorized',
-    message: 'vera (viewer) may not change workloads, hosts or settings',
+    message: 'vera (viewer) is not allowed to change workloads, hosts or settings',
     hint: expect.stringContaining('operator or admin'),
   });
   const operator = await server.holder('oleg', ['operator']);

@@ -29,7 +29,7 @@ test('a certificate of a user that the backup does not know is refused, because 
   await expect(nameOf(unknown)).rejects.toThrow('the certificate of bob is newer than the backup');
   expect(await Promise.all([known, later].map(nameOf))).toEqual(['ann', 'bob']);
   // A host that joined after the backup is still known by its name.
-  await expect(nameOf(cell)).rejects.toThrow('host-b (cell) may not');
+  await expect(nameOf(cell)).rejects.toThrow('host-b (cell) is not allowed to');
 });
 
 test('a restore by an earlier release locks nobody out', async () => {
@@ -57,7 +57,9 @@ test('after a restore on new hosts, every old host is refused, and one that is a
   const { nameOf, old, user, at, signedBy } = await recoveredServer();
   await expect(nameOf(old)).rejects.toThrow('the cluster was restored on other hosts, and host-b is not one');
   expect([await nameOf(user), await nameOf(await signedBy(at, 'bob', 'admin'))]).toEqual(['ann', 'bob']);
-  await expect(nameOf(await signedBy(at, 'host-b', 'cell'))).rejects.toThrow('host-b (cell) may not');
+  await expect(nameOf(await signedBy(at, 'host-b', 'cell'))).rejects.toThrow(
+    'host-b (cell) is not allowed to',
+  );
 });
 
 test.each([undefined, 5])(

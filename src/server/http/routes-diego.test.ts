@@ -260,5 +260,8 @@ test('[diego 295] a client tells a message that it cannot read from the end of t
     code: 'Internal',
     message: expect.stringContaining('not JSON'),
   });
-  expect(await endOf('{}')).toMatchObject({ code: 'Unavailable', message: expect.stringContaining('ended') });
+  expect(await endOf('{}')).toMatchObject({
+    code: 'Unavailable',
+    message: expect.stringContaining('closed the connection'),
+  });
 });

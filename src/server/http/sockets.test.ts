@@ -227,7 +227,7 @@ describe('streams', () => {
     ['a target without index', { target: 'web' }, 'InvalidRequest', 'does not name an instance'],
     ['an unknown task', { target: 'job', task: true }, 'ResourceNotFound', 'there is no task "job"'],
     ['exec without a command', { arg: [] }, 'InvalidRequest', 'exec needs a command'],
-    ['a terminal of no width', { columns: 0 }, 'InvalidRequest', 'columns: must be 1 or more'],
+    ['a terminal of no width', { columns: 0 }, 'InvalidRequest', 'columns: must be at least 1'],
   ])('%s is refused', async (_name, query, code, message) => {
     const error = await refusal(open(query));
     expect(error.code).toBe(code);

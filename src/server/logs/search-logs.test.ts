@@ -240,7 +240,7 @@ describe('a cell that fails', () => {
     await clock.advance(10_000);
     expect(await found).toMatchObject({
       lines: [{ at: 1 }],
-      missing: [{ reason: 'failed', cellId: 'b', text: 'received no data from the cell for 10 s' }],
+      missing: [{ reason: 'failed', cellId: 'b', text: 'received no data from the host for 10 s' }],
     });
   });
 

@@ -41,7 +41,7 @@ test('is refused while an older cell is there, and with a number of instances', 
   await seed({ cells: ['a'] });
   expect(await refusal(server.client.call('desireLrp', { body: spec }, limits))).toMatchObject({
     code: 'InvalidStateTransition',
-    message: 'cell a runs an older release, which does not know services with one instance per host',
+    message: 'host a is running an older release that does not support services with one instance per host',
   });
   await seed({ cells: [buildCell('a', { knows: [newFields] })] });
   const three = server.client.call('desireLrp', { body: { ...spec, instances: 3 } }, limits);
@@ -74,7 +74,7 @@ test('an update switches between a number and every cell, and restarts nothing',
   const web = () => server.replica.state.desired.get(params.guid)?.value;
   const body = { kind: 'update', ...params, everyCell: true } as const;
   expect(await server.client.call('plan', { body }, limits)).toMatchObject({
-    summary: 'web would have one instance on each of 2 cells; 1 would start on 1 cell; 1 would stop',
+    summary: 'web would have one instance on each of 2 hosts; 1 would start on 1 host; 1 would stop',
     differences: [{ field: 'one on every cell', before: 'no', after: 'yes' }],
   });
   expect(await refusal(update({ everyCell: true, instances: 3 }))).toMatchObject({ field: 'instances' });
@@ -112,7 +112,7 @@ test('an instance of a lost cell is said to wait, and keeps nobody from forgetti
     /^1 of 2 ready; shipper\/1 is waiting for its host b, which has been down since /,
   );
   const { problems } = await server.client.call('status', {}, limits);
-  expect(problems.join('\n')).toMatch(/1 host is away: b for 10 min.*skep host forget b/);
+  expect(problems.join('\n')).toMatch(/1 host is down: b for 10 min.*skep host forget b/);
   expect(problems.join('\n')).not.toContain('replacement');
   await seed({ desired: [buildDesired()], actual: [buildActual({ state: 'RUNNING', cellId: 'b' })] });
   const forget = () => server.client.call('forgetCell', { params: { id: b } }, limits);

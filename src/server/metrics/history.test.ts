@@ -96,7 +96,7 @@ test('the answer names each cell that is away, older, silent, wrong in time or h
   expect(series).toHaveLength(1);
   expect(missing.map(({ code, text }) => `${code}: ${text}`)).toEqual([
     'away: gone has been down since 2026-11-02T08:05:00.000Z, so its metrics are unavailable',
-    'silent: the metrics of mute are missing: it did not answer within 4 s',
+    'silent: metrics from mute are missing: it did not answer within 4 s',
     expect.stringMatching(/^clock: the clock on ahead is .* ahead, which shifts its metrics$/),
     'gap: ahead: it cannot write',
     'older: first is running an older release that does not store metrics: skep upgrade',
@@ -137,8 +137,8 @@ test('updates, crashes and lost hosts of the LRP are marked, and those of others
     '2 crash: web/0 crashed',
     '10 update: web was updated to definition 2',
     '20 crash: web/1 crashed',
-    '30 lost: a was lost',
-    '40 lost: gone was lost',
+    '30 lost: a went down',
+    '40 lost: gone went down',
   ]);
 });
 

@@ -169,13 +169,13 @@ test('of an LRP the five that start for longest are asked about, at once', async
 test('of an instance that runs only what its record does not say is told', async () => {
   const runs = buildActual({ cellId: 'a', state: 'RUNNING', routable: true, since: builtAt });
   const well = { cellId: 'a', at: now, phase: 'running', since: builtAt, checks: [] };
-  expect((await ask([runs], 0, { a: says(well) })).why?.summary).toBe('has run on a for 50 s');
+  expect((await ask([runs], 0, { a: says(well) })).why?.summary).toBe('has been running on a for 50 s');
   const crashed = { cellId: 'a', at: now, phase: 'crashed', since: now - 2_000, reason: 'out of memory' };
   expect((await ask([runs], 0, { a: says(crashed) })).why?.summary).toBe(
-    'has run on a for 50 s; its host reports: it crashed 2 s ago: out of memory',
+    'has been running on a for 50 s; its host reports: it crashed 2 s ago: out of memory',
   );
   expect((await ask([runs], undefined, { a: says(crashed) })).asked).toEqual([]);
-  expect((await ask([runs], 0, { a: older })).why?.summary).toBe('has run on a for 50 s');
+  expect((await ask([runs], 0, { a: older })).why?.summary).toBe('has been running on a for 50 s');
   expect((await ask([runs], 0, { a: 'silence' })).why?.summary).toContain(
     '; could not get details from host a',
   );

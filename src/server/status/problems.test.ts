@@ -79,7 +79,7 @@ test('a cluster that is well has no problem, and a green line', async () => {
   expect([well.problemList, well.problems, line(well), tabs(well)]).toEqual([
     [],
     [],
-    ['+ all 2 LRPs run'],
+    ['+ all 2 services running'],
     '+++',
   ]);
 });
@@ -99,7 +99,7 @@ const cases: readonly Case[] = [
     'x 2 hosts down',
     '2 hosts are down: b for 3 min, c for 2 min. If b is permanently gone: skep host forget b',
   ],
-  ['cell.lost b', lrps({ web: [suspect, suspect] }), {}, 'x b lost', '2 instances on lost cell b'],
+  ['cell.lost b', lrps({ web: [suspect, suspect] }), {}, 'x b down', '2 instances on lost cell b'],
   [
     'cell.lost h2',
     roster({ h2: { ...lost(), awaitedSince: 0 }, h3: { ...lost(), awaitedSince: 0 } }),
@@ -128,8 +128,14 @@ const cases: readonly Case[] = [
     '! a is being drained',
     'being drained: a (3 left)',
   ],
-  ['host.unreachable a', {}, unreached(), 'x a cannot be reached', 'other hosts cannot reach a'],
-  ['host.unreachable a', {}, unreached(['c', 'b']), '! a does not answer b, c', 'a does not answer b, c, so'],
+  ['host.unreachable a', {}, unreached(), 'x a is unreachable', 'other hosts cannot reach a'],
+  [
+    'host.unreachable a',
+    {},
+    unreached(['c', 'b']),
+    '! a is unreachable from b, c',
+    'a is unreachable from b, c, so',
+  ],
   [
     'instances.unplaced',
     { ...lrps({ web: [noPlace, noPlace] }), tasks: [buildTask(noPlace)] },
@@ -141,7 +147,7 @@ const cases: readonly Case[] = [
     'task.unplaced job',
     { tasks: [buildTask(noPlace)] },
     {},
-    '! task job has no place',
+    '! task job is unschedulable',
     '1 task cannot be scheduled',
   ],
   [
@@ -159,7 +165,7 @@ const cases: readonly Case[] = [
       actual: [buildActual({ ...running, index: 1, retire: { reason: 'scaled', since: 1, overdueAt: 2 } })],
     },
     {},
-    '! web/1 does not stop',
+    '! web/1 is stuck stopping',
     'instances that did not stop in time: web/1',
   ],
   [
@@ -289,7 +295,7 @@ test('the first line has the worst first', async () => {
   const answer = await ask({ ...records, tasks: [failed('backup')] }, more);
   expect([...line(answer), tabs(answer)]).toEqual([
     'x mailer is down',
-    'x e lost',
+    'x e down',
     'x a disk 98%',
     'x task backup failed',
     '! shop 1 of 2 ready',
@@ -325,7 +331,7 @@ test('the first line counts several', async () => {
 test('what the first line only counts, and no PROBLEM line tells, is named in the notes', async () => {
   const shaken = [{ ...running, crashCount: 1, since: builtAt }];
   const [one, two] = [await ask(lrps({ p: shaken })), await ask(lrps({ p: shaken, q: shaken }))];
-  expect([line(one), one.notes]).toEqual([['! p needs a look'], []]);
+  expect([line(one), one.notes]).toEqual([['! p needs attention'], []]);
   expect([line(two), two.problems]).toEqual([['! 2 services need attention'], []]);
   expect(two.notes).toEqual([expect.stringMatching(/^p .*why p$/), expect.stringMatching(/^q .*why q$/)]);
 });
@@ -338,7 +344,7 @@ test('a disk that fills up needs only the first line', async () => {
 test('a service that has had no ready instance for a while comes before a lost host', async () => {
   const records = { ...lrps({ web: [{ state: 'CLAIMED', cellId: 'a' }] }), ...roster({ b: lost() }) };
   const answer = await ask(records, {}, defaults.startLateMs);
-  expect(line(answer)).toEqual(['x web is down', 'x b lost']);
+  expect(line(answer)).toEqual(['x web is down', 'x b down']);
   expect(answer.problems).toContain('web is down (no ready instances): skep why web');
 });
 

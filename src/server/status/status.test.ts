@@ -81,7 +81,7 @@ test('a leader whose member has lost the majority leads no more', async () => {
     healths: ['follower', 'unknown', 'unknown'],
     leader: undefined,
     problems: [
-      expect.stringMatching(/^no server leads/),
+      expect.stringMatching(/^no leader/),
       expect.stringMatching(/^no quorum: etcd is not responding on b, c \(2 of 3 servers\)/),
       expect.stringMatching(/^no hosts are connected/),
     ],
@@ -160,7 +160,7 @@ test('an agent that is gone is told of although its etcd votes on; a connection 
     'no hosts are connected, so nothing can run',
   ]);
   const silent = await answerOf(says({ a: 'a', b: 'a' }), async () => 'connection refused');
-  expect(silent.problems.filter((problem) => problem.includes('the agent of c'))).toEqual([]);
+  expect(silent.problems.filter((problem) => problem.includes('the agent on c'))).toEqual([]);
 });
 
 test('the losses that were worked out before the first cell came are not told once it is there', async () => {

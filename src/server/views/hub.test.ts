@@ -175,7 +175,7 @@ describe('work', () => {
 
 test('views have a bounded number of places', () => {
   const leave = Array.from({ length: 256 }, () => hub.enter());
-  expect(() => hub.enter()).toThrow('already has 256 open views');
+  expect(() => hub.enter()).toThrow('limit of 256 open views');
   leave[0]?.();
   hub.enter();
 });

@@ -113,7 +113,11 @@ describe('a view', () => {
     ],
     ['a long filter', { filter: 'x'.repeat(2_000) }, /filter: must have at most 1000 characters/],
     ['an expression that grows', { filter: '((a{50}){20}x{200}y)' }, /too large|repeat/],
-    ['a comparison of no column', { filter: 'crashs:>3' }, /no column "crashs" \(did you mean "crashes"\?\)/],
+    [
+      'a comparison of no column',
+      { filter: 'crashs:>3' },
+      /unknown column "crashs" \(did you mean "crashes"\?\)/,
+    ],
   ])('%s is refused', async (_what, change, message) => {
     const { reader, feed } = await open(query('instances', change));
     const refused = await reader.next();

@@ -90,7 +90,7 @@ describe('what it draws', () => {
   });
   test('before the first answer it says so', () => {
     const { driver, act } = text([]);
-    expect(act()[0]).toBe(' querying the cluster for the page "t"');
+    expect(act()[0]).toBe(' loading "t" from the cluster');
     driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: {} } });
     expect(act()[0]).toBe(' no information available');
   });

@@ -82,7 +82,7 @@ const lrps: Readonly<Record<Situation, readonly ViewRow[]>> = {
       crashes: 2,
     }),
     lrp('shop-api', 'shop-api:2.8.1', 6 * day, 6, {
-      ...warn('/4 moves to host-c: pulling image'),
+      ...warn('/4 moving to host-c: pulling image'),
       ...metrics(212, gb(1.9), 81),
       ready: 5,
       running: 5,
@@ -121,7 +121,7 @@ const cells: Readonly<Record<Situation, readonly ViewRow[]>> = {
     host('host-d', 'room-2', 8, [29, 21, 52]),
     host('host-e', 'room-2', 3, [], {
       health: 'bad',
-      why: 'no response; ran search, metrics, shop-api/4',
+      why: 'no answer; ran search, metrics, shop-api/4',
       state: 'lost',
       since: clusterNow - 2 * minute,
     }),

@@ -42,7 +42,7 @@ test.each([
 test.each([
   ['a', 'file', 'b/', 'missing', 'directory b/ does not exist'],
   ['a', 'file', 'b/', 'file', 'directory b/ does not exist'],
-  ['a/', 'file', 'b', 'directory', 'a/ is no directory'],
+  ['a/', 'file', 'b', 'directory', 'a/ is not a directory'],
   ['a', 'directory', 'b', 'file', 'cannot copy a directory to the file b'],
 ] as const)('%s (%s) to %s (%s) is refused', (from, fromKind, to, toKind, message) => {
   expect(() => placeCopy(side(from, fromKind), side(to, toKind))).toThrow(message);

@@ -99,8 +99,8 @@ describe('one cause is one incident', () => {
       'shop_db is down',
       expect.stringMatching(/^volume shop\/data can fail over: .*skep volume takeover/),
       'volume shop/data is on b, which is down',
-      'server b does not answer',
-      'route shop.test has no instance',
+      'server b is not responding',
+      'route shop.test has no instances',
       'blog_web was running there, and is ready again',
     ]);
     expect(incidents[0]?.outages?.toSorted()).toEqual(['lrp.unhealthy shop_db', 'volume.takeover shop/data']);
@@ -225,7 +225,7 @@ test.each<readonly [string, ClusterRecords[], object]>([
   [
     'no room',
     [lrp('web', [noRoom])],
-    { severity: 'error', text: expect.stringContaining('web/0 has no place') },
+    { severity: 'error', text: expect.stringContaining('web/0 cannot be scheduled') },
   ],
   [
     'too few',

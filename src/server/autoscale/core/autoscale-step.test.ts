@@ -30,7 +30,7 @@ const told = (...args: Parameters<typeof play>) =>
 test('it goes up in seconds and down by halves, then sleeps and wakes', () => {
   const load = (second: number) => ({ requests: second < 8 ? 620 : 0, open: second >= 2_000 ? 1 : 0 });
   expect(told({ min: 0 }, 2, load)).toEqual([
-    '6 instances 2 → 10: 620 requests/s (target 50 each) need 13, but the maximum is 10',
+    '6 instances 2 → 10: a load of 620 requests/s (target 50 each) requires 13, but the maximum is 10',
     '308 instances 10 → 5: at most 0 requests/s (target 50 each) for 5 min',
     '610 instances 5 → 3: at most 0 requests/s (target 50 each) for 5 min',
     '908 scaled to zero after 15 min without requests',
@@ -40,7 +40,7 @@ test('it goes up in seconds and down by halves, then sleeps and wakes', () => {
 
 test('of two targets, the one that needs more instances counts', () => {
   expect(told({ cpuPercent: 70 }, 2, () => ({ requests: 10, cpuPercent: 200 }))).toEqual([
-    '6 instances 2 → 3: 10 requests/s (target 50 each) and 200% CPU (target 70% each) need 3',
+    '6 instances 2 → 3: a load of 10 requests/s (target 50 each) and 200% CPU (target 70% each) requires 3',
   ]);
 });
 

@@ -10,17 +10,17 @@ test.each<[Partial<SinkCell>, string[]]>([
   [{ failure: { ...failure, isLasting: false }, behindMs: 50_000 }, []],
   [
     { failure: { ...failure, isLasting: true }, behindMs: 3_600_000 },
-    ['sink.failing: sink s (syslog://l) is failing on cell a: nothing listens'],
+    ['sink.failing: sink s (syslog://l) is failing on host a: nothing listens'],
   ],
-  [{ behindMs: 20 * 60_000 }, ['sink.failing: the sink s (syslog://l) is up to 20 min behind on cell a']],
+  [{ behindMs: 20 * 60_000 }, ['sink.failing: sink s (syslog://l) is up to 20 min behind on host a']],
   [
     { refused: { count: 3, at: now, reason: 'too old' } },
-    ['sink.missed: the sink s is missing log lines: Loki rejected 3 lines from cell a: too old'],
+    ['sink.missed: sink s is missing log lines: Loki rejected 3 lines from host a: too old'],
   ],
   [
     { deleted: { count: 1, at: now } },
     [
-      'sink.missed: the sink s is missing log lines: cell a deleted old logs from 1 container before they could be sent',
+      'sink.missed: sink s is missing log lines: host a deleted old logs from 1 container before they could be sent',
     ],
   ],
   [{ deleted: { count: 1, at: now - 3_600_000 } }, []],

@@ -41,12 +41,12 @@ test('a kill for memory after an update, of a service that was removed since', (
   } as const;
   expect(tell(events, '03:12:00', { evidence, offsetMinutes: -60 }).page).toMatchInlineSnapshot(`
     "web at 2026-03-01 04:12:00 UTC+01:00
-      web/0 was killed for memory at 04:12:04 on a.
+      web/0 was OOM-killed at 04:12:04 on a.
       That was 7 min after the change to definition 2 by bob.
       web crashed 2 times, first at 04:12:04 and last at 04:14:00.
       Skep restarted it, started a rollback to definition 1 at 04:14:01, and sent an alert to ops at 04:14:30.
-      The state at 04:12:00: web/0 ran on a since 02:00:05.
-      Now web does not exist: it was removed at 09:00:00 by ann.
+      State at 04:12:00: web/0 had been running on a since 02:00:05.
+      web no longer exists: it was removed at 09:00:00 by ann.
 
     Preceding change
       04:05:00  update from definition 1 to 2, by bob
@@ -62,7 +62,7 @@ test('a kill for memory after an update, of a service that was removed since', (
       CPU        12%    12%    12%
 
     On host a, 04:04 to 04:13
-      db/0  memory up to 30M of 64M, peak CPU 12%
+      db/0  peak memory 30M of 64M, peak CPU 12%
       04:10:00  backup: started
 
     How Skep responded, and later events
@@ -82,7 +82,7 @@ test('a kill for memory after an update, of a service that was removed since', (
 test('a calm time says so, and points to the nearest trouble', () => {
   const story = tell([...begun, killed('03:12:04'), runs('03:12:06')], '06:00:00');
   expect(story.verdict).toBe('calm');
-  expect(story.page).toContain('The state at 06:00:00: web/0 ran on a since 03:12:06.');
+  expect(story.page).toContain('State at 06:00:00: web/0 had been running on a since 03:12:06.');
   expect(story.next[0]).toBe('skep why web --at 2026-03-01T03:12:04Z');
 });
 
@@ -181,7 +181,7 @@ test('inside a gap the state is not known, and a count is a lower bound', () => 
     [...begun, killed('03:00:00'), runs('03:00:05'), killed('03:01:00'), runs('03:01:05'), gap],
     '03:12:00',
   );
-  expect(page).toContain('The state at 03:12:00 is not known.');
+  expect(page).toContain('State at 03:12:00: unknown.');
   expect(page).toContain('crashed at least 2 times');
   expect(page).toContain('most repeated events for web since 03:02:00');
 });
@@ -189,7 +189,7 @@ test('inside a gap the state is not known, and a count is a lower bound', () => 
 test('a state from before the oldest event is missing, with the reason', () => {
   const others = Array.from({ length: 8_000 }, () => event('02:00:00', 'brain.elected', 's'));
   const { page } = tell([...others, runs('08:00:00')], '03:12:00');
-  expect(page).toContain('The state at 03:12:00 is not known.');
+  expect(page).toContain('State at 03:12:00: unknown.');
   expect(page).toContain('only since 02:00:00, because the oldest are dropped');
   expect(tell([...others, runs('08:00:00')], '02:05:00').verdict).toBe('unknown');
 });

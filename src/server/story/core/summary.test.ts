@@ -68,7 +68,7 @@ test('a failed run keeps its own host and lines, also after a later run', () => 
 
 const outage = [
   ...begun,
-  event('03:09:59.900', 'instance.unplaced', 'web/0', { message: 'cannot be placed: no cell has tag b' }),
+  event('03:09:59.900', 'instance.unplaced', 'web/0', { message: 'cannot be scheduled: no cell has tag b' }),
   event('03:10:00', 'cell.lost', 'a', { cellId: 'a' }),
   event('03:10:00', 'instance.suspect', 'web/0', {
     cellId: 'a',
@@ -176,7 +176,7 @@ test('a crash while no server ran has its own time, but a wrong clock of the cel
   const late = [...begun, killed('03:12:02', { endedAt: at('03:10:00') }), runs('03:12:03')];
   const { page } = tell([...late, event('03:12:00', 'brain.elected', 's')], '03:11:00');
   expect(page).toContain('OOM-killed at 03:10:00 on a.\n  Skep only detected this at 03:12:02');
-  expect(page).toContain('The state at 03:11:00: web/0 was down');
+  expect(page).toContain('State at 03:11:00: web/0 was down');
   expect(page).toContain('a leader was elected at 03:12:00');
   expect(tell(late, '03:11:00').incident?.at).toBe(at('03:12:02'));
 });
@@ -271,7 +271,7 @@ test('a task on a lost host is not calm', () => {
 
 test('an instance without its image has not crashed', () => {
   const failed = event('03:10:00', 'instance.crashed', 'web/0', { cause: { code: 'image-not-found' } });
-  expect(tell([...begun, failed], '03:10:00').summary[0]).toMatch(/^web\/0 could not start/);
+  expect(tell([...begun, failed], '03:10:00').summary[0]).toMatch(/^web\/0 failed to start/);
 });
 
 test('an instance that was removed while it was down stays on the page of its host', () => {

@@ -174,7 +174,7 @@ function drainText({ kind, allEvents, incident, cellId, at }: StoryContext): str
 const byText = (actor: string | undefined): string => (actor ? ` by ${personOf(actor)}` : '');
 
 const phrases: Readonly<Record<string, (where: string, when: number) => string>> = {
-  running: (where, when) => `ran${where} ${sinceText(when)}`,
+  running: (where, when) => `had been running${where} ${sinceText(when)}`,
   unready: (where, when) => `was running${where}, but had not been ready ${sinceText(when)}`,
   stopped: (where, when) => `had been stopped${where} ${atText(when)}`,
   starting: (where) => `was starting${where}`,

@@ -22,7 +22,7 @@ test.each<readonly [change: Partial<CellSituation>, expected: string]>([
       state: 'engine down',
       presence: { ...presence, engine: { ok: false, name: 'docker', reason: 'refused' } },
     },
-    'bad docker does not answer: refused',
+    'bad docker is not responding: refused',
   ],
   [
     { presence: { ...presence, troubles: [{ code: 'disk.full', path: '/var', figure: 0, ofEngine: true }] } },
@@ -32,7 +32,7 @@ test.each<readonly [change: Partial<CellSituation>, expected: string]>([
     { presence: { ...presence, troubles: [{ code: 'memory.low', figure: 64 }] } },
     'warn only 64 MiB of memory is available',
   ],
-  [{ state: 'draining', spec }, 'warn is being drained; 7 left'],
+  [{ state: 'draining', spec }, 'warn draining; 7 left'],
   [{ state: 'drained', spec, work: 0 }, 'idle drained by uid 0: disk swap'],
 ])('%j', (change, expected) => {
   const { health, why } = cellHealth({ ...ready, ...change });

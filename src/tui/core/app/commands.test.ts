@@ -59,7 +59,7 @@ test.each([
 test.each([
   ['scale web 5', 'Scale web'],
   ['drain host-02', 'Drain host-02'],
-  ['cordon host-02 host-03', 'cell'],
+  ['cordon host-02 host-03', '2 hosts'],
   ['stop web', 'web'],
   ['delete web/2', 'web/2'],
 ])(':%s opens a dialog', (line, title) => {
@@ -70,19 +70,19 @@ test.each([
 
 test.each([
   ['celsl', 'unknown command "celsl"', 'did you mean "cells"?'],
-  ['s', '"s" may be', 'more of the name'],
-  ['cells host-1 nonsense', 'does not take "nonsense"', 'filters start with /'],
+  ['s', '"s" is ambiguous', 'more of the name'],
+  ['cells host-1 nonsense', 'does not accept "nonsense"', 'filters start with /'],
   ['theme drak', 'unknown theme "drak"', 'did you mean dark?'],
 
   ['agent', '":agent" is not available in the UI', '"skep agent" in a shell'],
   ['version "web', 'unterminated quote', 'version "web'],
-  ['theme -x', 'does not take "-x"', ':theme'],
+  ['theme -x', 'does not accept "-x"', ':theme'],
   ['logs web /error', 'does not accept a filter', ':logs [NAME'],
-  ['scale web 3 4', 'does not take "4"', ':scale [NAME [N]]'],
-  ['scale 4', 'is for a service, not a host', 'press . for actions'],
-  ['why web api', 'does not take "api"', ':why [NAME]'],
+  ['scale web 3 4', 'does not accept "4"', ':scale [NAME [N]]'],
+  ['scale 4', 'applies to a service, not a host', 'press . for actions'],
+  ['why web api', 'does not accept "api"', ':why [NAME]'],
   ['set wide on off', 'does not accept "off"', ':set'],
-  ['pulses web', 'does not take "web"', 'it takes no arguments'],
+  ['pulses web', 'does not accept "web"', 'it takes no arguments'],
 ])(':%s is answered with what is wrong', (line, text, hint) => {
   const { flash, stack } = run(line).model;
   expect(flash?.text).toContain(text);
@@ -124,7 +124,7 @@ test.each([
   ['ps web', 'instances', 'instances of web'],
   ['logs web odd', 'logs', 'logs of web, odd'],
   ['cell ls', 'cells', 'cells'],
-  ['cell show host-02', 'cell', 'cell host-02'],
+  ['cell show host-02', 'cell', 'host host-02'],
 ])(':%s, a command of the shell, opens its page', (line, kind, title) => {
   expect([top(run(line))?.kind, top(run(line))?.title]).toEqual([kind, title]);
 });

@@ -34,15 +34,15 @@ const line = (app: TuiApp, at: number): string => frameText(app.draw()).split('\
 
 describe('the verdict', () => {
   test('counts what does not fit, and keeps the worst', () => {
-    expect(line(open('trouble', { columns: 50 }), 1)).toBe(
+    expect(line(open('trouble', { columns: 54 }), 1)).toBe(
       ' prod  ✗ 3 services down   ✗ host-e down 2m   +1 more',
     );
     expect(line(open('trouble', { columns: 40 }), 1)).toBe(' prod  ✗ 3 services down   +2 more');
   });
   test('of a server that gives none is made of its counts', () => {
     const old = { verdict: undefined, changes: undefined };
-    expect(line(open('trouble', { change: old }), 1)).toMatch(/^ prod {2}✗ 1 cell lost +press !$/);
-    expect(line(open('healthy', { change: old }), 1)).toBe(' prod  ✓ 36 of 36 instances run');
+    expect(line(open('trouble', { change: old }), 1)).toMatch(/^ prod {2}✗ 1 host down +press !$/);
+    expect(line(open('healthy', { change: old }), 1)).toBe(' prod  ✓ 36 of 36 instances running');
     expect(line(open('healthy', { change: { ...old, problems: ['a', 'b'] } }), 1)).toContain('! 2 problems');
   });
 });

@@ -22,7 +22,7 @@ describe('help', () => {
   test('is searched with /, and Enter does what is chosen on the page below', () => {
     const app = drive(cells);
     app.press('?', '/');
-    app.type('nothing new');
+    app.type('unschedulable');
     app.press('enter', 'enter');
     expect(app.model.stack.at(-1)?.page.kind).toBe('cells');
     expect(app.model.dialogs.at(-1)?.page.title).toContain('host-04');
@@ -92,7 +92,7 @@ describe('the brain', () => {
   });
   test('without a leader says what that means', () => {
     expect(shown({ leader: undefined })).toContain('nothing is scheduled or replaced until one is elected');
-    expect(shown({ leader: undefined })).toContain('✗ no server leads');
+    expect(shown({ leader: undefined })).toContain('✗ no leader');
   });
   test('before any answer says so', () => {
     expect(screen(drive((pages) => pages.brain()))).toContain('no server has responded yet');

@@ -76,7 +76,7 @@ test('times are seen whole when they are no ages', () => {
 
 test('lists sessions, those of panes here marked, and which cell did not answer', () => {
   const world = new World();
-  expect(world.text()).toContain('for consoles');
+  expect(world.text()).toContain('loading consoles');
   world.on(answer());
   expect(world.text()).toContain('No open consoles');
   world.on(
@@ -87,7 +87,7 @@ test('lists sessions, those of panes here marked, and which cell did not answer'
   );
   expect(world.text()).toMatch(/web\/0 +here/);
   expect(world.text()).toMatch(/night +detached/);
-  expect(world.text()).toContain('no answer from cell-9: no answer');
+  expect(world.text()).toContain('no response from cell-9: no answer');
 });
 
 test('Enter takes a session up, a watches it, one that is here is gone to; the same as a command', () => {

@@ -216,7 +216,7 @@ describe('scroll mode', () => {
     expect(world.flashes().at(-1)).toContain('wrapped around');
     expect((world.press('N'), top())).toBe(990);
     expect((world.press('/', 'n', 'o', 't', 'h', 'i', 'n', 'g', 'enter'), world.flashes().at(-1))).toContain(
-      'was not found',
+      'not found',
     );
     expect((world.press('q', 'x'), world.inputs())).toEqual(['1:x']);
     expect(world.focused.drawn?.focused ?? false).toBe(false);

@@ -109,7 +109,9 @@ export function happened(event: ClusterEvent): string {
   const message = eventText(event);
   // The message of an `.ended` event gives the outcome, and the type would make a success sound like a shutdown.
   const isWhole =
-    type.endsWith('.ended') || message.startsWith(word) || /^(is |cannot be |failed: )/.test(message);
+    type.endsWith('.ended') ||
+    message.startsWith(word) ||
+    /^(is |cannot be |(failed|stopping|abandoned|removed|rescheduling): )/.test(message);
   const said = isWhole ? message : `${word}: ${message}`;
   return cellId === undefined || cellId === subject || names(message, cellId)
     ? said

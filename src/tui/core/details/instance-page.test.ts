@@ -90,9 +90,9 @@ describe('what belongs to a container that is gone', () => {
 describe('what it says', () => {
   test('an instance that is not there, and one that was not answered yet', () => {
     const { driver } = open();
-    expect(driver.screen()).toContain('querying the cluster');
+    expect(driver.screen()).toContain('from the cluster');
     driver.send(records());
-    expect(driver.screen()).toContain('there is no instance payments-worker/18 now');
+    expect(driver.screen()).toContain('instance payments-worker/18 not found');
   });
   test('the suspect one beside its replacement', () => {
     const { driver } = open();

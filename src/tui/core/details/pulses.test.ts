@@ -63,14 +63,14 @@ describe('the page', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
     driver.send(view('instances', { RUNNING: 9_000, CRASHED: 3, CLAIMED: 2 }, 9_005));
     const lines = driver.screen().split('\n');
-    expect(lines[0]).toContain('server host-03 does not answer');
+    expect(lines[0]).toContain('server host-03 is not responding');
     expect(driver.screen()).toMatch(/9,005 .*3 CRASHED.*2 STARTING.*9,000 RUNNING/);
   });
   test('an LRP that is down comes before the other problems', () => {
     const items = [{ level: 'bad', text: 'shop_web is down', list: 'lrps' }] as const;
     const verdict = { level: 'bad', items, lists: { lrps: 'bad', cells: 'ok', tasks: 'ok' } } as const;
     const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, verdict } });
-    expect(driver.screen()).toMatch(/^ . shop_web is down.*\n.*server host-03 does not answer/);
+    expect(driver.screen()).toMatch(/^ . shop_web is down.*\n.*server host-03 is not responding/);
   });
   test('a broken feed is told above all, what was shown stays, and it is over when it answers', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
@@ -90,7 +90,7 @@ describe('the page', () => {
       ...(at === 1 ? { agentProblem: 'connection refused' } : {}),
     }));
     const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, servers } });
-    expect(driver.screen()).toContain('2 of 3 servers answer');
+    expect(driver.screen()).toContain('2 of 3 servers responding');
   });
   test('nothing is wrong only when nothing that runs is', () => {
     const status = { ...clusterStatus, problems: [] };

@@ -35,7 +35,7 @@ describe('describe', () => {
     expect(screen).toContain('36 of 40 ready');
     expect(screen).toMatch(/memory: +512M\n/);
     expect(screen).toMatch(/total: +20G of memory/);
-    expect(screen).toMatch(/placement: +tags ssd, spread by rack, at most 4 on a cell/);
+    expect(screen).toMatch(/placement: +tags ssd, spread by rack, at most 4 per host/);
     expect(screen).not.toMatch(/memoryMb|isHere|\[object/);
   });
   test('what is unlimited is said to be so, and a removal is seen', () => {
@@ -91,7 +91,7 @@ describe('why', () => {
   test('what is said of one instance is not said twice', () => {
     const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 36 })));
     expect(screen.match(/the closest match is host-03/g)).toHaveLength(1);
-    expect(screen).toContain('24 of 27 cells: memory');
+    expect(screen).toContain('24 of 27 hosts: memory');
   });
   test('what cannot run on a cell: what is too large for it, and what stands against all', () => {
     const { driver } = fed(textPage(whyText(cell('host-05'))));
@@ -112,7 +112,7 @@ describe('why', () => {
       data: { kind: 'view', message: { ...message, start: 0, rows } },
     });
     expect(driver.screen()).toContain('Schedulable for any workload that fits.');
-    expect(driver.screen()).toMatch(/huge: +20G an instance/);
+    expect(driver.screen()).toMatch(/huge: +20G per instance/);
     expect(driver.screen()).not.toContain('small');
     driver.send(answer('cell', cellViewOf('host-04')));
     expect(driver.screen()).toContain('Unschedulable: the engine is not responding: connect ECONNREFUSED');
@@ -134,7 +134,7 @@ describe('why', () => {
 describe('drain', () => {
   test('what is stuck first, with its reason, and how far it is', () => {
     const { screen } = fed(drainPage('host-08', stubPages));
-    expect(screen).toContain('22 of 31 have left, about 4m more');
+    expect(screen).toContain('22 of 31 drained, about 4m to go');
     const places = ['crashed', 'waiting', 'not ready', 'starting', 'healthy', 'stopping', 'queued'].map(
       (state) => screen.indexOf(` ${state} `),
     );

@@ -69,7 +69,7 @@ describe('of everything', () => {
   });
   test('an empty cluster, and one that does not answer', () => {
     const { driver, act } = open();
-    expect(driver.screen()).toContain('querying the cluster for tree');
+    expect(driver.screen()).toContain('loading tree');
     driver.send(rows('rows', []));
     expect(driver.screen()).toContain('nothing to show');
     expect(act('enter', 'fold', 'down', 'logs')).toEqual([]);

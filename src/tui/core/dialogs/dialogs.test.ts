@@ -69,7 +69,7 @@ describe('scale', () => {
     ]);
     driver.send({ kind: 'answer', id: 'plan', value: plan });
     expect(driver.screen()).toContain('web from 3 to 5');
-    expect(driver.screen()).toContain('no place for web/4: no cell has enough memory; nearest host-1 lacks');
+    expect(driver.screen()).toContain('cannot schedule web/4: no cell has enough memory; the closest match');
     expect(driver.screen()).toContain('starts on host-2: web/3');
     expect(driver.screen()).toContain('Scale web on test?');
     expect(driver.screen()).toContain('skep scale web 5');
@@ -143,7 +143,7 @@ describe('scale', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)], 'many'));
     driver.press('enter');
     expect(driver.press('enter')).toEqual([
-      { do: 'flash', level: 'warn', text: 'instances: a number, or +2, -1, x2' },
+      { do: 'flash', level: 'warn', text: 'instances: enter a number, or +2, -1, x2' },
     ]);
   });
 
@@ -174,12 +174,12 @@ describe('a plan that was made for another cluster', () => {
     expect(calls(driver.effects).at(-1)).toMatchObject({ input: { body: { instances: 6 } } });
     driver.send({ kind: 'answer', id: 'plan', value: plan });
     driver.send(count(3));
-    expect(driver.screen()).toContain('somebody changed web from 5 to 3');
+    expect(driver.screen()).toContain('someone scaled web from 5 to 3');
     expect(driver.screen()).toContain('web from 3 to 4');
     expect(calls(driver.effects).at(-1)).toMatchObject({ input: { body: { instances: 4 } } });
     driver.send({ kind: 'answer', id: 'plan', value: plan });
     driver.press('enter');
-    expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'somebody changed web from 5 to 3' }]);
+    expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'someone scaled web from 5 to 3' }]);
     driver.pass(1_000);
     expect(driver.press('enter')).toMatchObject([
       { route: 'updateLrp', input: { query: { ifInstances: 3 }, body: { instances: 4 } } },
@@ -283,7 +283,7 @@ describe('cells', () => {
     driver.send(shown);
     expect(calls(driver.effects)).toMatchObject([{ input: { body: { kind: 'drain', cells: ['host-4'] } } }]);
     driver.send({ kind: 'answer', id: 'plan', value: plan });
-    expect(driver.screen()).toContain('no place for web/4');
+    expect(driver.screen()).toContain('cannot schedule web/4');
     driver.type("Bob's disk");
     driver.press('enter', 'ctrl-u');
     driver.type('10m');
@@ -352,7 +352,7 @@ describe('restart', () => {
     expect([asked, more]).toMatchObject([{ route: 'restart', input: { body }, id: 'do0' }, []]);
     expect(driver.send({ kind: 'answer', id: 'do0', value: {} })).toMatchObject([
       { do: 'close' },
-      { do: 'flash', text: '2 LRPs: restarting. To cancel: skep cancel NAME' },
+      { do: 'flash', text: '2 services: restarting. To cancel: skep cancel NAME' },
     ]);
   });
 

@@ -101,7 +101,7 @@ describe('the text', () => {
     const [start] = driver.press('enter');
     expect(start).toHaveProperty('input.body', { change: {}, everyCell: true, ifDefinition: 3 });
     const after = driver.send({ kind: 'answer', id: 'update', value: {} });
-    expect(after).toMatchObject([{ do: 'close' }, { text: 'web was changed' }]);
+    expect(after).toMatchObject([{ do: 'close' }, { text: 'updated web' }]);
   });
 
   test('switches back to a number, and refuses both at once', () => {

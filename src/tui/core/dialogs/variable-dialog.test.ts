@@ -19,7 +19,7 @@ function ask(text: string): PageDriver {
 }
 
 test('names the variables that are there', () => {
-  expect(ask('').screen()).toMatch(/It has LEVEL.*TZ/);
+  expect(ask('').screen()).toMatch(/Current variables: LEVEL.*TZ/);
 });
 
 test.each([

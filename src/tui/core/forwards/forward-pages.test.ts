@@ -47,7 +47,7 @@ test('the list shows each forward with its problem, and stops the chosen one', (
   const db = { target: 'db', task: false, local: 15_432, remote: 5_432, instance: 'db/0', connections: 2 };
   const value: ShownForward[] = [{ ...db, startedAt: 0, trouble: 'nothing is listening on port 5432' }];
   page.send({ kind: 'data', want: 'forwards', data: { kind: 'answer', value } });
-  expect(page.screen()).toMatch(/127\.0\.0\.1:15432 +db:5432 +db\/0 +2 .*nothing listens/);
+  expect(page.screen()).toMatch(/127\.0\.0\.1:15432 +db:5432 +db\/0 +2 .*nothing is listening/);
   expect(page.send({ kind: 'action', action: 'endForward' })).toEqual([{ do: 'endForward', local: 15_432 }]);
 });
 
@@ -58,5 +58,5 @@ test('a short name means the only service of that name, and never hides an LRP',
   }));
   const meant = ['db', 'db/1', 'cache', 'shop_web', 'api'].map((typed) => wholeTarget(typed, lrps));
   expect(meant).toEqual(['shop_db', 'shop_db/1', 'cache', 'shop_web', 'api']);
-  expect(() => wholeTarget('web', lrps)).toThrow('"web" may mean shop_web, blog_web');
+  expect(() => wholeTarget('web', lrps)).toThrow('"web" is ambiguous: it matches shop_web, blog_web');
 });

@@ -33,7 +33,7 @@ describe('a row as a sentence', () => {
 });
 
 test('totals say how many the filter lets through, and states', () => {
-  expect(totalsLine('cells', { total: 28, matched: 28, counts: { ready: 27, lost: 1, gone: 0 } })).toBe(
+  expect(totalsLine('cells', { total: 28, matched: 28, counts: { ready: 27, lost: 1, removed: 0 } })).toBe(
     '28 cells: 27 ready, 1 lost',
   );
   expect(totalsLine('lrps', { total: 12_000, matched: 3, counts: {} })).toBe('3 of 12,000 LRPs');
@@ -55,7 +55,7 @@ describe('changes', () => {
     const other = rowOf('instances', 2);
     expect(changeLines('instances', keyed(row), keyed(other), now, true)).toEqual([
       expect.stringMatching(/^new: payments-worker\/2: RUNNING/),
-      'gone: payments-worker/1',
+      'removed: payments-worker/1',
     ]);
     expect(changeLines('instances', keyed(row), keyed(other), now, false)).toHaveLength(1);
   });

@@ -165,7 +165,7 @@ describe('what keys open', () => {
     ['cells', 'enter', 'instances', 'instances on host-04'],
     ['cells', 'o', 'cell', undefined],
     ['lrps', 'enter', 'instances', 'instances of payments-worker'],
-    ['lrps', 'I', 'edge', 'routes of payments-worker'],
+    ['lrps', 'I', 'edge', 'routes to payments-worker'],
     ['lrps', 'v', 'events', 'events of payments-worker'],
     ['lrps', 'l', 'logs', undefined],
     ['instances', 'enter', 'instance', undefined],
@@ -270,13 +270,13 @@ describe('data that is old', () => {
       answer: (query) => ({ ...answerView(viewData.cells, query), stale: 'no quorum' }) as ViewMessage,
     });
     app.feed();
-    expect(place(app)).toBe('may be old: no quorum');
+    expect(place(app)).toBe('may be stale: no quorum');
   });
   test('a long list that is being put in order says how far that is', () => {
     const app = drive('instances');
     const message = { type: 'building', seq: 2, done: 100_000, of: 250_000 } as const;
     app.send({ kind: 'data', page: 'p0', want: 'rows', data: { kind: 'view', message } });
-    expect(place(app)).toBe('sorting, 40 %');
+    expect(place(app)).toBe('sorting, 40%');
   });
 });
 
@@ -330,7 +330,7 @@ test('a server that is too old to know what is broken sorts by name', () => {
         : answerView(viewData.cells, query),
   });
   expect(screen(app)).toContain('>✓ host-01');
-  expect(place(app)).not.toContain('not used');
+  expect(place(app)).not.toContain('filter ignored');
 });
 
 test('what is saved has every loaded row, and says how much of the whole it is', () => {

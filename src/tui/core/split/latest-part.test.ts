@@ -27,13 +27,21 @@ test('what happens again is one line, at the time when it began, and who did it 
     }),
   ];
   expect(latestLines(rows)).toEqual([
-    { at: 29 * minute, text: 'host-e down: it stopped responding', times: '', isTrouble: true },
+    { at: 29 * minute, text: 'host-e lost: it stopped responding', times: '', isTrouble: true },
     {
       at: 20 * minute,
       text: 'mailer crashed: exit 3: no such file',
-      times: ', the first of 3 times',
+      times: ', 3 times',
       isTrouble: true,
     },
     { at: 10 * minute, text: 'tom: worker instances 6 → 8', times: '', isTrouble: false },
   ]);
+});
+
+test.each([
+  ['application.ended', 'deployed revision 1', 'shop deployed revision 1'],
+  ['application.ended', 'revision 2 failed: web crashed', 'shop revision 2 failed: web crashed'],
+  ['volume.takeover', 'now on h2', 'shop failover: now on h2'],
+])('%s is not shown by its code: %s', (type, message, text) => {
+  expect(latestLines([event(1, { type, subject: 'shop', message })])).toMatchObject([{ text }]);
 });

@@ -167,7 +167,7 @@ describe('the pane', () => {
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
     world.send({ kind: 'data', want: 'pane auth logs', data: { kind: 'broken', error } });
     expect(world.screen()).toContain('/0  ready');
-    expect(world.screen()).toContain('this may be old: no server answers');
+    expect(world.screen()).toContain('may be stale: no server answers');
   });
   test('shows nothing that comes late about another row', () => {
     const world = open();

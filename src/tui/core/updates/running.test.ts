@@ -30,8 +30,8 @@ describe('the header', () => {
   test.each([
     [{}, /update shop-api 3\/6$/],
     [{ phase: 'paused' }, /update shop-api paused 3\/6$/],
-    [{ phase: 'canary', problem }, /update shop-api waits 3\/6$/],
-    [{ phase: 'returning', problem, done: 1 }, /shop-api rolls back 1\/6$/],
+    [{ phase: 'canary', problem }, /update shop-api waiting 3\/6$/],
+    [{ phase: 'returning', problem, done: 1 }, /shop-api rolling back 1\/6$/],
     [{ phase: 'ended', problem }, /update shop-api rolled back$/],
   ])('%j', (change, shown) => {
     const { tell, aside } = open();

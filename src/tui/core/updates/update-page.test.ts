@@ -55,7 +55,7 @@ describe('the update', () => {
   });
 
   test.each([
-    [{ phase: 'preparing', before: 'shop-api-before-4' }, 'the task shop-api-before-4 runs'],
+    [{ phase: 'preparing', before: 'shop-api-before-4' }, 'Running task shop-api-before-4'],
     [
       { phase: 'canary', problem: { ...problem, text: 'look at it' } },
       'The update is awaiting your approval: look at it',
@@ -63,7 +63,7 @@ describe('the update', () => {
     [{ phase: 'watching', until: clusterNow + 60_000 }, 'Monitoring them until 22:13'],
     [{ phase: 'returning', problem }, `Rolling back to definition 3: ${problem.text}`],
     [{ phase: 'ended', endedAt: clusterNow }, 'Finished at 22:12'],
-    [{ phase: 'ended', endedAt: clusterNow, problem }, `back at definition 3: ${problem.text}`],
+    [{ phase: 'ended', endedAt: clusterNow, problem }, `rolled back to definition 3: ${problem.text}`],
   ])('%j', (change, said) => {
     expect(open(change).screen()).toContain(said);
   });
@@ -118,7 +118,7 @@ describe('the update', () => {
 
   test('may be a restart, which has no other definition', () => {
     const { screen, act } = open({ kind: 'restart', from: undefined, to: undefined });
-    expect(screen()).toContain('restart   3 of 6 are new');
+    expect(screen()).toContain('restart   3 of 6 updated');
     expect(screen()).toMatch(/DEFINITION 4\n/);
     expect(screen()).toMatch(/\/5 +✓ host-c/);
     expect(act('rollback')).toMatchObject([{ do: 'flash' }]);
@@ -140,7 +140,7 @@ describe('the history', () => {
 
   test('shows what the selected definition changed', () => {
     const { act, screen } = history();
-    expect(screen()).toMatch(/4 +4m +maria +shop-api:2\.9\.0 +runs +search without the old index/);
+    expect(screen()).toMatch(/4 +4m +maria +shop-api:2\.9\.0 +running +search without the old index/);
     expect(screen()).toMatch(/env SEARCH_URL +http:\/\/search:9200/);
     act('down');
     // Definition 2 has failed, so nothing ran it for long.
