@@ -63,9 +63,9 @@ export type { CellView, InstanceView, LrpView } from './lrps/row-shapes.ts';
 
 /** Lists come in pages. */
 const page = {
-  /** How many rows the answer may have. */
+  /** Maximum number of results. */
   limit: z.coerce.number().int().min(1).max(1_000).default(1_000),
-  /** The `next` of the page before. */
+  /** The `next` value from the previous page. */
   after: z.string().optional(),
 };
 const paged = <T extends z.ZodType>(row: T) =>
@@ -80,36 +80,36 @@ const written = z.object({ revision: z.number() });
 const cellParams = z.object({ id: cellIdSchema });
 
 export const routes = {
-  /** The version of the server that answers. */
+  /** Returns this server's version. */
   version: {
     ...paths.version,
     response: z.object({ version: z.string(), api: z.literal(1), server: z.string() }),
   },
-  /** How the cluster is, with everything that is wrong. */
+  /** Returns the cluster's health and any problems. */
   status: { ...paths.status, response: statusSchema },
-  /** LRPs with their counts of instances, by name. */
+  /** Lists services by name, with their instance counts. */
   listLrps: {
     ...paths.listLrps,
     query: z.object({
-      /** Only those of this application. */
+      /** Filters by application. */
       domain: z.string().optional(),
       ...page,
     }),
     response: paged(lrpViewSchema),
   },
-  /** Creates an LRP. Its fields: [LRPs and tasks](lrps-and-tasks.md). */
+  /** Creates a service. See the [field reference](lrps-and-tasks.md). */
   desireLrp: {
     ...paths.desireLrp,
     body: desiredLrpSpecSchema,
     response: z.object({ revision: z.number(), desired: desiredLrpSchema, notes }),
   },
-  /** One LRP with its counts of instances. */
+  /** Returns a service and its instance counts. */
   getLrp: {
     ...paths.getLrp,
     params: z.object({ guid: processGuidSchema }),
     response: lrpViewSchema,
   },
-  /** Changes these fields of an LRP, and replaces nothing. `startUpdate` changes what it runs. */
+  /** Changes service settings without replacing instances. Use `startUpdate` to change the container configuration. */
   updateLrp: {
     ...paths.updateLrp,
     params: z.object({ guid: processGuidSchema }),
@@ -117,7 +117,7 @@ export const routes = {
     body: desiredLrpUpdateSchema,
     response: z.object({ revision: z.number(), desired: desiredLrpSchema, notes }),
   },
-  /** Stops all instances of an LRP, then removes it. Its `routes` and `volumes` stay. */
+  /** Stops and removes a service. Its `routes` and `volumes` are kept. */
   removeLrp: {
     ...paths.removeLrp,
     params: z.object({ guid: processGuidSchema }),
@@ -127,17 +127,17 @@ export const routes = {
       volumes: z.array(z.string()).optional(),
     }),
   },
-  /** Instances, by name and index. */
+  /** Lists instances by name and index. */
   listInstances: {
     ...paths.listInstances,
     query: z.object({
-      /** Only those of this LRP. */
+      /** Filters by service. */
       guid: z.string().optional(),
-      /** Only those on this cell. */
+      /** Filters by host. */
       cell: z.string().optional(),
-      /** Only those of this application. */
+      /** Filters by application. */
       domain: z.string().optional(),
-      /** Only those with this index. */
+      /** Filters by instance index. */
       index: z.coerce.number().int().optional(),
       ...page,
     }),
@@ -149,129 +149,124 @@ export const routes = {
     params: z.object({ guid: processGuidSchema, index: indexParam }),
     response: written,
   },
-  /** Explains the state of an LRP, an instance or a task. */
+  /** Explains the state of a service, instance or task. */
   why: {
     ...paths.why,
     params: z.object({ guid: z.string() }),
     query: z.object({
-      /** Only this instance of an LRP. */
+      /** Selects one instance of a service. */
       index: indexParam.optional(),
     }),
     response: whySchema,
   },
-  /** What happened to an LRP, a task, a schedule or a cell at a time: the page of `skep why --at`. */
+  /** Returns the incident report that `skep why --at` shows for a service, task, schedule or host. */
   story: {
     ...paths.story,
     params: z.object({ name: z.string().regex(/^[\w.-]{1,256}$/, 'must be a valid name') }),
     query: storyQuerySchema,
     response: storySchema,
   },
-  /**
-   * What a change or a loss would do. It changes nothing. `kind` is `scale`, `drain`, `loseCells`, `loseZone`,
-   * `rebalance` or `update`.
-   */
+  /** Simulates a change or failure. `kind` is `scale`, `drain`, `loseCells`, `loseZone`, `rebalance` or `update`. */
   plan: { ...paths.plan, body: planRequestSchema, response: planSchema },
-  /** Tasks that wait, that run, and that ended a short while ago. */
+  /** Lists pending, running and recently finished tasks. */
   listTasks: {
     ...paths.listTasks,
     query: z.object({
-      /** Only those of this application. */
+      /** Filters by application. */
       domain: z.string().optional(),
-      /** Only those on this cell. */
+      /** Filters by host. */
       cell: z.string().optional(),
       ...page,
     }),
     response: paged(taskViewSchema),
   },
   ...taskRoutes,
-  /** Cells, and how much of them is used. `lost`: cells that are away. */
+  /** Lists hosts and their resource usage. `lost` lists those that are down. */
   listCells: {
     ...paths.listCells,
     query: z.object({ ...page }),
     response: paged(cellViewSchema).extend({ lost: z.array(lostCellSchema).optional() }),
   },
-  /** One cell, and how much of it is used. */
+  /** Returns a host and its resource usage. */
   getCell: {
     ...paths.getCell,
     params: z.object({ id: z.string() }),
     response: cellViewSchema,
   },
   /**
-   * Removes a lost cell from the list. `InvalidStateTransition` while the cell is there or an instance waits for it.
+   * Removes a lost host from the list. Fails with `InvalidStateTransition` if it is connected or an instance is
+   * waiting for it.
    */
   forgetCell: { ...paths.forgetCell, params: cellParams, response: written },
-  /** Places nothing new on a cell. What runs there stays. */
+  /** Marks a host as unschedulable. Existing workloads keep running. */
   cordonCell: { ...paths.cordonCell, params: cellParams, body: cellReasonSchema, response: written },
-  /** Sets and removes labels of a cell. */
+  /** Sets or removes host labels. */
   labelCell: { ...paths.labelCell, params: cellParams, body: labelChangeSchema, response: labelledSchema },
-  /** Places work on the cell again. `InvalidStateTransition` while it is drained. */
+  /** Marks a host as schedulable. Fails with `InvalidStateTransition` if it is drained. */
   uncordonCell: { ...paths.uncordonCell, params: cellParams, response: written },
   /**
-   * Moves everything off a cell. `InsufficientResources` when an instance would find no other place. `anyway` drains it
-   * even then.
+   * Moves all workloads off a host. Fails with `InsufficientResources` if any cannot be rescheduled, unless `anyway`
+   * is set.
    */
   drainCell: { ...paths.drainCell, params: cellParams, body: drainRequestSchema, response: written },
-  /** Ends a drain. What has left does not come back by itself. */
+  /** Returns a drained host to service. Instances do not move back automatically. */
   undrainCell: { ...paths.undrainCell, params: cellParams, response: written },
-  /** How far a drain is, and how long the rest takes. */
+  /** Returns a drain's progress and estimated time remaining. */
   getDrain: { ...paths.getDrain, params: cellParams, response: drainViewSchema },
-  /** Settings of the placement and of the automatic servers. */
+  /** Returns the scheduling and server management settings. */
   getSettings: { ...paths.getSettings, response: brainSettingsSchema },
   /**
-   * Changes settings of the placement. Fields that are left out stay as they are. `stormConfirmForMs` confirms lost
-   * cells for that time.
+   * Changes scheduling settings. Omitted fields are unchanged. `stormConfirmForMs` confirms a mass host failure for
+   * that duration.
    */
   updateSettings: {
     ...paths.updateSettings,
     body: settingsChangeSchema,
     response: z.object({ revision: z.number(), settings: brainSettingsSchema }),
   },
-  /** Says that the LRPs of a domain are up to date, for `ttlSeconds`. 0: for ever. */
+  /** Marks an application's service records as up to date for `ttlSeconds`, or indefinitely with 0. */
   upsertDomain: {
     ...paths.upsertDomain,
     params: z.object({ name: domainNameSchema }),
     body: z.strictObject({
-      /** For how long that holds. 0: for ever. */
+      /** Lifetime in seconds, or 0 for no expiry. */
       ttlSeconds: z.number().int().min(0).max(31_536_000).default(0),
     }),
     response: written,
   },
-  /** Domains that are up to date now. */
+  /** Lists the applications currently marked as up to date. */
   listDomains: {
     ...paths.listDomains,
     response: z.object({ rows: z.array(domainSchema), revision: z.number() }),
   },
-  /** LRPs with an address, and where their instances are. With `connections`, cells count those that are open now. */
+  /** Lists service addresses and their instances. Set `connections` to include open connection counts. */
   listServices: {
     ...paths.listServices,
     query: z.object({ ...serviceQueryShape, ...page }),
     response: paged(serviceViewSchema).extend({ lacks: z.array(lackSchema).optional() }),
   },
-  /**
-   * Follows a connection to `to`, such as `db:5432`, from the name to the instances. `from`: the application of the
-   * program that connects.
-   */
+  /** Traces a connection from the application `from` to a destination such as `db:5432`. */
   traceConnection: {
     ...paths.traceConnection,
     query: z.object({
       /** A name and a port. */
       to: z.string().max(300),
-      /** The application of the program that connects. */
+      /** The application that makes the connection. */
       from: domainNameSchema.default(defaultDomain),
     }),
     response: serviceTraceSchema,
   },
-  /** What happened, oldest first. If there is more than `limit`, the newest are kept. */
+  /** Lists the most recent `limit` events, oldest first. */
   listEvents: {
     ...paths.listEvents,
     query: z.object({
-      /** Only the events about this name. */
+      /** Filters events by resource name. */
       subject: z.string().optional(),
-      /** In ms since 1970. Both ends belong to the period. */
+      /** Start of the inclusive time range, in Unix milliseconds. */
       since: z.coerce.number().optional(),
-      /** The end of that period. */
+      /** End of the time range. */
       until: z.coerce.number().optional(),
-      /** How many events the answer may have. */
+      /** Maximum number of events. */
       limit: z.coerce.number().int().min(1).max(10_000).default(200),
     }),
     response: z.object({
@@ -281,10 +276,7 @@ export const routes = {
       revision: z.number(),
     }),
   },
-  /**
-   * The rows of one page of the terminal UI, for scripts. `q` is a query as JSON: `kind`, `scope`, `filter`, `sort` and
-   * `window`.
-   */
+  /** Returns the rows of a terminal UI page. `q` is a JSON query with `kind`, `scope`, `filter`, `sort` and `window`. */
   view: {
     ...paths.view,
     query: z.object({
@@ -294,19 +286,19 @@ export const routes = {
     response: viewRowsSchema,
   },
   /**
-   * CPU and memory of containers in the last 15 minutes: of an LRP, one `index` of it, a task or a cell. At most 100,
-   * the heaviest first.
+   * Returns the last 15 minutes of CPU and memory usage for a service, instance, task or host, limited to the 100
+   * busiest containers.
    */
   getUsage: { ...paths.getUsage, query: usageQuerySchema, response: usageSchema },
-  /** The metrics of instances and tasks, hosts, volumes or routes in a period. Cells keep a row a minute for 30 days. */
+  /** Returns historical metrics for instances, tasks, hosts, volumes or routes, at up to one-minute resolution. */
   getMetricHistory: { ...paths.getMetricHistory, query: historyQuerySchema, response: historySchema },
-  /** All records that this server knows, by key. `skep debug state` writes them to a file. */
+  /** Lists this server's cached records by key, as used by `skep debug state`. */
   debugState: {
     ...paths.debugState,
     query: z.object({
-      /** How many records the answer may have. */
+      /** Maximum number of records. */
       limit: z.coerce.number().int().min(1).max(100_000).default(10_000),
-      /** The `next` of the page before. */
+      /** The `next` value from the previous page. */
       after: z.string().optional(),
     }),
     response: z.object({
@@ -319,33 +311,31 @@ export const routes = {
       next: z.string().optional(),
     }),
   },
-  /**
-   * What the server finds wrong with its host, its store and its connections to other servers. It takes some seconds.
-   */
+  /** Diagnoses this server's host, etcd and connections to other servers. This takes a few seconds. */
   doctor: { ...paths.doctor, response: doctorSchema },
-  /** Lets the hosts try the ports that they need from each other, and those of the routes. It takes some seconds. */
+  /** Tests the cluster and route ports between hosts. This takes a few seconds. */
   tryPorts: { ...paths.tryPorts, response: doctorSchema.pick({ checks: true }) },
-  /** Size and speed of the store, as this server measures them. */
+  /** Returns etcd's size and latency, as measured by this server. */
   storeFigures: { ...paths.storeFigures, response: storeMetricsSchema },
-  /** Backups on the disk of the server that answers, newest first. */
+  /** Lists the backups stored on this server, newest first. */
   listBackups: {
     ...paths.listBackups,
     response: z.object({ server: z.string(), rows: z.array(backupViewSchema) }),
   },
-  /** Makes a backup on the server that answers, and reads it back. `Busy` while it makes another one. */
+  /** Creates and verifies a backup on this server. Fails with `Busy` if one is already running. */
   saveBackup: { ...paths.saveBackup, response: backupViewSchema },
-  /** Lets a passphrase open the secrets in new backups. `skep backup passphrase` computes `lock`. `null` removes it. */
+  /** Sets the passphrase for secrets in new backups. `skep backup passphrase` computes `lock`, and `null` removes it. */
   setBackupPassphrase: {
     ...paths.setBackupPassphrase,
     body: z.strictObject({
-      /** What the client has made of the passphrase. Null: none. */
+      /** Key material that the client derived from the passphrase, or `null` to remove it. */
       lock: passphraseLockSchema.nullable(),
-      /** Needed while the cluster has a target, which it opens too. No server stores it. */
+      /** Required if the cluster has a backup target, which it also unlocks. Never stored. */
       passphrase: passphraseSchema.optional(),
     }),
     response: z.object({}),
   },
-  /** Deletes a backup of the server that answers. */
+  /** Deletes a backup from this server. */
   removeBackup: { ...paths.removeBackup, params: z.object({ name: z.string() }), response: z.object({}) },
   ...imageListRoutes,
   ...httpsRoutes,

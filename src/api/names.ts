@@ -12,7 +12,7 @@ export interface Named {
   readonly kind: NameKind;
   /** The whole name: `shop_web`, `shop/data`, `shop.example.com/api`. */
   readonly name: string;
-  /** Only this instance of the LRP. */
+  /** Filters by instance index. */
   readonly index?: number | undefined;
   /** The LRPs that mount a volume, or answer for a route. */
   readonly lrps?: readonly string[] | undefined;

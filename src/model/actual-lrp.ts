@@ -74,61 +74,61 @@ export type Refusal = Readonly<z.infer<typeof refusalSchema>>;
 
 export const actualLrpSchema = z.object({
   v: z.literal(1),
-  /** Name of its LRP. */
+  /** Service name. */
   guid: processGuidSchema,
-  /** Which instance of the LRP, from 0. */
+  /** Instance index, starting at 0. */
   index: z.number().int().min(0),
-  /** The application of its LRP. */
+  /** The service's application. */
   domain: domainNameSchema,
-  /** `ORDINARY`; `SUSPECT` on a lost cell and `EVACUATING` on a drained cell, until a replacement runs. */
+  /** Normally `ORDINARY`. While awaiting replacement, `SUSPECT` on a lost host or `EVACUATING` on a draining one. */
   presence: z.enum(presences),
-  /** `UNCLAIMED` waits for a cell, `CLAIMED` starts, `RUNNING` runs, `CRASHED` waits for its next start, `COMPLETED` has ended well. */
+  /** `UNCLAIMED` (pending), `CLAIMED` (starting), `RUNNING`, `CRASHED` (awaiting restart) or `COMPLETED`. */
   state: z.enum(actualStates),
   /** Changes with every container. Set together with `cellId`, while `CLAIMED` or `RUNNING`. */
   instanceGuid: instanceGuidSchema.optional(),
-  /** The cell that runs it. */
+  /** The host it runs on. */
   cellId: cellIdSchema.optional(),
-  /** The only cell that it may run on: where it ran last if its LRP is sticky, or its own cell with `everyCell`. */
+  /** The host that a sticky or global instance is tied to. */
   home: cellIdSchema.optional(),
-  /** The `VOLUME`s of its image at which its LRP mounts nothing, and the cell on which it last ran with them. */
+  /** The image's unmounted `VOLUME` paths, and the host that has their data. */
   imageData: imageDataSchema.optional(),
   /** When it entered this state, in ms since 1970. */
   since: z.number(),
   /** When this record was last written, in ms since 1970. */
   updatedAt: z.number(),
-  /** How often it crashed. It begins again after five minutes without a crash. */
+  /** Number of crashes. Resets after five minutes without one. */
   crashCount: z.number().int().min(0),
-  /** Why it crashed last. */
+  /** Reason for the last crash. */
   crashReason: z.string().optional(),
-  /** The same for programs. Absent when an older release wrote the reason. */
+  /** Machine-readable crash cause. Omitted in records from older releases. */
   crashCause: crashCauseSchema.optional(),
-  /** On which cells it crashed lately. */
+  /** Hosts where it recently crashed. */
   crashes: crashHistorySchema.optional(),
-  /** `true`: it is `CRASHED`, and runs again only when an operator says so, because it may have done a part of its work. */
+  /** Whether the crashed instance needs a manual restart, because it may have partially completed. */
   isFinal: z.boolean().optional(),
-  /** How long it stays `CRASHED` by the restart policy of its LRP, in ms. Null: Skep gave up. Absent: there is no policy. */
+  /** Restart delay in ms, or `null` if retries are exhausted. Omitted if there is no restart policy. */
   pauseMs: z.number().nullable().optional(),
-  /** With which definition, when and where it completed last. */
+  /** Definition, time and host of the last completed run. */
   completed: z
     .object({ definition: definitionNumberSchema, at: z.number(), cellId: cellIdSchema })
     .optional(),
-  /** Why no cell could take it. */
+  /** Why it could not be scheduled. */
   placementError: refusalSchema.optional(),
-  /** Address of its host, and the host's port for each of its ports. */
+  /** Host address and port mappings. */
   netInfo: netInfoSchema.optional(),
-  /** The container, as its engine names it. */
+  /** Container ID. */
   containerId: z.string().optional(),
-  /** `true`: it is ready, and traffic may be sent to it. */
+  /** Whether it is ready to receive traffic. */
   routable: z.boolean(),
-  /** Since when clients are to turn away from it, because it stops soon. */
+  /** When it stopped accepting new traffic in preparation for shutdown. */
   turnedAwayAt: z.number().optional(),
-  /** In a drain it must stop before its replacement starts. Before that, this cell gets what the replacement needs. */
+  /** The host being prepared for its replacement, if it must stop first during a drain. */
   preparation: preparationSchema.optional(),
-  /** Output of a check that fails now. */
+  /** Output of the currently failing check. */
   checkOutput: z.string().optional(),
   /** The sidecars with `completes: may` that have exited with status 0. */
   endedSidecars: z.array(z.string()).optional(),
-  /** Set when the instance must stop: why, and since when. The record is deleted after the container. */
+  /** Reason and time of a stop request. The record is deleted once the container is gone. */
   retire: z
     .object({
       reason: z.string(),
@@ -139,13 +139,13 @@ export const actualLrpSchema = z.object({
       overdueAt: z.number().optional(),
     })
     .optional(),
-  /** The number of the definition that it runs, or ran last. Absent: 1. */
+  /** Its current or most recent definition number. Default: 1. */
   definition: definitionNumberSchema.optional(),
-  /** The mark of the restart or update that was in progress when it was claimed. */
+  /** Identifies the restart or update in progress when it was scheduled. */
   rollout: z.string().optional(),
-  /** Drawn at random when the record is made. */
+  /** Random ID generated when the record is created. */
   epoch: z.string(),
-  /** Rises with every change of the record. */
+  /** Incremented on every change. */
   modificationIndex: z.number().int().min(0),
 });
 export type ActualLrp = Readonly<z.infer<typeof actualLrpSchema>>;

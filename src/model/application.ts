@@ -32,11 +32,11 @@ const serviceKeySchema = z
 const updatePolicySchema = z.strictObject({
   /** How many instances to replace at the same time. */
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
-  /** A new instance must be healthy for so long before the next one is replaced, in ms. */
+  /** Time a new instance must stay healthy before the next is replaced, in ms. */
   steadyMs: z.number().int().min(0).max(3_600_000).optional(),
-  /** How long one instance may take until its replacement is healthy, in ms. */
+  /** Timeout for each replacement to become healthy, in ms. */
   timeoutMs: z.number().int().min(1_000).max(86_400_000).optional(),
-  /** For so long the new instances are watched after the last replacement, in ms. */
+  /** Monitoring period after the last replacement, in ms. */
   watchMs: z.number().int().min(0).max(86_400_000).optional(),
   /** `true`: the only instance may stop first when there is no room for two. */
   stopFirst: z.boolean().optional(),

@@ -9,17 +9,17 @@ const waitSchema = z
   .max(7 * 86_400_000, 'must be at most 7 days');
 
 export const autoscaleSchema = z.strictObject({
-  /** The fewest instances. 0: it sleeps without requests, and the next request on one of its routes wakes it. */
+  /** Minimum instance count. With 0, an idle service stops until the next request to one of its routes. */
   min: z.number().int().min(0).max(maxInstances),
-  /** The most instances. */
+  /** Maximum instance count. */
   max: z.number().int().min(1).max(maxInstances),
-  /** Requests a second that one instance should get through routes. */
+  /** Target requests per second per instance, measured on routes. */
   requests: z.number().int().min(1).max(1_000_000).optional(),
-  /** CPU that one instance should use. 100 is one core. */
+  /** Target CPU usage per instance. 100 is one core. */
   cpuPercent: z.number().int().min(1).max(102_400).optional(),
-  /** For so long fewer instances must have been enough before some stop, in ms. */
+  /** Period of low load before scaling down, in ms. */
   downAfterMs: waitSchema.default(300_000),
-  /** With `min` 0, it sleeps after so long without a request, in ms. */
+  /** Idle period before scaling to zero when `min` is 0, in ms. */
   sleepAfterMs: waitSchema.default(900_000),
 });
 export type Autoscale = Readonly<z.infer<typeof autoscaleSchema>>;

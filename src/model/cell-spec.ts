@@ -25,7 +25,7 @@ export const drainSchema = z.object({
   deadlineAt: z.number().optional(),
   /** Stop everything at once, without waiting for replacements. */
   force: z.boolean().default(false),
-  /** How many instances may leave the cell at one time. Absent: all at once. */
+  /** Number of instances to move at once. Defaults to all. */
   maxParallel: z.number().int().min(1).optional(),
   /** How many instances were here when the drain began. */
   instances: z.number().int().min(0).optional(),
@@ -59,29 +59,29 @@ export type CellSpec = Readonly<z.infer<typeof cellSpecSchema>>;
 /** What operators set for the brain and the servers. */
 export const brainSettingsSchema = z.object({
   v: z.literal(1),
-  /** How many containers may start at one time in the whole cluster. 0: no limit. */
+  /** Maximum concurrent container starts in the cluster, or 0 for unlimited. */
   maxStarting: z.number().int().min(0).default(0),
-  /** How many containers may start at one time on one cell. 0: no limit. */
+  /** Maximum concurrent container starts per host, or 0 for unlimited. */
   maxStartingPerCell: z.number().int().min(0).default(0),
-  /** How much each starting container counts against a cell when the brain chooses one. */
+  /** Scheduling penalty for each container starting on a host. */
   startingWeight: z.number().min(0).max(100).default(0.25),
-  /** Above 0, the brain fills the first cells of a zone before the next ones. 0: off. */
+  /** How strongly to fill the first hosts in a zone before the others. Use 0 to disable. */
   binPackWeight: z.number().min(0).max(100).default(0),
-  /** `true`: an LRP of higher priority may stop instances of lower priority when there is no room. */
+  /** Lets services evict lower-priority instances when there is no capacity. */
   preemption: z.boolean().default(false),
-  /** `true`: the brain moves instances by itself until the cells are evenly used. */
+  /** Rebalances instances across hosts automatically. */
   autoRebalance: z.boolean().default(false),
-  /** `true`: the leader adds and replaces servers by itself. */
+  /** Promotes and replaces servers automatically. */
   autoServers: z.boolean().default(true),
-  /** How many servers the leader keeps. */
+  /** Number of servers to maintain. */
   wantedServers: z.union([z.literal(1), z.literal(3), z.literal(5)]).default(3),
-  /** How long a server must be silent before another host replaces it, in milliseconds. */
+  /** Delay before replacing an unresponsive server, in ms. */
   serverReplaceAfterMs: z.number().int().min(1_000).default(defaults.serverReplaceAfterMs),
-  /** The addresses of services and containers. Nobody can change it while there are services. */
+  /** IP range for services and containers. It cannot be changed while services have addresses. */
   serviceRange: serviceRangeSchema.default(defaultServiceRange),
-  /** Networks that applications may name although no LRP is on them yet. */
+  /** Shared networks that applications can refer to before any service has joined them. */
   networks: z.array(networkNameSchema).max(256).optional(),
-  /** How long an instance may finish the requests of routes before its stop signal, in seconds. Absent: 60. */
+  /** Seconds allowed for open requests to finish before the stop signal. Default: 60. */
   requestWaitSeconds: z.number().int().min(0).max(300).optional(),
   /** Until then the storm guard replaces what is lost, because an operator confirmed the loss. */
   stormConfirmedUntil: z.number().optional(),

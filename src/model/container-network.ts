@@ -17,31 +17,31 @@ export const networkNameSchema = z
   );
 
 export const containerNetworkShape = {
-  /** `host`: it uses the network of its host, which needs the setting `cell.allowOptions`. `none`: it has no network. */
+  /** `host` uses the host's network and requires `cell.allowOptions`. `none` disables networking. */
   networkMode: z.enum(['host', 'none']).optional(),
-  /** Networks that it shares with other applications. All who are on one find and reach each other. */
+  /** Networks shared with other applications. Members can reach each other by name. */
   networks: z
     .array(
       z.strictObject({
         /** Name of the network. */
         name: networkNameSchema,
-        /** More names that it has there. */
+        /** Additional DNS names on this network. */
         aliases: z.array(serviceNameSchema).max(16).optional(),
       }),
     )
     // Old resolvers search six domains, and the application is one.
     .max(5)
     .optional(),
-  /** Networks inside its application. With this field, it reaches only the LRPs of the application that are on one of them. */
+  /** Networks within the application. If set, it can reach only the application's services on these networks. */
   innerNetworks: z
     .array(
       z.string().regex(/^[\w.-]{1,128}$/, 'may only contain up to 128 letters, digits, ".", "_" and "-"'),
     )
     .max(32)
     .optional(),
-  /** The domain of its host name. */
+  /** The container's domain name. */
   domainname: hostName.max(64).optional(),
-  /** Lines for its `/etc/hosts`. */
+  /** Extra `/etc/hosts` entries. */
   extraHosts: z
     .array(
       z.strictObject({
@@ -58,11 +58,11 @@ export const containerNetworkShape = {
     )
     .max(256)
     .optional(),
-  /** Name servers for all names but those of services, in the place of the host's. Only the first two are asked. */
+  /** DNS servers for external names, replacing the host's. Only the first two are used. */
   dns: z.array(z.string().refine(isIp, 'is not an IP address')).min(1).max(3).optional(),
-  /** Domains to search, in the place of those of the host. */
+  /** DNS search domains, replacing the host's. */
   dnsSearch: z.array(hostName).max(5).optional(),
-  /** Options of its resolver, such as `ndots:2`. */
+  /** Resolver options, such as `ndots:2`. */
   dnsOptions: z
     .array(z.string().regex(/^[a-z\d-]{1,32}(:\d{1,3})?$/, 'must be a DNS option, such as ndots:2'))
     .max(16)

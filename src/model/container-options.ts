@@ -53,9 +53,9 @@ const ulimitSchema = z
   .strictObject({
     /** Name of a limit, such as `nofile`. `memlock`, `nice` and `rtprio` need the setting `cell.allowUlimits`. */
     name: text((name) => ulimits.includes(name), `one of ${ulimits.join(', ')}`),
-    /** The limit that a process starts with. -1: none. */
+    /** Soft limit, or -1 for unlimited. */
     soft: limit,
-    /** How far a process may raise it. -1: without end. */
+    /** Hard limit, or -1 for unlimited. */
     hard: limit,
   })
   .refine(
@@ -78,9 +78,9 @@ const sysctlSchema = z.strictObject({
 });
 
 const tmpfsSchema = z.strictObject({
-  /** Directory of the container that is kept in memory. Its files count for the memory limit. */
+  /** Mount point for the tmpfs. Its files count towards the memory limit. */
   path: text((path) => folder.test(path), 'a directory, such as /tmp'),
-  /** Options of the mount, such as `size=64m,exec`. */
+  /** Mount options, such as `size=64m,exec`. */
   options: text(
     (options) => options.split(',').every((option) => tmpfsOption.test(option)),
     'a list of options such as size=64m,mode=1777,uid=1000,exec',
@@ -88,18 +88,18 @@ const tmpfsSchema = z.strictObject({
 });
 
 const dockerDefaultsSchema = z.strictObject({
-  /** `true`: its input stays open, for `skep attach`. */
+  /** Keeps standard input open for `skep attach`. */
   stdinOpen: z.boolean().optional(),
-  /** `true`: programs such as `sudo` gain no rights. */
+  /** Prevents privilege escalation, for example through `sudo`. */
   noNewPrivileges: z.boolean().optional(),
-  /** Swap in MiB that it may use besides its memory limit. -1: no limit. Absent: as much as its memory limit. */
+  /** Swap allowance in MiB, or -1 for unlimited. Defaults to the memory limit. */
   swapMb: z
     .number()
     .int()
     .min(-1)
     .max(2 ** 31)
     .optional(),
-  /** Environment variables of the image that it does not get. */
+  /** Image environment variables to unset. */
   unsetEnv: z
     .array(text((name) => /^[^=\0\s]+$/.test(name), 'the name of an environment variable'))
     .max(1_024)
@@ -108,23 +108,23 @@ const dockerDefaultsSchema = z.strictObject({
 
 export const containerOptionsShape = {
   /**
-   * Present, as for a service of a Compose file: it gets Docker's default rights, a closed input and swap. Its own
-   * `INSTANCE_INDEX` and the like stay. Absent: Skep's strict defaults.
+   * Uses Docker's defaults for privileges, standard input and swap, as Compose services do, and preserves custom
+   * values for variables such as `INSTANCE_INDEX`. Omit for Skep's stricter defaults.
    */
   dockerDefaults: dockerDefaultsSchema.optional(),
   /** Capabilities to add, such as `NET_ADMIN`, or `ALL`. They need the setting `cell.allowCapabilities`. */
   capAdd: z.array(capabilitySchema).max(64).optional(),
-  /** Capabilities to take away, or `ALL`. */
+  /** Capabilities to drop, or `ALL`. */
   capDrop: z.array(capabilitySchema).max(64).optional(),
-  /** `true`: it cannot change the files of its image. */
+  /** Makes the root file system read-only. */
   readOnly: z.boolean().optional(),
-  /** `true`: process 1 is a small init, which passes signals on and reaps ended processes. */
+  /** Runs an init process that forwards signals and reaps child processes. */
   init: z.boolean().optional(),
-  /** `true`: the main process has a terminal. */
+  /** Allocates a TTY for the main process. */
   tty: z.boolean().optional(),
-  /** Signal that asks it to stop, such as `SIGQUIT`. Absent: that of the image, or SIGTERM. */
+  /** Stop signal, such as `SIGQUIT`. Defaults to the image's, or SIGTERM. */
   stopSignal: text((name) => signal.test(name), 'a signal such as SIGQUIT').optional(),
-  /** Limits of its processes. */
+  /** Process resource limits. */
   ulimits: z
     .array(ulimitSchema)
     .max(16)
@@ -136,39 +136,39 @@ export const containerOptionsShape = {
     .max(64)
     .refine((all) => areDistinct(all.map(({ name }) => name)), 'must not contain duplicate parameters')
     .optional(),
-  /** Size of `/dev/shm` in MiB. Absent: 64. */
+  /** Size of `/dev/shm` in MiB. Default: 64. */
   shmMb: z
     .number()
     .int()
     .min(1)
     .max(2 ** 31)
     .optional(),
-  /** Host name inside the container. Others do not find it by this name. It may hold templates. */
+  /** Container hostname, which can contain templates. It is not registered in DNS. */
   hostname: text(
     (name) => withoutTemplates(name).length <= 64 && hostNamePattern.test(withoutTemplates(name)),
     'a host name of at most 64 characters, such as mail.example.org',
   ).optional(),
-  /** Directories that are kept in memory. */
+  /** tmpfs mounts. */
   tmpfs: z
     .array(tmpfsSchema)
     .max(64)
     .refine((all) => areDistinct(all.map(({ path }) => path)), 'must not contain duplicate directories')
     .optional(),
-  /** `true`: the cell fills in templates such as `{{.Task.Slot}}` in the values of `env`. */
+  /** Expands templates such as `{{.Task.Slot}}` in `env` values. */
   templates: z.boolean().optional(),
-  /** Memory in MiB that it keeps when its host runs short. Without a memory limit, Skep reserves this much for it. */
+  /** Soft memory limit in MiB. Used for scheduling if there is no hard limit. */
   memoryReservationMb: z
     .number()
     .int()
     .min(6)
     .max(2 ** 31)
     .optional(),
-  /** More groups of its user, by name or number. */
+  /** Supplementary groups, by name or ID. */
   groupAdd: z
     .array(text((name) => /^\w[\w.-]{0,31}$/.test(name), 'a group name or ID'))
     .max(64)
     .optional(),
-  /** Protections to change, such as `seccomp=unconfined`. They need the setting `cell.allowOptions`. */
+  /** Security options, such as `seccomp=unconfined`. Requires `cell.allowOptions`. */
   securityOpt: z
     .array(
       text(
@@ -178,17 +178,17 @@ export const containerOptionsShape = {
     )
     .max(8)
     .optional(),
-  /** `host`: it sees the processes of its host. This needs the setting `cell.allowOptions`. */
+  /** `host` shares the host's PID namespace. Requires `cell.allowOptions`. */
   pidMode: z.literal('host').optional(),
-  /** Where the engine writes its output. Absent: three files of 10 MB. */
+  /** Container engine logging. Default: three files of 10 MB. */
   logging: z
     .strictObject({
-      /** Log driver of the engine. All but `json-file` and `local` need the setting `cell.allowOptions`. */
+      /** Log driver. Drivers other than `json-file` and `local` require `cell.allowOptions`. */
       driver: text(
         (name) => /^\w[\w./:-]*$/.test(name) && name !== 'none',
         'a log driver that keeps output, such as journald',
       ),
-      /** Options of the driver, such as `max-size`. */
+      /** Driver options, such as `max-size`. */
       options: z.record(z.string().regex(/^[\w.-]{1,64}$/), z.string().max(4_096)).optional(),
     })
     .optional(),
@@ -197,7 +197,7 @@ export const containerOptionsShape = {
 export type ContainerOptions = Readonly<z.infer<z.ZodObject<typeof containerOptionsShape>>>;
 
 export const devicesShape = {
-  /** How many GPUs each container gets for itself. */
+  /** Number of dedicated GPUs per container. */
   gpus: z.number().int().min(1).max(64).optional(),
   /** Names from the setting `cell.devices`. Each container gets one device for each entry. */
   devices: z.array(deviceNameSchema).max(64).optional(),

@@ -9,7 +9,7 @@ export interface DataPlace {
   readonly kind: Mount['kind'] | 'image';
   /** Undefined: the main container. */
   readonly sidecar: string | undefined;
-  /** Where the container finds it. */
+  /** Path inside the container. */
   readonly path: string;
   /** Where it lies: the volume with its subpath, or the path on the host. For a `VOLUME` it is `path`. */
   readonly source: string;

@@ -18,11 +18,11 @@ export const restartLimits = { delayMinMs: 1_000, days: 30, attempts: 1_000_000 
 const longestMs = restartLimits.days * 86_400_000;
 
 const restartPolicySchema = z.strictObject({
-  /** Time between each end and the next start, in ms. Absent: two restarts at once, then growing pauses. */
+  /** Delay before each restart, in ms. By default, two immediate restarts are followed by exponential backoff. */
   delayMs: z.number().int().min(restartLimits.delayMinMs).max(longestMs).optional(),
-  /** Skep gives up when so many restarts in a row have failed. Absent: after 200 crashes, but never with `delayMs`. */
+  /** Maximum consecutive failed restarts. Default: 200 crashes, or unlimited with `delayMs`. */
   maxAttempts: z.number().int().min(1).max(restartLimits.attempts).optional(),
-  /** A restart has succeeded when the instance has run for so long, in ms. Absent: five minutes. */
+  /** Uptime after which a restart counts as successful, in ms. Default: five minutes. */
   windowMs: z.number().int().min(1).max(longestMs).optional(),
 });
 export type RestartPolicy = Readonly<z.infer<typeof restartPolicySchema>>;
@@ -34,41 +34,44 @@ export const definitionShape = {
     .string()
     .regex(/^sha256:[a-f0-9]{64}$/)
     .optional(),
-  /** Ports of the container to publish. Each gets a free port of the host. */
+  /** Container ports to publish on automatically assigned host ports. */
   ports: z
     .array(z.number().int().min(1).max(65_535))
     .max(64)
     .overwrite((ports) => [...new Set(ports)])
     .default([]),
-  /** More ports of the container, which only the containers and hosts of the cluster reach. */
+  /** Container ports reachable only within the cluster. */
   expose: exposedPortsSchema.optional(),
   /** Health checks. Skep restarts an instance that keeps failing one. */
   checks: z.array(checkSchema).max(16).default([]),
-  /** One more health check, with Docker's meaning. `{}`: the image's own. Absent: that of the image is not used. */
+  /** A Docker-style health check. Use `{}` for the image's own, which is otherwise ignored. */
   healthcheck: healthcheckSchema.optional(),
   /** Readiness checks. An instance that fails one keeps running, but does not count as ready. */
   readinessChecks: z.array(checkSchema).max(16).default([]),
-  /** How long an instance may take to become healthy, in ms. After that it counts as crashed. 0: no limit, but with `dockerDefaults` that of its `healthcheck`. */
+  /**
+   * Timeout for becoming healthy, in ms, after which it counts as crashed. 0 means unlimited, or the `healthcheck`
+   * limit with `dockerDefaults`.
+   */
   startTimeoutMs: z.number().int().min(0).max(86_400_000).default(defaults.startTimeoutMs),
   /** Time between the stop signal and SIGKILL, in ms. */
   stopGraceMs: z.number().int().min(0).max(3_600_000).default(defaults.stopGraceMs),
   /**
-   * An instance that exits with status 0 is complete, and runs again only with another definition. `must`: it is meant to
-   * end, so it is not repeated without asking when its cell is lost. `may`: it is replaced as usual until it has ended.
+   * Treats exit status 0 as completion, so it reruns only with a new definition. After a host failure, an unfinished
+   * instance is replaced with `may`, but needs confirmation with `must`.
    */
   completes: z.enum(['must', 'may']).optional(),
-  /** When a failed instance starts again. With `completes: must`, only an LRP that has this is repeated after a failure. */
+  /** Restart policy. With `completes: must`, failures are retried only if this is set. */
   restart: restartPolicySchema.optional(),
-  /** `true`, with `completes: may`: an instance that fails is not restarted. It is still replaced when its cell is lost. */
+  /** With `completes: may`, disables restarts after a failure. The instance is still replaced if its host is lost. */
   noRestart: z.boolean().optional(),
-  /** More containers of each instance, which share its network. docs/reference/sidecars.md lists their fields. */
+  /** Extra containers that share each instance's network. See docs/reference/sidecars.md for their fields. */
   sidecars: sidecarsSchema.optional(),
-  /** Skep keeps and shows so many log lines of each container in a second, and drops the rest. Absent: no limit. */
+  /** Maximum log lines per second per container. Excess lines are dropped. Unlimited by default. */
   logLinesPerSecond: logRateSchema,
-  /** The same for the bytes of those lines. Absent: no limit. */
+  /** Maximum log bytes per second per container. Unlimited by default. */
   logBytesPerSecond: logRateSchema,
   placement: placementSchema,
-  /** Higher is placed first. */
+  /** Scheduling priority. Higher values are scheduled first. */
   priority: prioritySchema,
   fixedPorts: fixedPortsSchema,
 };

@@ -26,27 +26,27 @@ const routesSchema = z
 const { imageDigest, ...askedShape } = definitionShape;
 
 const specShape = {
-  /** Name of the LRP: letters, digits, `_` and `-`, at most 128. */
+  /** Service name, with up to 128 letters, digits, `_` and `-`. */
   guid: processGuidSchema,
-  /** The application (`--app`). Its LRPs reach each other by name; others need `mayReach` or a shared network. */
+  /** The application (`--app`). Its services reach each other by name; others need `mayReach` or a shared network. */
   domain: domainNameSchema.default(defaultDomain),
-  /** How many instances are to run. With `everyCell`, Skep sets it to the number of cells that fit. */
+  /** Desired number of instances. With `everyCell`, this is the number of eligible hosts. */
   instances: instancesSchema.default(1),
-  /** `true`: one instance on every cell that fits, also on cells that join later. */
+  /** Runs one instance on every eligible host, including hosts that join later. */
   everyCell: z.boolean().optional(),
-  /** Skep changes `instances` with the load. It leaves an LRP alone that somebody has scaled to 0. */
+  /** Adjusts `instances` to the load, unless the service was manually scaled to 0. */
   autoscale: autoscaleSchema.optional(),
-  /** Skep asks the registry for a newer image of the same series, and reports it or updates to it. */
+  /** Checks the registry for newer images in the same series, and reports or deploys them. */
   watchImage: watchImageSchema.optional(),
   ...askedShape,
   annotation: workloadShape.annotation,
-  /** How others reach it: names, published ports, and who may connect. */
+  /** DNS names, published ports and access rules. */
   service: serviceSettingsSchema.optional(),
-  /** Data for your router, at most 131,072 bytes of JSON. Skep keeps and shows it. */
+  /** Opaque metadata for an external router, up to 131,072 bytes of JSON. */
   routes: routesSchema.default({}),
 };
 
-/** What a client sends to create an LRP. Unknown fields are rejected, to catch typos. */
+/** The service to create. Unknown fields are rejected, to catch typos. */
 export const desiredLrpSpecSchema = z.strictObject({ ...specShape, image: imageReferenceSchema });
 export type DesiredLrpSpec = z.infer<typeof desiredLrpSpecSchema>;
 /** A spec before defaults are applied. */
@@ -98,18 +98,18 @@ export const updatedFieldsSchema = z.strictObject({
 });
 export type UpdatedFields = z.infer<typeof updatedFieldsSchema>;
 
-/** What may change without replacing an instance. */
+/** Settings that can change without replacing instances. */
 export const desiredLrpUpdateSchema = z.strictObject({
-  /** How many instances are to run. */
+  /** Desired number of instances. */
   instances: instancesSchema.optional(),
-  /** Replaces the data for your router. */
+  /** Replaces the external router metadata. */
   routes: routesSchema.optional(),
   annotation: workloadShape.annotation.unwrap().optional(),
-  /** Replaces all of it. Null: none. */
+  /** Replaces the entire value. Use `null` to clear it. */
   service: serviceSettingsSchema.nullable().optional(),
-  /** Replaces all of it. Null: the number of instances is fixed again. */
+  /** Replaces the entire value. Use `null` to disable autoscaling. */
   autoscale: autoscaleSchema.nullable().optional(),
-  /** Replaces all of it. Null: the image is no longer watched. */
+  /** Replaces the entire value. Use `null` to stop checking for newer images. */
   watchImage: watchImageSchema.nullable().optional(),
 });
 export type DesiredLrpUpdate = z.infer<typeof desiredLrpUpdateSchema>;

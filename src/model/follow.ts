@@ -28,29 +28,29 @@ export const hostKeySchema = z
   .regex(/^[a-z][\w@.-]+ [A-Za-z\d+/]+=*$/, 'must be a public key, including its type');
 
 export const followSettingsShape = {
-  /** The address of the repository, for SSH or HTTPS. */
+  /** SSH or HTTPS repository URL. */
   url: z.string().max(2_048),
   /** A branch, or a tag if there is no such branch. */
   branch: branchSchema.default('main'),
-  /** One directory with a Compose file, or Compose files of which a later one overrides an earlier one. */
+  /** A directory containing a Compose file, or a list of files in which later ones override earlier ones. */
   paths: z.array(pathSchema).min(1).max(16).default(['.']),
-  /** Files of the repository that count in place of `.env`. */
+  /** Repository files to use instead of `.env`. */
   envFiles: z.array(pathSchema).max(16).default([]),
-  /** Also run the services of these Compose profiles. */
+  /** Compose profiles to enable. */
   profiles: z
     .array(z.string().regex(/^[\w.*-]{1,63}$/, 'must be a profile name'))
     .max(64)
     .default([]),
-  /** How often the leader asks the repository. */
+  /** Polling interval. */
   everyMs: z
     .number()
     .int()
     .min(5_000, 'must be 5 s or more')
     .max(86_400_000, 'must be a day or less')
     .default(60_000),
-  /** `true`: a commit that starts or changes a service must pass a rehearsal first. */
+  /** Requires commits that add or change a service to pass a rehearsal. */
   rehearse: z.boolean().default(false),
-  /** `true`: the first commit may change what runs, unless it touches data or drops a value. Otherwise it waits. */
+  /** Deploys the first commit without approval, unless it affects data or drops a value. */
   approvesFirst: z.boolean().optional(),
 };
 

@@ -17,7 +17,7 @@ export const imageDirectoriesSchema = z
     z.object({
       /** Absent: the main container. */
       sidecar: z.string().max(63).optional(),
-      /** Where the container finds it. */
+      /** Path inside the container. */
       path: z.string().max(4_096),
       /** `container`: it is in no volume. `volume`: it lies in the volume above it. `joining`: it will when the container ends. */
       place: z.enum(['container', 'joining', 'volume']),

@@ -10,21 +10,21 @@ export const pauseMaxMs = 7 * 1_440 * minuteMs;
 const hoursForm = /^([01]\d|2[0-3]):([0-5]\d)-(?!\1:\2$)(?:([01]\d|2[0-3]):([0-5]\d)|24:00)$/;
 
 export const watchImageSchema = z.strictObject({
-  /** How often Skep asks the registry, in ms. Absent: every 6 hours. */
+  /** Registry polling interval in ms. Default: 6 hours. */
   everyMs: z
     .number()
     .int()
     .min(minuteMs, 'must be at least a minute')
     .max(30 * 1_440 * minuteMs, 'must be at most 30 days')
     .optional(),
-  /** When Skep may begin an update by itself, such as `02:00-05:00`. Absent: it only reports a new image. */
+  /** Window for automatic updates, such as `02:00-05:00`. If omitted, newer images are only reported. */
   autoUpdate: z
     .string()
     .regex(hoursForm, 'must be a time range, such as 02:00-05:00 or 00:00-24:00')
     .optional(),
-  /** The time zone of these hours, such as `Europe/Berlin`. Absent: UTC. */
+  /** Time zone for the window, such as `Europe/Berlin`. Default: UTC. */
   timeZone: z.string().min(1).max(64).optional(),
-  /** `true`: Skep updates only after the new image has passed a rehearsal on a copy of the data. */
+  /** Requires the new image to pass a rehearsal on a copy of the data. */
   rehearse: z.boolean().optional(),
 });
 export type WatchImage = Readonly<z.infer<typeof watchImageSchema>>;

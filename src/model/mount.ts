@@ -9,7 +9,7 @@ const absolute = (what: string) =>
     .regex(/^(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u, `must be an absolute path ${what}, without ":" and ".."`);
 
 const placeShape = {
-  /** Where the container finds it. */
+  /** Path inside the container. */
   path: absolute('in the container'),
   /** `true`: the container cannot change it. */
   readOnly: z.boolean().optional(),

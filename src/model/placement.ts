@@ -9,30 +9,30 @@ export const labelNameSchema = word.regex(
   'may only contain letters, digits, ".", "_", "/" and "-", and must start with a letter or digit',
 );
 
-/** On which cells it may run. */
+/** Rules for choosing a host. */
 export const placementSchema = z
   .strictObject({
     /** Operating system, such as `linux`. */
     os: word.optional(),
     /** CPU: `x64` or `arm64`. */
     arch: word.optional(),
-    /** Placement tags. A cell must have all of them, and these must include every tag that the cell requires. */
+    /** Placement tags. The host must have all of them, and they must include all its required tags. */
     tags: z.array(word).max(64).default([]),
     /** OCI runtime of the engine, such as `runsc`. */
     runtime: word.optional(),
-    /** Volume drivers. The cell must have all of them. */
+    /** Volume drivers that the host must have. */
     volumeDrivers: z.array(word).max(16).default([]),
-    /** `true`: an instance runs only on the cell that it ran on last, because its data is there. */
+    /** Keeps each instance on the host where it last ran, with its data. */
     sticky: z.boolean().default(false),
-    /** Label of cells. Instances are spread over its values first, then over zones. */
+    /** Host label to spread instances across, before zones. */
     spreadBy: labelNameSchema.optional(),
-    /** Name of an LRP. Only cells that run an instance of it. */
+    /** Uses only hosts that are running this service. */
     sameCellAs: processGuidSchema.optional(),
-    /** Names of LRPs. Never a cell that runs an instance of one of them. */
+    /** Excludes hosts that are running any of these services. */
     notWith: z.array(processGuidSchema).max(64).default([]),
-    /** How many instances of the LRP one cell may run. */
+    /** Maximum number of instances per host. */
     maxPerCell: z.number().int().min(1).max(10_000).optional(),
-    /** Conditions as in Swarm, such as `node.role == manager` or `node.labels.disk != hdd`. A cell must meet all. */
+    /** Swarm-style constraints, such as `node.role == manager` or `node.labels.disk != hdd`. All must match. */
     constraints: z
       .array(
         z
@@ -49,15 +49,15 @@ export type PlacementRules = Readonly<z.infer<typeof placementSchema>>;
 /** Higher is placed first. With preemption on, it may also stop instances of lower priority. */
 export const prioritySchema = z.number().int().min(-1_000).max(1_000).default(0);
 
-/** Ports of the host that an LRP must have. One cell can run one instance with such a port. */
+/** Fixed host ports. Each host can run only one instance per port. */
 export const fixedPortsSchema = z
   .array(
     z.strictObject({
-      /** Port of the container that needs a fixed port of the host. */
+      /** Container port to publish. */
       containerPort: z.number().int().min(1).max(65_535),
-      /** That port of the host. One cell can run one such instance. */
+      /** Fixed host port. Only one instance per host can use it. */
       hostPort: z.number().int().min(1).max(65_535),
-      /** `udp`. Absent: TCP. */
+      /** Set to `udp` for UDP. Default: TCP. */
       protocol: z.literal('udp').optional(),
     }),
   )

@@ -59,7 +59,7 @@ export const changeSchema = z.object({
   /** The definition that is known to work. The LRP returns to it when the new one fails. */
   from: definitionNumberSchema,
   to: definitionNumberSchema,
-  /** A new instance must be healthy for so long before the next one is replaced, in ms. */
+  /** Time a new instance must stay healthy before the next is replaced, in ms. */
   steadyMs: z.number().int().min(0),
   /** For so long all new instances are watched after the last replacement, in ms. */
   watchMs: z.number().int().min(0),
@@ -119,7 +119,7 @@ export const rolloutSchema = z.object({
   change: changeSchema.optional(),
   /** Absent: all instances, with those that are added meanwhile. */
   indexes: z.array(indexSchema).max(rolloutIndexesMax).optional(),
-  /** How long one instance may take until its replacement is ready, in ms. */
+  /** Timeout for each replacement to become ready, in ms. */
   timeoutMs: z.number().int().min(1),
   /** It begins when this rollout of another LRP has ended well. */
   after: z.object({ guid: processGuidSchema, id: z.string() }).optional(),

@@ -49,7 +49,7 @@ export const httpsSettingsSchema = z.object({
   v: z.literal(1),
   changedAt: z.number().default(0),
   directory: z.string().default(letsEncrypt),
-  /** What signs the directory's own HTTPS, as PEM. */
+  /** CA certificate for connecting to the ACME server, in PEM format. */
   ca: z.string().optional(),
   email: z.string().optional(),
   acmeFor: z.array(z.string()).default([]),

@@ -18,7 +18,7 @@ export const anyHost = '*';
 
 export const routeTargetSchema = z.object({
   guid: processGuidSchema,
-  /** Port of the container. */
+  /** Container port. */
   port,
   /** Its share of the requests among the targets. 0: none. */
   weight: z.number().int().min(0).max(256).default(100),
@@ -43,7 +43,7 @@ const framing = /^(host|connection|upgrade|te|content.length|transfer.encoding)$
 
 export const forwardAuthSchema = z.strictObject({
   guid: processGuidSchema,
-  /** Port of the container. */
+  /** Container port. */
   port,
   /** What the edge asks for, with a query if the service needs one. */
   path: z
@@ -76,7 +76,7 @@ export const routeShape = {
   /** Port of the edge hosts for a TCP route. HTTP routes use 80 and 443. */
   listen: port.optional(),
   targets: z.array(routeTargetSchema).min(1).max(16),
-  /** `redirect` sends clients from HTTP to HTTPS once there is a certificate. `off` needs none. */
+  /** `redirect` redirects HTTP to HTTPS once a certificate is available. `off` disables HTTPS. */
   https: z.enum(['redirect', 'both', 'off']).default('redirect'),
   /** `true`: the edge hosts answer TLS for the host of a TCP route, and the instances get plain bytes. */
   endsTls: z.boolean().optional(),
@@ -91,19 +91,19 @@ export const routeShape = {
       permanent: z.boolean().optional(),
     })
     .optional(),
-  /** `true`: the instance gets the request without `path`. */
+  /** Strips the route's path prefix from requests. */
   stripPath: z.boolean().optional(),
-  /** `true`: a cookie keeps a client with one instance. */
+  /** Enables cookie-based sticky sessions. */
   sticky: z.boolean().optional(),
-  /** `true`: requests are also counted for each instance. */
+  /** Also collects request metrics per instance. */
   perInstance: z.boolean().optional(),
-  /** How long an instance may be silent before or in an answer. */
+  /** Idle timeout while waiting for or reading a response. */
   timeoutMs: z.number().int().min(100).max(86_400_000).optional(),
-  /** Largest body of a request. Absent: no limit. */
+  /** Maximum request body size. Unlimited by default. */
   maxBodyBytes: z.number().int().min(0).optional(),
-  /** Most requests a second from one address, on each edge host. */
+  /** Maximum requests per second per client address, on each edge host. */
   rateLimit: z.number().int().min(1).max(1_000_000).optional(),
-  /** Clients must log in as one of these. `hash` is as htpasswd makes it. */
+  /** Users for basic authentication, each with a `hash` in htpasswd format. */
   users: z
     .array(
       z.object({
@@ -113,19 +113,19 @@ export const routeShape = {
     )
     .max(256)
     .optional(),
-  /** Only clients from these addresses get in. */
+  /** Allowed client addresses. */
   allowFrom: z.array(networkRangeSchema).max(256).optional(),
   /** Headers to set in requests. An empty value removes one. */
   requestHeaders: headersSchema.optional(),
-  /** The same for answers. */
+  /** Headers to set in responses. An empty value removes one. */
   responseHeaders: headersSchema.optional(),
-  /** Instances learn the address of the client by this version of the PROXY protocol. */
+  /** PROXY protocol version for passing client addresses to instances. */
   proxyProtocol: z.enum(['v1', 'v2']).optional(),
-  /** `true`: the edge speaks HTTP/2 without TLS (h2c) to the instances, as gRPC needs. */
+  /** Connects to instances with cleartext HTTP/2 (h2c), as required for gRPC. */
   http2: z.boolean().optional(),
-  /** Proxies in front, such as a CDN. Only their `X-Forwarded-For` and `X-Forwarded-Proto` count. */
+  /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` headers are trusted, such as a CDN. */
   trustedProxies: z.array(ipRangeSchema).min(1).max(256).optional(),
-  /** Changes of the path: in this order, and after `stripPath`. */
+  /** Path rewrite rules, applied in order after `stripPath`. */
   rewrite: z.array(rewriteSchema).min(1).max(8).optional(),
   /** The edge asks this login service about each request. Only an answer 2xx lets the request in. */
   forwardAuth: forwardAuthSchema.optional(),
@@ -239,9 +239,9 @@ export const isWebPort = (port: number): port is keyof typeof frontPorts => port
 
 export const edgeSettingsSchema = z.object({
   v: z.literal(1),
-  /** The hosts that take clients. Absent: the servers. */
+  /** Hosts that accept incoming traffic. Defaults to the servers. */
   hosts: z.array(cellIdSchema).min(1).max(64).optional(),
-  /** Load balancers in front of them, which send the PROXY protocol. */
+  /** Load balancers that send the PROXY protocol. */
   proxyFrom: z.array(networkRangeSchema).max(64).default([]),
   front: frontSchema.optional(),
 });

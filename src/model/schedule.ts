@@ -55,27 +55,27 @@ export type Job = z.infer<typeof jobSchema>;
 
 export const timingShape = {
   /**
-   * Five fields of cron, or `hourly`, `daily 02:30`, `sunday 04:00`, `every 6h`. A day must fit both day fields when
-   * the last one begins with `+`. Skep adds that sign where cron means it.
+   * A cron expression, or a phrase such as `hourly`, `daily 02:30`, `sunday 04:00` or `every 6h`. A `+` before the
+   * last field requires both day fields to match, and is added where cron implies it.
    */
   cron: z.string().min(1, 'must not be empty').max(128),
-  /** Such as `Europe/Berlin`. */
+  /** Time zone, such as `Europe/Berlin`. */
   timeZone: z.string().min(1).max(64).default(scheduleDefaults.timeZone),
-  /** A run may start so late. After that it is recorded as missed. */
+  /** Maximum delay before a run is recorded as missed. */
   startWithinMs: z
     .number()
     .int()
     .min(10_000, 'must be at least 10 seconds')
     .max(weekMs, 'must be at most 7 days')
     .default(scheduleDefaults.startWithinMs),
-  /** A run is ended after this time. Absent: never. */
+  /** Time limit for each run. Unlimited by default. */
   timeLimitMs: z
     .number()
     .int()
     .min(1_000, 'must be at least 1 second')
     .max(weekMs, 'must be at most 7 days')
     .optional(),
-  /** `true`: a run starts although an earlier one has not ended. */
+  /** Allows a run to start while an earlier one is still active. */
   overlap: z.boolean().optional(),
 };
 

@@ -30,7 +30,7 @@ const useSchema = z
   .object({
     /** Name of the secret or file. */
     name: secretNameSchema,
-    /** Absent in a request: the newest. Absent with `signal`, because the container always has the newest. */
+    /** Defaults to the latest version. Omitted with `signal`, which always uses the latest. */
     version: secretVersionSchema.optional(),
     /** The file in the container. Default: `/run/secrets/NAME` or `/run/files/NAME`. */
     path: z
@@ -51,21 +51,21 @@ const useSchema = z
       .string()
       .regex(/^0?[0-7]{3}$/, 'must be octal, such as 0400')
       .optional(),
-    /** An environment variable of this name instead of a file. The engine stores it in the clear. */
+    /** Sets this environment variable instead of mounting a file. The engine stores it in plaintext. */
     env: z
       .string()
       .max(256)
       .regex(/^[^=\s\p{Cc}]+$/u, 'must be the name of an environment variable')
       .optional(),
-    /** No file: `${NAME}` with this name stands for the value in environment variables, command, entrypoint and checks. */
+    /** Substitutes `${NAME}` in the environment, command, entrypoint and checks instead of mounting a file. */
     ref: z
       .string()
       .max(256)
       .regex(/^[\w.-]+$/, 'may only contain letters, digits, ".", "_" and "-"')
       .optional(),
-    /** `true`: the content is a tar archive with gzip, and the container gets it as a read-only directory. */
+    /** Extracts the content, a gzipped tar archive, into a read-only directory. */
     folder: z.boolean().optional(),
-    /** A new version replaces no instance. The cell rewrites the file and sends this signal to the main process. */
+    /** Applies new versions by rewriting the file and sending this signal, instead of replacing instances. */
     signal: reloadSignalSchema.optional(),
   })
   .refine(

@@ -15,7 +15,7 @@ const portNumber = z.number().int().min(1).max(65_535);
 
 /** A port of a container that others reach through the address of the service, and nobody from outside the cluster. */
 export const exposedPortSchema = z.strictObject({
-  /** Port of the container. */
+  /** Container port. */
   port: portNumber,
   /** `tcp` or `udp`. */
   protocol: protocolSchema.default('tcp'),
@@ -33,15 +33,15 @@ export const serviceNameSchema = z
   );
 
 export const publishedPortSchema = z.strictObject({
-  /** The port that answers on every host. */
+  /** Port to publish on every host. */
   hostPort: portNumber,
-  /** The port of the container that it routes to. */
+  /** Target container port. */
   containerPort: portNumber,
   /** `tcp` or `udp`. */
   protocol: protocolSchema.default('tcp'),
-  /** `true`: only programs on the hosts themselves may connect, to 127.0.0.1. */
+  /** Publishes the port only on 127.0.0.1. */
   hostOnly: z.boolean().optional(),
-  /** Who may connect. Absent: everybody. */
+  /** Allowed client addresses. Unrestricted by default. */
   allowFrom: z.array(networkRangeSchema).min(1).max(64).optional(),
 });
 export type PublishedPort = Readonly<z.infer<typeof publishedPortSchema>>;
@@ -51,9 +51,9 @@ export const egressRuleSchema = z
   .strictObject({
     /** `tcp`, `udp`, `icmp` or `all`. */
     protocol: z.enum(['tcp', 'udp', 'icmp', 'all'], { error: 'must be tcp, udp, icmp or all' }),
-    /** Ranges of addresses, such as `10.0.0.0/8`. */
+    /** IP ranges, such as `10.0.0.0/8`. */
     destinations: z.array(networkRangeSchema).min(1).max(64),
-    /** Absent: all ports. */
+    /** Defaults to all ports. */
     ports: z
       .array(
         z
@@ -77,19 +77,19 @@ export type EgressRule = Readonly<z.infer<typeof egressRuleSchema>>;
 
 /** A change of these fields replaces no instance. */
 export const serviceSettingsSchema = z.strictObject({
-  /** Its name in its application, which is the domain. Default: the name of the LRP in small letters. */
+  /** DNS name within the application. Defaults to the service name in lowercase. */
   name: serviceNameSchema.optional(),
-  /** More names. */
+  /** Additional DNS names. */
   aliases: z.array(serviceNameSchema).max(64).optional(),
-  /** `true`: each instance has a name of its own, such as `0.db`, and `tasks.db` has the addresses of all ready ones. */
+  /** Gives each instance a DNS name such as `0.db`, and resolves `tasks.db` to all ready instances. */
   nameInstances: z.boolean().optional(),
-  /** `true`: with `nameInstances`, the name of the service has the addresses of all ready instances, too. */
+  /** With `nameInstances`, also resolves the service name to all ready instances. */
   dnsrr: z.boolean().optional(),
-  /** Ports that answer on every host, wherever the instances run. */
+  /** Ports published on every host, wherever the instances run. */
   publish: z.array(publishedPortSchema).max(256).optional(),
   /** Other applications whose services the containers of this application may reach. */
   mayReach: z.array(domainNameSchema).max(64).optional(),
-  /** Where its containers may connect to outside the cluster. Absent: everywhere. Empty: nowhere. */
+  /** Allowed destinations outside the cluster. Omit to allow all, or leave empty to allow none. */
   egress: z.array(egressRuleSchema).max(64).optional(),
 });
 export type ServiceSettings = Readonly<z.infer<typeof serviceSettingsSchema>>;

@@ -25,16 +25,16 @@ export type TaskState = (typeof taskStates)[number];
 
 const specShape = {
   ...workloadShape,
-  /** Name of the task: letters, digits, `_` and `-`, at most 128. */
+  /** Task name, with up to 128 letters, digits, `_` and `-`. */
   guid: taskGuidSchema,
   /** The application whose volumes and services it uses. */
   domain: domainNameSchema.default(defaultDomain),
   placement: placementSchema,
-  /** File in the container whose content is the result of the task, at most 51,200 bytes. */
+  /** Container file to return as the result, up to 51,200 bytes. */
   resultFile: z.string().startsWith('/', 'must be an absolute path').optional(),
-  /** It fails when it has run for so long, in ms. */
+  /** Time limit in ms, after which the task fails. */
   timeLimitMs: z.number().int().min(1).optional(),
-  /** Gets a POST when the task has ended. Then the task is deleted. See docs/reference/jobs.md. */
+  /** URL that receives a POST when the task finishes, after which it is deleted. See docs/reference/jobs.md. */
   completionCallbackUrl: z
     .string()
     .max(8_192)
@@ -43,11 +43,11 @@ const specShape = {
       'must begin with http:// or https://, or with a reference to a secret, and contain no spaces',
     )
     .optional(),
-  /** Where it may connect to, as in the `service` of an LRP. */
+  /** Outbound access rules, as in a service's `service` field. */
   service: serviceSettingsSchema.pick({ mayReach: true, egress: true }).optional(),
   /**
-   * `true`: it starts when a client attaches, which gets all its input and output. It has no log, and ends when that
-   * client disconnects. This needs the right `console`.
+   * Starts when a client attaches and stops when it disconnects. Output is streamed instead of logged. Requires the
+   * `console` role.
    */
   interactive: z.boolean().optional(),
 };
@@ -59,40 +59,40 @@ export type TaskInput = z.input<typeof taskSpecSchema>;
 export const taskSchema = z.object({
   ...specShape,
   v: z.literal(1),
-  /** `PENDING` waits or starts, `RUNNING` runs, `COMPLETED` has ended, `RESOLVING` is sending its callback. */
+  /** `PENDING` (waiting or starting), `RUNNING`, `COMPLETED` or `RESOLVING` (sending its callback). */
   state: z.enum(taskStates),
-  /** The schedule that started it. That schedule reports its failure, and decides how long its log stays. */
+  /** The schedule that started it, which reports failures and controls log retention. */
   schedule: z.string().optional(),
-  /** It has no container: its command runs in this instance, and `result` gets the end of its output. */
+  /** The instance that the command runs in, instead of a new container. `result` contains the end of its output. */
   inside: z
     .object({ instance: z.string(), instanceGuid: instanceGuidSchema, sidecar: z.string().optional() })
     .optional(),
-  /** When it was made, in ms since 1970. */
+  /** Creation time in Unix milliseconds. */
   createdAt: z.number(),
   /** When this record was last written, in ms since 1970. */
   updatedAt: z.number(),
-  /** The cell that was chosen. A `PENDING` task with a cell may start at any moment. */
+  /** The assigned host. Once set, a `PENDING` task can start at any moment. */
   cellId: cellIdSchema.optional(),
   // The agent may restart before it creates the container. It then does not know the attempt and must not create it.
-  /** The cell draws it at random for its only start of the task. */
+  /** Random ID for the host's single attempt to start the task. */
   attempt: z.string().optional(),
-  /** The container, as its engine names it. */
+  /** Container ID. */
   containerId: z.string().optional(),
   /** When it started, in ms since 1970. */
   startedAt: z.number().optional(),
   /** When it ended, in ms since 1970. */
   firstCompletedAt: z.number().optional(),
-  /** `true`: it ended without success. */
+  /** Whether it failed. */
   failed: z.boolean().default(false),
   /** Why it failed. */
   failureReason: z.string().optional(),
-  /** The same for programs. Absent when an older release wrote the reason. */
+  /** Machine-readable crash cause. Omitted in records from older releases. */
   crashCause: crashCauseSchema.optional(),
-  /** Who or what ended it, if that was not its own program. Absent when an older release wrote the reason. */
+  /** What stopped it, if it did not exit on its own. Omitted in records from older releases. */
   cause: moveCauseSchema.optional(),
-  /** When somebody read the log of the failed task. Then it is no news any more. */
+  /** When the failed task's log was read, which clears it from the status. */
   seenAt: z.number().optional(),
-  /** Why the last round of its callback failed. */
+  /** The last callback error. */
   callbackError: z.string().optional(),
   /** When Skep stopped trying its callback, in ms since 1970. */
   callbackGaveUpAt: z.number().optional(),
@@ -100,11 +100,11 @@ export const taskSchema = z.object({
   exitCode: z.number().int().optional(),
   /** Content of `resultFile`. */
   result: z.string().optional(),
-  /** How often it could not be started. After the fourth time it fails. */
+  /** Number of failed start attempts. The task fails after four. */
   rejectionCount: z.number().int().min(0),
   /** Why its last start failed. */
   rejectionReason: z.string().optional(),
-  /** Why no cell could take it. */
+  /** Why it could not be scheduled. */
   placementError: refusalSchema.optional(),
 });
 export type Task = Readonly<z.infer<typeof taskSchema>>;

@@ -5,7 +5,7 @@ import { cellIdSchema, processGuidSchema } from './ids.ts';
 
 const count = z.number().int().min(0).max(10_000).optional();
 
-/** How many backups stay: the newest ones, and the last one of so many hours, days, weeks, months and years. */
+/** Number of recent, hourly, daily, weekly, monthly and yearly backups to keep. */
 export const retentionSchema = z
   .strictObject({ last: count, hourly: count, daily: count, weekly: count, monthly: count, yearly: count })
   .refine((keep) => Object.values(keep).some((one) => (one ?? 0) > 0), 'must keep at least one backup');
@@ -26,18 +26,18 @@ const commandSchema = z
 export const backupSettingsSchema = z.object({
   /** The repository: a directory, `sftp:USER@HOST:/PATH` or `s3:HOST/BUCKET/PATH`. */
   target: backupTargetSchema,
-  /** `hourly`, `daily`, `weekly`, `daily 02:30`, `sunday 04:00`, `every 6h`, five fields of cron, or `never`. */
+  /** `hourly`, `daily`, `weekly`, `daily 02:30`, `sunday 04:00`, `every 6h`, a cron expression or `never`. */
   schedule: z.string().max(128),
-  /** Of the schedule, such as `Europe/Berlin`. */
+  /** Time zone for the schedule, such as `Europe/Berlin`. */
   timeZone: z.string().max(64),
   keep: retentionSchema,
-  /** The backup fails rather than pause the containers for longer. */
+  /** Maximum container pause before the backup fails. */
   pauseLimitMs: z.number().int().min(1_000).max(3_600_000),
-  /** `sh` runs it in the instance before each backup. If it fails, the backup fails. Empty: nothing. */
+  /** Shell command to run in the instance before each backup. If it fails, so does the backup. Empty for none. */
   before: commandSchema.optional(),
-  /** `sh` runs it in the instance after each backup, also after one that failed. Empty: nothing. */
+  /** Shell command to run in the instance after each backup, even a failed one. Empty for none. */
   after: commandSchema.optional(),
-  /** The LRP in which the commands run, if several mount the volume. */
+  /** Service to run the commands in, if several mount the volume. */
   runIn: processGuidSchema.optional(),
 });
 export type BackupSettings = Readonly<z.infer<typeof backupSettingsSchema>>;
@@ -106,11 +106,11 @@ const line = (max: number) =>
 
 /** What opens a repository. The vault keeps it. */
 export const backupKeysSchema = z.strictObject({
-  /** The password of the repository. */
+  /** Repository password. */
   password: line(1_024),
-  /** The login for a target in S3. */
+  /** S3 credentials. */
   s3: z.strictObject({ keyId: line(256), secret: line(1_024), region: line(64).optional() }).optional(),
-  /** The login for a target over SFTP. */
+  /** SFTP credentials. */
   ssh: z
     .strictObject({
       /** A private key without a passphrase. */

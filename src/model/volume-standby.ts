@@ -5,14 +5,14 @@ import { cellIdSchema } from './ids.ts';
 export const pauseLimitMaxMs = 600_000;
 
 export const standbySettingSchema = z.strictObject({
-  /** How often the copy is refreshed. */
+  /** Sync interval. */
   everyMs: z
     .number()
     .int()
     .min(10_000, 'must be at least 10 s')
     .max(7 * 86_400_000, 'must be at most 7 days')
     .default(300_000),
-  /** If a refresh needs a longer pause of the containers, it is given up. */
+  /** Maximum container pause before a sync is abandoned. */
   pauseLimitMs: z
     .number()
     .int()

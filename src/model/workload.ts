@@ -45,41 +45,41 @@ export const workloadShape = {
     .min(1, 'must not be empty')
     .max(512)
     .regex(/^[a-zA-Z0-9][a-zA-Z0-9._\-/:@]*$/, 'must be an image reference, such as "nginx:1.27"'),
-  /** When a cell asks the registry: if the image is `missing` (also when this is absent), `always` or `never`. */
+  /** Image pull policy: `missing` (the default), `always` or `never`. */
   pull: pullPolicySchema.optional(),
-  /** What runs: `args` replaces the image's command, `dir` its working directory and `user` its user. */
+  /** Overrides the image's command (`args`), working directory (`dir`) and user (`user`). */
   action: actionSchema.default({ kind: 'run', args: [] }),
-  /** Steps that run to their end before the command, such as a download. docs/reference/actions.md has the kinds of steps. */
+  /** Steps to complete before the command, such as downloads. See docs/reference/actions.md. */
   setup: stepSchema.optional(),
-  /** Steps that run instead of the command. The step `{"kind": "run"}` among them is that command. */
+  /** Steps to run instead of the command. Use `{"kind": "run"}` to include the command itself. */
   main: stepSchema.optional(),
-  /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. Empty: it has none. */
+  /** Overrides the image's ENTRYPOINT and clears its CMD. Empty for no entrypoint. */
   entrypoint: z.array(z.string().max(131_072)).max(1_024).optional(),
   /** Environment variables. */
   env: z.array(envVarSchema).max(1_024).default([]),
-  /** The secrets that it gets, by name and version. */
+  /** Secrets to provide, by name and version. */
   secrets: secretUsesSchema.optional(),
-  /** The same for files, which are not secret. */
+  /** Configuration files to provide, by name and version. */
   files: secretUsesSchema.optional(),
-  /** Volumes and directories of the host that it mounts. */
+  /** Volumes and bind mounts. */
   mounts: mountsSchema.optional(),
-  /** Memory limit in MiB. 0: none. */
+  /** Memory limit in MiB, or 0 for unlimited. */
   memoryMb: mebibytes.default(128),
-  /** Disk limit in MiB, where the storage driver can set one. 0: none. */
+  /** Disk limit in MiB if the storage driver supports it, or 0 for unlimited. */
   diskMb: mebibytes.default(512),
-  /** Share of the CPUs among other containers. */
+  /** CPU share relative to other containers. */
   cpuWeight: z.number().int().min(1).max(100).default(100),
-  /** Hard limit in thousandths of a core. 0: none. */
+  /** CPU limit in thousandths of a core, or 0 for unlimited. */
   cpuMilli: z.number().int().min(0).max(1_024_000).default(0),
-  /** Limit of processes. 0: none. */
+  /** Maximum number of processes, or 0 for unlimited. */
   maxPids: z.number().int().min(0).max(4_194_304).default(1_024),
-  /** `true`: it has full rights on the host. Only cells with the setting `cell.allowPrivileged` run it. */
+  /** Gives the container full privileges on its host. Requires `cell.allowPrivileged`. */
   privileged: z.boolean().default(false),
   ...containerOptionsShape,
   ...devicesShape,
-  /** Labels of the container. */
+  /** Container labels. */
   labels: z.record(z.string().min(1).max(256), z.string().max(16_384)).default({}),
-  /** Text of your own, at most 10,240 bytes. Skep keeps it and does nothing else with it. */
+  /** Free-form text of up to 10,240 bytes. Skep stores it without interpreting it. */
   annotation: z
     .string()
     .refine((text) => utf8Length(text) <= defaults.annotationMaxBytes, {

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { copyProgram } from '../kit/program.ts';
+import { sources } from './sources.ts';
 
 let folder: string;
 
@@ -99,10 +100,8 @@ test("Node's own modules are never imported with a part as ES modules, which wou
   expect(importing).toEqual([]);
 });
 
-test('the bundle includes every manual page that its messages and installer cite', () => {
-  const cited = [...parts(), 'install.sh', 'packaging/agent.yaml'].flatMap(
-    (file) => readFileSync(join(folder, file), 'utf8').match(/(?<![\w/])docs\/[\w/-]+\.md\b/g) ?? [],
-  );
+test('the bundle includes every manual page that the source cites', () => {
+  const cited = sources('src').flatMap(({ text }) => text.match(/\bdocs\/[\w/-]+\.md\b/g) ?? []);
 
   expect(cited).toContain('docs/reference/settings.md');
   expect(cited.filter((page) => !existsSync(join(folder, page)))).toEqual([]);

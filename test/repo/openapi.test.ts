@@ -95,8 +95,8 @@ test.each<[RouteName, string[]]>([
 
 test('fields of one name each get their own comment', () => {
   const descriptionOf = (type: string, field: string) => schemas[type]?.properties?.[field]?.description;
-  expect(descriptionOf('PublishedPortInput', 'hostPort')).toBe('The port that answers on every host.');
-  expect(descriptionOf('RolloutView', 'at')).toBe('When requested by a user, in ms since 1970.');
+  expect(descriptionOf('PublishedPortInput', 'hostPort')).toBe('Port to publish on every host.');
+  expect(descriptionOf('RolloutView', 'at')).toBe('When it was requested, in ms since 1970.');
   expect(descriptionOf('DefinitionView', 'at')).toBe('When somebody wrote it, in ms since 1970.');
   // It reaches the field through `unwrap`.
   expect(descriptionOf('UpdatedFieldsInput', 'stopGraceMs')).toBe(descriptionOf('DesiredLrp', 'stopGraceMs'));

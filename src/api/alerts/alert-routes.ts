@@ -35,7 +35,7 @@ const alertViewSchema = alertFactsSchema.extend({
 export type AlertView = z.infer<typeof alertViewSchema>;
 
 export const alertRoutes = {
-  /** The channels with their health, the alerts that fire (errors first), and the mutes in force. */
+  /** Lists channels and their health, active alerts (errors first) and mutes. */
   listAlerts: {
     ...paths.listAlerts,
     response: z.object({
@@ -44,27 +44,27 @@ export const alertRoutes = {
       mutes: z.array(muteSchema),
     }),
   },
-  /** Adds a channel. It sends no test. Without `kind` the URL decides, and without `name` the kind does. */
+  /** Adds a channel without testing it. `kind` is inferred from the URL, and `name` defaults to the kind. */
   addAlertChannel: {
     ...paths.addAlertChannel,
     body: z.strictObject({
       /** Name of the channel. */
       name: guidSchema.optional(),
-      /** Where the messages go, with the login if there is one. */
+      /** Destination URL, including any credentials. */
       url: z.string().max(4_096),
-      /** What kind of service is there. */
+      /** Channel type. */
       kind: z.enum(channelKinds).optional(),
-      /** Recipients of mail. Absent: the login. */
+      /** Email recipients. Defaults to the SMTP user. */
       to: z.array(z.string().max(254)).max(100).optional(),
-      /** Sender of mail. */
+      /** Email sender. */
       from: z.string().max(254).optional(),
       /** A private CA, as PEM. */
       ca: z.string().max(65_536).optional(),
-      /** Only alerts about these applications. Empty: all. */
+      /** Limits alerts to these applications. Empty for all. */
       applications: z.array(domainNameSchema).max(100).default([]),
-      /** The lowest severity that the channel gets. */
+      /** Minimum severity to send. */
       severity: z.enum(['error', 'warning']).default('warning'),
-      /** `true`: it replaces the channel of that name. It keeps the signing key, and gets no alert again. */
+      /** Replaces the channel with the same name, keeping its signing key. Active alerts are not resent. */
       replace: z.boolean().default(false),
     }),
     response: written.extend({
@@ -74,7 +74,7 @@ export const alertRoutes = {
       notes,
     }),
   },
-  /** The server that answers sends a test message, and waits up to 15 s. `failure` is absent when it has arrived. */
+  /** Sends a test message from this server, waiting up to 15 s. `failure` is omitted on success. */
   testAlertChannel: {
     ...paths.testAlertChannel,
     params,
@@ -85,26 +85,29 @@ export const alertRoutes = {
       failure: z.string().optional(),
     }),
   },
-  /** Deletes a channel with its URL. */
+  /** Deletes a channel and its stored URL. */
   removeAlertChannel: { ...paths.removeAlertChannel, params, response: written },
-  /** Sends no new alerts about `target` for a time: an application, an LRP, a host, a volume or a problem's code. Absent: about anything. */
+  /**
+   * Temporarily mutes new alerts for an application, service, host, volume or problem code. Omit `target` to mute
+   * everything.
+   */
   muteAlerts: {
     ...paths.muteAlerts,
     body: z.strictObject({
-      /** What to mute. Absent: everything. */
+      /** What to mute. Omit to mute everything. */
       target: target.optional(),
-      /** For how long, in ms. */
+      /** Duration in ms. */
       forMs: z.number().int().min(1_000, 'must be at least 1 s').max(muteMaxMs, 'must be at most 30 days'),
       /** A note for your colleagues. */
       reason: z.string().max(200).optional(),
     }),
     response: written.extend({ mute: muteSchema, notes }),
   },
-  /** Ends the mute of `target`. Without one, it ends all mutes. */
+  /** Unmutes `target`, or everything if it is omitted. */
   unmuteAlerts: {
     ...paths.unmuteAlerts,
     query: z.object({
-      /** As in the mute. Absent: all mutes. */
+      /** The muted target. Omit to remove all mutes. */
       target: target.optional(),
     }),
     response: written.extend({ ended: z.array(muteSchema) }),

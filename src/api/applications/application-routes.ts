@@ -16,23 +16,23 @@ const params = z.object({ name: applicationNameSchema });
 const serviceNames = z.array(z.string().max(63)).max(applicationLimits.services);
 
 const requestShape = {
-  /** What is to run. */
+  /** The desired application configuration. */
   spec: applicationSpecSchema.optional(),
   /** The number of an earlier revision, instead of `spec`. */
   to: revisionNumberSchema.optional(),
-  /** Changes only these services of `spec` and those that they depend on, and removes nothing. */
+  /** Deploys only these services and their dependencies, without removing anything. */
   only: serviceNames.min(1).optional(),
-  /** Services that stay as they run, although `spec` lacks them. */
+  /** Services to leave unchanged even though they are missing from `spec`. */
   keep: serviceNames.optional(),
-  /** `true`: ask the registries what each image's name means now. Otherwise a service keeps its exact image. */
+  /** Resolves image tags again. By default, services keep their pinned images. */
   pull: z.boolean().default(false),
-  /** Volumes whose data the client replaces by their directories. In an apply: those that it has just filled. */
+  /** Volumes that the client will repopulate from their directories or, when deploying, has just repopulated. */
   refill: z.array(volumeNameSchema).max(applicationLimits.volumes).default([]),
-  /** By new volume: the cell whose Docker volume it gets, where several have one. */
+  /** For each new volume, the host whose Docker volume to adopt if several have one. */
   adopt: z.record(volumeNameSchema, cellIdSchema).optional(),
-  /** New volumes that begin empty, whatever Docker volumes the cells have. */
+  /** New volumes to start empty, even if matching Docker volumes exist. */
   empty: z.array(volumeNameSchema).max(applicationLimits.volumes).optional(),
-  /** `true`: the updates keep no snapshots of the volumes, so their data cannot be rolled back. Not for a user of one application. */
+  /** Skips volume snapshots, so data cannot be rolled back. Not available to application users. */
   noSnapshot: z.boolean().optional(),
 };
 
@@ -40,24 +40,24 @@ const requestShape = {
 const begun = z.object({ revision: z.number(), id: z.string().optional() });
 
 export const applicationRoutes = {
-  /** Applications by name, with health, versions, addresses and requests. */
+  /** Lists applications by name, with their health, versions, addresses and traffic. */
   listApplications: {
     ...paths.listApplications,
     response: z.object({ revision: z.number(), rows: z.array(applicationRowSchema) }),
   },
-  /** One application, with services, volumes, connections, history and the progress of the last apply. */
+  /** Returns an application's services, volumes, connections, history and deployment progress. */
   getApplication: { ...paths.getApplication, params, response: applicationViewSchema },
-  /** An application as a client would send it, without the values of secrets. Without `revision`: as it runs now. */
+  /** Returns an application's configuration without secret values. Omit `revision` for the running configuration. */
   getApplicationSpec: {
     ...paths.getApplicationSpec,
     params,
     query: z.strictObject({
-      /** Absent: as it runs now. */
+      /** Defaults to the running configuration. */
       revision: z.coerce.number().int().min(1).optional(),
     }),
     response: z.object({ revision: revisionNumberSchema, spec: applicationSpecSchema }),
   },
-  /** What `applyApplication` would change. What that would refuse is refused here too. */
+  /** Previews `applyApplication`, with the same validation. */
   planApplication: {
     ...paths.planApplication,
     params,
@@ -65,39 +65,42 @@ export const applicationRoutes = {
     response: applicationPlanSchema,
   },
   /**
-   * Stores a new revision. The cluster then changes the services in the order of their dependencies. It takes over from
-   * an apply in progress. `ResourceConflict` when the application has changed since the plan.
+   * Stores a revision and deploys it in dependency order, superseding any deployment in progress. Fails with
+   * `ResourceConflict` if the application has changed since the plan.
    */
   applyApplication: {
     ...paths.applyApplication,
     params,
     body: z.strictObject({
       ...requestShape,
-      /** From the plan. */
+      /** The value returned with the plan. */
       basis: z.string().max(64),
       /** A note for the history. */
       message: z.string().max(1_024).default(''),
     }),
     response: begun,
   },
-  /** Removes the routes, then the services in reverse order. Volumes stay. `forget` also deletes history and secrets. */
+  /**
+   * Removes the routes, then the services in reverse dependency order. Volumes are kept. `forget` also deletes
+   * history and secrets.
+   */
   removeApplication: {
     ...paths.removeApplication,
     params,
     query: z.strictObject({
-      /** `true`: also delete its history and its secrets. */
+      /** Also deletes the application's history and secrets. */
       forget: z.stringbool().default(false),
     }),
     response: begun,
   },
-  /** Asks every cell for its Swarm node, for these Docker volumes, and for the containers that run on them. */
+  /** Queries each host for its Swarm node, the given Docker volumes and the containers using them. */
   surveyEngines: { ...paths.surveyEngines, body: z.strictObject(surveyRequestShape), response: surveySchema },
-  /** Makes a new secret from one that Swarm has given to a running container. The value stays in the cluster. */
+  /** Imports a secret from a running Swarm container. The value never leaves the cluster. */
   importSecret: {
     ...paths.importSecret,
     params: z.object({ name: secretNameSchema }),
     body: z.strictObject({
-      /** The cell of the container. */
+      /** The container's host. */
       cellId: cellIdSchema,
       ...swarmSecretShape,
     }),

@@ -56,14 +56,14 @@ export const surveySchema = z.object({
 export type Survey = z.infer<typeof surveySchema>;
 
 export const surveyRequestShape = {
-  /** Names of Docker volumes. They may hold templates, such as `{{.Task.Slot}}`. */
+  /** Docker volume names, which can contain templates such as `{{.Task.Slot}}`. */
   volumes: z.array(dockerVolumePatternSchema).max(applicationLimits.volumes),
 };
 
 export const swarmSecretShape = {
-  /** The id of a running container of Swarm. */
+  /** ID of a running Swarm container. */
   container: engineIdSchema,
-  /** The id that the secret has in Swarm. */
+  /** The secret's Swarm ID. */
   secret: engineIdSchema,
 };
 

@@ -22,111 +22,111 @@ const written = z.object({ revision: z.number() });
 
 export const authRoutes = {
   /**
-   * Begins the proof of a user on the local socket. The process creates `file` with `ticket` in it, and sends the
-   * ticket with all other calls.
+   * Starts authentication on the local socket. Write `ticket` to `file`, then include the ticket in all later
+   * requests.
    */
   challenge: { ...paths.challenge, response: z.object({ file: z.string(), ticket: z.string() }) },
-  /** Who you are for the cluster, and your roles. */
+  /** Returns your identity and roles. */
   whoAmI: { ...paths.whoAmI, response: whoSchema },
-  /** A new host gets its certificates for a join token. */
+  /** Exchanges a join token for host certificates. */
   join: { ...paths.join, body: joinRequestSchema, response: hostCertificatesSchema },
-  /** A host gets new certificates for new keys, with the same name and roles. */
+  /** Issues certificates for a host's new keys, with the same name and roles. */
   renewCertificate: {
     ...paths.renewCertificate,
     body: renewRequestSchema,
     response: hostCertificatesSchema,
   },
   /**
-   * A host that shows an expired certificate gets that of a cell, for the same key. The store must list this key as
-   * that of a current member.
+   * Exchanges an expired certificate for a regular host certificate with the same key, which must belong to a
+   * current member.
    */
   returnHost: {
     ...paths.returnHost,
     body: renewRequestSchema.omit({ storeRequest: true }),
     response: hostCertificatesSchema,
   },
-  /** Makes a join token. Only this answer contains its secret. */
+  /** Creates a join token. Its secret is returned only once. */
   createToken: {
     ...paths.createToken,
     body: tokenRequestSchema,
     response: z.object({ token: z.string(), record: tokenViewSchema, servers: z.array(z.string()) }),
   },
-  /** Join tokens, without their secrets. */
+  /** Lists join tokens without their secrets. */
   listTokens: { ...paths.listTokens, response: z.object({ rows: z.array(tokenViewSchema) }) },
-  /** Ends a join token. */
+  /** Revokes a join token. */
   revokeToken: { ...paths.revokeToken, params: z.object({ id: z.string() }), response: written },
   /**
-   * Gives a program on the local socket a certificate, so that it can continue on another server. No `pass` in a
-   * cluster without TLS.
+   * Issues a certificate to a local socket client so that it can fail over to another server. `pass` is omitted if
+   * TLS is disabled.
    */
   enter: {
     ...paths.enter,
     body: enterRequestSchema,
     response: z.object({ pass: userCertificateSchema.optional() }),
   },
-  /** Makes a user, and signs the certificate. */
+  /** Creates a user and signs their certificate. */
   addUser: { ...paths.addUser, body: userRequestSchema, response: userCertificateSchema },
-  /** Users, and when their certificates end. */
+  /** Lists users and their certificate expiry times. */
   listUsers: { ...paths.listUsers, response: z.object({ rows: z.array(userViewSchema) }) },
-  /** Ends the access of a user at once. */
+  /** Revokes a user's access immediately. */
   revokeUser: { ...paths.revokeUser, params: z.object({ name: z.string() }), response: written },
-  /** What the users of one application may use beyond its own things. */
+  /** Lists the shared resources that an application's users may use. */
   getGrants: {
     ...paths.getGrants,
     params: z.object({ name: applicationNameSchema }),
     response: z.object({ grants: grantListsSchema }),
   },
-  /** Gives grants, and takes them back. What runs stays. */
+  /** Adds or revokes grants. Running services are not affected. */
   changeGrants: {
     ...paths.changeGrants,
     params: z.object({ name: applicationNameSchema }),
     body: z.strictObject({
-      /** The grants to give. */
+      /** Grants to add. */
       add: grantListsSchema.prefault({}),
-      /** The grants to take back. */
+      /** Grants to revoke. */
       remove: grantListsSchema.prefault({}),
     }),
     response: z.object({ grants: grantListsSchema }),
   },
-  /** Certificates that the cluster has signed. */
+  /** Lists the certificates issued by the cluster. */
   listCertificates: {
     ...paths.listCertificates,
     response: z.object({ rows: z.array(certificateViewSchema) }),
   },
-  /** A user gets a new certificate for a new key, with the same name and roles. */
+  /** Issues a certificate for a user's new key, with the same name and roles. */
   renewUser: {
     ...paths.renewUser,
     body: enterRequestSchema,
     response: userCertificateSchema,
   },
-  /** A host confirms that it uses the new CAs. */
+  /** Confirms that a host is using the new CAs. */
   confirmTrust: {
     ...paths.confirmTrust,
     body: z.strictObject({
-      /** The trust epoch of those CAs. */
+      /** Rotation step (trust epoch) of the CAs being confirmed. */
       epoch: z.number().int().min(0),
     }),
     response: written,
   },
-  /** How far a change of the CAs is, and which hosts have not confirmed it. */
+  /** Returns the progress of a CA rotation, including any pending hosts. */
   getRotation: { ...paths.getRotation, response: rotationSchema },
-  /** Begins a change of the CAs. */
+  /** Starts a CA rotation. */
   startRotation: { ...paths.startRotation, response: written },
   /**
-   * Makes the old CAs invalid. Refused while a host still uses them, unless `force` is true. `tokens`: join
-   * tokens that were deleted with them.
+   * Invalidates the old CAs. Fails if a host still uses them, unless `force` is set. `tokens` reports the deleted
+   * join tokens.
    */
   finishRotation: {
     ...paths.finishRotation,
     body: z.strictObject({
-      /** `true`: also while a host still uses the old CAs. */
+      /** Finishes even if a host still uses the old CAs. */
       force: z.boolean(),
     }),
     response: written.extend({ tokens: z.array(z.string()) }),
   },
   /** Rolls back to the old CAs. */
   abortRotation: { ...paths.abortRotation, response: written },
-  /** Revokes the certificate with this serial number, or all certificates of a host. It works at once. */
+  /** Immediately revokes a certificate by serial number, or all of a host's certificates. */
   revokeCertificates: {
     ...paths.revokeCertificates,
     params: z.object({ which: z.string() }),

@@ -10,7 +10,7 @@ import { meshListSchema } from '../mesh/mesh-list.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
 const pem = z.string().max(16_384).startsWith('-----BEGIN ', 'must be PEM');
-/** All addresses of the host. They go into its certificates. */
+/** All of the host's addresses, to include in its certificates. */
 const addresses = z
   .array(z.string().regex(/^[0-9a-fA-F.:]{2,45}$/, 'must be an IP address'))
   .min(1)
@@ -21,16 +21,16 @@ export const joinRequestSchema = z.strictObject({
   tokenId: z.string().max(64),
   /** The secret in the join token. */
   secret: z.string().max(128),
-  /** What the host wants to be. */
+  /** Requested role. */
   role: z.enum(tokenRoles),
   /** Name of the host. */
   name: cellIdSchema,
   addresses,
   /** Certificate requests, PEM. */
   request: pem,
-  /** The request for etcd. Only servers send it. */
+  /** Certificate request for etcd. Sent only by servers. */
   storeRequest: pem.optional(),
-  /** Only a host that is set up for a mesh sends it. */
+  /** Sent only by hosts configured for a mesh. */
   mesh: meshJoinRequestSchema.optional(),
 });
 export type JoinRequest = z.infer<typeof joinRequestSchema>;
@@ -54,14 +54,14 @@ export const renewRequestSchema = z.strictObject({
   addresses,
   /** A certificate request, as PEM. */
   request: pem,
-  /** The request for etcd. Only servers send it. */
+  /** Certificate request for etcd. Sent only by servers. */
   storeRequest: pem.optional(),
 });
 
 export const tokenRequestSchema = z.strictObject({
-  /** What hosts may become with it. */
+  /** Role that the token grants. */
   role: z.enum(tokenRoles),
-  /** For how long it is valid, in ms. */
+  /** Lifetime in ms. */
   ttlMs: z
     .number()
     .int()
@@ -76,13 +76,13 @@ export const tokenViewSchema = tokenSchema.omit({ secretHash: true });
 export const userRequestSchema = z.strictObject({
   /** Name of the user. */
   name: cellIdSchema,
-  /** What the user may do. */
+  /** The user's role. */
   role: z.enum(userRoles),
-  /** `true`: the user may also enter containers. */
+  /** Also grants shell access to containers. */
   console: z.boolean(),
   /** Limits a viewer or an operator to this application. */
   application: applicationNameSchema.optional(),
-  /** For how long the certificate is valid, in ms. */
+  /** Certificate lifetime in ms. */
   ttlMs: z
     .number()
     .int()
@@ -90,7 +90,7 @@ export const userRequestSchema = z.strictObject({
     .max(365 * dayMs, 'must be at most 365 days'),
   /** A certificate request, as PEM. */
   request: pem,
-  /** `true`: the user can renew the certificate. Otherwise access ends with it. */
+  /** Allows renewal. Otherwise, access ends when the certificate expires. */
   renews: z.boolean().default(false),
 });
 

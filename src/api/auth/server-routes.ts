@@ -8,46 +8,44 @@ import { autoServersSchema, defragmentedSchema, newerRecordsSchema, serversSchem
 
 export const serverRoutes = {
   /**
-   * The servers, how many of them can fail, and what the cluster will change. `InvalidRequest` with an etcd of your
-   * own.
+   * Lists the servers, fault tolerance and planned membership changes. Fails with `InvalidRequest` when using an
+   * external etcd.
    */
   listServers: { ...paths.listServers, response: serversSchema },
   /**
-   * Makes a cell a server too. This continues after the answer; `GET /v1/servers` shows how far it is. `ResourceConflict`
-   * while another server changes.
+   * Starts promoting a host to a server. Poll `GET /v1/servers` for progress. Fails with `ResourceConflict` during
+   * another membership change.
    */
   addServer: {
     ...paths.addServer,
     params: z.object({ server: cellIdSchema }),
     response: z.object({ revision: z.number(), change: quorumChangeSchema }),
   },
-  /** Removes a server. Its host stays a cell. `InsufficientResources` when too few servers would be left. */
+  /** Demotes a server to a regular host. Fails with `InsufficientResources` if too few servers would remain. */
   removeServer: {
     ...paths.removeServer,
     params: z.object({ server: z.string().min(1).max(300) }),
     body: z.strictObject({
-      /** `true`: also if the cluster then survives fewer losses. If only this server has their key, the secrets are lost. */
+      /** Proceeds even if fault tolerance is reduced. Secrets are lost if only this server has their key. */
       force: z.boolean().default(false),
     }),
     response: z.object({ revision: z.number(), change: quorumChangeSchema }),
   },
-  /**
-   * Gives free space in a server's store back to its disk. The answer comes when it is done, after seconds or minutes.
-   */
+  /** Defragments a server's etcd database. The request waits for completion, which can take minutes. */
   defragServer: {
     ...paths.defragServer,
     params: z.object({ server: z.string().min(1).max(300) }),
     response: defragmentedSchema,
   },
-  /** How many servers the cluster keeps by itself, and when it replaces a silent one. */
+  /** Sets how many servers to maintain automatically, and when to replace an unresponsive one. */
   setAutoServers: {
     ...paths.setAutoServers,
     body: autoServersSchema,
     response: z.object({ revision: z.number(), auto: serversSchema.shape.auto }),
   },
-  /** The names of what a release before 0.2.0 cannot read. */
+  /** Lists the records that releases before 0.2.0 cannot read. */
   listNewerRecords: { ...paths.listNewerRecords, response: newerRecordsSchema },
-  /** The names of what a release cannot read whose newest stored format is `format`. */
+  /** Lists the records that require a storage format newer than `format`. */
   listRecordsAfter: {
     ...paths.listRecordsAfter,
     query: z.object({
@@ -56,25 +54,25 @@ export const serverRoutes = {
     }),
     response: newerRecordsSchema,
   },
-  /** A new server asks to join the store. It may ask again. */
+  /** Adds a new server to etcd. The request is safe to repeat. */
   joinServer: {
     ...paths.joinServer,
     body: z.strictObject({
       /** Name of its host. */
       server: z.string().min(1),
-      /** Where the other members of etcd reach it. */
+      /** The server's etcd peer URL. */
       peerUrl: z.string().url(),
     }),
     /** The value for etcd's `--initial-cluster` on the new server. */
     response: z.object({ clusterId: z.string(), initialCluster: z.string() }),
   },
-  /** Gives a new server its vote. `Unavailable` until it has caught up. */
+  /** Makes a new server a voting member. Fails with `Unavailable` until it has caught up. */
   promoteServer: {
     ...paths.promoteServer,
     params: z.object({ server: z.string() }),
     response: z.object({}),
   },
-  /** The servers whose etcd peer port this server cannot connect to. */
+  /** Lists the servers whose etcd peer port is unreachable from this one. */
   probePeers: {
     ...paths.probePeers,
     query: z.object({

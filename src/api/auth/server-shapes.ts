@@ -116,7 +116,7 @@ export const serversSchema = z.object({
 });
 export type Servers = z.infer<typeof serversSchema>;
 
-/** Fields that are left out stay as they are. */
+/** Omitted fields are unchanged. */
 export const autoServersSchema = z.strictObject({
   isOn: autoServers.unwrap().optional(),
   wanted: wantedServers.unwrap().optional(),

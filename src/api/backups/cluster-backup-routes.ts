@@ -59,9 +59,12 @@ const rowSchema = z.object({
 export type ClusterBackupRow = z.infer<typeof rowSchema>;
 
 export const clusterBackupRoutes = {
-  /** The target of the cluster, the run in progress, and how the last one went. */
+  /** Returns the cluster's backup target, any backup in progress and the last result. */
   getClusterBackup: { ...paths.getClusterBackup, response: viewSchema },
-  /** Tries a target from this server and from the cells, and changes nothing. It also needs the role `console`. */
+  /**
+   * Tests a backup target from this server and the hosts, without changing anything. Also requires the `console`
+   * role.
+   */
   planClusterBackup: {
     ...paths.planClusterBackup,
     body: z.strictObject({
@@ -75,8 +78,8 @@ export const clusterBackupRoutes = {
     response: planSchema,
   },
   /**
-   * Sets where and when the whole cluster is backed up. Absent fields stay as they are. It creates the repositories, so it
-   * may take minutes. It also needs the role `console`.
+   * Sets the cluster's backup target and schedule. Omitted fields are unchanged. Creating the repositories can take
+   * minutes. Also requires the `console` role.
    */
   setClusterBackup: {
     ...paths.setClusterBackup,
@@ -84,32 +87,32 @@ export const clusterBackupRoutes = {
       ...clusterBackupSettingsSchema.partial().shape,
       target,
       ...targetLoginSchema.shape,
-      /** Needed unless the cluster has the key of this target. No server stores it. */
+      /** Required unless the cluster already has this target's key. Never stored. */
       passphrase: passphraseSchema.optional(),
-      /** `true`: become the owner of a target that another cluster owns. That one then writes no more backups. */
+      /** Takes ownership of another cluster's target, which stops that cluster's backups. */
       takeOver: z.boolean().optional(),
     }),
     response: viewSchema,
   },
-  /** Makes no more backups of the cluster, and forgets the login. The target stays as it is. */
+  /** Disables cluster backups and deletes the stored credentials. Existing backups are kept. */
   removeClusterBackup: { ...paths.removeClusterBackup, response: z.object({}) },
-  /** Begins a backup of the cluster. `Busy` while another one runs. */
+  /** Starts a cluster backup. Fails with `Busy` if one is already running. */
   startClusterBackup: {
     ...paths.startClusterBackup,
     body: z.strictObject({
-      /** `true`: afterwards open it as a restore would. */
+      /** Checks afterwards that the backup can be opened for a restore. */
       check: z.boolean().optional(),
     }),
     response: z.object({ runId: z.string() }),
   },
-  /** The backups in the target, the newest first. */
+  /** Lists the backups in the target, newest first. */
   listClusterBackups: { ...paths.listClusterBackups, response: z.object({ rows: z.array(rowSchema) }) },
-  /** Says whether the backups of the cluster hold this volume. */
+  /** Includes a volume in cluster backups, or excludes it. */
   coverVolume: {
     ...paths.coverVolume,
     params: volumeParams,
     body: z.strictObject({
-      /** `false`: they leave it out. */
+      /** Set to `false` to exclude the volume. */
       isCovered: z.boolean(),
     }),
     response: z.object({}),

@@ -4,7 +4,7 @@ import { brainSettingsSchema, cellLabelsSchema, cellSpecSchema } from '../../mod
 import { defaults } from '../../model/defaults.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 
-/** Why. Everybody who looks at the cell sees it. */
+/** Reason to display with the host's status. */
 const reason = z.string().max(1_024).default('');
 const maxDeadlineMs = 30 * 86_400_000;
 
@@ -35,15 +35,15 @@ export const cellReasonSchema = z.strictObject({ reason });
 
 export const drainRequestSchema = z.strictObject({
   reason,
-  /** When instances that still run there are stopped, in ms from now. `null`: never. */
+  /** Time in ms until any remaining instances are stopped, or `null` for no deadline. */
   deadlineMs: z.number().int().min(0).max(maxDeadlineMs).nullable().default(defaults.drainDeadlineMs),
-  /** `true`: stops everything at once. */
+  /** Stops everything immediately. */
   force: z.boolean().default(false),
-  /** How many instances may leave the cell at one time. Absent: all at once. */
+  /** Number of instances to move at once. Defaults to all. */
   maxParallel: z.number().int().min(1).max(10_000).optional(),
-  /** `true`: drains even if some instances find no other place. They run until the deadline. */
+  /** Drains even if some instances cannot be rescheduled. They keep running until the deadline. */
   anyway: z.boolean().default(false),
-  /** Cells that are drained at the same time, so nothing moves there. */
+  /** Other hosts being drained, which are excluded as destinations. */
   alongside: z.array(cellIdSchema).max(10_000).default([]),
 });
 
@@ -88,7 +88,7 @@ export const drainViewSchema = z.object({
 });
 export type DrainView = z.infer<typeof drainViewSchema>;
 
-/** Labels that are not named stay as they are. */
+/** Other labels are unchanged. */
 export const labelChangeSchema = z.strictObject({
   /** Labels to add or change. */
   set: cellLabelsSchema.default({}),
@@ -110,7 +110,7 @@ const {
   requestWaitSeconds,
 } = brainSettingsSchema.shape;
 
-/** Fields that are left out stay as they are. */
+/** Omitted fields are unchanged. */
 export const settingsChangeSchema = z.strictObject({
   maxStarting: maxStarting.unwrap().optional(),
   maxStartingPerCell: maxStartingPerCell.unwrap().optional(),
@@ -121,9 +121,7 @@ export const settingsChangeSchema = z.strictObject({
   serviceRange: serviceRange.unwrap().optional(),
   networks,
   requestWaitSeconds,
-  /**
-   * How long losses count as confirmed, in ms. During this time the storm guard replaces what is lost. 0: ends it now.
-   */
+  /** Confirms a mass host failure for this many ms, allowing instances to be replaced. Use 0 to end the confirmation. */
   stormConfirmForMs: z.number().int().min(0).max(maxDeadlineMs).optional(),
 });
 export type SettingsChange = z.infer<typeof settingsChangeSchema>;

@@ -36,13 +36,13 @@ export type ContainerUsage = KeptUsage['kept'][number];
 
 /** One of `guid`, `task` and `cell`. */
 export const usageQuerySchema = z.object({
-  /** Only the instances of this LRP. */
+  /** Filters instances by service. */
   guid: z.string().optional(),
-  /** Only this instance of the LRP. */
+  /** Filters by instance index. */
   index: z.coerce.number().int().min(0).optional(),
-  /** Only this task. */
+  /** Filters by task. */
   task: z.string().optional(),
-  /** Only what runs on this cell. */
+  /** Filters by host. */
   cell: z.string().optional(),
 });
 export type UsageQuery = z.infer<typeof usageQuerySchema>;

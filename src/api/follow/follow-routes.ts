@@ -10,17 +10,17 @@ const params = z.object({ name: applicationNameSchema });
 const written = z.object({ revision: z.number(), follow: followViewSchema });
 
 export const followRoutes = {
-  /** The applications that follow a repository, also those that have not run yet. */
+  /** Lists the applications that track a Git repository, including any not yet deployed. */
   listFollows: { ...paths.listFollows, response: z.object({ rows: z.array(followViewSchema) }) },
-  /** Asks an SSH server for its keys. Nothing proves that the answer comes from that server: compare the fingerprints. */
+  /** Fetches an SSH server's host keys. The response is unauthenticated, so verify the fingerprints. */
   scanGitHost: {
     ...paths.scanGitHost,
     body: z.strictObject({ url: followSettingsShape.url }),
     response: z.object({ keys: z.array(z.object({ key: hostKeySchema, fingerprint: z.string() })) }),
   },
   /**
-   * Lets an application follow a branch, or replaces the settings. It ends a pause. For the same git server, a login,
-   * host keys and a CA that are left out stay. Over SSH, Skep makes a deploy key if there is none.
+   * Configures and resumes Git deployments for an application. Omitted credentials, host keys and CAs are kept if
+   * the Git server is unchanged. An SSH deploy key is generated if needed.
    */
   setFollow: {
     ...paths.setFollow,
@@ -29,7 +29,7 @@ export const followRoutes = {
       ...followSettingsShape,
       /** A private key for SSH, without a passphrase. */
       key: z.string().min(1).max(16_384).optional(),
-      /** The login for HTTPS. */
+      /** HTTPS credentials. */
       token: z
         .strictObject({
           /** Absent: the user of the earlier token for this git server, or `git`. */
@@ -47,34 +47,34 @@ export const followRoutes = {
     }),
     response: written,
   },
-  /** Fetches the commit that waits, and says what it would change now. `details` are the warnings about its files. */
+  /** Fetches the pending commit and previews its changes. `details` contains any warnings about its files. */
   planFollow: {
     ...paths.planFollow,
     params,
     response: z.object({ commit: commitSchema, plan: applicationPlanSchema, details: z.array(z.string()) }),
   },
-  /** Lets the leader apply the commit that waits, if its plan is still that of `planFollow`. */
+  /** Approves the pending commit if its plan still matches the one from `planFollow`. */
   approveFollow: {
     ...paths.approveFollow,
     params,
     body: z.strictObject({
-      /** From the answer of `planFollow`. */
+      /** The value returned by `planFollow`. */
       commit: commitSchema,
-      /** From its plan. */
+      /** The value returned with the plan. */
       basis: z.string().max(64),
     }),
     response: written,
   },
-  /** `sync` and `resume` compare the newest commit with what runs, also if it has failed before. */
+  /** Controls Git deployments. `sync` and `resume` reconcile with the latest commit, even if it previously failed. */
   steerFollow: {
     ...paths.steerFollow,
     params,
     body: z.strictObject({
-      /** What to do. */
+      /** The action to perform. */
       order: z.enum(['pause', 'resume', 'sync']),
     }),
     response: written,
   },
-  /** Ends the following, and deletes the key or the token. The application runs on. */
+  /** Stops Git deployments and deletes the key or token. The application keeps running. */
   removeFollow: { ...paths.removeFollow, params, response: z.object({ revision: z.number() }) },
 } as const;

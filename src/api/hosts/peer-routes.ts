@@ -17,6 +17,6 @@ const peerListSchema = z.object({
 export type PeerList = Readonly<z.infer<typeof peerListSchema>>;
 
 export const peerRoutes = {
-  /** All hosts that belong to the cluster, also those that are away. Hosts let them through their firewalls. */
+  /** Lists all cluster hosts, including those that are down, for use in firewall rules. */
   listPeers: { ...paths.listPeers, response: peerListSchema },
 } as const;

@@ -67,13 +67,13 @@ export type RemovalPlan = z.infer<typeof removalPlanSchema>;
 const progress = z.object({ waitsFor: z.array(z.string()) });
 
 export const upkeepRoutes = {
-  /** Whether a host and the servers are well, and which LRPs are not ready. */
+  /** Returns the health of a host and the servers, and any services that are not ready. */
   getHostHealth: { ...paths.getHostHealth, params, response: hostHealthSchema },
-  /** What a reboot of the host would mean now. It changes nothing. */
+  /** Previews the effect of rebooting a host. */
   planReboot: { ...paths.planReboot, params, response: rebootPlanSchema },
   /**
-   * One step of a reboot. `begin` drains the host. Repeat `continue` until it waits for nothing: it stops what cannot
-   * move. `reboot` tells the agent. Each step may be repeated. The brain ends the drain when the host is back.
+   * Performs one repeatable reboot step. `begin` drains the host, `continue` stops workloads that cannot move and is
+   * repeated until none remain, and `reboot` restarts it. The drain ends automatically when the host returns.
    */
   rebootHost: {
     ...paths.rebootHost,
@@ -81,14 +81,14 @@ export const upkeepRoutes = {
     body: z.strictObject({
       /** The step to take. */
       step: z.enum(['begin', 'continue', 'reboot']),
-      /** From the plan. Nothing happens to a host that has booted since. */
+      /** The value from the plan. Nothing is done if the host has rebooted since. */
       hostBoot: z.string().regex(/^[\w-]{1,64}$/),
-      /** `true`: continues in spite of the `risks`. */
+      /** Proceeds despite the reported `risks`. */
       anyway: z.boolean().default(false),
     }),
     response: progress,
   },
-  /** What it takes to remove the host, and what forbids it. `force` is that of the removal of a server. */
+  /** Previews a host's removal and lists any blockers. `force` works as in `removeServer`. */
   planHostRemoval: {
     ...paths.planHostRemoval,
     params,
@@ -98,7 +98,7 @@ export const upkeepRoutes = {
     }),
     response: removalPlanSchema,
   },
-  /** `begin` drains the host for its removal, without a deadline. `continue` only says what is left there. */
+  /** Drains a host for removal, without a deadline. `begin` starts the drain, and `continue` reports what remains. */
   drainForRemoval: {
     ...paths.drainForRemoval,
     params,

@@ -46,41 +46,44 @@ const watchedImageSchema = z.object({
 export type WatchedImage = z.infer<typeof watchedImageSchema>;
 
 export const imageListRoutes = {
-  /** The LRPs with `watchImage`, and what their registries said last. */
+  /** Lists services with `watchImage` and their latest registry results. */
   listWatchedImages: {
     ...paths.listWatchedImages,
     response: z.object({ rows: z.array(watchedImageSchema) }),
   },
-  /** Asks the cells which images they have. `silent`: the cells that did not say. */
+  /** Lists the images on each host. `silent` lists hosts that did not respond. */
   listImages: {
     ...paths.listImages,
     query: z.object({
-      /** Only this cell. */
+      /** Limits the operation to this host. */
       cell: cellIdSchema.optional(),
     }),
     response: imageListSchema,
   },
-  /** The images that Skep has brought to the cells, and that nothing names. `silent`: the cells that did not say. */
+  /** Lists unused images that Skep put on the hosts. `silent` lists hosts that did not respond. */
   listUnusedImages: {
     ...paths.listUnusedImages,
     query: z.object({
-      /** Only this cell. */
+      /** Limits the operation to this host. */
       cell: cellIdSchema.optional(),
     }),
     response: imageListSchema,
   },
-  /** Removes those among `ids` that are still unused, from one cell or from all. `rows`: what is gone. */
+  /** Removes the given images from one or all hosts if they are still unused. `rows` lists those removed. */
   pruneImages: {
     ...paths.pruneImages,
     body: z.strictObject({
-      /** From the answer of `listUnusedImages`. */
+      /** IDs returned by `listUnusedImages`. */
       ids: z.array(digestSchema).max(prunedAtOnce),
-      /** Only this cell. */
+      /** Limits the operation to this host. */
       cell: cellIdSchema.optional(),
     }),
     response: imageListSchema,
   },
-  /** What was last pushed under a name. `id` is absent if nothing was. `isOnCells`: a cell that answers still has it. */
+  /**
+   * Returns the image last pushed under a name, omitting `id` if there is none. `isOnCells` indicates whether a
+   * reachable host has it.
+   */
   getPushedImage: {
     ...paths.getPushedImage,
     query: z.object({
@@ -90,15 +93,15 @@ export const imageListRoutes = {
     response: z.object({ id: z.string().optional(), isOnCells: z.boolean() }),
   },
   /**
-   * Removes an image from one cell, or from all. `InvalidStateTransition` when something needs it. `failed`: the cells
-   * that may still have it.
+   * Removes an image from one or all hosts. Fails with `InvalidStateTransition` if it is in use. `failed` lists
+   * hosts that may still have it.
    */
   removeImage: {
     ...paths.removeImage,
     body: z.strictObject({
       /** A name, or at least 12 digits of an id. */
       image: z.string().min(1).max(1_024),
-      /** Only this cell. */
+      /** Limits the operation to this host. */
       cell: cellIdSchema.optional(),
     }),
     response: z.object({ removed: z.array(z.string()), failed: cellReasons }),

@@ -8,24 +8,24 @@ const params = z.object({ host: registryPlaceSchema });
 const changeSchema = z.strictObject({
   /** `username` and `password`. */
   login: loginSchema.optional(),
-  /** Certificates of a private CA, as PEM. Null: none. */
+  /** Private CA certificates in PEM format, or `null` for none. */
   ca: z.string().max(65_536).nullable().optional(),
-  /** `true`: cells talk to the registry without TLS. */
+  /** Connects to the registry without TLS. */
   plainHttp: z.boolean().optional(),
-  /** Each is `HOST` or `HOST/PATH`. Cells ask them first, in this order. */
+  /** Mirrors to try first, in order, as `HOST` or `HOST/PATH`. */
   mirrors: mirrorsSchema.optional(),
-  /** `false`: save it without asking the registry. */
+  /** Set to `false` to skip the connection test. */
   test: z.boolean().default(true),
 });
 export type RegistryChange = z.infer<typeof changeSchema>;
 
 export const registryRoutes = {
-  /** The registries that have a login or a setting. */
+  /** Lists the configured registries. */
   listRegistries: { ...paths.listRegistries, response: z.object({ rows: z.array(registrySchema) }) },
   /**
-   * Saves a `login` (`username`, `password`) or settings. What is absent stays. A cell first tests a login, a CA or plain HTTP, and
-   * `testedBy` names it. If the registry has a login, a new `ca` or `plainHttp` needs the login again. `replaced` is the other
-   * user whose login is gone. A `host` with a path, such as `ghcr.io%2Fteam`, takes a login for the images below it.
+   * Saves registry credentials (`login`) or settings. Omitted fields are unchanged, but changing `ca` or `plainHttp`
+   * requires resending any credentials. `testedBy` is the host that tested the connection, and `replaced` is the
+   * previous user. A `host` such as `ghcr.io%2Fteam` scopes the credentials to that path.
    */
   setRegistry: {
     ...paths.setRegistry,
@@ -38,7 +38,7 @@ export const registryRoutes = {
       replaced: z.string().optional(),
     }),
   },
-  /** Deletes the login. The other settings stay. */
+  /** Deletes a registry's credentials, keeping its other settings. */
   logoutRegistry: {
     ...paths.logoutRegistry,
     params,

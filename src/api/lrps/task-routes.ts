@@ -9,34 +9,34 @@ const params = z.object({ guid: taskGuidSchema });
 const written = z.object({ revision: z.number() });
 
 export const taskRoutes = {
-  /** Creates a task. Its fields: [LRPs and tasks](lrps-and-tasks.md). */
+  /** Creates a task. See the [field reference](lrps-and-tasks.md). */
   desireTask: {
     ...paths.desireTask,
     body: taskSpecSchema,
     response: z.object({ revision: z.number(), task: taskSchema }),
   },
-  /** Creates a task with the image, environment, secrets, mounts, networks and limits that the LRP has now. */
+  /** Creates a task with a service's current image, environment, secrets, mounts, networks and limits. */
   desireTaskLike: {
     ...paths.desireTaskLike,
     params: z.object({ guid: processGuidSchema }),
     body: z.strictObject({
-      /** Name of the task. Absent: that of the LRP, `-run-` and random letters. */
+      /** Task name. Defaults to the service name, `-run-` and a random suffix. */
       guid: taskGuidSchema.optional(),
-      /** The instance whose definition and volumes it gets. Absent: the first one that runs. */
+      /** The instance whose definition and volumes to use. Defaults to the first running instance. */
       index: z.number().int().min(0).max(maxInstances).optional(),
-      /** Fields of a task. Lists are merged with those of the LRP, and null removes a field. */
+      /** Task field overrides. Lists are merged with the service's, and `null` removes a field. */
       change: likeChangeSchema.optional(),
-      /** `true`: the command may be the LRP's own or a database server, although both then write to a volume. */
+      /** Allows the service's own command or a database server, even though two processes would write to one volume. */
       allowSecondCopy: z.boolean().optional(),
-      /** `true`: it may run although the LRP has a sidecar that can route its traffic, such as a VPN. A task has no sidecars. */
+      /** Allows the task to bypass a sidecar that routes the service's traffic, such as a VPN. */
       allowBypass: z.boolean().optional(),
     }),
     response: z.object({ revision: z.number(), task: taskSchema, notes: z.array(z.string()) }),
   },
-  /** Everything about one task, with its result. */
+  /** Returns a task and its result. */
   getTask: { ...paths.getTask, params, response: taskSchema },
-  /** Ends a task that waits or runs. It counts as failed. */
+  /** Cancels a pending or running task and marks it as failed. */
   cancelTask: { ...paths.cancelTask, params, response: written },
-  /** Removes a task that has ended, with its result. */
+  /** Deletes a finished task and its result. */
   deleteTask: { ...paths.deleteTask, params, response: written },
 } as const;

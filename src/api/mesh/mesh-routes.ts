@@ -7,37 +7,37 @@ import { meshListSchema, peerViewSchema } from './mesh-list.ts';
 import { meshReportSchema } from './mesh-report.ts';
 
 export const meshRoutes = {
-  /** The hosts of the mesh, with their public keys. Empty: the cluster has no mesh. */
+  /** Lists the mesh hosts and their public keys. The list is empty if there is no mesh. */
   listMeshHosts: { ...paths.listMeshHosts, response: z.object({ rows: z.array(meshHostSchema) }) },
-  /** Asks a host to make a new key. `needsNewKey` stays in its record until it has. */
+  /** Requests a new WireGuard key from a host. `needsNewKey` stays set until it is registered. */
   rekeyMeshHost: {
     ...paths.rekeyMeshHost,
     params: z.object({ name: cellIdSchema }),
     response: z.object({ revision: z.number() }),
   },
-  /** A host registers its public key and its endpoint. */
+  /** Registers a host's public key and endpoint. */
   setMeshHost: {
     ...paths.setMeshHost,
     body: z.strictObject({
-      /** Its key for WireGuard. */
+      /** The host's WireGuard public key. */
       publicKey: meshKeySchema,
       /** Its address in the mesh. */
       address: z.ipv4(),
-      /** Where other hosts reach it. Absent: it is behind NAT. */
+      /** Address that other hosts connect to. Omitted for hosts behind NAT. */
       endpoint: meshEndpointSchema.optional(),
     }),
     response: meshListSchema,
   },
   /**
-   * A host reports its paths, and learns about the others. The answer comes when it would differ from the version
-   * `known`, or after 10 s without `news`.
+   * Reports a host's connectivity and long-polls for changes since the `known` version. Returns without `news` after
+   * 10 s.
    */
   syncMesh: {
     ...paths.syncMesh,
     body: z.strictObject({
-      /** What it sees of its peers. */
+      /** The host's connectivity to its peers. */
       report: meshReportSchema,
-      /** The `version` of the last answer. */
+      /** The `version` from the previous response. */
       known: z.string().max(64).optional(),
     }),
     response: z.object({

@@ -30,7 +30,7 @@ const meshHostViewSchema = z.object({
 });
 
 export const pathRoutes = {
-  /** The hosts of the mesh and the path between each two. Both lists are empty in a cluster without a mesh. */
+  /** Lists the mesh hosts and the path between each pair. Both lists are empty if there is no mesh. */
   listPaths: {
     ...paths.listPaths,
     response: z.object({ hosts: z.array(meshHostViewSchema), rows: z.array(meshPathSchema) }),

@@ -82,25 +82,25 @@ export const cellHistorySchema = z.object({
 export type CellHistory = Readonly<z.infer<typeof cellHistorySchema>>;
 
 export const historyQuerySchema = z.object({
-  /** What the series are about. */
+  /** Resource type to query. */
   kind: z.enum(seriesKinds),
-  /** `web` also stands for its instances. Absent: all. */
+  /** Resource name. A service name includes its instances. Defaults to all. */
   name: z.string().min(1).max(1_000).optional(),
-  /** Only what this cell has measured. */
+  /** Filters by the host that recorded the metrics. */
   cell: cellIdSchema.optional(),
-  /** In ms since 1970. Absent: `minutes` before `until`. */
+  /** Start time in Unix milliseconds. Defaults to `minutes` before `until`. */
   since: z.coerce.number().pipe(time).optional(),
-  /** Absent: now. */
+  /** Defaults to now. */
   until: z.coerce.number().pipe(time).optional(),
-  /** The length of the period, without `since`. */
+  /** Length of the time range if `since` is omitted. */
   minutes: z.coerce.number().int().min(1).max(527_040).default(60),
-  /** Each series has at most so many points. */
+  /** Maximum number of points per series. */
   points: z.coerce.number().int().min(1).max(pointsMax).default(60),
-  /** Replaces `points`. A period may have 1,440 steps. */
+  /** Interval between points, overriding `points`. Up to 1,440 intervals are allowed. */
   stepMinutes: z.coerce.number().int().min(1).max(527_040).optional(),
-  /** Which series come first. */
+  /** Sort order. */
   sort: z.enum(seriesOrders).default('cpu'),
-  /** How many series the answer may have. */
+  /** Maximum number of series. */
   limit: z.coerce.number().int().min(1).max(seriesMax).default(100),
 });
 export type HistoryQuery = z.infer<typeof historyQuerySchema>;

@@ -46,15 +46,18 @@ export const recoveryViewSchema = z.object({
 export type RecoveryView = z.infer<typeof recoveryViewSchema>;
 
 export const recoveryRoutes = {
-  /** How far the cluster has come back after the loss of all hosts. */
+  /** Returns the progress of a cluster restore onto new hosts. */
   showRecovery: { ...paths.showRecovery, response: recoveryViewSchema },
-  /** Restores those of the volumes that still wait for their data. With `start`, instances get places. It may be repeated. */
+  /**
+   * Restores any of the given volumes that are still pending. `start` enables scheduling. The request is safe to
+   * repeat.
+   */
   continueRecovery: {
     ...paths.continueRecovery,
     body: z.strictObject({
-      /** Each volume with its cell and its backup. */
+      /** The destination host and backup for each volume. */
       volumes: z.array(volumeOrderSchema).max(100).default([]),
-      /** `true`: instances may start. */
+      /** Allows instances to start. */
       start: z.boolean().default(false),
     }),
     response: z.object({}),

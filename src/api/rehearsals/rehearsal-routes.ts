@@ -14,9 +14,9 @@ const oneParams = z.object({ name: domainNameSchema, id: domainNameSchema });
 const pauseLimitMs = backupSettingsSchema.shape.pauseLimitMs.optional();
 
 const body = applicationRoutes.planApplication.body.omit({ noSnapshot: true }).extend({
-  /** The rehearsal fails rather than pause the real containers for longer. Default: 15 s. */
+  /** Maximum pause for live containers before the rehearsal fails. Default: 15 s. */
   pauseLimitMs,
-  /** For how long the copy stays after the result, in ms. Absent: it is removed at once. */
+  /** How long to keep the test copy, in ms. By default, it is removed immediately. */
   keepMs: z.number().int().min(1_000).max(rehearsalLimits.keepMaxMs).optional(),
 });
 
@@ -38,28 +38,31 @@ export const rehearsalPlanSchema = z.object({
 export type RehearsalPlan = z.infer<typeof rehearsalPlanSchema>;
 
 export const rehearsalRoutes = {
-  /** What `startRehearsal` would copy, run and pause. `InsufficientResources` when the copy does not fit. */
+  /**
+   * Previews what `startRehearsal` would copy, run and pause. Fails with `InsufficientResources` if there is no
+   * capacity.
+   */
   planRehearsal: { ...paths.planRehearsal, params, body, response: rehearsalPlanSchema },
-  /** Begins to run the request under another name, on copies of the volumes. The leader ends it, and removes the copy. */
+  /** Starts a test deployment under another name, on copies of the volumes. It is cleaned up automatically. */
   startRehearsal: { ...paths.startRehearsal, params, body, response: rehearsalSchema },
-  /** Rehearsals and drills, the newest first. */
+  /** Lists rehearsals and drills, newest first. */
   listRehearsals: {
     ...paths.listRehearsals,
     query: z.strictObject({
-      /** Only those of this application. */
+      /** Filters by application. */
       domain: domainNameSchema.optional(),
     }),
     response: z.object({ revision: z.number(), rows: z.array(rehearsalSchema) }),
   },
-  /** One rehearsal or drill with its report. `id` is its name. */
+  /** Returns a rehearsal or drill and its report. `id` is its name. */
   getRehearsal: { ...paths.getRehearsal, params: oneParams, response: rehearsalSchema },
-  /** Cancels a rehearsal, or removes a copy that was kept. The report stays. */
+  /** Cancels a rehearsal or removes its test copy. The report is kept. */
   endRehearsal: { ...paths.endRehearsal, params: oneParams, response: rehearsalSchema },
-  /** What `startDrill` would restore, run and pause. */
+  /** Previews what `startDrill` would restore, run and pause. */
   planDrill: { ...paths.planDrill, params: volumeParams, response: rehearsalPlanSchema },
-  /** Begins a rehearsal of the services of a volume on its newest backup. */
+  /** Tests a volume's latest backup by running a copy of its services on it. */
   startDrill: { ...paths.startDrill, params: volumeParams, response: rehearsalSchema },
-  /** Sets when drills begin by themselves. It changes no setting of the backups. */
+  /** Sets the restore drill schedule, without changing any backup settings. */
   setDrill: {
     ...paths.setDrill,
     params: volumeParams,

@@ -18,7 +18,7 @@ const addressViewSchema = z.object({
 export type AddressView = z.infer<typeof addressViewSchema>;
 
 export const addressRoutes = {
-  /** The public addresses, and which host holds each. `removed`: hosts that still hold an address that was removed. */
+  /** Lists floating IPs and their hosts. `removed` lists hosts that still hold a deleted address. */
   listAddresses: {
     ...paths.listAddresses,
     response: z.object({
@@ -26,18 +26,18 @@ export const addressRoutes = {
       removed: z.array(z.object({ address: z.string(), host: z.string() })).optional(),
     }),
   },
-  /** Keeps an address on one edge host. Unless `force` is set, the edge hosts first check that it is free. */
+  /** Adds a floating IP. The edge hosts first check that it is unused, unless `force` is set. */
   addAddress: {
     ...paths.addAddress,
     params,
     body: z.strictObject({
-      /** The network interface that gets it. Absent: each host chooses. */
+      /** Network interface to use. By default, each host chooses one. */
       interface: interfaceSchema.optional(),
-      /** `true`: do not check that it is free. */
+      /** Skips checking that the address is unused. */
       force: z.boolean().default(false),
     }),
     response: z.object({ revision: z.number() }),
   },
-  /** Takes the address away from the edge hosts. */
+  /** Removes a floating IP. */
   removeAddress: { ...paths.removeAddress, params, response: z.object({ revision: z.number() }) },
 } as const;

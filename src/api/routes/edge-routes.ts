@@ -17,7 +17,7 @@ import { edgeGapSchema, trafficShape } from './edge-shapes.ts';
 const name = z.string().min(1).max(2_048);
 const port = routeTargetSchema.shape.port.optional();
 const weight = routeTargetSchema.shape.weight.unwrap().optional();
-/** The LRPs that get the requests. Each has `guid`, and may have `port` and `weight`. */
+/** Target services, each with a `guid` and an optional `port` and `weight`. */
 const targets = z
   .array(z.strictObject({ guid: processGuidSchema, port, weight }))
   .min(1)
@@ -26,7 +26,7 @@ const targets = z
 const changeSchema = z.strictObject({
   name,
   targets: targets.optional(),
-  /** For the targets that name none. */
+  /** Default port for the targets. */
   port,
   https: field.https.unwrap().optional(),
   stripPath: field.stripPath,
@@ -117,21 +117,27 @@ const notes = z.array(z.string());
 const saved = z.object({ revision: z.number(), route: routeViewSchema, notes });
 
 export const edgeRoutes = {
-  /** The routes with their metrics, and the edge hosts. With `name`: only this route. With `guid`: those of an LRP. */
+  /** Lists routes, their metrics and the edge hosts. Filter by route with `name`, or by service with `guid`. */
   listRoutes: {
     ...paths.listRoutes,
     query: z.object({
       name: name.optional(),
-      /** Only the routes to this LRP. */
+      /** Filters routes by service. */
       guid: processGuidSchema.optional(),
-      /** An edge host counts as `current` once it serves the changes up to this revision. Default: the newest. */
+      /** Revision that an edge host must have loaded to be `current`. Defaults to the latest. */
       since: z.coerce.number().int().min(0).optional(),
     }),
     response: listSchema,
   },
-  /** Adds a route. If it routes to these LRPs already, it gets the settings. If it routes to others: `ResourceExists`. */
+  /**
+   * Adds a route, or updates its settings if it already targets the same services. Fails with `ResourceExists` if it
+   * targets others.
+   */
   addRoute: { ...paths.addRoute, body: changeSchema.extend({ targets }), response: saved },
-  /** Changes a route. What is absent stays, and null removes a setting. Users and headers are added or replaced by name. */
+  /**
+   * Changes a route. Omitted fields are unchanged, and `null` removes a setting. Users and headers are added or
+   * replaced by name.
+   */
   changeRoute: { ...paths.changeRoute, body: changeSchema, response: saved },
   /** Removes a route. */
   removeRoute: {
@@ -139,33 +145,33 @@ export const edgeRoutes = {
     query: z.object({ name }),
     response: z.object({ revision: z.number() }),
   },
-  /** Fails if an LRP, which need not exist yet, could not have this route. It changes nothing. */
+  /** Validates a route without adding it. The service does not need to exist yet. */
   checkRoute: {
     ...paths.checkRoute,
     query: z.object({
       name,
-      /** Name of the LRP. */
+      /** Service name. */
       guid: processGuidSchema,
     }),
     response: z.object({ name: z.string() }),
   },
-  /** Follows a request for a name or URL to the instances. */
+  /** Traces a request for a hostname or URL to the instances. */
   traceRoute: {
     ...paths.traceRoute,
     query: z.object({
       name,
-      /** `true`: another host connects to each edge host. */
+      /** Also tests a connection to each edge host from another host. */
       tryPorts: z.stringbool().default(false),
     }),
     response: z.object({ route: routeViewSchema, steps: serviceTraceSchema.shape.steps }),
   },
-  /** Chooses the edge hosts (null: the servers), and the load balancers in front of them. What is absent stays. */
+  /** Sets the edge hosts and upstream load balancers. Use `null` to select the servers. Omitted fields are unchanged. */
   setEdge: {
     ...paths.setEdge,
     body: z.strictObject({
       hosts: edgeSettingsSchema.shape.hosts.nullable(),
       proxyFrom: edgeSettingsSchema.shape.proxyFrom.unwrap().optional(),
-      /** They stand in front of an old proxy, which keeps the ports 80 and 443. Null: they do not. */
+      /** Shares ports 80 and 443 with an existing proxy. Use `null` to disable. */
       front: frontSchema.nullish(),
     }),
     response: z.object({ revision: z.number(), notes }),

@@ -14,12 +14,15 @@ const written = z.object({ revision: z.number() });
 const domains = z.array(routeHostSchema.regex(/^[^*]/, 'must be a domain without "*."')).max(64);
 
 export const httpsRoutes = {
-  /** The certificates of routes, the worst first. */
+  /** Lists route certificates, problems first. */
   listRouteCertificates: {
     ...paths.listRouteCertificates,
     response: z.object({ rows: z.array(routeCertificateViewSchema) }),
   },
-  /** Saves your own `certificate` (with its chain) and `key`, as PEM. Its shortest host is its name, and it replaces the one of that name. */
+  /**
+   * Stores your own PEM certificate, chain and key under its shortest hostname, replacing any certificate with that
+   * name.
+   */
   addRouteCertificate: {
     ...paths.addRouteCertificate,
     body: z.strictObject({
@@ -27,9 +30,11 @@ export const httpsRoutes = {
       certificate: pem,
       /** Its private key, as PEM. */
       key: pem,
-      /** `true`: also if it lacks a host that the old one serves. */
+      /** Replaces the old certificate even if the new one does not cover all its hostnames. */
       force: z.boolean().default(false),
-      /** `true`: it comes from another ACME client. Skep saves it for each host that has no newer one, and renews it. */
+      /**
+       * Imports a certificate from another ACME client. Skep uses and renews it for each hostname without a newer one.
+       */
       imported: z.boolean().optional(),
     }),
     response: written.extend({
@@ -41,13 +46,13 @@ export const httpsRoutes = {
       kept: z.array(z.string()).optional(),
     }),
   },
-  /** Asks for a new certificate now. The old one serves meanwhile. */
+  /** Requests a new certificate immediately. The old one stays in use until it is issued. */
   renewRouteCertificate: { ...paths.renewRouteCertificate, params, response: written },
   /** Deletes a certificate and its key. Skep gets a new one if a route needs it. */
   removeRouteCertificate: { ...paths.removeRouteCertificate, params, response: written },
-  /** Where certificates come from. `root` is the certificate of the CA for internal names. */
+  /** Returns the certificate issuer settings. `root` is the internal CA's certificate. */
   getHttpsSettings: { ...paths.getHttpsSettings, response: httpsSettingsSchema },
-  /** Changes where certificates come from. What is absent stays, and null restores the default. */
+  /** Changes the certificate issuer settings. Omitted fields are unchanged, and `null` restores a default. */
   setHttpsSettings: {
     ...paths.setHttpsSettings,
     body: z.strictObject({
@@ -57,19 +62,19 @@ export const httpsRoutes = {
         .max(512)
         .nullable()
         .optional(),
-      /** What signs the directory's own HTTPS, as PEM. */
+      /** CA certificate for connecting to the ACME server, in PEM format. */
       ca: pem.nullable().optional(),
-      /** Where the CA can reach you. */
+      /** Contact email address for the CA. */
       email: z.email('must be an e-mail address').max(254).nullable().optional(),
-      /** Internal domains for which Skep asks the directory too. */
+      /** Internal domains that should also use ACME. */
       acmeFor: domains.nullable().optional(),
       /** Public domains that Skep's own CA signs. */
       internalFor: domains.nullable().optional(),
       /** Addresses that forward to edge hosts, but only from outside. */
       natAddresses: z.array(ipAddressSchema).max(64).nullable().optional(),
-      /** The DNS provider of lego that proves wildcards. */
+      /** The lego DNS provider for wildcard certificates. */
       dns: dnsProviderSchema.nullable().optional(),
-      /** Null: replace the CA for internal names, and all that it has signed. */
+      /** Use `null` to replace the internal CA and all its certificates. */
       root: z.null().optional(),
     }),
     response: written.extend({ settings: httpsSettingsSchema }),

@@ -26,36 +26,36 @@ const params = z.object({ name: scheduleNameSchema });
 const written = z.object({ revision: z.number(), schedule: scheduleViewSchema });
 
 export const scheduleRoutes = {
-  /** Schedules by name, with their last and next runs. */
+  /** Lists schedules by name, with their last and next runs. */
   listSchedules: {
     ...paths.listSchedules,
     response: z.object({ revision: z.number(), rows: z.array(scheduleViewSchema) }),
   },
-  /** One schedule, with its last and next runs. */
+  /** Returns a schedule with its last and next runs. */
   getSchedule: { ...paths.getSchedule, params, response: scheduleViewSchema },
-  /** Stores a schedule. One that is replaced keeps its runs, and stays paused. */
+  /** Creates or replaces a schedule, preserving its run history and paused state. */
   setSchedule: {
     ...paths.setSchedule,
     params,
     body: scheduleSpecSchema.extend({
-      /** `true`: it replaces a schedule of this name. Otherwise that is `ResourceExists`. */
+      /** Replaces a schedule with the same name, instead of failing with `ResourceExists`. */
       replace: z.boolean().optional(),
-      /** `ResourceConflict` unless the schedule has this `changedAt`. */
+      /** Fails with `ResourceConflict` unless the schedule has this `changedAt`. */
       ifChangedAt: z.number().optional(),
     }),
     response: written.extend({ notes: z.array(z.string()) }),
   },
-  /** Starts no runs until it is resumed. Runs that have started continue. */
+  /** Pauses a schedule. Active runs continue. */
   pauseSchedule: { ...paths.pauseSchedule, params, response: written },
-  /** Continues with the first slot after now. */
+  /** Resumes a schedule from its next run. */
   resumeSchedule: { ...paths.resumeSchedule, params, response: written },
-  /** Starts a run now, also while it is paused. */
+  /** Starts a run now, even if the schedule is paused. */
   runSchedule: {
     ...paths.runSchedule,
     params,
     response: z.object({ revision: z.number(), task: taskGuidSchema }),
   },
-  /** Deletes a schedule with its runs and their tasks. The tasks in `running` continue. */
+  /** Deletes a schedule, its history and its tasks. Tasks listed in `running` continue. */
   removeSchedule: {
     ...paths.removeSchedule,
     params,

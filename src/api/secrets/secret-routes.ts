@@ -42,48 +42,45 @@ export type SecretView = z.infer<typeof secretViewSchema>;
 const one = {
   params: z.object({ name: secretNameSchema }),
   query: z.strictObject({
-    /** Whether the name is that of a secret or a file. */
+    /** Whether the name refers to a secret or a file. */
     kind: secretKindSchema.default('secret'),
   }),
 };
 
 export const secretRoutes = {
-  /** Secrets and files by name, with their versions and users. */
+  /** Lists secrets and files by name, with their versions and the workloads that use them. */
   listSecrets: {
     ...paths.listSecrets,
     query: z.strictObject({
-      /** Only secrets, or only files. */
+      /** Filters by type. */
       kind: secretKindSchema.optional(),
     }),
     response: z.object({ revision: z.number(), rows: z.array(secretViewSchema) }),
   },
-  /** One secret or file, with its versions and users. */
+  /** Returns a secret's or file's versions and the workloads that use it. */
   getSecret: { ...paths.getSecret, ...one, response: secretViewSchema },
-  /**
-   * Stores a new version of a secret or file, unless the newest has this value. The cluster then updates the LRPs that
-   * use it, or sends them their signal.
-   */
+  /** Stores a new version if the value has changed, then updates or signals the services that use it. */
   setSecret: {
     ...paths.setSecret,
     ...one,
     body: z.strictObject({
       /** The value: at most 512,000 bytes. */
       base64: z.base64('must be base64').optional(),
-      /** Take the value of this version, instead of `base64`. */
+      /** Reuses this version's value instead of `base64`. */
       from: secretVersionSchema.optional(),
-      /** `false`: the LRPs that use it get no update and no signal for this version. */
+      /** Set to `false` to store the version without updating or signalling services. */
       update: z.boolean().default(true),
     }),
     response: z.object({ revision: z.number(), version: z.number().int(), isNew: z.boolean() }),
   },
-  /** Deletes a secret or file with all its versions. `ResourceConflict` while an LRP or a task needs it. */
+  /** Deletes all versions of a secret or file. Fails with `ResourceConflict` if it is in use. */
   removeSecret: { ...paths.removeSecret, ...one, response: z.object({ revision: z.number() }) },
-  /** The content of a file. Without `version`: the newest. */
+  /** Returns a file's contents. `version` defaults to the latest. */
   readFile: {
     ...paths.readFile,
     params: one.params,
     query: z.strictObject({
-      /** Absent: the newest. */
+      /** Defaults to the latest. */
       version: z.coerce.number().int().min(1).optional(),
     }),
     response: z.object({ version: z.number().int(), base64: z.string() }),

@@ -5,7 +5,7 @@ import { listedServiceSchema } from './service-list.ts';
 
 export const serviceViewSchema = z.object({
   ...listedServiceSchema.shape,
-  /** How many instances are to run. */
+  /** Desired number of instances. */
   wanted: z.number().int(),
   /** Open TCP connections to the ready instances. Absent: nobody asked, or a cell did not tell. */
   connections: z.number().int().optional(),
@@ -13,13 +13,13 @@ export const serviceViewSchema = z.object({
 export type ServiceView = Readonly<z.infer<typeof serviceViewSchema>>;
 
 export const serviceQueryShape = {
-  /** Only those of this application. */
+  /** Filters by application. */
   domain: z.string().optional(),
-  /** Only this LRP. */
+  /** Filters by service. */
   guid: z.string().optional(),
-  /** `true`: the cells count the open connections. */
+  /** Includes open connection counts. */
   connections: z.stringbool().default(false),
-  /** `true`: the answer also says where the ports and rights of these services are not in force. */
+  /** Includes the hosts that have not applied these services' ports and access rules. */
   lacks: z.stringbool().default(false),
 };
 

@@ -25,32 +25,32 @@ const sinkViewSchema = shownSinkSchema.extend({
 export type SinkView = z.infer<typeof sinkViewSchema>;
 
 export const sinkRoutes = {
-  /** The sinks, each with how far every cell has got. */
+  /** Lists log sinks and each host's delivery progress. */
   listSinks: { ...paths.listSinks, response: z.object({ sinks: z.array(sinkViewSchema) }) },
-  /** Adds a sink, which gets the lines from now on. It sends no test. Without `name` the kind gives the name. */
+  /** Adds a sink for new log lines, without testing it. `name` defaults to the sink's type. */
   addSink: {
     ...paths.addSink,
     body: z.strictObject({
       /** Name of the sink. */
       name: guidSchema.optional(),
-      /** Where the lines go, with the login if there is one. */
+      /** Destination URL, including any credentials. */
       url: z.string().max(4_096),
-      /** Loki gets it as `X-Scope-OrgID`. */
+      /** Sent to Loki as `X-Scope-OrgID`. */
       tenant: z
         .string()
         .regex(/^[\w!.*'()-]{1,150}$/, "must be at most 150 letters, digits and ! - _ . * ' ( )")
         .optional(),
       /** A private CA, as PEM. */
       ca: z.string().max(65_536).optional(),
-      /** Only the lines of these applications. Empty: all. */
+      /** Limits logs to these applications. Empty for all. */
       applications: z.array(domainNameSchema).max(100).default([]),
-      /** `true`: it replaces the sink of that name, and continues where that one is. */
+      /** Replaces the sink with the same name, resuming from its position. */
       replace: z.boolean().default(false),
     }),
     /** `notes`: what somebody should know about the change, though it is done. */
     response: written.extend({ sink: shownSinkSchema, notes: z.array(z.string()) }),
   },
-  /** Each cell sends a test line. It takes up to 15 s. `failure` is absent where the line has arrived. */
+  /** Sends a test line from each host, waiting up to 15 s. `failure` is omitted on success. */
   testSink: {
     ...paths.testSink,
     params,
@@ -59,6 +59,6 @@ export const sinkRoutes = {
       cells: z.array(sinkTestAnswerSchema.partial().extend({ cellId: z.string() })),
     }),
   },
-  /** Deletes a sink with its URL. */
+  /** Deletes a sink and its stored URL. */
   removeSink: { ...paths.removeSink, params, response: written },
 } as const;

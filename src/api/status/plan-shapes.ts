@@ -11,37 +11,37 @@ const cellsMax = 10_000;
 export const planRequestSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('scale'),
-    /** Name of the LRP. */
+    /** Service name. */
     guid: processGuidSchema,
-    /** How many instances it would have. */
+    /** Proposed number of instances. */
     instances: z.number().int().min(0).max(maxInstances),
   }),
-  /** Everything on these cells moves elsewhere. */
+  /** Simulates draining these hosts. */
   z.strictObject({
     kind: z.literal('drain'),
-    /** Names of cells. */
+    /** Host names. */
     cells: z.array(cellIdSchema).min(1).max(cellsMax),
   }),
-  /** These cells are lost at once. */
+  /** Simulates the simultaneous failure of these hosts. */
   z.strictObject({
     kind: z.literal('loseCells'),
-    /** Names of cells. */
+    /** Host names. */
     cells: z.array(cellIdSchema).min(1).max(cellsMax),
   }),
   z.strictObject({
     kind: z.literal('loseZone'),
-    /** All its cells are lost at once. */
+    /** The zone whose hosts all fail. */
     zone: z.string().min(1).max(128),
   }),
   z.strictObject({
     kind: z.literal('rebalance'),
-    /** How many instances to move at most. */
+    /** Maximum number of instances to move. */
     maxMoves: z.number().int().min(1).max(10_000).default(100),
   }),
-  /** The same fields as `startUpdate`. What that would refuse is refused here too. */
+  /** Uses the same fields and validation as `startUpdate`. */
   z.strictObject({
     kind: z.literal('update'),
-    /** Name of the LRP. */
+    /** Service name. */
     guid: processGuidSchema,
     ...updateShape,
   }),
@@ -131,7 +131,7 @@ export type Plan = z.infer<typeof planSchema>;
 
 /** What somebody was shown before they decided. */
 export const ifShownSchema = z.object({
-  /** If the LRP has another number of instances now, the answer is `ResourceConflict`. */
+  /** Fails with `ResourceConflict` if the service's current instance count differs. */
   ifInstances: z.coerce.number().int().min(0).optional(),
 });
 

@@ -21,7 +21,7 @@ const problemSchema = z.object({
   /** For the first line: `web is down`. */
   short: z.string(),
   text: z.string(),
-  /** What to do. */
+  /** A suggested fix. */
   hint: z.string(),
   /** The same as data, the safest way first. Absent: there is only the hint. */
   ways: waysSchema.optional(),

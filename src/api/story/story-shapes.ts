@@ -8,9 +8,9 @@ import { storyKinds } from './story-command.ts';
 export const storyQuerySchema = z.object({
   /** In ms since 1970. */
   at: z.coerce.number().int().min(0).max(Date.UTC(9999, 0)),
-  /** Only this instance of an LRP. */
+  /** Selects one instance of a service. */
   index: z.coerce.number().int().min(0).optional(),
-  /** Absent: the first kind that has something of this name. */
+  /** Defaults to the first resource type with a matching name. */
   kind: z.enum(storyKinds).optional(),
 });
 

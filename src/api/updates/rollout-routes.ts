@@ -16,7 +16,7 @@ export const rolloutViewSchema = z.object({
   kind: z.string(),
   id: z.string(),
   by: z.string(),
-  /** When somebody asked for it, in ms since 1970. */
+  /** When it was requested, in ms since 1970. */
   at: z.number(),
   /** How many instances may be replaced at one time. */
   atOnce: z.number().int(),
@@ -61,9 +61,8 @@ export type DefinitionView = z.infer<typeof definitionViewSchema>;
 
 export const rolloutRoutes = {
   /**
-   * Changes what an LRP runs, or returns to an earlier definition. The cluster replaces the instances and judges the new
-   * ones. If they fail, the LRP returns to the old definition by itself. `GET /v1/lrps/:guid` shows how far it is.
-   * `ResourceConflict` while another update is in progress, unless `takeOver` is set.
+   * Starts a rolling update or rollback, which is reverted automatically if it fails. Poll `GET /v1/lrps/:guid` for
+   * progress. Fails with `ResourceConflict` during another update, unless `takeOver` is set.
    */
   startUpdate: {
     ...paths.startUpdate,
@@ -81,7 +80,7 @@ export const rolloutRoutes = {
       notes: z.array(z.string()).optional(),
     }),
   },
-  /** Pauses the update of an LRP, continues it, or returns to the definition before. */
+  /** Pauses, resumes or cancels a service update. */
   steerUpdate: {
     ...paths.steerUpdate,
     params: z.object({ guid: processGuidSchema, order: z.enum(['pause', 'continue', 'abort']) }),
@@ -91,21 +90,21 @@ export const rolloutRoutes = {
       notes: z.array(z.string()).optional(),
     }),
   },
-  /** The last definitions of an LRP, the newest first. */
+  /** Lists a service's recent definitions, newest first. */
   listDefinitions: {
     ...paths.listDefinitions,
     params: z.object({ guid: processGuidSchema }),
     response: z.object({ revision: z.number(), definitions: z.array(definitionViewSchema) }),
   },
   /**
-   * Replaces instances, a few at a time. `lrps` is a list of `guid`, with `indexes` to name single instances. One LRP
-   * follows the other. The cluster carries it out, and `GET /v1/lrps/:guid` shows how far it is. It stops when a new
-   * instance crashes or is not ready in time. `ResourceConflict` while another restart of one of them is in progress.
+   * Starts a rolling restart of each service in turn. `lrps` entries have a `guid` and optional `indexes`. The
+   * restart stops if a new instance crashes or times out. Poll `GET /v1/lrps/:guid` for progress. Fails with
+   * `ResourceConflict` if one is already restarting.
    */
   restart: {
     ...paths.restart,
     body: z.strictObject({
-      /** `indexes`: only these instances. Absent: all. */
+      /** Services to restart. Use `indexes` to select specific instances. */
       lrps: z
         .array(
           z.strictObject({
@@ -117,7 +116,7 @@ export const rolloutRoutes = {
         .max(restartLrpsMax),
       /** How many instances to replace at the same time. */
       atOnce: z.number().int().min(1).max(rolloutAtOnceMax).default(1),
-      /** How long one instance may take until its replacement is ready, in ms. */
+      /** Timeout for each replacement to become ready, in ms. */
       timeoutMs: z.number().int().min(1_000).max(86_400_000).default(300_000),
     }),
     response: z.object({
@@ -127,22 +126,22 @@ export const rolloutRoutes = {
       notes: z.array(z.string()).optional(),
     }),
   },
-  /** Ends the restart of an LRP. What has not been replaced stays as it is. */
+  /** Cancels a restart, leaving the remaining instances untouched. */
   stopRestart: {
     ...paths.stopRestart,
     params: z.object({ guid: processGuidSchema }),
     response: z.object({ revision: z.number(), done: z.number().int(), of: z.number().int() }),
   },
-  /** Moves instances until the cells are evenly used. `ResourceConflict` while another rebalance is in progress. */
+  /** Spreads instances evenly across hosts. Fails with `ResourceConflict` if a rebalance is in progress. */
   rebalance: {
     ...paths.rebalance,
     body: z.strictObject({
-      /** How many instances to move at most. */
+      /** Maximum number of instances to move. */
       maxMoves: z.number().int().min(1).max(rebalanceMovesMax).default(100),
     }),
     response: z.object({ revision: z.number(), plan: planSchema }),
   },
-  /** Ends a rebalance. What has not moved stays. `left` of `asked` moves had not ended. */
+  /** Cancels a rebalance. `asked` is the number of planned moves, and `left` is the number unfinished. */
   stopRebalance: {
     ...paths.stopRebalance,
     response: z.object({ revision: z.number(), left: z.number().int(), asked: z.number().int() }),

@@ -10,44 +10,41 @@ export const updateShape = {
   change: updatedFieldsSchema.optional(),
   /** The number of an earlier definition, instead of `change`. */
   to: definitionNumberSchema.optional(),
-  /** How many instances are to run from now on. Absent: as many as now. */
+  /** New instance count. Defaults to the current count. */
   instances: desiredLrpUpdateSchema.shape.instances,
-  /** Names, published ports, and who may connect. It replaces all of the old value and no instance. Null: none. */
+  /** Replaces the DNS names, published ports and access rules without restarting instances. Use `null` to clear them. */
   service: desiredLrpUpdateSchema.shape.service,
-  /** `true`: one instance on every cell that fits. `false`: a number of them, as many as now without `instances`. */
+  /** Runs one instance on every eligible host. `false` switches to `instances`, or the current count. */
   everyCell: z.boolean().optional(),
-  /** How the number of instances follows the load. It replaces all of the old value and no instance. Null: not at all. */
+  /** Replaces the autoscaling settings without restarting instances. Use `null` to disable. */
   autoscale: desiredLrpUpdateSchema.shape.autoscale,
-  /** Whether the image is watched. It replaces all of the old value and no instance. Null: not at all. */
+  /** Replaces the image update settings without restarting instances. Use `null` to disable. */
   watchImage: desiredLrpUpdateSchema.shape.watchImage,
   /** A note for the history. */
   message: z.string().max(1_024).default(''),
-  /** The definition that was shown before somebody decided. If another one should run now, nothing changes. */
+  /** Applies the change only if this is still the current definition. */
   ifDefinition: definitionNumberSchema.optional(),
-  /** Continue from what a running update has reached. */
+  /** Supersedes an update in progress, continuing from its current state. */
   takeOver: z.boolean().default(false),
-  /** How many instances to replace at the same time. Absent: one, or a tenth of more than ten. */
+  /** Number of instances to replace at once. Default: 1, or 10% if there are more than 10. */
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
-  /** A new instance must be healthy for so long before the next one is replaced, in ms. */
+  /** Time a new instance must stay healthy before the next is replaced, in ms. */
   steadyMs: z.number().int().min(0).max(3_600_000).default(defaults.updateSteadyMs),
-  /** How long one instance may take until its replacement is healthy, in ms. A pull that makes progress does not count. */
+  /** Timeout for each replacement to become healthy, in ms, excluding active image pulls. */
   timeoutMs: z.number().int().min(1_000).max(86_400_000).default(defaults.updateTimeoutMs),
-  /** For so long the new instances are watched after the last replacement, in ms. */
+  /** Monitoring period after the last replacement, in ms. */
   watchMs: z.number().int().min(0).max(86_400_000).default(defaults.updateWatchMs),
-  /** `true`: the only instance of an LRP may stop first when there is no room for two. */
+  /** Allows a service's only instance to stop first if there is no capacity for two. */
   stopFirst: z.boolean().default(false),
-  /** `true`: each old instance stops before its replacement starts, also when both would fit. */
+  /** Always stops each old instance before starting its replacement. */
   noOverlap: z.boolean().optional(),
-  /** `true`: this update keeps no snapshot of the volumes, so their data cannot be rolled back. */
+  /** Skips volume snapshots for this update, so data cannot be rolled back. */
   noSnapshot: z.boolean().optional(),
   /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */
   backPace: backPaceSchema.optional(),
-  /** Replace so many instances, then wait for `continue` or `abort`. */
+  /** Number of instances to replace before waiting for `continue` or `abort`. */
   canary: z.number().int().min(1).optional(),
-  /**
-   * A command that runs once with the new image before any instance is replaced. After an hour it is cancelled, or after
-   * `timeoutMs` if that is longer.
-   */
+  /** Command to run once with the new image before updating. It times out after an hour, or `timeoutMs` if longer. */
   before: z.array(z.string().max(131_072)).min(1).max(1_024).optional(),
 };
 export const updateRequestSchema = z.strictObject(updateShape);

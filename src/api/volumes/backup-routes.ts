@@ -14,9 +14,9 @@ import { paths } from '../paths.ts';
 import { volumeParams } from './volume-routes.ts';
 
 const source = {
-  /** Another repository than that of the volume. Then the volume need not exist. */
+  /** An alternative repository. If set, the volume does not need to exist. */
   from: repositorySchema.optional(),
-  /** The cell that reads the repository, and gets the data. Default: the home. */
+  /** Host that reads the repository and receives the data. Defaults to the volume's host. */
   cell: cellIdSchema.optional(),
 };
 
@@ -24,8 +24,8 @@ const begun = z.object({ jobId: z.string() });
 
 export const backupRoutes = {
   /**
-   * Sets where and when a volume is backed up. Absent fields stay as they are. The home tries a new target first, so
-   * this may take a minute. A target, keys and commands also need the role `console`.
+   * Sets a volume's backup target and schedule. Omitted fields are unchanged. Testing a new target can take a
+   * minute. Targets, keys and hooks also require the `console` role.
    */
   setVolumeBackup: {
     ...paths.setVolumeBackup,
@@ -42,19 +42,19 @@ export const backupRoutes = {
       proposal: z.object({ before: z.string(), after: z.string().optional() }).optional(),
     }),
   },
-  /** Forgets the target with its password and keys. The repository stays as it is. */
+  /** Removes a volume's backup target and credentials. The repository is kept. */
   removeVolumeBackup: { ...paths.removeVolumeBackup, params: volumeParams, response: z.object({}) },
-  /** Begins a backup. The `job` of the volume shows how far it is, and then `ended.backup` how it went. */
+  /** Starts a backup. The volume's `job` shows progress, and `ended.backup` shows the result. */
   startVolumeBackup: {
     ...paths.startVolumeBackup,
     params: volumeParams,
     body: z.strictObject({
-      /** `true`: read the whole repository afterwards. */
+      /** Verifies the entire repository afterwards. */
       verify: z.boolean().default(false),
     }),
     response: begun,
   },
-  /** The backups in a repository, the newest first. A cell reads them, so this may take a minute. */
+  /** Lists a repository's backups, newest first. This can take a minute. */
   listVolumeBackups: {
     ...paths.listVolumeBackups,
     params: volumeParams,
@@ -66,7 +66,7 @@ export const backupRoutes = {
       writers: z.array(writerSchema),
     }),
   },
-  /** Begins to restore a backup. What mounts the volume stops for a moment, and the data from before is kept as an old copy. */
+  /** Starts a restore, which briefly stops the volume's containers. The previous data is kept as an old copy. */
   restoreVolume: {
     ...paths.restoreVolume,
     params: volumeParams,
@@ -74,7 +74,7 @@ export const backupRoutes = {
       ...source,
       /** Default: the newest. */
       backup: backupIdSchema.optional(),
-      /** `true`: continue when the backup has nothing in a `VOLUME` of the image that lies in the volume. */
+      /** Proceeds even if the backup has no data for a nested `VOLUME` path. */
       allowMissing: z.boolean().optional(),
     }),
     response: begun,

@@ -49,8 +49,8 @@ const params = z.object({ guid: processGuidSchema });
 
 export const undoRoutes = {
   /**
-   * Which writes an undo would take back. `to`: the definition to return to. Absent: the one before the last update.
-   * `ResourceNotFound` when a volume lacks the snapshot.
+   * Previews which writes a data rollback would undo. `to` defaults to the definition before the last update. Fails
+   * with `ResourceNotFound` if a snapshot is missing.
    */
   planUndo: {
     ...paths.planUndo,
@@ -62,23 +62,23 @@ export const undoRoutes = {
     response: undoPlanSchema,
   },
   /**
-   * Returns an LRP to an earlier definition, and its volumes to their snapshots, in one step. `from`, `to` and
-   * `snapshots` are those of the plan. If that has changed, nothing happens. The volumes show the `job`.
+   * Rolls back a service and its volumes together, provided that `from`, `to` and `snapshots` still match the plan.
+   * Each volume's `job` shows progress.
    */
   startUndo: {
     ...paths.startUndo,
     params,
     body: z.strictObject({
-      /** From the plan. */
+      /** The value returned with the plan. */
       from: definitionNumberSchema,
-      /** From the plan. */
+      /** The value returned with the plan. */
       to: definitionNumberSchema,
       /** The ids of the snapshots in the plan. */
       snapshots: z.array(drawnIdSchema).max(1_000),
     }),
     response: z.object({ job: z.string() }),
   },
-  /** All copies of a volume's data. It also answers for a volume that only cells know, as after a restore of the store. */
+  /** Lists all copies of a volume, even if it exists only on hosts, for example after a cluster state restore. */
   listVolumeSets: {
     ...paths.listVolumeSets,
     params: volumeParams,
@@ -90,7 +90,10 @@ export const undoRoutes = {
       awayHome: cellIdSchema.optional(),
     }),
   },
-  /** Makes another copy active, and keeps the active one as an old copy. Without `job` that is done already. */
+  /**
+   * Activates another copy, keeping the current one as an old copy. If the response has no `job`, the switch is
+   * complete.
+   */
   useVolumeSet: {
     ...paths.useVolumeSet,
     params: volumeParams,

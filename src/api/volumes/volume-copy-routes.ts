@@ -35,17 +35,23 @@ const takeoverSchema = z.object({
 export type Takeover = z.infer<typeof takeoverSchema>;
 
 export const volumeCopyRoutes = {
-  /** Begins a move, or names the one to the same cell that is in progress. `job` and `ended` of the volume tell the rest. */
+  /**
+   * Starts a move, or returns one already in progress to the same host. The volume's `job` and `ended` fields show
+   * its status.
+   */
   moveVolume: {
     ...paths.moveVolume,
     params: volumeParams,
     body: z.strictObject({
-      /** Its new home. */
+      /** Destination host. */
       cell: cellIdSchema,
     }),
     response: z.object({ job: z.string(), from: cellIdSchema, volumes }),
   },
-  /** The host directories, `VOLUME`s and backups that stay on its home when it gets another one. `expires`: the cell deletes that data after some days. */
+  /**
+   * Lists the bind mounts, anonymous volumes and local backups that a move would leave behind. `expires` marks data
+   * that is later deleted automatically.
+   */
   listDataBeside: {
     ...paths.listDataBeside,
     params: volumeParams,
@@ -54,7 +60,7 @@ export const volumeCopyRoutes = {
       rows: z.array(z.object({ text: z.string(), expires: z.boolean() })),
     }),
   },
-  /** Asks the leader to give up the job of a volume. `text` says what it is, such as `move`. */
+  /** Cancels a volume's current job. `text` describes the job, such as `move`. */
   cancelVolumeJob: {
     ...paths.cancelVolumeJob,
     params: volumeParams,
@@ -65,13 +71,13 @@ export const volumeCopyRoutes = {
       beginsEmpty: z.boolean().optional(),
     }),
   },
-  /** How long the refresh of a standby copy would pause the containers. It changes nothing. */
+  /** Estimates how long a standby sync would pause the containers. */
   planStandby: {
     ...paths.planStandby,
     body: z.strictObject({
       /** Volumes that are mounted together. They need not exist yet. */
       volumes: z.array(z.strictObject(volumeParams.shape)).min(1).max(1_000),
-      /** Absent: the limit that the volumes have, or the default. */
+      /** Defaults to the volumes' current limit, or the standard limit. */
       pauseLimitMs: pauseLimitMs.unwrap().optional(),
     }),
     response: z.object({
@@ -81,36 +87,39 @@ export const volumeCopyRoutes = {
       advice: z.object({ hint: z.string(), ways: waysSchema }).optional(),
     }),
   },
-  /** Turns the standby copy on, or changes it. Absent fields stay; `cell: null` lets Skep choose. `now` begins a refresh. */
+  /**
+   * Enables or configures a standby copy. Omitted fields are unchanged. `cell: null` chooses a host automatically,
+   * and `now` starts a sync.
+   */
   setStandby: {
     ...paths.setStandby,
     params: volumeParams,
     body: z.strictObject({
       everyMs: everyMs.unwrap().optional(),
       pauseLimitMs: pauseLimitMs.unwrap().optional(),
-      /** The cell for the copy. Null: Skep chooses one. */
+      /** Standby host, or `null` to choose automatically. */
       cell: cellIdSchema.nullable().optional(),
-      /** `true`: begin a refresh. */
+      /** Starts a sync immediately. */
       now: z.boolean().optional(),
     }),
     response: z.object({ job: z.string().optional(), volumes }),
   },
-  /** Turns the standby copy off, and deletes it. */
+  /** Disables and deletes the standby copy. */
   removeStandby: { ...paths.removeStandby, params: volumeParams, response: z.object({ volumes }) },
-  /** Turns the standby copy on for all volumes of an LRP, also for those of instances that come later. */
+  /** Enables standby copies for all of a service's volumes, including those of future instances. */
   setLrpStandby: {
     ...paths.setLrpStandby,
     params: z.object({ guid: processGuidSchema }),
     response: z.object({ volumes }),
   },
-  /** What a takeover would do now. It changes nothing. */
+  /** Previews a failover to the standby copy. */
   getTakeover: { ...paths.getTakeover, params: volumeParams, response: takeoverSchema },
-  /** Makes the standby copies count. `copies`: their ids, as the operator has seen them. */
+  /** Fails over to the standby copies. `copies` must contain the IDs from the preview. */
   takeOverVolume: {
     ...paths.takeOverVolume,
     params: volumeParams,
     body: z.strictObject({
-      /** Their ids, from `getTakeover`. */
+      /** Standby copy IDs from `getTakeover`. */
       copies: z.array(z.string().max(64)).min(1).max(1_000),
     }),
     response: takeoverSchema,

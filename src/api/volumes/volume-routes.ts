@@ -9,7 +9,7 @@ import { keptDataSchema, keptParams } from './kept-data.ts';
 
 /** Names one volume in a path. */
 export const volumeParams = z.object({
-  /** The application of the volume. */
+  /** The volume's application. */
   domain: domainNameSchema,
   /** Name of the volume. */
   name: volumeNameSchema,
@@ -62,15 +62,15 @@ export type VolumeView = z.infer<typeof volumeViewSchema>;
 
 export const volumeRoutes = {
   /**
-   * Volumes by application and name, with their users. `cell`: only those whose home it is. `found`: volumes without a
-   * record of which cells have data.
+   * Lists volumes and the workloads that use them, optionally filtered by host. `found` lists data on hosts that is
+   * missing from the cluster state.
    */
   listVolumes: {
     ...paths.listVolumes,
     query: z.strictObject({
-      /** Only those of this application. */
+      /** Filters by application. */
       domain: z.string().optional(),
-      /** Only those whose home it is. */
+      /** Filters by the volume's host. */
       cell: z.string().optional(),
     }),
     response: z.object({
@@ -79,28 +79,28 @@ export const volumeRoutes = {
       found: z.array(volumeParams).optional(),
     }),
   },
-  /** One volume, with its users. */
+  /** Returns a volume and the workloads that use it. */
   getVolume: { ...paths.getVolume, params: volumeParams, response: volumeViewSchema },
   /**
-   * Creates a volume with a chosen `home` or a `driver`. `ResourceExists` when it exists with another one. With `empty`
-   * it starts empty, although data of its name is known.
+   * Creates a volume on a given host or with a driver. Fails with `ResourceExists` if it exists with a different
+   * one. `empty` ignores existing data under the same name.
    */
   createVolume: {
     ...paths.createVolume,
     params: volumeParams,
     body: z.strictObject({
-      /** The cell that holds its data. */
+      /** Host that stores the data. */
       home: cellIdSchema.optional(),
-      /** A volume driver of Docker, with its options. */
+      /** Docker volume driver and options. */
       driver: volumeDriverSchema.optional(),
-      /** `true`: it starts empty, although data of its name is known. */
+      /** Starts empty even if data exists under the same name. */
       empty: z.boolean().optional(),
     }),
     response: z.object({ revision: z.number(), volume: volumeViewSchema, isNew: z.boolean() }),
   },
   /**
-   * Removes a volume and deletes its data, or only the `set` with this id. `ResourceConflict` while it is used, unless its
-   * home is away and `lost` is set. With `ifId` it removes only the volume that has this id.
+   * Deletes a volume and its data, or only the copy given by `set`. Fails with `ResourceConflict` if it is in use,
+   * unless its host is down and `lost` is set. `ifId` requires a matching volume ID.
    */
   removeVolume: {
     ...paths.removeVolume,
@@ -108,7 +108,7 @@ export const volumeRoutes = {
     query: z.strictObject({
       /** Delete only the copy with this id. */
       set: drawnIdSchema.optional(),
-      /** `true`: also while it is used, if its home is away. */
+      /** Allows removing a volume that is in use if its host is down. */
       lost: z.stringbool().default(false),
       /** Only if the volume has this id. */
       ifId: drawnIdSchema.optional(),
@@ -116,9 +116,9 @@ export const volumeRoutes = {
     response: z.object({ revision: z.number() }),
   },
   /**
-   * Gives a volume the `domain` and `name` of the body. It keeps its data, its backups and its copies. `ResourceConflict`
-   * while it is used or has a job, and `ResourceExists` when a volume of that name holds data. `isInFile`: the
-   * last Compose file of its application has the old name.
+   * Renames a volume, keeping its data, backups and copies. Fails with `ResourceConflict` if it is in use or has a
+   * job, or `ResourceExists` if the new name has data. `isInFile` indicates that the last deployed Compose file uses
+   * the old name.
    */
   renameVolume: {
     ...paths.renameVolume,
@@ -126,7 +126,7 @@ export const volumeRoutes = {
     body: z.strictObject(volumeParams.shape),
     response: z.object({ revision: z.number(), volume: volumeViewSchema, isInFile: z.boolean().optional() }),
   },
-  /** The data that containers have left in a `VOLUME` of their image, the newest first. `silent`: cells that did not say. */
+  /** Lists orphaned anonymous volumes, newest first. `silent` lists hosts that did not respond. */
   listKeptData: {
     ...paths.listKeptData,
     response: z.object({
@@ -134,18 +134,21 @@ export const volumeRoutes = {
       silent: z.array(z.object({ cellId: cellIdSchema, why: z.string() })),
     }),
   },
-  /** Makes a new volume of kept data, on its cell. `ResourceExists` when the volume has data already. */
+  /**
+   * Converts an orphaned anonymous volume to a named volume on the same host. Fails with `ResourceExists` if that
+   * volume has data.
+   */
   recoverKeptData: {
     ...paths.recoverKeptData,
     params: keptParams,
     body: z.strictObject({
-      /** The application of the new volume. */
+      /** The new volume's application. */
       domain: domainNameSchema,
       /** Name of the new volume. */
       name: volumeNameSchema,
     }),
     response: z.object({}),
   },
-  /** Deletes kept data before its time. */
+  /** Deletes an orphaned anonymous volume before it expires. */
   removeKeptData: { ...paths.removeKeptData, params: keptParams, response: z.object({}) },
 } as const;

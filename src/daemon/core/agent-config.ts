@@ -47,67 +47,70 @@ const tags = z
   .default([]);
 
 const deviceSchema = z.strictObject({
-  /** Name for `--device`. Devices of one kind have the same name. */
+  /** Name for `--device`. Interchangeable devices share a name. */
   name: deviceNameSchema,
   /** Device file on the host, or a link to it. */
   path: absolutePath,
-  /** Where the container finds it. Default: the same path. */
+  /** Path inside the container. Defaults to the host path. */
   containerPath: absolutePath.optional(),
   /** How many containers may use it at once. */
   shares: z.number().int().min(1, 'must be 1 or more').max(10_000).default(1),
 });
 
 const cellSchema = z.strictObject({
-  /** `false`: this host runs no containers. Only for a server. */
+  /** Set to `false` for a server that runs no containers. */
   enabled: z.boolean().default(true),
-  /** What fails together, such as a rack or a room. Skep spreads the instances of an LRP over zones. */
+  /** Failure zone, such as a rack or room. Instances are spread across zones. */
   zone: z.string().min(1, 'must not be empty').max(128).default('default'),
   /** Labels such as `{rack: r3}`, for `skep run --spread-by rack`. */
   labels: z.record(labelNameSchema, z.string().max(128)).default({}),
-  /** Placement tags. The cell takes only work that asks for all of them. */
+  /** Placement tags that a workload must request to run on this host. */
   requiredTags: tags,
-  /** Placement tags that work may ask for, with `skep run --tag gpu`. */
+  /** Placement tags that workloads can request, as in `skep run --tag gpu`. */
   optionalTags: tags,
-  /** Memory for containers, in MiB. Default: the host's memory less a tenth, but at least 256 MiB less. */
+  /** Memory for containers, in MiB. By default, 10% of the host's memory is reserved, with a minimum of 256 MiB. */
   memoryMb: mebibytes.optional(),
-  /** Disk space for containers, in MiB. Default: nine tenths of the disk that the container engine uses. */
+  /** Disk space for containers, in MiB. Default: 90% of the container engine's disk. */
   diskMb: mebibytes.optional(),
-  /** How many containers may run here. */
+  /** Maximum number of containers. */
   containers: z.number().int().min(1, 'must be 1 or more').max(10_000).default(250),
-  /** Memory in MiB that each instance or task takes beside its own limit, for example for its runtime. Placement counts it. */
+  /** Extra memory to reserve per instance or task for runtime overhead, in MiB. */
   overheadMemoryMb: z
     .number()
     .int('must be a whole number of MiB')
     .min(0, 'must be 0 or more')
     .max(65_536)
     .default(0),
-  /** For how many days the cell keeps the logs of instances and tasks. */
+  /** Log retention in days. */
   logDays: z
     .number()
     .int('must be a whole number of days')
     .min(1, 'must be 1 or more')
     .max(3_650)
     .default(14),
-  /** How much of the disk with the data directory those logs may take, in percent. */
+  /** Maximum percentage of the data directory's disk used for logs. */
   logDiskPercent: z.number().min(0.01, 'must be 0.01 or more').max(90).default(5),
   hostPorts: z
     .strictObject({
-      /** First port of the host that a published port of a container may get. */
+      /** First port in the range for automatically assigned host ports. */
       from: port.default(20_000),
       /** Last port of that range. */
       to: port.default(29_999),
     })
     .refine((range) => range.from <= range.to, { message: '"from" must not be above "to"' })
     .prefault({}),
-  /** `false`: services have no names and addresses on this host. See `skep doctor` for what they need. */
+  /** Enables service DNS and virtual IPs on this host. `skep doctor` checks the requirements. */
   services: z.boolean().default(true),
-  /** `true`: privileged containers may run here. They can do what root can, so this includes all capabilities, sysctls, ulimits and options. */
+  /**
+   * Allows privileged containers, which have root access to the host. This also allows all capabilities, sysctls,
+   * ulimits and options.
+   */
   allowPrivileged: z.boolean().default(false),
-  /** `false`: services of Compose files get the strict rights of `skep run` here, and not Docker's default rights. */
+  /** Gives Compose services Docker's default privileges. If `false`, they get the stricter defaults of `skep run`. */
   allowDockerRights: z.boolean().default(true),
   /** Capabilities that `--cap-add` may add here, such as `[NET_ADMIN]`, or `[ALL]`. */
   allowCapabilities: z.array(capabilitySchema).max(64).default([]),
-  /** Kernel parameters that `--sysctl` may set here besides the harmless ones, such as `[net.ipv4.*]`. */
+  /** Sysctls to allow in addition to the safe defaults, such as `[net.ipv4.*]`. */
   allowSysctls: z
     .array(
       z
@@ -117,9 +120,9 @@ const cellSchema = z.strictObject({
     )
     .max(64)
     .default([]),
-  /** Which of the limits `memlock`, `nice` and `rtprio` `--ulimit` may raise here. */
+  /** Restricted ulimits to allow: `memlock`, `nice` or `rtprio`. */
   allowUlimits: z.array(z.enum(guardedUlimits)).max(64).default([]),
-  /** Options that loosen a container's walls, such as `[network=host, pid=host, seccomp=unconfined, log-driver=*]`. */
+  /** Options that weaken isolation to allow, such as `[network=host, pid=host, seccomp=unconfined, log-driver=*]`. */
   allowOptions: z
     .array(
       z
@@ -132,7 +135,7 @@ const cellSchema = z.strictObject({
     )
     .max(64)
     .default([]),
-  /** Devices that work may ask for, such as `[{name: zigbee, path: /dev/ttyUSB0}]`. The cell finds GPUs by itself. */
+  /** Devices available to containers, such as `[{name: zigbee, path: /dev/ttyUSB0}]`. GPUs are detected automatically. */
   devices: z
     .array(deviceSchema)
     .max(256)
@@ -141,15 +144,18 @@ const cellSchema = z.strictObject({
       'must name each path once. For several containers, set "shares"',
     )
     .default([]),
-  /** Directories and files of this host that containers may mount and change, such as `[/srv/media]`. */
+  /** Host paths allowed as writable bind mounts, such as `[/srv/media]`. */
   allowFolders: z.array(absolutePath.max(1_024)).max(128).default([]),
-  /** Those that they may mount read-only, besides `/etc/localtime` and `/etc/timezone`. */
+  /** Host paths allowed as read-only bind mounts. `/etc/localtime` and `/etc/timezone` are always allowed. */
   allowReadOnlyFolders: z.array(absolutePath.max(1_024)).max(128).default([]),
-  /** `true`: containers may mount `docker.sock`, and allowed directories that hold it or Skep's own files. They are then root on this host. */
+  /**
+   * Allows mounting `docker.sock`, and permitted directories that contain it or Skep's files. This gives root access
+   * to the host.
+   */
   allowDockerSocket: z.boolean().default(false),
-  /** Directory for the data of volumes. On XFS and btrfs, updates keep snapshots. Default: `volumes` in the data directory. */
+  /** Directory for volume data. Snapshots require XFS or btrfs. Default: `volumes` in the data directory. */
   volumeDir: absolutePath.optional(),
-  /** The Docker volumes of this host that `skep up` may adopt. `*` stands for any text, as in `[shop_*]`. `[]`: none. */
+  /** Existing Docker volumes that `skep up` may use. Wildcards are supported, as in `[shop_*]`. Use `[]` for none. */
   allowAdopting: z
     .array(
       z
@@ -158,32 +164,32 @@ const cellSchema = z.strictObject({
     )
     .max(256)
     .default(['*']),
-  /** Backups of volumes may go to directories below these. Use them for nothing else. */
+  /** Parent directories allowed for backup targets. Do not use them for anything else. */
   backupFolders: z.array(absolutePath).max(64).default(['/var/backups/skep']),
-  /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
+  /** Lets users with the `admin` and `console` roles open a root shell on this host. */
   hostShell: z.boolean().default(false),
-  /** `true`: users with the role `admin` may reboot this host with `skep host reboot`. */
+  /** Lets admins reboot this host with `skep host reboot`. */
   allowReboot: z.boolean().default(false),
 });
 
 const backupsSchema = z.strictObject({
-  /** Minutes between two backups. 0: the server makes none by itself. */
+  /** Minutes between automatic cluster state backups, or 0 to disable them. */
   everyMinutes: z
     .number()
     .int('must be a whole number of minutes')
     .min(0, 'must be 0 or more')
     .max(10_080, 'must be at most a week: 10080')
     .default(60),
-  /** How many of the newest backups the server keeps. */
+  /** Number of recent backups to keep. */
   newest: z.number().int().min(1, 'must be 1 or more').max(1_000).default(24),
-  /** For how many days the server also keeps the last backup of the day. */
+  /** Number of daily backups to keep in addition. */
   days: z.number().int().min(0, 'must be 0 or more').max(366).default(7),
 });
 
 const acmeSchema = z.strictObject({
-  /** Program that sets TXT records, to prove names over DNS. See [certificates](certificates.md#custom-dns-hook). */
+  /** Script that sets TXT records for [DNS challenges](certificates.md#custom-dns-hook). */
   dnsCommand: absolutePath.optional(),
-  /** Name servers for the check that a name points to an edge host, and for lego, such as `[192.0.2.53:53]`. Default: those of the host. */
+  /** DNS servers for certificate checks and lego, such as `[192.0.2.53:53]`. Defaults to the host's. */
   nameServers: z
     .array(
       hostAndPort.refine(
@@ -198,72 +204,81 @@ const acmeSchema = z.strictObject({
 export const agentConfigSchema = z.strictObject({
   /** Name of the host in the cluster. Do not change it after the first start. */
   name: cellIdSchema,
-  /** Directory for everything that the agent keeps: certificates, the store, backups. A user who is not root gets `~/.local/state/skep/HOSTNAME`. */
+  /**
+   * Directory for certificates, cluster state, backups and other data. Non-root users default to
+   * `~/.local/state/skep/HOSTNAME`.
+   */
   dataDir: absolutePath.default('/var/lib/skep'),
-  /** Local socket of the API, for root and the group `skep`. */
+  /** Local API socket, accessible to root and the `skep` group. */
   socket: absolutePath.default('/run/skep/skep.sock'),
   /** IPv4 or IPv6 address of this host. The agent listens on it, and other hosts reach it there. */
   address: hostAddress.default('127.0.0.1'),
-  /** `true`: plain HTTP instead of TLS. Only on loopback addresses, to try Skep on one machine. */
+  /** Uses plain HTTP instead of TLS. Allowed only on loopback addresses, for local testing. */
   insecure: z.boolean().default(false),
-  /** Roles of the group `skep` on the local socket. Root may do everything there. */
+  /** Roles granted to the `skep` group on the local socket. Root has full access. */
   socketRoles: z
     .array(z.enum(['viewer', 'operator', 'admin', 'console']))
     .max(4)
     .default(['operator', 'console']),
-  /** File with the join token, for a host that has no certificate yet. `-`: standard input. */
+  /** File containing the join token for a new host, or `-` for standard input. */
   tokenFile: z.string().min(1, 'must not be empty').optional(),
   ports: z
     .strictObject({
-      /** Port of the API. */
+      /** API port. */
       api: port.default(defaultPorts.api),
-      /** Port of the store (etcd) for the other servers' agents. */
+      /** etcd client port. */
       etcdClient: port.default(defaultPorts.etcdClient),
-      /** Port on which the members of the store copy data to each other. */
+      /** etcd peer port, used for replication. */
       etcdPeer: port.default(defaultPorts.etcdPeer),
     })
     .refine((ports) => new Set(Object.values(ports)).size === 3, { message: 'must differ from each other' })
     .prefault({}),
-  /** `true`: a server. `false`: a cell only. `auto`: a cell that the cluster may make a server; without `join` it founds a cluster. */
+  /** Whether this host is a server. With `auto`, it can be promoted, and creates a cluster if `join` is empty. */
   server: z.union([z.boolean(), z.literal('auto')], { error: 'must be true, false or auto' }).default(true),
-  /** API addresses of servers of the cluster, such as `10.0.0.1:7400` or `'[fd00::1]:7400'`. Empty: this host founds a cluster. */
+  /**
+   * API addresses of existing servers, such as `10.0.0.1:7400` or `'[fd00::1]:7400'`. Leave empty to create a
+   * cluster.
+   */
   join: z.array(hostAndPort).max(7, 'must name at most 7 servers').default([]),
-  /** Addresses of an etcd of your own, such as `https://10.0.0.5:2379`. `http://` works on loopback only. */
+  /** URLs of an external etcd, such as `https://10.0.0.5:2379`. `http://` works only on loopback. */
   etcdEndpoints: z
     .array(z.string().regex(/^https?:\/\/[^/\s]+$/, 'must be like https://10.0.0.5:2379'))
     .max(7)
     .default([]),
   etcdTls: z
     .strictObject({
-      /** PEM file with the CA of your own etcd. Skep reads it again when it changes, as the two below. */
+      /** CA certificate for an external etcd, in PEM format. All three TLS files are reloaded when they change. */
       caFile: absolutePath,
-      /** PEM file with a client certificate, when your etcd asks for one. Needs `keyFile`. */
+      /** Client certificate in PEM format, if etcd requires one. Requires `keyFile`. */
       certFile: absolutePath.optional(),
-      /** PEM file with the key of `certFile`. */
+      /** Private key for `certFile`, in PEM format. */
       keyFile: absolutePath.optional(),
     })
     .refine(({ certFile, keyFile }) => (certFile === undefined) === (keyFile === undefined), {
       message: 'needs "certFile" and "keyFile" together',
     })
     .optional(),
-  /** The etcd program. Default: the one on `PATH`. */
+  /** etcd binary to run, overriding the bundled one. Default: the one on the agent's `PATH`. */
   etcdBinary: absolutePath.optional(),
-  /** Address of the container engine. Default: `DOCKER_HOST`, else Docker's socket, else Podman's. */
+  /** Container engine address. Defaults to `DOCKER_HOST`, then Docker's socket, then Podman's. */
   dockerHost: z
     .string()
     .regex(/^(unix:\/\/\/|tcp:\/\/)/, 'must begin with unix:/// or tcp://')
     .optional(),
-  /** `true`: the agent keeps its [rules in ufw or firewalld](networking.md#ufw-and-firewalld), for the other hosts and for routes. */
+  /** Lets the agent manage [ufw or firewalld rules](networking.md#ufw-and-firewalld) for other hosts and routes. */
   firewall: z.boolean().default(false),
   mesh: meshSettingsSchema.optional(),
   cell: cellSchema.prefault({}),
   backups: backupsSchema.prefault({}),
   acme: acmeSchema.prefault({}),
-  /** How much the agent logs. */
+  /** Agent log level. */
   logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
-  /** `true`: a server that leads writes each decision to `explain.jsonl` in the data directory. */
+  /** Logs scheduler decisions to `explain.jsonl` in the data directory while this server is the leader. */
   explain: z.boolean().default(false),
-  /** Loopback address that serves `/metrics` without TLS, such as `127.0.0.1:7409`. Default: only the API of a server has them. */
+  /**
+   * Loopback address for serving `/metrics` without TLS, such as `127.0.0.1:7409`. By default, only the server API
+   * provides metrics.
+   */
   metricsListen: hostAndPort
     .refine((text) => isLoopback(splitPort(text)?.host ?? ''), {
       message: 'must be on a loopback address, such as 127.0.0.1:7409: metrics are served without TLS',

@@ -15,7 +15,7 @@ function isUsable(text: string): boolean {
 const reserved = [defaultServiceRange, '0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'];
 
 export const meshSettingsSchema = z.strictObject({
-  /** IP address at which other hosts reach this one, with a UDP port if a router forwards another one. Without it the host is behind NAT. */
+  /** IP address that other hosts connect to, with an optional forwarded UDP port. Omit it for a host behind NAT. */
   endpoint: z
     .string()
     .refine(
@@ -23,14 +23,14 @@ export const meshSettingsSchema = z.strictObject({
       'must be an IP address that other hosts can reach, such as 203.0.113.5 or 203.0.113.5:7403',
     )
     .optional(),
-  /** UDP port of WireGuard on this host. */
+  /** WireGuard UDP port. */
   port: z
     .number()
     .int()
     .min(1, 'must be 1 to 65535')
     .max(65_535, 'must be 1 to 65535')
     .default(defaultMeshPort),
-  /** The hosts get their addresses from this range. It counts only on the host that founds the cluster. */
+  /** IP range for the mesh. Used only by the host that creates the cluster. */
   range: z
     .string()
     .refine(isUsable, { message: 'must be a range from /8 to /24, such as 10.213.0.0/16', abort: true })
