@@ -8,97 +8,97 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: The agent at {{ $labels.instance }} does not answer
-          description: Its containers run on. For the reason, type systemctl status skep on that host.
+          summary: The agent at {{ $labels.instance }} is not responding
+          description: Its containers keep running. Run systemctl status skep on that host for details.
       - alert: SkepNoLeader
         expr: sum by (cluster) (skep_brain_leader) == 0 or absent(skep_brain_leader)
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: No server leads
-          description: Skep places nothing and replaces nothing that is lost. What runs keeps running. Look at skep status and at etcd on the servers.
+          summary: The cluster has no leader
+          description: Containers keep running, but nothing can be scheduled or replaced. Check skep status and etcd on the servers.
       - alert: SkepTwoLeaders
         expr: sum by (cluster) (skep_brain_leader) > 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: More than one server says that it leads
-          description: Only one of them can write. If they belong to different clusters, give each cluster a label "cluster".
+          summary: More than one server claims to be the leader
+          description: Only one of them can write. If they belong to different clusters, add a "cluster" label to each.
       - alert: SkepLeaderChangesOften
         expr: sum by (cluster) (increase(skep_brain_leaderships_total[1h])) > 5
         labels: { severity: warning }
         annotations:
           summary: Leadership changed {{ $value | humanize }} times within an hour
-          description: Slow disks or a slow network between the servers make etcd change its leader. If a host gives its agent too little CPU time, the agent's log says agent.stalled.
+          description: Slow disks or networks can trigger etcd elections. If an agent is starved of CPU, it logs agent.stalled.
       - alert: SkepBrainFails
         expr: sum by (cluster) (increase(skep_brain_passes_total{outcome="failed"}[5m])) > 3
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: Passes of the brain fail
-          description: The store does not answer the leader in time. Look at skep status and at etcd's own metrics.
+          summary: Scheduler passes are failing
+          description: The leader's etcd requests are timing out. Check skep status and the etcd metrics.
       - alert: SkepBrainSlow
         expr: histogram_quantile(0.9, sum by (le, cluster) (rate(skep_brain_pass_duration_seconds_bucket[10m]))) > 10
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Passes of the brain take {{ $value | humanizeDuration }}
-          description: Skep places and replaces instances late by the same time. The store or the leader's host is slow.
+          summary: Scheduler passes are taking {{ $value | humanizeDuration }}
+          description: Scheduling is delayed because etcd or the leader's host is slow.
       - alert: SkepServerStale
         expr: skep_server_replica_stale == 1
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: The copy of the state at {{ $labels.instance }} is old
-          description: This server shows old data. Its etcd does not answer, or most servers are away.
+          summary: The cluster state at {{ $labels.instance }} is stale
+          description: This server's etcd is not responding, or the cluster has lost quorum.
       - alert: SkepStoreDown
         expr: skep_store_up == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The etcd at {{ $labels.instance }} does not answer
-          description: The log of that agent says why. The log of etcd is etcd.log in the agent's data directory.
+          summary: etcd at {{ $labels.instance }} is not responding
+          description: Check the agent's log, and etcd.log in its data directory.
       - alert: SkepStoreLarge
         expr: max by (cluster) (skep_store_db_bytes) > 6 * 1024 * 1024 * 1024
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: etcd's database has {{ $value | humanize1024 }}B of 8 GiB
-          description: At 8 GiB etcd refuses writes.
+          summary: The etcd database is using {{ $value | humanize1024 }}B of 8 GiB
+          description: etcd rejects writes once it reaches this quota.
       - alert: SkepBackupOld
         expr: time() - skep_backup_newest_timestamp_seconds > 3 * 3600
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: The server at {{ $labels.instance }} has made no backup for three hours
-          description: For the reason, look for backup.failed in skep events. To try again now, type skep backup save. If your servers make backups less often than every hour, raise the limit.
+          summary: The server at {{ $labels.instance }} has not saved a backup for three hours
+          description: Look for backup.failed in skep events, and retry with skep backup save. Raise this threshold if your backups run less often than hourly.
       - alert: SkepApiFails
         expr: sum by (instance) (increase(skep_server_requests_total{status=~"5.."}[5m])) > 10
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The API at {{ $labels.instance }} answers with errors
-          description: The metric skep_server_requests_total shows which routes fail. The agent's log has the reasons.
+          summary: The API at {{ $labels.instance }} is returning errors
+          description: Check skep_server_requests_total for the failing endpoints, and the agent's log for the cause.
       - alert: SkepEngineFails
         expr: sum by (instance, call) (increase(skep_cell_engine_failures_total[10m])) > 20
         labels: { severity: warning }
         annotations:
-          summary: The container engine at {{ $labels.instance }} fails to {{ $labels.call }}
-          description: The log of that agent has the engine's messages.
+          summary: Container engine {{ $labels.call }} calls are failing at {{ $labels.instance }}
+          description: Check the agent's log for the errors.
       - alert: SkepCellCutOff
         expr: skep_cell_sessions{state="live"} == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The cell at {{ $labels.instance }} reaches no server
-          description: Its containers run on, and the cell restarts those that crash. Meanwhile the cluster starts replacements on other cells.
+          summary: The host at {{ $labels.instance }} cannot reach any server
+          description: Its containers keep running and are restarted if they crash, while the cluster starts replacements elsewhere.
       - alert: SkepUnclaimed
         expr: skep_cell_instances{state="unclaimed"} > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The cell at {{ $labels.instance }} has {{ $value }} containers that the cluster does not know
-          description: They run until a server that has a majority tells the cell to stop them.
+          summary: The host at {{ $labels.instance }} has {{ $value }} unknown containers
+          description: They keep running until a server with quorum tells the host to stop them.
   # The conditions of Skep's own alerts (docs/reference/problems.md). Every server reports them, and max makes one alert of that.
   - name: skep-problems
     interval: 10s
@@ -109,91 +109,91 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Service {{ $labels.subject }} is down or keeps crashing
-          description: For the reason, type skep why NAME. For the last output, type skep logs --previous NAME/INDEX.
+          description: Run skep why NAME for the cause, and skep logs --previous NAME/INDEX for the last output.
       - alert: SkepServiceDegraded
         expr: max by (cluster, code, subject) (skep_problems{code="lrp.unhealthy", severity="warning"})
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: Service {{ $labels.subject }} has too few ready instances
-          description: For the reason, type skep why NAME.
+          description: Run skep why NAME for details.
       - alert: SkepUpdateFailed
         expr: max by (cluster, code, subject) (skep_problems{code=~"update.failed|image.rollback"})
         for: 10s
         labels: { severity: warning }
         annotations:
           summary: The update of {{ $labels.subject }} has failed
-          description: For the reason, and whether its data returned too, type skep why NAME.
+          description: Run skep why NAME to see the cause and whether the data was rolled back.
       - alert: SkepHostLost
         expr: max by (cluster, code, subject) (skep_problems{code="cell.lost"})
         for: 20s
         labels: { severity: critical }
         annotations:
           summary: Host {{ $labels.subject }} is lost
-          description: Start that host, or fix its network. To see which services still wait for it, type skep status.
+          description: Start the host or fix its network. Run skep status to see the affected services.
       - alert: SkepStorm
         expr: max by (cluster, code, subject) (skep_problems{code="zone.lost"})
         for: 20s
         labels: { severity: critical }
         annotations:
-          summary: Most cells of zone {{ $labels.subject }} were lost at once, and nothing replaces them
-          description: If these hosts are dead and not only cut off, type skep brain confirm-loss. Skep then replaces their instances.
+          summary: Most hosts in zone {{ $labels.subject }} failed at once, so rescheduling is paused
+          description: If the hosts are really down, run skep brain confirm-loss to replace their instances.
       - alert: SkepEngineDown
         expr: max by (cluster, code, subject) (skep_problems{code="engine.down"})
         for: 20s
         labels: { severity: critical }
         annotations:
-          summary: The container engine of {{ $labels.subject }} does not answer
-          description: The cell gets no new work, and nothing there is restarted. Type docker info on that host.
+          summary: The container engine on {{ $labels.subject }} is not responding
+          description: The host cannot start or restart containers. Run docker info on it.
       - alert: SkepTaskFailed
         expr: max by (cluster, code, subject) (skep_problems{code="task.failed"})
         for: 10s
         labels: { severity: critical }
         annotations:
           summary: Task {{ $labels.subject }} has failed
-          description: For its output, type skep task logs NAME.
+          description: Run skep task logs NAME to see its output.
       - alert: SkepVolumeBackupFailed
         expr: max by (cluster, code, subject) (skep_problems{code="volume.backup"})
         for: 20s
         labels: { severity: critical }
         annotations:
           summary: The last backup of volume {{ $labels.subject }} has failed
-          description: To see why, type skep volume show NAME. With a schedule, Skep tries again within an hour.
+          description: Run skep volume show NAME for details. Scheduled backups are retried within an hour.
       - alert: SkepVolumeBackupLate
         expr: max by (cluster, code, subject) (skep_problems{code="volume.backup-late"})
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: The backup of volume {{ $labels.subject }} is late
-          description: To see what it waits for, type skep volume show NAME.
+          summary: The backup of volume {{ $labels.subject }} is overdue
+          description: Run skep volume show NAME for details.
       - alert: SkepVolumeStandbyStale
         expr: max by (cluster, code, subject) (skep_problems{code="volume.standby"})
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: The standby copy of volume {{ $labels.subject }} is old or missing
-          description: A takeover would lose more writes than planned. To see why, type skep volume show NAME.
+          summary: The standby copy of volume {{ $labels.subject }} is stale or missing
+          description: A failover would lose more writes than expected. Run skep volume show NAME for details.
       - alert: SkepCertificateExpires
         expr: max by (cluster, code, subject) (skep_problems{code=~"certificate.unhealthy|certificate.authority|certificate.host", severity="warning"})
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: A certificate is missing or will expire ({{ $labels.code }} {{ $labels.subject }})
-          description: To see when and why, type skep status.
+          description: Run skep status for details.
       - alert: SkepDiskFilling
         expr: max by (cluster, code, subject) (skep_problems{code=~"disk.filling|disk.usage", severity="warning"})
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: A disk of {{ $labels.subject }} will be full soon
-          description: To see when, type skep status. To see what grows, type df -h on that host.
+          summary: A disk on {{ $labels.subject }} will be full soon
+          description: Run skep status for an estimate, and df -h on that host to check its usage.
       - alert: SkepRouteErrors
         expr: max by (cluster, code, subject) (skep_problems{code="route.errors"})
         for: 20s
         labels: { severity: critical }
         annotations:
-          summary: Route {{ $labels.subject }} answers with errors
-          description: To see how many, type skep routes. For the reason, type skep why ROUTE.
+          summary: Route {{ $labels.subject }} is returning errors
+          description: Run skep routes for the error rate, and skep why ROUTE for the cause.
       # All other problems, also those of later releases. The group above has its own alerts for the last three codes.
       - alert: SkepError
         expr: max by (cluster, code, subject) (skep_problems{severity="error", code!~"lrp.unhealthy|update.failed|cell.lost|zone.lost|engine.down|task.failed|volume.backup|route.errors|leader.none|state.stale|server.agent"})
@@ -201,11 +201,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Skep reports the error {{ $labels.code }} {{ $labels.subject }}
-          description: For the reason and the next command, type skep status.
+          description: Run skep status for the cause and a suggested fix.
       - alert: SkepWarning
         expr: max by (cluster, code, subject) (skep_problems{severity="warning", code!~"lrp.unhealthy|update.failed|image.rollback|volume.backup-late|volume.standby|certificate.unhealthy|certificate.authority|certificate.host|disk.filling|disk.usage|leader.none|state.stale|server.agent"})
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: Skep reports the warning {{ $labels.code }} {{ $labels.subject }}
-          description: For the reason and the next command, type skep status.
+          description: Run skep status for the cause and a suggested fix.

@@ -32,7 +32,7 @@ ${table(['command', 'aliases', 'description'], commands.map(commandRow))}
 
 const groups: readonly (readonly [group: ActionGroup, title: string])[] = [
   ['everywhere', 'Everywhere'],
-  ['moving', 'Moving'],
+  ['navigation', 'Navigation'],
   ['table', 'In lists'],
   ['this page', 'Resource actions'],
 ];
