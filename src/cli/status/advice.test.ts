@@ -28,7 +28,6 @@ const scenarios: Scenarios = { ...hostScenarios, ...workScenarios, ...volumeScen
 /** What the operator chooses where a hint leaves it open. */
 const chosen: Readonly<Record<string, string>> = {
   HOST: 'b',
-  HOST: 'b',
   'HOST…': 'b',
   FILE: join(tmpdir(), `skep-state-${process.pid}.json`),
   TARGET: '/other',

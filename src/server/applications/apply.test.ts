@@ -274,3 +274,11 @@ test('a new service says where its image keeps data that no volume holds', async
     'done: 1 of 1 ready',
   ]);
 });
+
+test('a successful deployment is logged as one', async () => {
+  const world = await running();
+  const outcome = () => [...world.state.events.values()].find(({ type }) => type === 'application.ended');
+
+  await world.until(() => outcome() !== undefined);
+  expect(outcome()?.message).toBe('deployed revision 1');
+});

@@ -160,7 +160,7 @@ test('it refuses what does not fit together, and what others own', async () => {
     [buildShop([], { secrets: [large] }), 'is 600000 bytes'],
     [
       buildShop([], { secrets: [{ kind: 'secret', name: 'theirs', external: true }] }),
-      'there is no secret "theirs"',
+      'secret "theirs" not found',
     ],
     [
       buildShop([], { secrets: [buildSecret('shop_mine', 'b')] }),

@@ -271,7 +271,7 @@ describe('while one goes on', () => {
     ]);
     expect(await planned({ to: 2, takeOver: true })).toMatchObject({
       warnings: expect.arrayContaining([
-        expect.stringMatching(/^definition 2 failed previously: .* rolled back$/),
+        expect.stringMatching(/^definition 2 failed previously: .* requested a rollback$/),
       ]),
     });
   });
