@@ -24,70 +24,78 @@ usage() {
 Usage: ${SUDO}$AGAIN [both | server | cell | cli] [OPTIONS]
        ${SUDO}$AGAIN --rollback | --uninstall [--purge] [OPTIONS]
 
-Sets up Skep on this machine and waits until the cluster answers. A second run changes
-nothing. A run with another version upgrades Skep; if the upgrade fails, the script
-restores the old version. Containers keep running.
+Installs Skep on this machine and waits for the cluster to be ready. It is safe to run
+again. Running another version upgrades Skep, and rolls back automatically if the upgrade
+fails. Containers keep running.
 
-What this host does (the next run remembers it):
-  both                  a server of the cluster and a cell that runs containers (default)
-  server | cell         only one of them. With --join, the default is cell
-  cli                   only the command skep, to use a cluster on other hosts
-  --role ROLE           another way to name one of these
-  --join HOST:PORT      join the cluster of this server. This needs a token of it:
-  --token-file FILE     read the token from this file
-  --token -             read the token from standard input
-  --rejoin              with --join and a new token: replace the certificates of this
-                        host, because the cluster refuses them. Its volumes stay
-  --advertise-addr IP   the address at which other hosts reach this one
-  --mesh                encrypt all traffic between hosts with WireGuard. Give it to
-                        every host, from the first one on
-  --endpoint IP[:PORT]  with --mesh: where other hosts reach this one (UDP 7403). The
-                        first host needs it. Default, or "none": it is behind NAT
-  --mesh-range RANGE    on the first host: the addresses of the mesh (198.18.0.0/16)
-  --name NAME           this host's name in the cluster (default: its host name)
-  --zone ZONE           the group of hosts that can fail together, for example a rack
-  --labels K=V,...      labels of the cell
-  --allow-reboot        let 'skep host reboot' restart this host
-  --firewall            keep rules in ufw or firewalld for the cluster's hosts and for
-                        routes. --no-firewall ends that, and the rules stay
-  --init NAME           systemd, openrc or none (default: the one that runs here)
+Host options (saved for later runs):
+  both                  act as a server and run containers (default)
+  server | cell         only act as a server, or only run containers. With --join, the
+                        default is cell
+  cli                   install only the skep CLI, to manage a remote cluster
+  --role ROLE           alternative way to specify one of the roles above
+  --join HOST:PORT      join the cluster through this server (requires a token)
+  --token-file FILE     read the join token from this file
+  --token -             read the join token from standard input
+  --rejoin              with --join and a new token, replace certificates that the
+                        cluster no longer accepts. Volumes are kept
+  --advertise-addr IP   address that other hosts use to reach this one
+  --mesh                encrypt all traffic between hosts with WireGuard. Must be set
+                        on every host, starting with the first
+  --endpoint IP[:PORT]  with --mesh, the address that other hosts connect to (UDP 7403).
+                        Required on the first host (default: "none", behind NAT)
+  --mesh-range RANGE    mesh IP range, set on the first host (default: 198.18.0.0/16)
+  --name NAME           this host's name in the cluster (default: its hostname)
+  --zone ZONE           failure zone, such as a rack
+  --labels K=V,...      host labels
+  --allow-reboot        allow 'skep host reboot' to restart this host
+  --firewall            manage ufw or firewalld rules for cluster traffic and routes.
+                        --no-firewall turns this off and leaves the rules in place
+  --init NAME           systemd, openrc or none (default: detected automatically)
 
-Where Skep comes from (default: this file or checkout):
-  --from-file FILE      a release file; no network is needed
-  --offline DIR         the newest release file for this architecture in DIR
-  --release-key FILE    the public key (PEM) that must have signed the release file
+Installation source (default: this file or checkout):
+  --from-file FILE      install from a release file, without network access
+  --offline DIR         use the newest release file for this architecture in DIR
+  --release-key FILE    public key (PEM) to verify the release file with
   --allow-unsigned      accept a release file without a signature
 
-  --install-docker      install Docker from the distribution if no engine answers
-  --allow-selinux       install although SELinux is in enforcing mode
-  --demo                also build a small image, offline, and run three instances of
+Other options:
+  --install-docker      install the distribution's Docker if no engine is running
+  --allow-selinux       install even if SELinux is in enforcing mode
+  --demo                also build a small image offline and run three instances of
                         it; installs Docker if it is missing
-  --check               check whether Skep can be set up here, and change nothing
-  --dry-run             show what would change, and change nothing
-  --rollback            return to the release that ran before
-  --force               with --rollback: also if that release cannot read all records
-  --uninstall           drain the cell, stop the agent, remove the program; keep
-                        settings, data and logs
-  --purge               with --uninstall: also remove settings, data, logs, and the
-                        packages that this script installed, unless something else
-                        uses them
-  --delete-volumes      with --purge: also delete the volumes on this host. Without
-                        it they stay, unless you answer yes to a second question
-  --no-drain            with --uninstall: do not drain; containers end with the cell
-  --yes                 do not ask
-  --quiet               print only errors    --verbose   also print commands' output
-  --log FILE            add all output, with times, to the end of FILE
-  --version             the version that this would install
-  --help                this text
+  --check               check the requirements without changing anything
+  --dry-run             preview the changes without applying them
+  --rollback            roll back to the previous release
+  --force               with --rollback, continue even if that release cannot read
+                        all records
+  --uninstall           drain the host, stop the agent and remove Skep, keeping its
+                        configuration, data and logs
+  --purge               with --uninstall, also remove configuration, data, logs and
+                        any packages installed by this script that nothing else uses
+  --delete-volumes      with --purge, also delete the volumes on this host. Otherwise
+                        they are kept unless you confirm a separate prompt
+  --no-drain            with --uninstall, remove containers without draining first
+  --yes                 skip confirmation prompts
+  --quiet               print only errors
+  --verbose             also print the output of each command
+  --log FILE            append all output to FILE, with timestamps
+  --version             print the version that would be installed
+  --help                show this help
 
-Each option can also be set as an environment variable: SKEP_INSTALL_ and its name,
-such as SKEP_INSTALL_FROM_FILE=skep.run or SKEP_INSTALL_YES=1. The option wins.
+You can also set options with SKEP_INSTALL_ environment variables, such as
+SKEP_INSTALL_FROM_FILE=skep.run or SKEP_INSTALL_YES=1. Flags take precedence.
 
-Exit status: 0 done, 1 other failure, 2 wrong usage, 3 another run is at work, 4 this
-machine cannot run Skep, 5 the release file was refused, 10 not confirmed. Failed: 6
-Docker or etcd, 7 the program, 8 settings or service, 9 the start of the agent, 11 the
-demo, 12 the removal. After 2 to 5 and 10 nothing has changed. After 6 to 9 the script
-has undone its changes, unless the host has joined a cluster: then everything stays.
+Exit status:
+  0 success                           7 could not install the release
+  1 other failure                     8 configuration or service setup failed
+  2 invalid usage                     9 the agent failed to start
+  3 another installation is running  10 not confirmed
+  4 this machine cannot run Skep     11 the demo failed
+  5 the release file was rejected    12 uninstalling failed
+  6 Docker or etcd setup failed
+With 2 to 5 and 10, nothing was changed. With 6 to 9, changes are rolled back unless
+the host has already joined a cluster.
 
 Examples:
   $ ${SUDO}$AGAIN --demo
@@ -137,7 +145,7 @@ parse_flags() {
       both | server | cell | cli) value_flag --role "$1" ;;
       --role | --join | --token-file | --token | --advertise-addr | --name | --zone | --labels | --init | --from-file | \
         --endpoint | --mesh-range | --offline | --release-key | --log)
-        if [ $# -lt 2 ]; then misuse "$1 needs a value"; fi
+        if [ $# -lt 2 ]; then misuse "$1 requires a value"; fi
         value_flag "$1" "$2"
         shift
         ;;
@@ -153,13 +161,13 @@ parse_flags() {
 }
 
 value_flag() {
-  if [ -z "$2" ]; then misuse "$1 needs a value"; fi
+  if [ -z "$2" ]; then misuse "$1 requires a value"; fi
   case $1 in
     --role) ROLE=$2 ;;
     --join) JOIN=$2 ;;
     --token-file) TOKEN_FILE=$2 ;;
     --token)
-      if [ "$2" != - ]; then misuse "everybody on this machine can read a token on the command line: use --token-file, or --token -"; fi
+      if [ "$2" != - ]; then misuse "a token on the command line is visible to other users: use --token-file or --token -"; fi
       TOKEN_FILE=-
       ;;
     --advertise-addr) ADDRESS=$2 ;;
@@ -200,57 +208,57 @@ plain_flag() {
     --verbose | -v) VERBOSE=1 ;;
     --version) MODE=version ;;
     --help | -h) MODE=help ;;
-    *) misuse "there is no option '$1'" ;;
+    *) misuse "unknown option '$1'" ;;
   esac
 }
 
 check_usage() {
-  case $ROLE in '' | both | server | cell | cli) ;; *) misuse "there is no role '$ROLE'" ;; esac
-  case $INIT in '' | systemd | openrc | none) ;; *) misuse "--init is systemd, openrc or none, not '$INIT'" ;; esac
-  if [ -n "$PURGE" ] && [ "$MODE" != uninstall ]; then misuse "--purge works only with --uninstall"; fi
-  if [ -n "$FORCE" ] && [ "$MODE" != rollback ]; then misuse "--force works only with --rollback"; fi
-  if [ -n "$DELETE_VOLUMES" ] && [ -z "$PURGE" ]; then misuse "--delete-volumes works only with --purge"; fi
-  if [ -n "$DEMO" ] && [ "$MODE" = uninstall ]; then misuse "--demo does not work with --uninstall"; fi
+  case $ROLE in '' | both | server | cell | cli) ;; *) misuse "unknown role '$ROLE'" ;; esac
+  case $INIT in '' | systemd | openrc | none) ;; *) misuse "--init must be systemd, openrc or none, not '$INIT'" ;; esac
+  if [ -n "$PURGE" ] && [ "$MODE" != uninstall ]; then misuse "--purge requires --uninstall"; fi
+  if [ -n "$FORCE" ] && [ "$MODE" != rollback ]; then misuse "--force requires --rollback"; fi
+  if [ -n "$DELETE_VOLUMES" ] && [ -z "$PURGE" ]; then misuse "--delete-volumes requires --purge"; fi
+  if [ -n "$DEMO" ] && [ "$MODE" = uninstall ]; then misuse "--demo cannot be used with --uninstall"; fi
   if [ -n "$FROM_FILE" ] && [ -n "$OFFLINE" ]; then misuse "use either --from-file or --offline, not both"; fi
   if [ -n "$QUIET" ] && [ -n "$VERBOSE" ]; then misuse "use either --quiet or --verbose, not both"; fi
-  if [ "$ROLE" = cli ] && [ -n "$DEMO$JOIN" ]; then misuse "the role cli has no agent, so --demo and --join do not work with it"; fi
-  if [ "$ROLE" = server ] && [ -n "$DEMO" ]; then misuse "--demo needs a cell, but the role server has none"; fi
+  if [ "$ROLE" = cli ] && [ -n "$DEMO$JOIN" ]; then misuse "--demo and --join cannot be used with the cli role, which has no agent"; fi
+  if [ "$ROLE" = server ] && [ -n "$DEMO" ]; then misuse "--demo cannot be used with the server role, which runs no containers"; fi
   if [ -n "$JOIN" ] && ! printf '%s' "$JOIN" | grep -qE '^([A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9a-fA-F:]+\]):[0-9]{1,5}$'; then
-    misuse "--join needs HOST:PORT, such as 10.0.0.11:7400"
+    misuse "--join requires HOST:PORT, such as 10.0.0.11:7400"
   fi
-  if [ -n "$TOKEN_FILE" ] && [ -z "$JOIN" ]; then misuse "a token works only with --join HOST:PORT"; fi
-  if [ -n "$REJOIN" ] && [ -z "$TOKEN_FILE" ]; then misuse "--rejoin needs --join and a new token"; fi
+  if [ -n "$TOKEN_FILE" ] && [ -z "$JOIN" ]; then misuse "a token requires --join HOST:PORT"; fi
+  if [ -n "$REJOIN" ] && [ -z "$TOKEN_FILE" ]; then misuse "--rejoin requires --join and a new token"; fi
   if [ -n "$ADDRESS" ] && ! is_ipv4 "$ADDRESS" && ! is_ipv6 "$ADDRESS"; then
-    misuse "--advertise-addr needs an IP address, such as 10.0.0.11 or fd00::11"
+    misuse "--advertise-addr requires an IP address, such as 10.0.0.11 or fd00::11"
   fi
-  case $ADDRESS in [fF][eE][89abAB]?:*) misuse "--advertise-addr needs an address that is not link-local, such as fd00::11" ;; esac
+  case $ADDRESS in [fF][eE][89abAB]?:*) misuse "--advertise-addr requires an address that is not link-local, such as fd00::11" ;; esac
   check_mesh_usage
   if [ -n "$NAME" ] && ! printf '%s' "$NAME" | grep -qE '^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$'; then
-    misuse "--name must start with a letter or digit and have only letters, digits, dots, dashes and underscores"
+    misuse "--name must start with a letter or digit and contain only letters, digits, dots, dashes and underscores"
   fi
   if [ -n "$ZONE" ] && ! printf '%s' "$ZONE" | grep -qE '^[A-Za-z0-9._-]{1,128}$'; then
-    misuse "--zone can have only letters, digits, dots, dashes and underscores"
+    misuse "--zone can contain only letters, digits, dots, dashes and underscores"
   fi
   if [ -n "$LABELS" ] && ! printf '%s' "$LABELS" | grep -qE '^[A-Za-z0-9._/-]+=[A-Za-z0-9._-]*(,[A-Za-z0-9._/-]+=[A-Za-z0-9._-]*)*$'; then
-    misuse "--labels needs NAME=VALUE,NAME=VALUE"
+    misuse "--labels requires NAME=VALUE,NAME=VALUE"
   fi
 }
 
 # The agent checks the values again, and more exactly.
 check_mesh_usage() {
-  if [ "$ROLE" = cli ] && [ -n "$MESH" ]; then misuse "the role cli has no agent, so --mesh does not work with it"; fi
-  if [ -n "$MESH" ] && [ -n "$ADDRESS" ]; then misuse "with --mesh the cluster gives the address: use --endpoint, not --advertise-addr"; fi
+  if [ "$ROLE" = cli ] && [ -n "$MESH" ]; then misuse "--mesh cannot be used with the cli role, which has no agent"; fi
+  if [ -n "$MESH" ] && [ -n "$ADDRESS" ]; then misuse "with --mesh, the cluster assigns the address: use --endpoint instead of --advertise-addr"; fi
   case $ENDPOINT in
     '' | none) ;;
-    *[!]0-9a-fA-F.:[]*) misuse "--endpoint needs an IP address, such as 203.0.113.5, and not a name" ;;
-    0.* | 127.* | 169.254.* | ::1 | '[::1]'*) misuse "--endpoint needs an address that other hosts can reach, and $ENDPOINT is none" ;;
+    *[!]0-9a-fA-F.:[]*) misuse "--endpoint requires an IP address, such as 203.0.113.5, not a hostname" ;;
+    0.* | 127.* | 169.254.* | ::1 | '[::1]'*) misuse "--endpoint requires an address that other hosts can reach, not $ENDPOINT" ;;
     *:*:*) ;;
-    *) is_ipv4 "${ENDPOINT%:*}" || misuse "--endpoint needs an IP address, such as 203.0.113.5 or 203.0.113.5:7403" ;;
+    *) is_ipv4 "${ENDPOINT%:*}" || misuse "--endpoint requires an IP address, such as 203.0.113.5 or 203.0.113.5:7403" ;;
   esac
   case $MESH_RANGE in
     '') ;;
-    */[89] | */1[0-9] | */2[0-4]) is_ipv4 "${MESH_RANGE%/*}" || misuse "--mesh-range needs a range such as 10.213.0.0/16" ;;
-    *) misuse "--mesh-range needs a range from /8 to /24, such as 10.213.0.0/16" ;;
+    */[89] | */1[0-9] | */2[0-4]) is_ipv4 "${MESH_RANGE%/*}" || misuse "--mesh-range requires a range such as 10.213.0.0/16" ;;
+    *) misuse "--mesh-range requires a range from /8 to /24, such as 10.213.0.0/16" ;;
   esac
 }
 
@@ -313,7 +321,7 @@ load() {
   # parts: begin (a built install.sh has them here)
   for part in say disk journal check confinement release packages engine choices join rejoin program agent service services shells mesh firewall demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
-      echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
+      echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a complete checkout" >&2
       exit 1
     fi
     # shellcheck source=/dev/null # checked by itself

@@ -1,9 +1,9 @@
-# Settings of this host's Skep agent. Only the name is needed. Do not change it after the first start.
-# docs/reference/settings.md describes all settings. After a change: systemctl restart skep (without systemd: stop the
-# agent, then run install.sh). For cell.allow... and cell.devices, systemctl reload skep is enough.
+# Skep agent configuration. Only the name is required. Do not change it after the first start.
+# See docs/reference/settings.md for all settings. To apply changes, run systemctl restart skep (without systemd, stop
+# the agent and run install.sh). For cell.allow... and cell.devices, systemctl reload skep is enough.
 name: host
 
-# The address of this host. The first server founds the cluster. Other hosts join it with a token (docs/guides/security.md):
+# This host's address. The first server creates the cluster, and other hosts join with a token (docs/guides/security.md):
 # address: 10.0.0.1
 # join: [10.0.0.1:7400]
 # tokenFile: /etc/skep/token

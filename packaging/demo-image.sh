@@ -18,7 +18,7 @@ if [ -z "$busybox" ]; then
   exit 1
 fi
 if ldd "$busybox" >/dev/null 2>&1; then
-  echo "demo-image.sh: $busybox is not static: apt-get install busybox-static" >&2
+  echo "demo-image.sh: $busybox is not statically linked: apt-get install busybox-static" >&2
   exit 1
 fi
 

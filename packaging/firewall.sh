@@ -29,7 +29,7 @@ lines() { if [ $# -gt 0 ]; then printf '%s\n' "$@"; fi; }
 without() { printf '%s\n' "$2" -- "$1" | awk '$0 == "--" { on = 1; next } !seen[$0]++ && on && NF'; }
 
 # quietly COMMAND...
-quietly() { said=$("$@" 2>&1 </dev/null) || fail "$1 refuses: $(printf '%s\n' "$said" | tail -n 1)"; }
+quietly() { said=$("$@" 2>&1 </dev/null) || fail "$1 failed: $(printf '%s\n' "$said" | tail -n 1)"; }
 
 # ufw_text RULE...: as `ufw show added` prints them. packaging/mesh.sh lets the mesh relay past ufw.
 ufw_text() {
@@ -41,7 +41,7 @@ ufw_text() {
 
 # ufw would replace a rule of the user that differs only in its action or comment. So such a rule counts as there.
 ufw_change() {
-  added=$(ufw show added) || fail 'ufw does not list its rules'
+  added=$(ufw show added) || fail 'could not list ufw rules'
   ours=$(printf '%s\n' "$added" | sed -n "s/^ufw allow \\(.*\\) comment 'skep'\$/\\1/p")
   all=$(printf '%s\n' "$added" | sed -E "s/^ufw [a-z]+ (log |log-all )?//; s/ comment '.*//")
   wanted=$(ufw_text $adding)
@@ -104,7 +104,7 @@ END
 
 # firewalld_change COMMAND...: its running or its saved rules. A reload would drop what the user has not saved.
 firewalld_change() {
-  listed=$("$@" --list-all-zones) || fail 'firewalld does not list its rules'
+  listed=$("$@" --list-all-zones) || fail 'could not list firewalld rules'
   zones=${zones:-$listed}
   ours=$(printf '%s\n' "$listed" | awk -v mark="priority=\"$priority\"" '
     /^[^ \t]/ { zone = $1 }
@@ -141,10 +141,10 @@ admitted_but() {
 verb=${1:-}
 if [ $# -gt 0 ]; then shift; fi
 odd=$(lines "$@" | grep -vxE '(tcp|udp),[0-9]+(-[0-9]+)?,(any|[0-9a-f.:]+(/[0-9]+)?)|interface,skepwg' | head -n 1)
-[ -z "$odd" ] || fail "firewall.sh: $odd is not a rule"
+[ -z "$odd" ] || fail "firewall.sh: $odd is not a valid rule"
 mkdir -p "$state"
 exec 8>"$state/lock"
-flock -w 300 8 || fail 'another firewall.sh does not end'
+flock -w 300 8 || fail 'timed out waiting for another firewall.sh to finish'
 touch "$state/admitted" "$state/kept"
 adding='' dropping=''
 case $verb in
@@ -163,7 +163,7 @@ case $verb in
     dropping=$(without "$(lines "$@")" "$(cat "$state/kept")")
     ;;
   remove) ;;
-  *) fail 'firewall.sh knows keep, admit, dismiss and remove' ;;
+  *) fail 'usage: firewall.sh keep|admit|dismiss|remove' ;;
 esac
 change_all 8>&-
 if [ "$verb" = remove ]; then rm -rf "$state"; fi

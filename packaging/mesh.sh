@@ -11,7 +11,7 @@
 #
 # The agent leaves three files there: `interface`, `peers.conf` and `rules.nft`.
 set -u
-folder=${1:?mesh.sh needs the directory with the peers, such as /var/lib/skep/mesh}
+folder=${1:?mesh.sh requires the peers directory, such as /var/lib/skep/mesh}
 dev=skepwg # src/model/mesh.ts has it too
 unit=skep-wireguard.service
 
@@ -32,29 +32,29 @@ own_ports() { iptables -w 5 "$1" INPUT -i "$dev" -p tcp -m multiport --dports "$
 size_probes() { iptables -w 5 "$1" INPUT -i "$dev" -p udp --dport 7454 -j ACCEPT; }
 
 rules() {
-  nft -f "$folder/rules.nft" || fail "nft refuses $folder/rules.nft"
+  nft -f "$folder/rules.nft" || fail "nft rejected $folder/rules.nft"
   no_way_out replace || fail "the route to $range cannot be added"
   if ! command -v iptables >/dev/null; then return 0; fi
   for rule in relayed own_ports size_probes; do
-    $rule -C 2>/dev/null || $rule -I || fail 'iptables cannot add the rules of the mesh'
+    $rule -C 2>/dev/null || $rule -I || fail 'could not add the iptables rules for the mesh'
   done
 }
 
 make_link() {
   if has_link || ip link add $dev type wireguard 2>/dev/null; then return 0; fi
-  command -v wireguard-go >/dev/null || fail 'this kernel has no WireGuard: apt-get install wireguard-go'
-  [ -c /dev/net/tun ] || fail 'this kernel has no WireGuard, and wireguard-go needs /dev/net/tun, which is missing'
+  command -v wireguard-go >/dev/null || fail 'this kernel does not support WireGuard: apt-get install wireguard-go'
+  [ -c /dev/net/tun ] || fail 'this kernel does not support WireGuard, and wireguard-go needs /dev/net/tun, which is missing'
   if [ -d /run/systemd/system ] && [ -e "/etc/systemd/system/$unit" ]; then
-    systemctl restart $unit || fail "wireguard-go does not start: journalctl -u $unit"
+    systemctl restart $unit || fail "wireguard-go failed to start: journalctl -u $unit"
   else
-    (cd / && exec setsid wireguard-go $dev) </dev/null >/dev/null 2>&1 || fail "wireguard-go does not start: wireguard-go -f $dev"
+    (cd / && exec setsid wireguard-go $dev) </dev/null >/dev/null 2>&1 || fail "wireguard-go failed to start: wireguard-go -f $dev"
   fi
 }
 
 # The key passes through a pipe, and is on no command line.
 peers() {
-  key=$(cat "$folder/../pki/mesh.key") || fail 'this host has no key'
-  printf '[Interface]\nPrivateKey = %s\n%s\n' "$key" "$(cat)" | wg syncconf $dev /dev/stdin || fail 'wg refuses the peers'
+  key=$(cat "$folder/../pki/mesh.key") || fail 'this host has no WireGuard key'
+  printf '[Interface]\nPrivateKey = %s\n%s\n' "$key" "$(cat)" | wg syncconf $dev /dev/stdin || fail 'wg rejected the peer configuration'
 }
 
 addresses() { ip -4 -o address show dev $dev "$@" | awk '{ print $4 }'; }
@@ -63,24 +63,24 @@ configure() {
   tries=100
   until wg show $dev listen-port >/dev/null 2>&1; do
     tries=$((tries - 1))
-    [ $tries -gt 0 ] || fail "wg does not find the interface $dev"
+    [ $tries -gt 0 ] || fail "wg cannot find interface $dev"
     sleep 0.1
   done
   for old in $(addresses); do
     if [ "$old" != "$address" ] && [ "$old" != "$twin" ]; then ip address del "$old" dev $dev; fi
   done
-  { ip address replace "$address" dev $dev && ip address replace "$twin" dev $dev; } || fail "$dev cannot get the address $address"
+  { ip address replace "$address" dev $dev && ip address replace "$twin" dev $dev; } || fail "could not assign address $address to $dev"
   # For a relay. Only packets from the tunnel are forwarded by this, and the rules keep them inside it.
   forwarding=/proc/sys/net/ipv4/conf/$dev/forwarding
-  [ "$(cat $forwarding)" = 1 ] || echo 1 >$forwarding || fail "the kernel refuses a setting: $forwarding"
+  [ "$(cat $forwarding)" = 1 ] || echo 1 >$forwarding || fail "could not set kernel parameter $forwarding"
   peers <"$folder/peers.conf"
-  ip link set dev $dev mtu "$mtu" up || fail "$dev does not come up. Another program may have its UDP port: ss -ulpn"
+  ip link set dev $dev mtu "$mtu" up || fail "$dev failed to come up. Its UDP port may be in use: ss -ulpn"
 }
 
 show() {
   [ "$(addresses up | sort | xargs)" = "$(printf '%s\n' "$address" "$twin" | sort | xargs)" ] || fail "$dev is down"
-  nft list chain ip skep-mesh probes >/dev/null 2>&1 || fail 'the rules are missing'
-  if command -v iptables >/dev/null; then relayed -C 2>/dev/null || fail 'the rules of iptables are missing'; fi
+  nft list chain ip skep-mesh probes >/dev/null 2>&1 || fail 'the nftables rules are missing'
+  if command -v iptables >/dev/null; then relayed -C 2>/dev/null || fail 'the iptables rules are missing'; fi
   dump=$(wg show $dev dump) || exit 1
   if ip -d link show dev $dev | grep -q '^ *wireguard'; then echo kernel; else echo wireguard-go; fi
   printf '%s\n' "$dump" | sed '1s/^[^[:space:]]*[[:space:]]//'
@@ -112,6 +112,6 @@ case ${2:-} in
   peers) peers ;;
   show) show ;;
   remove) remove ;;
-  *) fail "mesh.sh knows up, configure, peers, show and remove" ;;
+  *) fail "usage: mesh.sh DIRECTORY up|configure|peers|show|remove" ;;
 esac
 exit 0

@@ -7,7 +7,7 @@
 #
 # The agent leaves two files there: `range` (the range of addresses, and the two of the name servers) and `rules.nft`.
 set -u
-folder=${1:?network.sh needs the directory with the rules, such as /var/lib/skep/network}
+folder=${1:?network.sh requires the rules directory, such as /var/lib/skep/network}
 mark=0x1000 # of what the rules let through; src/router/core/rules.ts has it too
 status=0
 
@@ -50,7 +50,7 @@ let_marked_in() {
   all=/proc/sys/net/ipv4/conf/all
   if [ "$(cat $all/src_valid_mark)" = 1 ] || { echo 1 >$all/src_valid_mark; } 2>/dev/null; then return 0; fi
   if [ "$(cat $all/rp_filter)$(cat $all/../default/rp_filter)" = 00 ]; then return 0; fi
-  problem 'the kernel refuses a setting. Set it: sysctl -w net.ipv4.conf.all.src_valid_mark=1'
+  problem 'could not set a kernel parameter. Set it manually: sysctl -w net.ipv4.conf.all.src_valid_mark=1'
 }
 
 # The kernel forgets a connection 60 s after one side has finished sending, and then drops a late answer.
@@ -62,7 +62,7 @@ keep_half_closed() {
 load() {
   # Rules that are there are at least as new as the saved ones.
   if [ -s "$folder/rules.nft" ] && ! nft flush chain ip skep loaded 2>/dev/null; then
-    nft -f "$folder/rules.nft" || problem "nft refuses $folder/rules.nft"
+    nft -f "$folder/rules.nft" || problem "nft rejected $folder/rules.nft"
   fi
   for address in "$first" "$second"; do
     ip address replace "$address/32" dev lo || problem "the address $address cannot be added"
@@ -95,6 +95,6 @@ read -r range first second <"$folder/range"
 case ${2:-load} in
   load) load ;;
   remove) remove ;;
-  *) problem "unknown word: $2. It knows load and remove" ;;
+  *) problem "unknown command $2: expected load or remove" ;;
 esac
 exit $status

@@ -64,7 +64,7 @@ start_agent() {
   esac
   make_folder "$RUN" 755
   make_folder "$(dirname "$LOG")" 755
-  printf -- '--- %s: install.sh starts the agent\n' "$(date)" >>"$LOG"
+  printf -- '--- %s: install.sh is starting the agent\n' "$(date)" >>"$LOG"
   # The agent gets a session of its own. It must not inherit the lock, nor our ignored signals.
   # shellcheck disable=SC2046 # flags without blanks, or none
   (
@@ -120,7 +120,7 @@ agent_flags() {
 # The role cli has no agent, so this only switches to the new release.
 step_agent() {
   if [ "$ROLE" = cli ]; then
-    step 'The command' 7
+    step 'Activating the CLI' 7
     if [ "$BEFORE" != "$RELEASE" ] && change "point $CURRENT at $RELEASE"; then
       undo_by point "$BEFORE"
       point_current "$RELEASE"
@@ -128,11 +128,11 @@ step_agent() {
     step_ok
     return 0
   fi
-  step 'The agent' 9
+  step 'Starting the agent' 9
   drop_certificates
   wanted_stamp="$RELEASE $CONFIG_SUM $UNIT_SUM"
   if [ "$(current_release)" = "$RELEASE" ] && agent_is_current; then
-    step_ok "runs already, pid $(agent_pid)"
+    step_ok "already running, pid $(agent_pid)"
     return 0
   fi
   if change "point $CURRENT at $RELEASE and start the agent"; then
@@ -147,7 +147,7 @@ step_agent() {
       cp "$WORK/step.log" "$WORK/start.log"
       agent_log_tail
       cat "$WORK/start.log" >>"$WORK/agent.log"
-      fail "$INIT could not start the service skep" 'see why: systemctl status skep, rc-service skep status' "$WORK/agent.log"
+      fail "$INIT could not start the skep service" 'for details: systemctl status skep, rc-service skep status' "$WORK/agent.log"
     }
   fi
   step_ok
@@ -169,7 +169,7 @@ agent_is_current() {
 
 step_answer() {
   if [ "$ROLE" = cli ]; then return 0; fi
-  step 'Waiting until the cluster answers' 9
+  step 'Waiting for the cluster' 9
   if [ -n "$DRY_RUN" ]; then
     step_ok
     return 0
@@ -181,11 +181,11 @@ step_answer() {
     if [ -n "$cut_off" ]; then fail "$cut_off" "$(mesh_cut_off hint). Then run this again"; fi
     agent_log_tail
     if [ -z "$ended" ] && [ -n "$(etcd_down hint)" ]; then
-      fail "etcd does not run after 90 s: $(etcd_down reason)" "$(etcd_down hint)"
+      fail "etcd did not start within 90 s: $(etcd_down reason)" "$(etcd_down hint)"
     fi
-    reason='the agent ended'
-    if [ -z "$ended" ]; then reason="the cluster does not answer after 90 s: $(head -n 1 "$WORK/status")"; fi
-    fail "$reason" "fix what the agent's log says (settings: $CONFIG), then run this again" "$WORK/agent.log"
+    reason='the agent exited'
+    if [ -z "$ended" ]; then reason="the cluster did not respond within 90 s: $(head -n 1 "$WORK/status")"; fi
+    fail "$reason" "fix the error in the agent log (configuration: $CONFIG), then run this again" "$WORK/agent.log"
   fi
   printf '%s\n' "$wanted_stamp" >"$WORK/started"
   if ! same_file "$WORK/started" "$STATE/started"; then write_file "$WORK/started" "$STATE/started" 644; fi
@@ -234,17 +234,17 @@ cluster_answers() {
     # This line counts only when the command has said nothing.
     asked=$?
     case $asked in
-      124) echo 'the agent does not answer "skep status" within 15 s' ;;
+      124) echo 'the agent did not respond to "skep status" within 15 s' ;;
       *) echo "\"skep status\" exited with status $asked" ;;
     esac >>"$WORK/status"
     return 1
   }
   if ! grep -q '^  "leader": {' "$WORK/status.json"; then
-    echo 'no server leads yet' >"$WORK/status"
+    echo 'the cluster has no leader yet' >"$WORK/status"
     return 1
   fi
   if runs_containers && grep -q '^    "present": 0' "$WORK/status.json"; then
-    echo 'no cell is present yet' >"$WORK/status"
+    echo 'no host has registered yet' >"$WORK/status"
     return 1
   fi
 }
@@ -252,12 +252,12 @@ cluster_answers() {
 # A host that is only a cell says in its log that the servers know it, unless its settings hide that.
 cell_registered() {
   agent_runs || {
-    echo 'the agent does not run' >"$WORK/status"
+    echo 'the agent is not running' >"$WORK/status"
     return 1
   }
   case $(setting logLevel info) in warn | error) return 0 ;; esac
   agent_log_since_start | grep -qF presence.registered || {
-    echo 'the cell is not registered with a server yet' >"$WORK/status"
+    echo 'this host has not registered with a server yet' >"$WORK/status"
     return 1
   }
 }

@@ -15,7 +15,7 @@ step_check() {
   step 'Checking this machine'
   check_all
   if [ -n "$PROBLEMS" ]; then
-    echo 'not possible'
+    echo failed
     STEP_OPEN=
     {
       echo 'install.sh: Skep cannot be installed here. Nothing was changed.'
@@ -40,14 +40,14 @@ check_only() {
 check_all() {
   check_system
   if [ "$(id -u)" != 0 ]; then
-    problem 'this is not root' "run it as root: ${SUDO}$AGAIN"
+    problem 'root privileges are required' "run it as root: ${SUDO}$AGAIN"
     return 0
   fi
   check_commands
   check_etcd
   check_choices
   if [ -n "$DEMO" ] && [ "$ROLE" = cell ] && ! has_api; then
-    problem 'the demo needs the API, which a host that is only a cell does not have' 'leave out --demo here; on a server: skep run'
+    problem 'the demo requires the API, which is only available on servers' 'remove --demo, and use skep run on a server instead'
   fi
   check_confinement
   check_engine
@@ -66,24 +66,24 @@ check_system() {
     openrc) INIT_NAME=OpenRC ;;
   esac
   if [ "$(uname -s)" != Linux ]; then
-    problem "this is $(uname -s)" 'Skep runs containers on Linux: install it there'
+    problem "unsupported operating system: $(uname -s)" 'install Skep on a Linux host'
   fi
   case $(uname -m) in
     x86_64 | aarch64) ;;
-    *) problem "the CPU architecture is $(uname -m)" 'Skep runs only on x86_64 and aarch64' ;;
+    *) problem "unsupported CPU architecture: $(uname -m)" 'Skep runs only on x86_64 and aarch64' ;;
   esac
   if [ ! -e /lib64/ld-linux-x86-64.so.2 ] && [ ! -e /lib/ld-linux-aarch64.so.1 ]; then
-    problem 'there is no GNU libc here' 'use a distribution with glibc 2.28 or later, such as Debian 12'
+    problem 'glibc not found' 'use a distribution with glibc 2.28 or later, such as Debian 12'
   fi
 }
 
 check_commands() {
   for command in awk cmp cut flock grep mktemp readlink sed setsid sha256sum sort tail tar timeout; do
-    have "$command" || problem "the command $command is missing" \
+    have "$command" || problem "command $command not found" \
       "install it: apt-get install coreutils diffutils gawk grep sed tar util-linux"
   done
   case $ROOT in
-    *[[:space:]]*) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose a directory without blanks in its name' ;;
+    *[[:space:]]*) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose a directory without spaces in its name' ;;
     '' | /*) ;;
     *) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose an absolute path' ;;
   esac
@@ -94,10 +94,10 @@ check_etcd() {
   if ! is_server || [ -n "$FROM_FILE$OFFLINE${SKEP_INSTALL_BRINGS_ETCD:-}" ]; then return 0; fi
   if is_release_file "$SELF" || [ -x "$HERE/etcd" ]; then return 0; fi
   if have etcd && etcd_is_old; then
-    problem "etcd $(etcd_version) is installed, and Skep needs 3.4 or later" "$NEWER_ETCD"
+    problem "etcd $(etcd_version) is installed, but Skep requires 3.4 or later" "$NEWER_ETCD"
   elif ! have etcd && ! have apt-get; then
-    problem 'etcd is missing, and there is no apt-get to install it with' \
-      'install etcd 3.4 or later so that the command etcd is on PATH'
+    problem 'etcd is missing, and apt-get is not available' \
+      'install etcd 3.4 or later and add it to PATH'
   fi
 }
 
@@ -106,29 +106,29 @@ check_engine() {
   if ! runs_containers || find_engine; then return 0; fi
   if have dockerd || podman_can_start; then return 0; fi
   if have podman && [ -z "$INSTALL_DOCKER" ]; then
-    problem "Podman is here, and nothing answers at $PODMAN_SOCKET, through which Skep would use it" \
+    problem "Podman is installed, but its API socket $PODMAN_SOCKET is not responding" \
       "start its service: podman system service --time=0 unix://$PODMAN_SOCKET (OpenRC: rc-update add podman; rc-service podman start); or install Docker: --install-docker"
   elif ! have apt-get; then
-    problem 'neither Docker nor Podman answers, and there is no apt-get to install it with' \
+    problem 'neither Docker nor Podman is responding, and apt-get is not available' \
       'install Docker Engine and start it, or Podman and enable podman.socket'
   elif [ -z "$INSTALL_DOCKER$YES$DRY_RUN" ] && [ -t 0 ] && [ "$MODE" = install ]; then
-    printf '\nNeither Docker nor Podman answers. Install Docker with apt-get? [y/N] ' >&2
+    printf '\nNeither Docker nor Podman is responding. Install Docker with apt-get? [y/N] ' >&2
     read -r answer || answer=
     case $answer in
       y | Y | yes) INSTALL_DOCKER=1 ;;
-      *) problem 'neither Docker nor Podman answers' 'install and start one of them, or: --install-docker' ;;
+      *) problem 'neither Docker nor Podman is responding' 'install and start one of them, or use --install-docker' ;;
     esac
   elif [ -z "$INSTALL_DOCKER$YES" ]; then
-    problem 'neither Docker nor Podman answers' 'install Docker: --install-docker; or start one of them'
+    problem 'neither Docker nor Podman is responding' 'start one of them, or install Docker with --install-docker'
   fi
 }
 
 check_space() {
   memory_mb=$(awk '/^MemTotal:/ { print int($2 / 1024) }' /proc/meminfo)
   if [ "$memory_mb" -lt 700 ]; then
-    problem "there are $memory_mb MB of memory" 'add memory: Skep, etcd and Docker need 700 MB without any container'
+    problem "this machine has only $memory_mb MB of memory" 'add memory: Skep, etcd and Docker need 700 MB before running any containers'
   fi
-  need_space "$DATA" 1000 'the program, its previous release and the state of the cluster'
+  need_space "$DATA" 1000 'Skep, its previous release and the cluster state'
 }
 
 # need_space PATH MB WHAT
@@ -137,7 +137,7 @@ need_space() {
   while [ ! -d "$at" ]; do at=$(dirname "$at"); done
   free_mb=$(df -Pm "$at" | awk 'NR == 2 { print $4 }')
   if [ "$free_mb" -lt "$2" ]; then
-    problem "$at has $free_mb MB free, and $3 need $2 MB" "free some space below $at"
+    problem "$at has $free_mb MB free, but $3 need $2 MB" "free up space in $at"
   fi
 }
 
@@ -146,16 +146,16 @@ check_folders() {
     at=$folder
     while [ ! -e "$at" ]; do at=$(dirname "$at"); done
     if [ ! -d "$at" ]; then
-      problem "$at is not a directory" "move it away: $folder must be made there"
+      problem "$at is not a directory" "move it aside so that $folder can be created"
     elif ! can_make_folder "$at"; then
-      problem "$at cannot be written" "mount it writable: $folder must be made there"
+      problem "$at is not writable" "mount it read-write so that $folder can be created"
     fi
   done
   if [ -e "$LAUNCHER" ] && ! is_our_launcher; then
-    problem "$LAUNCHER exists, and this script did not install it" 'move it away'
+    problem "$LAUNCHER already exists and was not installed by this script" 'move it aside'
   fi
   if [ -d "$CURRENT" ] && [ ! -L "$CURRENT" ]; then
-    problem "$CURRENT is a directory, not a link" 'move it away'
+    problem "$CURRENT is a directory, not a symlink" 'move it aside'
   fi
 }
 
@@ -167,7 +167,7 @@ can_make_folder() {
 
 check_ports() {
   case $PORT_BASE in
-    '' | *[!0-9]*) problem "SKEP_INSTALL_PORT_BASE is '$PORT_BASE'" 'give a number, such as 7400' && return 0 ;;
+    '' | *[!0-9]*) problem "SKEP_INSTALL_PORT_BASE is '$PORT_BASE'" 'specify a number, such as 7400' && return 0 ;;
   esac
   # A host that is only a cell uses no ports, and a running agent already has its own.
   if ! is_server || set_as_cell || agent_runs; then return 0; fi
@@ -175,8 +175,8 @@ check_ports() {
     owner=$(port_owner "$port") || continue
     # The new agent adopts an etcd that still runs.
     case $owner in *"--data-dir=$(data_folder)/etcd/"*) continue ;; esac
-    problem "another process uses port $port: ${owner:-it cannot be seen from here}" \
-      "stop that process, or give Skep other ports: write 'ports: { api: N, etcdClient: N, etcdPeer: N }' into $CONFIG"
+    problem "port $port is already in use: ${owner:-unknown process}" \
+      "stop that process, or use other ports: set 'ports: { api: N, etcdClient: N, etcdPeer: N }' in $CONFIG"
   done
 }
 

@@ -59,7 +59,7 @@ set_as_cell() {
 
 check_choices() {
   if [ "$ROLE" = cell ] && [ -z "$JOIN" ] && ! set_as_cell; then
-    problem 'a cell needs a cluster to join' 'name a server: --join HOST:7400 --token-file FILE, or leave out "cell"'
+    problem 'the cell role requires a cluster to join' 'specify a server with --join HOST:7400 --token-file FILE, or omit "cell"'
   fi
   if [ -n "$TOKEN_FILE" ] && [ "$TOKEN_FILE" != - ] && [ ! -r "$TOKEN_FILE" ]; then
     problem "the token file $TOKEN_FILE cannot be read" 'on a server: skep token add --role cell --print-join'
@@ -70,8 +70,8 @@ check_choices() {
   check_mesh
   check_join
   case $INIT in
-    systemd) [ -d /run/systemd/system ] || problem 'systemd does not run here' 'leave out --init, or: --init none' ;;
-    openrc) have rc-service || [ -n "$ROOT" ] || problem 'OpenRC does not run here' 'leave out --init, or: --init none' ;;
+    systemd) [ -d /run/systemd/system ] || problem 'systemd is not running' 'remove --init, or use --init none' ;;
+    openrc) have rc-service || [ -n "$ROOT" ] || problem 'OpenRC is not running' 'remove --init, or use --init none' ;;
   esac
 }
 
@@ -86,8 +86,8 @@ check_address() {
     sort -u | tr '\n' ' ')
   case " $here" in
     *" $ADDRESS "*) ;;
-    *) problem "no network interface of this host has the address $ADDRESS" \
-      "use an address of this host with --advertise-addr: ${here:-127.0.0.1}" ;;
+    *) problem "no network interface on this host has the address $ADDRESS" \
+      "set --advertise-addr to one of this host's addresses: ${here:-127.0.0.1}" ;;
   esac
 }
 
@@ -116,7 +116,7 @@ read_token() {
     fi | tr -d '[:space:]' >"$WORK/token"
   )
   if ! grep -qE '^SKEP1-[A-Za-z0-9-]+$' "$WORK/token"; then
-    problem "this is not a join token; a token begins with SKEP1-" \
+    problem "invalid join token: tokens start with SKEP1-" \
       'on a server: skep token add --role cell --print-join'
   fi
 }

@@ -5,12 +5,12 @@ check_confinement() {
   # A host that has its agent must always be able to take an upgrade.
   if [ "$ROLE" = cli ] || { [ -L "$CURRENT" ] && [ -f "$CONFIG" ]; }; then return 0; fi
   if [ -z "$ALLOW_SELINUX" ] && [ "$(cat "$ROOT/sys/fs/selinux/enforce" 2>/dev/null)" = 1 ]; then
-    problem "SELinux is in enforcing mode. Skep has no policy for it, so systemd may not start the agent" \
-      'type setenforce 0 and write SELINUX=permissive into /etc/selinux/config; or try it all the same: --allow-selinux'
+    problem "SELinux is in enforcing mode. Skep has no policy for it, so systemd may fail to start the agent" \
+      'run setenforce 0 and set SELINUX=permissive in /etc/selinux/config, or continue anyway with --allow-selinux'
   fi
   if runs_containers && docker_is_snap; then
-    problem "Docker is from a snap, so its containers cannot use Skep's files and volumes" \
-      "save the data of its containers, remove it with 'snap remove docker', and let Skep install Docker: --install-docker"
+    problem "Docker is installed as a snap, so its containers cannot access Skep's files and volumes" \
+      "back up your container data, remove it with 'snap remove docker', and let Skep install Docker: --install-docker"
   fi
 }
 

@@ -3,21 +3,21 @@
 # It also prints the last lines of an installation.
 
 step_demo_image() {
-  step 'The demo image' 11
+  step 'Building the demo image' 11
   if "$ENGINE" image inspect "$DEMO_IMAGE" >/dev/null 2>&1; then
-    step_ok "$DEMO_IMAGE exists already"
+    step_ok "$DEMO_IMAGE already exists"
     return 0
   fi
   if ! static_busybox && change 'apt-get install busybox-static'; then
-    have apt-get || fail 'there is no static busybox' 'put one on PATH as busybox'
+    have apt-get || fail 'statically linked busybox not found' 'put one on PATH as busybox'
     apt_install package busybox-static
     note 'installed busybox-static'
   fi
-  if change "build $DEMO_IMAGE from busybox, with no registry"; then
+  if change "build $DEMO_IMAGE locally from busybox"; then
     made demo-image "$ENGINE"
     DEMO_UNDO=1
     quietly sh "$KIT/packaging/demo-image.sh" "$ENGINE" "$DEMO_IMAGE" ||
-      fail 'the demo image could not be built' 'fix what it says, then run this again' "$WORK/step.log"
+      fail 'the demo image could not be built' 'fix the error above, then run this again' "$WORK/step.log"
   fi
   step_ok "$DEMO_IMAGE"
 }
@@ -32,7 +32,7 @@ static_busybox() {
 }
 
 step_demo_run() {
-  step 'Three instances of hello' 11
+  step 'Starting three instances of hello' 11
   if [ -n "$DRY_RUN" ]; then
     if [ ! -x "$CURRENT/node" ] || [ -z "$(hello_state)" ]; then change 'run hello' || true; fi
     step_ok
@@ -47,7 +47,7 @@ step_demo_run() {
   if ! quietly timeout 150 "$CURRENT/node" "$CURRENT/skep.mjs" --server "$(setting socket "$RUN/skep.sock")" \
     run hello "$DEMO_IMAGE" -n 3 -p 8080 -e DEMO_NAME=hello --check http:8080/ -m 32 --timeout 120s; then
     skep why hello >>"$WORK/step.log" 2>&1 || true
-    fail 'hello does not run' "fix what it says, then run this again; for details: $LAUNCHER why hello" "$WORK/step.log"
+    fail 'hello is not running' "fix the error above, then run this again; for details: $LAUNCHER why hello" "$WORK/step.log"
   fi
   DEMO_UNDO=
   step_ok
@@ -79,8 +79,8 @@ revive_hello() {
   fi
   if ! within 10 hello_runs; then
     skep why hello >"$WORK/step.log" 2>&1 || true
-    fail "hello does not run: $(hello_state)" \
-      "fix what it says, then run this again; to start from the beginning: $COMMAND rm hello" "$WORK/step.log"
+    fail "hello is not running: $(hello_state)" \
+      "fix the error above, then run this again; to start over: $COMMAND rm hello" "$WORK/step.log"
   fi
   step_ok "$(hello_state)"
 }
@@ -88,14 +88,14 @@ revive_hello() {
 undo_demo() {
   if [ "$DEMO_UNDO" = 2 ]; then skep rm hello --yes >/dev/null 2>&1; fi
   remove_demo_image
-  echo '  Undone: the demo was removed.' >&2
+  echo '  Rolled back: the demo was removed.' >&2
 }
 
 remove_demo_image() {
   engine=$(all_made demo-image | tail -n 1)
   if [ -z "$engine" ]; then return 0; fi
   if "$engine" image inspect "$DEMO_IMAGE" >/dev/null 2>&1; then
-    quietly "$engine" image rm "$DEMO_IMAGE" || note "the image $DEMO_IMAGE stays: $(tail -n 1 "$WORK/step.log")"
+    quietly "$engine" image rm "$DEMO_IMAGE" || note "could not remove image $DEMO_IMAGE: $(tail -n 1 "$WORK/step.log")"
   fi
   forget demo-image "$engine"
 }
@@ -124,7 +124,7 @@ finish() {
     show "$COMMAND status"
   fi
   if [ -z "$CHANGED" ]; then
-    echo "Nothing to do: $RELEASE is installed already."
+    echo "Nothing to do: $RELEASE is already installed."
   else
     echo "Skep $(program_version) is installed."
   fi
@@ -143,19 +143,19 @@ next_with_demo() {
   address=$(skep ps hello 2>/dev/null | grep -oE '127\.[0-9.]+:[0-9]+' | head -n 1) || address=
   fetch=curl
   have curl || fetch='busybox wget -qO-'
-  echo 'What to type next:'
-  if [ -n "$address" ]; then hint "$fetch http://$address/" 'one instance tells its name'; fi
-  hint "$COMMAND logs -f hello" 'the output of all instances'
+  echo 'Next steps:'
+  if [ -n "$address" ]; then hint "$fetch http://$address/" 'send a request to an instance'; fi
+  hint "$COMMAND logs -f hello" 'follow the logs of all instances'
   hint "$COMMAND scale hello 5" 'start two more'
   hint "$COMMAND exec -it hello/0 -- sh" 'open a shell in the first one'
   hint "$COMMAND rm hello" 'remove the demo'
-  hint "${SUDO}$CURRENT/install.sh --uninstall" 'remove Skep (--purge: its data too)'
+  hint "${SUDO}$CURRENT/install.sh --uninstall" 'uninstall (--purge also deletes data)'
 }
 
 next_without_demo() {
-  echo 'What to type next:'
+  echo 'Next steps:'
   hint "$COMMAND run web nginx:1.27 -n 3 -p 80" 'run three instances of an image'
-  hint "$COMMAND --help" 'all commands, with examples'
+  hint "$COMMAND --help" 'list all commands, with examples'
   hint "${SUDO}$CURRENT/install.sh --demo" 'run a demo that needs no registry'
   next_of_every_host
 }
@@ -164,23 +164,23 @@ next_of_every_host() {
   if [ -n "$(release_before "$RELEASE")" ]; then
     hint "${SUDO}$CURRENT/install.sh --rollback" 'roll back to the previous release'
   fi
-  hint "${SUDO}$CURRENT/install.sh --uninstall" 'remove Skep (--purge: its data too)'
+  hint "${SUDO}$CURRENT/install.sh --uninstall" 'uninstall (--purge also deletes data)'
 }
 
 # A cell alone cannot be asked about the cluster.
 next_of_cell() {
-  echo "This host is the cell $(setting name host) of a cluster. Its servers answer for it."
-  echo "What to type next, on a server${JOIN:+, such as ${JOIN%:*}}:"
-  hint 'skep hosts' 'list the cells, with this one'
+  echo "This host is in the cluster as $(setting name host). Manage it from one of the servers."
+  echo "Next steps, on a server${JOIN:+, such as ${JOIN%:*}}:"
+  hint 'skep hosts' 'list all hosts, including this one'
   hint 'skep run web nginx:1.27 -n 3 -p 80' 'run three instances of an image'
-  echo 'And here:'
+  echo 'On this host:'
   next_of_every_host
 }
 
 next_of_command() {
-  echo 'What to type next:'
-  hint 'skep user add NAME --file NAME.json' 'on a server: adds you as a user; copy the file here'
-  hint "$COMMAND ctx add NAME.json --name prod" 'here: then this command uses that cluster'
+  echo 'Next steps:'
+  hint 'skep user add NAME --file NAME.json' 'on a server: create a user, then copy the file here'
+  hint "$COMMAND ctx add NAME.json --name prod" 'here: import the credentials'
   hint "$COMMAND ctx use prod" 'here: make it the default'
   next_of_every_host
 }

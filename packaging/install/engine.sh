@@ -40,20 +40,20 @@ podman_can_start() {
 start_podman() {
   change 'enable podman.socket' || return 0
   quietly systemctl enable --now podman.socket ||
-    fail 'systemd could not start podman.socket' 'see why: journalctl -u podman.socket -n 50' "$WORK/step.log"
+    fail 'systemd could not start podman.socket' 'for details: journalctl -u podman.socket -n 50' "$WORK/step.log"
   within 30 podman_answers ||
-    fail "podman.socket was started, but $PODMAN_SOCKET does not answer after 30 s" 'see why: journalctl -u podman -n 50'
-  note 'podman.socket is enabled, because Skep uses Podman through it'
+    fail "podman.socket was started, but $PODMAN_SOCKET did not respond within 30 s" 'for details: journalctl -u podman -n 50'
+  note 'enabled podman.socket, which Skep uses to connect to Podman'
 }
 
 step_engine() {
-  step 'Container engine' 6
+  step 'Setting up the container engine' 6
   ready_engine
   service_packages
   volume_packages
   git_packages
   action_packages
-  step_ok "${ENGINE_NAME:+$ENGINE_NAME answers}"
+  step_ok "${ENGINE_NAME:+$ENGINE_NAME is running}"
 }
 
 ready_engine() {
@@ -61,7 +61,7 @@ ready_engine() {
   if podman_can_start; then
     ENGINE=podman
     start_podman
-    if [ -z "$DRY_RUN" ]; then find_engine || fail 'Podman does not answer' 'see why: podman version'; fi
+    if [ -z "$DRY_RUN" ]; then find_engine || fail 'Podman is not responding' 'for details: podman version'; fi
     return 0
   fi
   ENGINE=docker
@@ -82,7 +82,7 @@ ready_engine() {
   fi
   if change 'start Docker'; then start_docker; fi
   if [ -z "$DRY_RUN" ]; then
-    find_engine || fail 'Docker does not answer' "see why: docker version" "$DOCKERD_LOG"
+    find_engine || fail 'Docker is not responding' "for details: docker version" "$DOCKERD_LOG"
   fi
 }
 
@@ -98,7 +98,7 @@ keep_containers_running() {
   make_folder "${DOCKER_SETTINGS%/*}" 755
   made docker-settings "$DOCKER_SETTINGS"
   write_file "$WORK/daemon.json" "$DOCKER_SETTINGS" 644
-  note "containers survive a restart of Docker (live-restore in $DOCKER_SETTINGS); remove that before you use Swarm"
+  note "enabled live-restore in $DOCKER_SETTINGS so that containers survive Docker restarts; disable it before using Swarm"
 }
 
 # When the Docker of this script is gone. A file that somebody has edited stays.
@@ -122,17 +122,17 @@ start_docker() {
   if within 5 docker_answers; then return 0; fi
   if [ "$INIT" = systemd ]; then
     quietly systemctl enable --now docker.service ||
-      fail 'systemd could not start docker.service' 'see why: journalctl -u docker -n 50' "$WORK/step.log"
+      fail 'systemd could not start docker.service' 'for details: journalctl -u docker -n 50' "$WORK/step.log"
     within 60 docker_answers ||
-      fail 'Docker was started, but does not answer after 60 s' 'see why: journalctl -u docker -n 50'
+      fail 'Docker was started, but did not respond within 60 s' 'for details: journalctl -u docker -n 50'
     return 0
   fi
   if [ "$INIT" = openrc ] && [ -x /etc/init.d/docker ]; then
-    quietly rc-update add docker default || note 'Docker is not in the runlevel default: it may not start with the host'
+    quietly rc-update add docker default || note 'Docker is not in the default runlevel, so it may not start at boot'
     quietly rc-service docker start ||
-      fail 'OpenRC could not start docker' 'see why: rc-service docker start; tail /var/log/docker.log' "$WORK/step.log"
+      fail 'OpenRC could not start docker' 'for details: rc-service docker start; tail /var/log/docker.log' "$WORK/step.log"
     within 60 docker_answers ||
-      fail 'Docker was started, but does not answer after 60 s' 'see why: tail /var/log/docker.log' /var/log/docker.log
+      fail 'Docker was started, but did not respond within 60 s' 'for details: tail /var/log/docker.log' /var/log/docker.log
     return 0
   fi
   make_folder "$(dirname "$DOCKERD_LOG")" 755
@@ -143,8 +143,8 @@ start_docker() {
   made dockerd "$DOCKERD_PID"
   within 60 dockerd_settled
   docker_answers ||
-    fail 'dockerd was started, but does not answer' "fix what its log says ($DOCKERD_LOG), then run this again" "$DOCKERD_LOG"
-  note "no systemd: dockerd runs by itself, log $DOCKERD_LOG; stop it with: kill \$(cat $DOCKERD_PID)"
+    fail 'dockerd was started, but is not responding' "fix the error in its log ($DOCKERD_LOG), then run this again" "$DOCKERD_LOG"
+  note "no systemd: dockerd is running in the background and logging to $DOCKERD_LOG; stop it with: kill \$(cat $DOCKERD_PID)"
 }
 
 # Answers, or has ended.
@@ -158,19 +158,19 @@ mount_cgroups() {
 }
 
 step_etcd() {
-  step 'etcd' 6
+  step 'Setting up etcd' 6
   if ! runs_containers; then git_packages; fi
   if release_has etcd; then
     brought=$(header etcd)
-    step_ok "${brought:+version $brought, }in the release"
+    step_ok "${brought:+version $brought, }bundled with the release"
     return 0
   fi
   if ! have etcd; then
     if change 'apt-get install etcd-server, and disable the service that comes with it'; then
       made etcd-service disable
       apt_install package etcd-server
-      have etcd || fail 'the package etcd-server brought no etcd' 'install etcd 3.4 or later by hand'
-      if etcd_is_old; then fail "the package etcd-server brought etcd $(etcd_version), and Skep needs 3.4 or later" "$NEWER_ETCD"; fi
+      have etcd || fail 'the etcd-server package did not install etcd' 'install etcd 3.4 or later manually'
+      if etcd_is_old; then fail "the etcd-server package installed etcd $(etcd_version), but Skep requires 3.4 or later" "$NEWER_ETCD"; fi
       note 'installed etcd-server'
     else
       step_ok
@@ -190,18 +190,18 @@ etcd_is_old() {
   esac
   return 1
 }
-NEWER_ETCD='use a release file of Skep, which has its own etcd, or put a newer etcd first in PATH'
+NEWER_ETCD='use a Skep release file, which includes etcd, or put a newer etcd first in PATH'
 
 # Once, and only when this script installed the package.
 disable_etcd_service() {
   if [ -d /run/systemd/system ]; then
     quietly systemctl disable --now etcd.service ||
-      fail 'the etcd service of the Debian package could not be stopped' \
+      fail 'could not stop the etcd service installed by the Debian package' \
         'stop it: systemctl disable --now etcd' "$WORK/step.log"
   elif [ -x /etc/init.d/etcd ]; then
     quietly /etc/init.d/etcd stop || true
     quietly update-rc.d etcd disable || true
   fi
   forget etcd-service disable
-  note "the package's own etcd service is stopped and disabled: the agent of Skep runs its own"
+  note "stopped and disabled the packaged etcd service, because the Skep agent manages etcd itself"
 }

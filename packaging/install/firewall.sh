@@ -6,7 +6,7 @@ keeps_firewall() { [ "$(setting firewall false)" = true ]; }
 # firewall_note: if a firewall is active, says what to open for other hosts.
 firewall_note() {
   if keeps_firewall || { [ -n "$DRY_RUN" ] && [ "$FIREWALL" = yes ]; }; then return 0; fi
-  if [ "$FIREWALL" = yes ]; then note "warning: $CONFIG was edited, so write 'firewall: true' there yourself"; fi
+  if [ "$FIREWALL" = yes ]; then note "warning: $CONFIG was edited, so add 'firewall: true' to it manually"; fi
   if ! has_mesh; then
     case ${ADDRESS:-127.0.0.1} in 127.* | ::1) return 0 ;; esac
     firewall_commands '' "$(port_setting api 0)-$(port_setting etcdPeer 2)/tcp"
@@ -30,13 +30,13 @@ firewall_commands() {
     for opened in "$@"; do commands="$commands && firewall-cmd --permanent --add-port=$opened"; done
     commands="$commands${trusted:+ && firewall-cmd --permanent --zone=trusted --add-interface=$trusted} && firewall-cmd --reload"
   elif have nft && nft list ruleset 2>/dev/null | grep -qE 'hook input.*policy drop'; then
-    found='nftables drops what comes in'
+    found='nftables drops incoming traffic'
     for opened in "$@"; do commands="$commands && nft add rule inet filter input ${opened#*/} dport ${opened%/*} accept"; done
     commands="$commands${trusted:+ && nft add rule inet filter input iifname $trusted accept}"
   fi
   if [ -z "$commands" ]; then return 0; fi
   note "$found, and routes need 80/tcp and 443/tcp. Other hosts need: ${commands# && }"
-  case $found in ufw* | firewalld*) note 'or let Skep keep these rules: --firewall' ;; esac
+  case $found in ufw* | firewalld*) note 'or let Skep manage these rules with --firewall' ;; esac
 }
 
 # Below another root, the rules on this machine may be those of its real installation.
@@ -45,6 +45,6 @@ remove_firewall() {
   if [ -n "$ROOT" ] && ! keeps_firewall; then return 0; fi
   script=$HERE/packaging/firewall.sh
   if [ ! -e "$script" ]; then script=$CURRENT/packaging/firewall.sh; fi
-  if [ ! -e "$script" ] || ! change "remove Skep's rules from the firewall"; then return 0; fi
-  quietly sh "$script" remove || note "some rules stay in the firewall: $(tail -n 1 "$WORK/step.log")"
+  if [ ! -e "$script" ] || ! change "remove Skep's firewall rules"; then return 0; fi
+  quietly sh "$script" remove || note "could not remove some firewall rules: $(tail -n 1 "$WORK/step.log")"
 }

@@ -7,13 +7,13 @@
 check_join() {
   if [ -z "$JOIN" ] || { [ -z "$REJOIN" ] && [ -f "$(data_folder)/pki/host.json" ]; }; then return 0; fi
   if [ -z "$TOKEN_FILE" ] && ! has_text "$TOKEN" && [ -z "$(setting tokenFile '')" ]; then
-    problem "to join $JOIN this host needs a token" \
+    problem "a token is required to join $JOIN" \
       "on a server: skep token add --role $(join_role) --print-join; then --token-file FILE"
   fi
   # skep host add has tried the port, and a firewall opens it only after this check.
   if [ -n "${SKEP_INSTALL_JOINS_LATER:-}" ]; then return 0; fi
   if ! have openssl; then
-    note "this did not check whether $JOIN can be joined, because openssl is missing"
+    note "skipped the connection check for $JOIN because openssl is missing"
     return 0
   fi
   ask_server
@@ -27,7 +27,7 @@ ask_server() {
     ask_status=$?
   if ! grep -q '^-----BEGIN CERTIFICATE-----' "$WORK/join"; then
     problem "$(why_no_answer "$ask_status")" \
-      "use the address of a running server (type skep status there), and check that no firewall blocks it"
+      "use the address of a running server (check with skep status), and make sure no firewall blocks it"
     return 0
   fi
   rm -f "$WORK"/join-*.pem
@@ -40,12 +40,12 @@ ask_server() {
 # why_no_answer STATUS: in OpenSSL's words, shortened.
 why_no_answer() {
   if grep -q '^CONNECTED' "$WORK/join"; then
-    echo "the program at $JOIN does not use TLS 1.3, so it is not a server of Skep"
+    echo "$JOIN does not support TLS 1.3, so it is not a Skep server"
   elif [ "$1" = 124 ]; then
-    echo "nothing answers at $JOIN within 10 s"
+    echo "cannot connect to $JOIN: timed out after 10 s"
   else
     reason=$(grep -oE 'Connection refused|No route to host|Network is unreachable|Connection timed out|Name or service not known|Temporary failure in name resolution|No address associated with hostname' "$WORK/join.said" | head -n 1)
-    echo "nothing answers at $JOIN: ${reason:-the connection failed}"
+    echo "cannot connect to $JOIN: ${reason:-the connection failed}"
   fi
 }
 
@@ -56,25 +56,25 @@ check_server_is_ours() {
   if [ ! -s "$token_file" ] || ! have base32; then return 0; fi
   pin=$(sed -n 's/^SKEP1-\([a-z2-7]\{52\}\)-.*/\1/p' "$token_file" | tr '[:lower:]' '[:upper:]')
   if [ -z "$pin" ]; then
-    problem 'a part of the token is missing' "copy it again, or make another: skep token add --role $(join_role)"
+    problem 'the token is incomplete' "copy it again, or create a new one: skep token add --role $(join_role)"
     return 0
   fi
   pin=$(printf '%s====' "$pin" | base32 -d 2>/dev/null | od -An -v -tx1 | tr -d ' \n')
   for certificate in "$WORK"/join-*.pem; do
     if [ "$(openssl x509 -in "$certificate" -outform DER 2>/dev/null | sha256sum | cut -c 1-64)" = "$pin" ]; then return 0; fi
   done
-  problem "the server at $JOIN does not belong to the cluster of this token" \
-    'compare the address with that of the server that made the token; if it is right, somebody may be intercepting the connection; the token was not sent'
+  problem "the server at $JOIN is not in the cluster that issued this token" \
+    'check the server address. If it is correct, someone may be intercepting the connection. The token was not sent'
 }
 
 check_clock_of_server() {
   valid_from=$(openssl x509 -in "$WORK/join-1.pem" -noout -startdate 2>/dev/null | sed 's/^notBefore=//')
   valid_from_s=$(date -d "$valid_from" +%s 2>/dev/null) || return 0
   if [ "$(date +%s)" -lt "$valid_from_s" ]; then
-    problem "the clock of this host is slow: it says $(date -u '+%F %T') UTC, and the certificate of $JOIN is valid from $valid_from" \
-      'set the clock, here or there: timedatectl set-ntp true'
+    problem "this host's clock is behind: it reads $(date -u '+%F %T') UTC, but the certificate for $JOIN is not valid until $valid_from" \
+      'synchronise the clocks on both hosts: timedatectl set-ntp true'
   elif ! openssl x509 -in "$WORK/join-1.pem" -noout -checkend 0 >/dev/null 2>&1; then
-    problem "by the clock of this host ($(date -u '+%F %T') UTC) the certificate of $JOIN has expired" \
-      'set the clock (timedatectl set-ntp true), or look at the server: skep cert ls there'
+    problem "the certificate for $JOIN has expired according to this host's clock ($(date -u '+%F %T') UTC)" \
+      'set the clock (timedatectl set-ntp true), or run on the server: skep cert ls'
   fi
 }

@@ -19,7 +19,7 @@ take_lock() {
   exec 9<"${ROOT:-/var/lib}"
   if ! flock -n 9; then
     FAIL_STATUS=3
-    fail 'another install.sh is running on this machine' 'wait until it has ended, then run this one again'
+    fail 'another install.sh is running on this machine' 'wait for it to finish, then try again'
   fi
 }
 
@@ -77,7 +77,7 @@ open_journal() {
 # the release that it installed works by now, this run begins from that release.
 go_on_from_cut_short() {
   if [ ! -e "$STATE/undo" ]; then return 0; fi
-  note 'an earlier run was interrupted; this one continues from there'
+  note 'resuming an interrupted installation'
   # The line was written before the agent was started. So the agent that answers may still be the old one.
   if grep -q '^agent-started' "$STATE/undo" && agent_is_of_current && cluster_answers; then
     remember_release "$BEFORE"
@@ -201,7 +201,7 @@ end_run() {
   if [ "$status" -ne 0 ] && [ -n "$UNDO" ]; then
     keep_if_joined >&2 || undo_all >&2
   elif [ "$status" -ne 0 ] && [ -n "$COMMITTED" ]; then
-    echo '  Skep itself is installed and works; only the demo failed.' >&2
+    echo '  Skep itself was installed successfully; only the demo failed.' >&2
   fi
   if [ -n "$WORK" ]; then rm -rf "$WORK"; fi
   exit "$status"
@@ -213,7 +213,7 @@ unexpected_end() {
   STEP_OPEN=
   {
     printf 'install.sh: step %s/%s "%s" failed: a command exited with status %s\n' "$STEP" "$STEPS" "$STEP_NAME" "$1"
-    printf '  What to do: see whether the disk is full (df -h %s %s), and what it said above; then run this again\n' \
+    printf '  What to do: check the output above and the free disk space (df -h %s %s), then run this again\n' \
       "$DATA" "${ROOT:-/}"
   } >&2
 }
@@ -230,11 +230,11 @@ keep_if_joined() {
   remember_release "$(current_release)"
   close_journal
   host=$(setting name host)
-  echo "  Nothing was undone, because $host has joined the cluster."
-  if agent_runs; then echo '  Its agent keeps trying.'; fi
-  echo "  To continue, without a new token: ${SUDO}$CURRENT/install.sh"
-  echo '  To give up, in this order:'
-  if is_server; then hint '  skep server rm NAME' 'on another server, as skep server ls names this one'; fi
+  echo "  Nothing was rolled back, because $host has joined the cluster."
+  if agent_runs; then echo '  Its agent will keep retrying.'; fi
+  echo "  To resume (no new token needed): ${SUDO}$CURRENT/install.sh"
+  echo '  To cancel, run these in order:'
+  if is_server; then hint '  skep server rm NAME' 'on another server; find NAME with skep server ls'; fi
   hint "  skep cert revoke $host" 'on a server'
   echo "    ${SUDO}$CURRENT/install.sh --uninstall --purge --no-drain"
 }
@@ -253,14 +253,14 @@ undo_all() {
   while IFS="$TAB" read -r verb argument; do undo_one "$verb" "$argument" </dev/null; done <"$WORK/undo"
   if [ -L "$CURRENT" ]; then
     drop_bindings
-    echo "  Undone: $(basename "$(readlink "$CURRENT")") is in use as before."
+    echo "  Rolled back: $(basename "$(readlink "$CURRENT")") is active again."
   else
-    echo '  Undone: Skep is not installed here.'
-    if [ -d "$(data_folder)" ]; then echo "  What a run before this one had put into $(data_folder) stays."; fi
+    echo '  Rolled back: Skep is not installed here.'
+    if [ -d "$(data_folder)" ]; then echo "  Existing data in $(data_folder) was kept."; fi
     packages=$(our_packages)
     if [ -n "$packages" ]; then
-      echo "  Debian packages that were installed stay: $packages"
-      echo "  (take them away too: ${SUDO}$AGAIN --uninstall --purge)"
+      echo "  These newly installed Debian packages were kept: $packages"
+      echo "  (to remove them: ${SUDO}$AGAIN --uninstall --purge)"
     else
       forget_everything
     fi
@@ -290,13 +290,13 @@ undo_one() {
       ;;
     agent-back)
       agent_runs || start_agent
-      within 10 agent_runs || echo '  The agent could not be started again. Fix the cause, then run this again.'
+      within 10 agent_runs || echo '  The agent could not be restarted. Fix the cause, then run this again.'
       ;;
     unit) reload_units ;;
     enabled) disable_service ;;
     disable) systemctl disable "$2" >/dev/null 2>&1 || true ;;
     '') ;;
-    *) echo "install.sh: the undo log has an unknown line: $1 $2" ;;
+    *) echo "install.sh: unknown entry in the undo log: $1 $2" ;;
   esac
 }
 

@@ -21,19 +21,19 @@ settle_mesh() {
 
 check_mesh() {
   if [ -z "$MESH" ]; then
-    if [ -n "$ENDPOINT$MESH_RANGE" ]; then problem '--endpoint and --mesh-range are for a mesh' 'add --mesh'; fi
+    if [ -n "$ENDPOINT$MESH_RANGE" ]; then problem '--endpoint and --mesh-range require a mesh' 'add --mesh'; fi
   elif is_member && [ ! -f "$(data_folder)/pki/mesh.json" ]; then
-    problem 'this host is in a cluster without a mesh, which cannot get one later' \
-      'leave out --mesh, or found a new cluster with it, and move the applications there: docs/guides/firewalls.md'
+    problem 'this host belongs to a cluster without a mesh, and a mesh cannot be added later' \
+      'remove --mesh, or create a new cluster with a mesh and migrate your applications to it: docs/guides/firewalls.md'
   elif is_member; then
     check_mesh_range_stays
     check_endpoint_is_outside
   elif [ -n "$ADDRESS" ]; then
-    problem 'a host of a mesh gets its address from the cluster' 'leave out --advertise-addr, or write --endpoint in its place'
+    problem 'mesh addresses are assigned by the cluster' 'remove --advertise-addr, or use --endpoint instead'
   elif [ -n "$JOIN" ]; then
-    if [ -n "$MESH_RANGE" ]; then problem 'the host that founds the cluster chooses the range of the mesh' 'leave out --mesh-range'; fi
+    if [ -n "$MESH_RANGE" ]; then problem 'the mesh range can only be set on the first host' 'remove --mesh-range'; fi
   elif [ -z "$ENDPOINT" ]; then
-    problem 'the host that founds a mesh needs an endpoint' 'name the address at which the other hosts reach it: --endpoint ADDRESS'
+    problem 'the first host in a mesh requires an endpoint' 'specify an address that other hosts can reach: --endpoint ADDRESS'
   else
     check_mesh_range_is_free
   fi
@@ -41,13 +41,13 @@ check_mesh() {
 
 check_mesh_range_stays() {
   if [ -n "$MESH_RANGE" ] && ! grep -qF "\"$MESH_RANGE\"" "$(data_folder)/pki/mesh.json"; then
-    problem 'the range of a mesh cannot change' 'leave out --mesh-range'
+    problem 'the mesh range cannot be changed' 'remove --mesh-range'
   fi
 }
 
 check_endpoint_is_outside() {
   if [ -n "$ENDPOINT" ] && ip -4 route show match "${ENDPOINT%:*}" 2>/dev/null | grep -qE ' dev skepwg | metric 7403'; then
-    problem "the endpoint $ENDPOINT is inside the mesh" 'name the address at which other hosts reach this one without the mesh'
+    problem "endpoint $ENDPOINT is inside the mesh range" 'specify an address that other hosts can reach without the mesh'
   fi
 }
 
@@ -57,7 +57,7 @@ check_mesh_range_is_free() {
   taken=$({ ip -4 route show table all root "$range" && ip -4 route show table all match "$range"; } 2>/dev/null |
     grep -vE '^([a-z]+ )?(default|[0-9.]+/[0-7]) | dev skepwg | metric 7403' | head -n 1 | sed 's/ *$//') || taken=
   if [ -n "$taken" ]; then
-    problem "the mesh needs $range, and this host already has the route $taken" 'choose another range, such as --mesh-range 10.213.0.0/16'
+    problem "the mesh range $range conflicts with the existing route $taken" 'choose another range, such as --mesh-range 10.213.0.0/16'
   fi
 }
 
@@ -84,15 +84,15 @@ mesh_packages() {
   if kernel_has_wireguard; then return 0; fi
   mesh_needs wireguard-go:wireguard-go
   if [ ! -c /dev/net/tun ]; then
-    fail 'this kernel has no WireGuard, and wireguard-go needs /dev/net/tun, which is missing' \
-      'load the module (modprobe wireguard, or modprobe tun). In a container, ask its provider for the device'
+    fail 'this kernel does not support WireGuard, and wireguard-go needs /dev/net/tun, which is missing' \
+      'load the module (modprobe wireguard, or modprobe tun). In a container, ask your provider to enable the device'
   fi
 }
 
 mesh_needs() {
-  try_packages 'the mesh does not work' "$@"
+  try_packages 'the mesh will not work' "$@"
   for pair in "$@"; do
-    if [ -z "$DRY_RUN" ] && ! have "${pair%:*}"; then fail "the mesh needs the command ${pair%:*}" "install it: apt-get install ${pair#*:}"; fi
+    if [ -z "$DRY_RUN" ] && ! have "${pair%:*}"; then fail "the mesh requires the command ${pair%:*}" "install it: apt-get install ${pair#*:}"; fi
   done
 }
 
@@ -103,7 +103,7 @@ mesh_units() {
   if ! systemctl is-enabled --quiet skep-mesh.service 2>/dev/null && change 'enable skep-mesh.service'; then
     undo_by disable skep-mesh.service
     quietly systemctl enable skep-mesh.service ||
-      fail 'skep-mesh.service could not be enabled' 'see why: systemctl enable skep-mesh' "$WORK/step.log"
+      fail 'skep-mesh.service could not be enabled' 'for details: systemctl enable skep-mesh' "$WORK/step.log"
   fi
 }
 
@@ -114,7 +114,7 @@ mesh_cut_off() {
 
 refuse_release_without_mesh() {
   if has_mesh && [ ! -e "$RELEASE_PATH/packaging/mesh.sh" ]; then
-    fail "$RELEASE knows no mesh, and this host has no other way to its cluster" 'stay with this release, or install a newer one'
+    fail "$RELEASE does not support the mesh, which this host needs to reach its cluster" 'keep the current release, or install a newer one'
   fi
 }
 
@@ -125,9 +125,9 @@ remove_mesh() {
     for file in "$MESH_UNIT" "$WIREGUARD_UNIT"; do rm -f "$file" "$file.skep-before" "$file.skep-new"; done
     systemctl daemon-reload
   fi
-  if [ ! -s "$(mesh_folder)/interface" ] || ! change 'remove the interface and the rules of the mesh'; then return 0; fi
+  if [ ! -s "$(mesh_folder)/interface" ] || ! change 'remove the mesh interface and its firewall rules'; then return 0; fi
   script=$HERE/packaging/mesh.sh
   if [ ! -e "$script" ]; then script=$CURRENT/packaging/mesh.sh; fi
-  quietly sh "$script" "$(mesh_folder)" remove || note "a part of the mesh stays: $(tail -n 1 "$WORK/step.log")"
+  quietly sh "$script" "$(mesh_folder)" remove || note "could not fully remove the mesh: $(tail -n 1 "$WORK/step.log")"
   rm -f "$(mesh_folder)/interface"
 }

@@ -26,7 +26,7 @@ apt_try() {
 
 apt_failed() {
   fail "apt-get could not install $*" \
-    "see that 'apt-get install $*' works here (network, /etc/apt/sources.list), then run this again" "$WORK/apt.log"
+    "check that 'apt-get install $*' works here (network, /etc/apt/sources.list), then run this again" "$WORK/apt.log"
 }
 
 # Notes what will be new. A line of an upgrade has the old version, in brackets, as its third word.
@@ -48,7 +48,7 @@ finish_packages() {
   if ! have dpkg; then return 0; fi
   within 120 packages_settled || true
   if ! packages_whole; then
-    fail 'packages that were being installed cannot be set up' "see why: dpkg --configure -a" "$WORK/apt.log"
+    fail 'could not configure partially installed packages' "for details: dpkg --configure -a" "$WORK/apt.log"
   fi
 }
 

@@ -28,7 +28,7 @@ name_release() {
   elif is_installed_release; then
     RELEASE=$(basename "$HERE")
   else
-    fail "there is neither a checkout nor a program beside $SELF" 'use a release file: --from-file FILE'
+    fail "no source checkout or Skep build found next to $SELF" 'use a release file: --from-file FILE'
   fi
   RELEASE_PATH=$RELEASES/$RELEASE
 }
@@ -46,13 +46,13 @@ sum_of_sources() {
 }
 
 step_program() {
-  step 'The program, with its own Node' 7
+  step 'Installing Skep and Node.js' 7
   name_release
   if release_works "$RELEASE_PATH" && is_as_unpacked "$RELEASE_PATH"; then
-    step_ok "$RELEASE is installed already"
+    step_ok "$RELEASE is already installed"
     return 0
   fi
-  if change "put $RELEASE into $RELEASES"; then
+  if change "install $RELEASE in $RELEASES"; then
     make_folder "$RELEASES" 755
     rm -rf "$RELEASES"/.staging*
     STAGE=$RELEASES/.staging
@@ -63,10 +63,10 @@ step_program() {
     elif from_source; then
       build_program
     else
-      fail "$RELEASE is damaged" 'install it again from a release file: --from-file FILE'
+      fail "$RELEASE is corrupt" 'reinstall it from a release file: --from-file FILE'
     fi
     release_works "$STAGE" ||
-      fail "the program does not run" "fix what it says, or use another version" "$WORK/step.log"
+      fail "the new release failed to run" "fix the error above, or use another version" "$WORK/step.log"
     note_other_key "$STAGE"
     undo_by remove "$RELEASE_PATH"
     rm -rf "$RELEASE_PATH"
@@ -78,10 +78,10 @@ step_program() {
 unpack_release() {
   : >"$WORK/step.log"
   if ! unpack_payload "$STAGE" --no-same-owner; then
-    fail "$FILE could not be unpacked" "see whether the disk of $RELEASES is full: df -h $RELEASES" "$WORK/step.log"
+    fail "$FILE could not be unpacked" "check whether the disk is full: df -h $RELEASES" "$WORK/step.log"
   fi
   payload_is_whole "$STAGE" ||
-    fail "the content of $FILE does not match its checksums" "see whether the disk is full: df -h $RELEASES" "$WORK/step.log"
+    fail "the content of $FILE does not match its checksums" "check whether the disk is full: df -h $RELEASES" "$WORK/step.log"
 }
 
 # An empty file runs too, and ends well.
@@ -102,7 +102,7 @@ build_program() {
   if ! modules_match "$HERE"; then fetch_modules; fi
   cp "$(node_of "$BUILD")" "$STAGE/node.new"
   quietly "$STAGE/node.new" "$BUILD/scripts/build.ts" --out "$STAGE/bundle" ||
-    fail 'the program could not be built' 'fix what it says, or check out another version' "$WORK/step.log"
+    fail 'failed to build Skep' 'fix the error above, or check out another version' "$WORK/step.log"
   mv "$STAGE"/bundle/* "$STAGE/"
   rmdir "$STAGE/bundle"
   mv "$STAGE/node.new" "$STAGE/node"
@@ -140,9 +140,9 @@ fetch_modules() {
   (cd "$HERE" && cp -R LICENSE package.json package-lock.json src scripts packaging docs install.sh "$BUILD/")
   if [ -f "$HERE/.npmrc" ]; then cp "$HERE/.npmrc" "$BUILD/"; fi
   npm_ci || npm_ci ||
-    fail 'npm ci failed' "see that 'npm ping' works here (network, registry), then run this again" "$WORK/step.log"
+    fail 'npm ci failed' "check that 'npm ping' works here (network, registry), then run this again" "$WORK/step.log"
   modules_match "$BUILD" ||
-    fail 'npm brought other packages than package.json pins' 'check out a whole, unchanged version' "$WORK/step.log"
+    fail 'the packages installed by npm do not match package.json' 'use a complete, unmodified checkout' "$WORK/step.log"
 }
 
 npm_ci() { (cd "$BUILD" && quietly npm ci --include=dev --no-audit --no-fund --cache "$BUILD/.npm"); }
@@ -150,7 +150,7 @@ npm_ci() { (cd "$BUILD" && quietly npm ci --include=dev --no-audit --no-fund --c
 # Debian's npm is some hundred packages, wanted for a minute: they are taken away again after the build.
 install_npm() {
   if ! have apt-get; then
-    fail 'npm is missing, which brings the pinned Node' 'install npm, or bring a checkout whose npm ci was done'
+    fail 'npm is required to download Node.js, but is not installed' 'install npm, or use a checkout where npm ci has already been run'
   fi
   printf '(fetching npm, this takes a minute or two) '
   [ -s /etc/ssl/certs/ca-certificates.crt ] || apt_install package ca-certificates
@@ -163,9 +163,9 @@ drop_build_packages() {
   if [ -z "$names" ]; then return 0; fi
   # shellcheck disable=SC2086 # a list of names
   if remove_packages $names; then
-    note 'npm was installed only for the build, and was removed again'
+    note 'npm was installed temporarily for the build and has been removed'
   else
-    note 'npm was installed for the build and stays, because other packages now use it'
+    note 'npm was installed for the build and was kept, because other packages now depend on it'
     for name in $names; do made package "$name"; done
   fi
   for name in $names; do forget build-package "$name"; done

@@ -13,7 +13,7 @@ find_release_file() {
   elif [ -n "$OFFLINE" ]; then
     FILE=$(newest_release "$OFFLINE")
     if [ -z "$FILE" ]; then
-      refused "there is no release file for linux-$(our_arch) in $OFFLINE" \
+      refused "no release file for linux-$(our_arch) found in $OFFLINE" \
         "put skep-VERSION-linux-$(our_arch).run there: npm run release -- --arch $(our_arch)"
       return 0
     fi
@@ -23,10 +23,10 @@ find_release_file() {
     return 0
   fi
   if [ ! -r "$FILE" ] || [ -d "$FILE" ]; then
-    refused "$FILE cannot be read" 'name a release file: skep-VERSION-linux-ARCH.run'
+    refused "$FILE cannot be read" 'specify a release file: skep-VERSION-linux-ARCH.run'
     FILE=
   elif ! is_release_file "$FILE"; then
-    refused "$FILE is not a release file" 'name one that npm run release made: skep-VERSION-linux-ARCH.run'
+    refused "$FILE is not a release file" 'specify a file built with npm run release: skep-VERSION-linux-ARCH.run'
     FILE=
   else
     HEADER=$(header_of "$FILE")
@@ -67,19 +67,19 @@ check_release() {
   find_release_file
   if [ -z "$FILE" ]; then return 0; fi
   if [ "$(header skep-release)" != 1 ]; then
-    refused "$FILE has format $(header skep-release), and this script knows 1" "run the file itself: sh $FILE"
+    refused "$FILE has format $(header skep-release), but this script only supports format 1" "run the file itself: sh $FILE"
     return 0
   fi
   if ! printf '%s %s' "$(header release)" "$(header payload-bytes)" | grep -qE '^[0-9][0-9A-Za-z.+-]* [0-9]+$'; then
-    refused "the first lines of $FILE are damaged" 'fetch it again'
+    refused "the header of $FILE is corrupt" 'download it again'
     return 0
   fi
   if [ "$(header arch)" != "$(our_arch)" ]; then
-    refused "$FILE is for linux-$(header arch), and this machine is linux-$(our_arch)" \
-      "take skep-$(header version)-linux-$(our_arch).run"
+    refused "$FILE is for linux-$(header arch), but this machine is linux-$(our_arch)" \
+      "use skep-$(header version)-linux-$(our_arch).run"
   fi
   if [ "$(tail -c "$(header payload-bytes)" "$FILE" | sum_of /dev/stdin)" != "$(header payload-sha256)" ]; then
-    refused "$FILE is damaged: its checksum is wrong" 'download it again, and compare it with its .sha256 file'
+    refused "$FILE is corrupt: checksum mismatch" 'download it again, and compare it with its .sha256 file'
   fi
   check_signature
 }
@@ -89,18 +89,18 @@ check_signature() {
   printf '%s\n' "$HEADER" | grep -v '^#signature ' >"$WORK/signed"
   if [ "$(header signature)" = none ]; then
     [ -n "$ALLOW_UNSIGNED" ] ||
-      refused "$FILE is not signed" 'use a signed one, or, if you made it yourself: --allow-unsigned'
+      refused "$FILE is not signed" 'use a signed release, or add --allow-unsigned if you built it yourself'
   elif [ ! -s "$WORK/key.pem" ]; then
     [ -n "$ALLOW_UNSIGNED" ] ||
-      refused "$FILE is signed, but there is no key here to check the signature" \
-        'name the public key: --release-key FILE, or trust the file: --allow-unsigned'
+      refused "$FILE is signed, but no public key is available to verify it" \
+        'specify the key with --release-key FILE, or skip verification with --allow-unsigned'
   elif ! find_verifier; then
-    refused 'no program here can check the signature' 'install OpenSSL 3 or later: apt-get install openssl'
+    refused 'no tool is available to verify the signature' 'install OpenSSL 3 or later: apt-get install openssl'
   elif ! decode_signature; then
-    refused "the signature of $FILE is damaged" 'fetch it again'
+    refused "the signature of $FILE is corrupt" 'download it again'
   elif ! signature_is_right; then
-    refused "the signature of $FILE was not made with the expected key" \
-      'do not use this file: download it from a source that you trust, or name another key with --release-key'
+    refused "the signature of $FILE does not match the expected key" \
+      'do not use this file: download it from a trusted source, or specify another key with --release-key'
   fi
 }
 
@@ -113,7 +113,7 @@ decode_signature() {
 
 public_key() {
   if [ -n "$RELEASE_KEY" ]; then
-    cat "$RELEASE_KEY" 2>/dev/null || refused "the key $RELEASE_KEY cannot be read" 'name a PEM file: --release-key FILE'
+    cat "$RELEASE_KEY" 2>/dev/null || refused "the key $RELEASE_KEY cannot be read" 'specify a PEM file: --release-key FILE'
   elif [ -n "$PINNED_KEY" ]; then
     printf -- '-----BEGIN PUBLIC KEY-----\n%s\n-----END PUBLIC KEY-----\n' "$PINNED_KEY"
   fi
@@ -150,7 +150,7 @@ pinned_by() { sed -n "s/^PINNED_KEY='\(.*\)'\$/\1/p" "$1/install.sh" 2>/dev/null
 note_other_key() {
   old_key=$(pinned_by "$CURRENT")
   if [ -z "$old_key" ] || [ "$old_key" = "$(pinned_by "$1")" ]; then return 0; fi
-  warning='warning: this release replaces the key that this host had pinned, so skep upgrade with the old key fails here'
+  warning='warning: this release replaces the pinned signing key, so this host will reject upgrades signed with the old key'
   logged "  $warning"
   # Also with --quiet.
   printf '\n%s\n' "$warning" >&2
@@ -179,7 +179,7 @@ unpack_kit() {
   : >"$WORK/step.log"
   unpack_payload "$KIT" packaging || {
     FAIL_STATUS=5
-    fail "$FILE cannot be unpacked" 'fetch it again' "$WORK/step.log"
+    fail "$FILE cannot be unpacked" 'download it again' "$WORK/step.log"
   }
 }
 

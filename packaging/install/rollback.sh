@@ -8,7 +8,7 @@ rollback_skep() {
   STEPS=3
   if [ "$ROLE" = cli ]; then STEPS=2; fi
   step 'Looking for the previous release' 4
-  if [ "$(id -u)" != 0 ]; then fail 'this is not root' 'run it as root'; fi
+  if [ "$(id -u)" != 0 ]; then fail 'root privileges are required' 'run it as root'; fi
   now=$(current_release)
   RELEASE=$(release_before "$now")
   if [ -z "$RELEASE" ]; then
@@ -16,7 +16,7 @@ rollback_skep() {
       "install one: ${SUDO}$AGAIN --from-file FILE. Installed here: $(cd "$RELEASES" 2>/dev/null && echo *)"
   fi
   RELEASE_PATH=$RELEASES/$RELEASE
-  release_works "$RELEASE_PATH" || fail "$RELEASE does not run" "install another one: ${SUDO}$AGAIN --from-file FILE" "$WORK/step.log"
+  release_works "$RELEASE_PATH" || fail "$RELEASE failed to run" "install another one: ${SUDO}$AGAIN --from-file FILE" "$WORK/step.log"
   refuse_release_without_mesh
   refuse_newer_records
   # Settings and unit are not touched: what the agent runs with is what it ran with.
@@ -33,7 +33,7 @@ rollback_skep() {
   commit_run
   drop_bindings
   forget_release "$now"
-  echo "Back at $RELEASE. $now stays in $RELEASES until the next upgrade."
+  echo "Rolled back to $RELEASE. $now is kept in $RELEASES until the next upgrade."
 }
 
 # Only servers read records. One that does not answer may be the reason for the rollback, so that is no refusal.
@@ -49,12 +49,12 @@ refuse_newer_records() {
   # A cell may have become a server since it was installed.
   case $ROLE in cli | cell) has_api || return 0 ;; esac
   if ! skep debug newer "$@" >"$WORK/step.log" 2>/dev/null </dev/null; then
-    note "could not ask the server which records $RELEASE cannot read. Afterwards, see: skep status, skep routes"
+    note "could not check for records that $RELEASE cannot read. After the rollback, check: skep status, skep routes"
   elif [ -s "$WORK/step.log" ]; then
     while IFS= read -r line; do note "$line"; done <"$WORK/step.log"
     if [ -n "$FORCE" ]; then return 0; fi
-    fail "$RELEASE cannot read all records of the cluster" \
-      "do what is said above, or roll back anyway: ${SUDO}$AGAIN --rollback --force" "$WORK/step.log"
+    fail "$RELEASE cannot read some records in the cluster state" \
+      "follow the steps above, or force the rollback: ${SUDO}$AGAIN --rollback --force" "$WORK/step.log"
   fi
 }
 

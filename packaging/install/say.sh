@@ -11,7 +11,7 @@ CHANGED=
 # open_log WORDS: what follows is also written, with times, where --log says; --quiet leaves only errors.
 open_log() {
   if [ -n "$LOG_FILE" ] && ! printf '%s install.sh %s\n' "$(date '+%F %T')" "$1" >>"$LOG_FILE"; then
-    misuse "--log: $LOG_FILE cannot be written"
+    misuse "--log: $LOG_FILE is not writable"
   fi
   if [ -n "$QUIET" ] && [ "$MODE" != version ]; then exec >/dev/null; fi
 }
@@ -83,11 +83,11 @@ fail() {
       printf 'install.sh: %s\n' "$1"
     fi
     if [ -n "${3:-}" ] && [ -s "$3" ]; then
-      echo '  Its last lines:'
+      echo '  Last output:'
       tail -n 20 "$3" | sed 's/^/    /'
     fi
     printf '  What to do: %s\n' "$2"
-    if [ -n "$LOG_FILE" ]; then printf '  Everything that was done: %s\n' "$LOG_FILE"; fi
+    if [ -n "$LOG_FILE" ]; then printf '  Full log: %s\n' "$LOG_FILE"; fi
   } >&2
   exit "${FAIL_STATUS:-1}"
 }
@@ -116,7 +116,7 @@ have() { command -v "$1" >/dev/null 2>&1; }
 confirm() {
   if [ -n "$YES" ] || [ -n "$DRY_RUN" ]; then return 0; fi
   if [ ! -t 0 ]; then
-    echo "install.sh: there is no terminal to ask on. To continue without a question: --yes" >&2
+    echo "install.sh: cannot ask for confirmation without a terminal. Use --yes to continue" >&2
     exit 10
   fi
   printf '%s [y/N] ' "$1" >&2

@@ -2,7 +2,7 @@
 # Makes the program part of the host: the group, the settings, the command, and the service.
 
 step_settings() {
-  step 'Group and settings' 8
+  step 'Writing the configuration' 8
   mesh_packages
   make_group
   remember_choices
@@ -15,12 +15,12 @@ step_settings() {
 # Members may use the API's socket. Not below another root: groups are the whole machine's.
 make_group() {
   if [ -n "$ROOT" ] || grep -q "^$GROUP:" /etc/group; then return 0; fi
-  if change "make the group $GROUP, whose members may use the cluster"; then
+  if change "create the group $GROUP, whose members can access the cluster"; then
     made group "$GROUP"
     undo_by group "$GROUP"
     quietly groupadd --system "$GROUP" ||
-      fail "the group $GROUP could not be made" "make it: groupadd --system $GROUP" "$WORK/step.log"
-    note "members of the group $GROUP may use the cluster; to add one: usermod -aG $GROUP NAME"
+      fail "the group $GROUP could not be created" "create it manually: groupadd --system $GROUP" "$WORK/step.log"
+    note "members of the group $GROUP can access the cluster; to add a user: usermod -aG $GROUP NAME"
   fi
 }
 
@@ -29,7 +29,7 @@ write_settings() {
   settings_text >"$WORK/agent.yaml"
   CONFIG_SUM=$(sum_of "$WORK/agent.yaml")
   installed_sum=$(cat "$STATE/config.sum" 2>/dev/null) || installed_sum=
-  if is_blank "$CONFIG"; then note "$CONFIG is empty, as after a power cut, so it gets the options of this run"; fi
+  if is_blank "$CONFIG"; then note "$CONFIG is empty, possibly after a power failure; regenerating it from the current options"; fi
   if ! has_text "$CONFIG" || [ "$(sum_of "$CONFIG")" = "$installed_sum" ] || same_file "$WORK/agent.yaml" "$CONFIG"; then
     if ! same_file "$WORK/agent.yaml" "$CONFIG"; then
       change "write $CONFIG" || return 0
@@ -47,9 +47,9 @@ write_settings() {
   if [ "$(sum_of "$WORK/agent.yaml")" = "$installed_sum" ] || same_file "$WORK/agent.yaml" "$CONFIG.new"; then
     return 0
   fi
-  change "leave $CONFIG, which was edited, and write $CONFIG.new" || return 0
+  change "keep the edited $CONFIG and write $CONFIG.new" || return 0
   put_file "$WORK/agent.yaml" "$CONFIG.new" 644
-  note "$CONFIG was edited, so it stays as it is; the new settings are in $CONFIG.new"
+  note "$CONFIG was edited, so it was not overwritten; the new settings are in $CONFIG.new"
 }
 
 sum_of() { sha256sum <"$1" | cut -c 1-64; }
@@ -102,7 +102,7 @@ write_token() {
 }
 
 step_service() {
-  step 'Command and service' 8
+  step 'Installing the CLI and system service' 8
   launcher_text >"$WORK/skep"
   if ! same_file "$WORK/skep" "$LAUNCHER" && change "write $LAUNCHER"; then
     put_file "$WORK/skep" "$LAUNCHER" 755
@@ -121,7 +121,7 @@ step_service() {
   elif [ "$INIT" = openrc ]; then
     install_unit "$KIT/packaging/skep.openrc" "$OPENRC_SCRIPT" 755
   elif [ -z "$DRY_RUN" ]; then
-    note "no systemd: after a reboot, start the agent yourself with ${SUDO}$CURRENT/install.sh"
+    note "no systemd: after a reboot, start the agent manually with ${SUDO}$CURRENT/install.sh"
     note "to stop the agent: kill \$(cat $PID_FILE); its log: $LOG"
   fi
   step_ok
@@ -157,10 +157,10 @@ install_unit() {
     put_file "$WORK/unit" "$2" "$3"
     reload_units
   fi
-  if ! service_is_enabled && change 'enable the service skep'; then
+  if ! service_is_enabled && change 'enable the skep service'; then
     undo_by enabled
     enable_service ||
-      fail 'the service skep could not be enabled' 'see why: systemctl enable skep, rc-update add skep' "$WORK/step.log"
+      fail 'the skep service could not be enabled' 'for details: systemctl enable skep, rc-update add skep' "$WORK/step.log"
   fi
 }
 

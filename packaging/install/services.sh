@@ -9,7 +9,7 @@ PROXY_UNIT=$(dirname "$UNIT")/skep-proxy.service
 SERVICE_UNITS='skep-rules.service skep-dns@1.service skep-dns@2.service'
 IMPATIENT_APT='-o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o Acquire::https::Timeout=10'
 STATIC_BUSYBOX=$ROOT/usr/local/bin/busybox.static
-STEPS_LOSS='set-ups, downloads and callbacks do not work'
+STEPS_LOSS='setup steps, downloads and callbacks will not work'
 
 # The agent keeps there what it needs for services.
 network_folder() { printf '%s/network' "$(data_folder)"; }
@@ -24,13 +24,13 @@ wants_services() {
 # Does not end the installation when it fails: the host may have no network.
 service_packages() {
   if ! wants_services; then return 0; fi
-  try_packages 'services have no names and addresses' \
+  try_packages 'service networking will not work' \
     nft:nftables dnsmasq:dnsmasq-base conntrack:conntrack ip:iproute2 iptables:iptables
   # These two bring services of their own, which Skep does not use. One that was here before is the admin's.
   for daemon in haproxy keepalived; do
     if [ -z "${DRY_RUN:-}" ] && ! have $daemon; then made package-service $daemon; fi
   done
-  try_packages 'routes or public addresses do not work' haproxy:haproxy keepalived:keepalived
+  try_packages 'routes or floating IPs will not work' haproxy:haproxy keepalived:keepalived
   for daemon in haproxy keepalived; do
     if [ -z "${DRY_RUN:-}" ] && was_made package-service $daemon; then disable_package_service $daemon; fi
   done
@@ -42,20 +42,20 @@ haproxy_note() {
   found=$(haproxy -v 2>/dev/null | awk 'NR == 1 { print $3 }')
   case $found in
     1.* | 2.[0-5][.-]*)
-      note "routes do not work here: HAProxy is ${found%%-*}, and Skep needs 2.6 or later. Install a newer one: https://haproxy.debian.net"
+      note "routes will not work on this host: found HAProxy ${found%%-*}, but Skep requires 2.6 or later. Install a newer one: https://haproxy.debian.net"
       ;;
   esac
 }
 
 # A cell may become a server later.
 git_packages() {
-  try_packages 'no application can follow a repository' git:git ssh:openssh-client update-ca-certificates:ca-certificates
+  try_packages 'deployments from Git will not work' git:git ssh:openssh-client update-ca-certificates:ca-certificates
 }
 
 # restic reaches an SFTP server through ssh.
 volume_packages() {
   if ! runs_containers; then return 0; fi
-  try_packages 'copies and backups of volumes do not work' rsync:rsync restic:restic ssh:openssh-client
+  try_packages 'volume copies and backups will not work' rsync:rsync restic:restic ssh:openssh-client
 }
 
 # The package busybox-static would replace Debian's busybox, which the initramfs uses. So a host with that one gets
@@ -71,7 +71,7 @@ action_packages() {
       put_file "$(find "$WORK/busybox" -type f -path '*/bin/busybox')" "$STATIC_BUSYBOX" 755
       note "installed $STATIC_BUSYBOX"
     else
-      note "$STEPS_LOSS here before you install busybox-static"
+      note "$STEPS_LOSS on this host until you install busybox-static"
     fi
     APT_OPTIONS=
   fi
@@ -114,7 +114,7 @@ try_packages() {
   if have apt-get && apt_try package $absent; then
     note "installed$absent"
   else
-    note "$loss here before you install$absent"
+    note "$loss on this host until you install$absent"
   fi
   APT_OPTIONS=
 }
@@ -154,17 +154,17 @@ remove_services() {
     systemctl daemon-reload
   fi
   network=$(network_folder)
-  if [ ! -d "$network" ] || ! change 'remove the rules, name servers and networks of services'; then return 0; fi
+  if [ ! -d "$network" ] || ! change 'remove the firewall rules, DNS servers and networks for services'; then return 0; fi
   end_started "^$network/dns/[0-9]*[.]conf"
   script=$HERE/packaging/network.sh
   if [ ! -e "$script" ]; then script=$CURRENT/packaging/network.sh; fi
   if [ -e "$network/range" ]; then
-    quietly sh "$script" "$network" remove || note "some rules stay: $(tail -n 1 "$WORK/step.log")"
+    quietly sh "$script" "$network" remove || note "could not remove some firewall rules: $(tail -n 1 "$WORK/step.log")"
   fi
   remove_networks
   rm -rf "$network"
   if [ ! -e "$ROOT/etc/hosts" ]; then return 0; fi
-  quietly sh "${script%/*}/etc-hosts.sh" "$ROOT/etc/hosts" || note "the names of services stay in /etc/hosts: $(tail -n 1 "$WORK/step.log")"
+  quietly sh "${script%/*}/etc-hosts.sh" "$ROOT/etc/hosts" || note "could not remove service names from /etc/hosts: $(tail -n 1 "$WORK/step.log")"
 }
 
 # end_started PATTERN: ends the programs that the agent has started with such an argument.
@@ -190,7 +190,7 @@ remove_networks() {
   id=$(cluster_id)
   if [ -z "$ENGINE" ] || [ -z "$id" ]; then return 0; fi
   for name in $(run_engine network ls -q --filter "label=skep.cluster=$id"); do
-    quietly run_engine network rm "$name" || note "the network $name stays: $(tail -n 1 "$WORK/step.log")"
+    quietly run_engine network rm "$name" || note "could not remove network $name: $(tail -n 1 "$WORK/step.log")"
   done
 }
 
@@ -209,7 +209,7 @@ remove_addresses() {
     systemctl daemon-reload
   fi
   addresses=$(network_folder)/address
-  if [ ! -d "$addresses" ] || ! change 'give up the public addresses'; then return 0; fi
+  if [ ! -d "$addresses" ] || ! change 'release the floating IPs'; then return 0; fi
   end_started "^$addresses/main[.]pid"
   nft delete table ip skep-address 2>/dev/null || true
 }

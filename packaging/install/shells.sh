@@ -17,7 +17,7 @@ install_shell_files() {
   for shared in $SHELL_FILES; do
     if [ ! -f "$RELEASE_PATH/share/$shared" ] || same_file "$RELEASE_PATH/share/$shared" "$SHARE/$shared"; then continue; fi
     if [ -e "$SHARE/$shared" ] && ! is_our_shell_file "$SHARE/$shared"; then
-      note "$SHARE/$shared is not from Skep, so it stays as it is"
+      note "$SHARE/$shared was not installed by Skep, so it was not overwritten"
     elif may_create "$SHARE/$shared" && change "write $SHARE/$shared"; then
       put_file "$RELEASE_PATH/share/$shared" "$SHARE/$shared" 644
     fi

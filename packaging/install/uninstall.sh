@@ -9,7 +9,7 @@ uninstall_skep() {
   settle_choices
   if [ "$(id -u)" != 0 ]; then
     FAIL_STATUS=4
-    fail 'this is not root' "run it as root: ${SUDO}$AGAIN --uninstall"
+    fail 'root privileges are required' "run it as root: ${SUDO}$AGAIN --uninstall"
   fi
   if ! anything_here; then
     echo 'Skep is not installed here: nothing to do.'
@@ -20,7 +20,7 @@ uninstall_skep() {
   if [ -f "$CONFIG" ]; then HOST_NAME=$(setting name host); fi
   find_volumes
   announce_removal
-  confirm 'Remove it?'
+  confirm 'Uninstall Skep?'
   ask_about_volumes
   drain_cell
   remove_agent
@@ -60,52 +60,52 @@ our_containers() {
 }
 
 announce_removal() {
-  echo 'This will be removed:'
+  echo 'The following will be removed:'
   echo "  the agent and its etcd, $OPT, $LAUNCHER$([ "$INIT" != systemd ] || printf ', %s' "$UNIT")"
   count=$(our_containers | wc -l)
   if [ "$count" -gt 0 ]; then
-    echo "  $count containers of this cluster:"
+    echo "  $count containers belonging to this cluster:"
     run_engine ps -a --filter "label=skep.cluster=$(cluster_id)" --format '{{.Names}}  {{.Status}}' |
       sed 's/^/    /'
   elif [ -z "$ENGINE" ]; then
-    echo '  but no containers, because neither Docker nor Podman answers; to remove them too, start it first'
+    echo '  but no containers, because neither Docker nor Podman is responding; start the engine first to remove them too'
   fi
-  if [ -d "$(network_folder)" ]; then echo '  the names, addresses and networks of services'; fi
-  if [ -s "$(mesh_folder)/interface" ]; then echo '  the interface of the mesh'; fi
+  if [ -d "$(network_folder)" ]; then echo '  service DNS names, addresses and networks'; fi
+  if [ -s "$(mesh_folder)/interface" ]; then echo '  the mesh interface'; fi
   if keeps_firewall; then echo "  Skep's rules in ufw or firewalld"; fi
   if [ -n "$PURGE" ]; then
-    echo "  also all data: $(data_folder), $(dirname "$CONFIG"), $(dirname "$LOG")"
+    echo "  all data in: $(data_folder), $(dirname "$CONFIG"), $(dirname "$LOG")"
   fi
   announce_volumes
 }
 
 # Of a cluster that has other cells: what runs here is replaced there first.
 drain_cell() {
-  step 'Draining this cell' 12
+  step 'Draining this host' 12
   cells=$(skep cells -o name 2>/dev/null | wc -l) || cells=0
   if [ -n "$NO_DRAIN" ]; then
-    step_ok 'left out'
+    step_ok 'skipped'
   elif [ ! -e "$CURRENT" ]; then
-    step_ok 'nothing runs here any more'
+    step_ok 'nothing is running'
   elif [ -n "$DRY_RUN" ]; then
-    if [ "$cells" -gt 1 ]; then change "drain the cell $(setting name host)" || true; fi
+    if [ "$cells" -gt 1 ]; then change "drain host $(setting name host)" || true; fi
     step_ok
   elif [ "$cells" -gt 1 ] && runs_containers; then
     quietly timeout 900 "$CURRENT/node" "$CURRENT/skep.mjs" --server "$(setting socket "$RUN/skep.sock")" \
       cell drain "$(setting name host)" --yes ||
-      fail 'the cell could not be drained' 'make room on other cells, or stop its containers without replacements: --no-drain' "$WORK/step.log"
+      fail 'the host could not be drained' 'free up capacity on other hosts, or stop its containers without replacing them: --no-drain' "$WORK/step.log"
     step_ok
   elif set_as_cell && [ -n "$(our_containers)" ]; then
-    fail 'a host that is only a cell cannot drain itself, and containers run here' \
-      "on a server: skep host drain $(setting name host); or stop them without replacements: --no-drain"
+    fail 'this host still has containers, and cannot drain itself because it is not a server' \
+      "on a server: skep host drain $(setting name host); or stop them without replacing them: --no-drain"
   elif ! runs_containers; then
-    step_ok 'there is no cell here'
+    step_ok 'this host does not run containers'
   elif [ "$cells" = 1 ]; then
-    step_ok 'the only cell'
+    step_ok 'skipped: this is the only host'
   elif set_as_cell; then
-    step_ok 'no containers run here'
+    step_ok 'no containers are running'
   else
-    step_ok 'skipped: the agent does not answer'
+    step_ok 'skipped: the agent is not responding'
   fi
 }
 
@@ -120,13 +120,13 @@ remove_agent() {
 
 remove_containers() {
   step 'Removing containers' 12
-  retry="if $ENGINE does not answer, restart $ENGINE, then run this again"
-  ids=$(our_containers) || fail "$ENGINE did not list the containers" "$retry"
+  retry="if $ENGINE is not responding, restart $ENGINE, then run this again"
+  ids=$(our_containers) || fail "$ENGINE failed to list containers" "$retry"
   if [ -n "$ids" ] && change "remove the containers $(printf '%s' "$ids" | tr '\n' ' ')"; then
     # One at a time: Docker 20.10 can deadlock when several containers leave one network at once.
     for container in $ids; do
       quietly run_engine rm -f -v "$container" ||
-        fail "$ENGINE did not remove the container $container" "$retry" "$WORK/step.log"
+        fail "$ENGINE failed to remove container $container" "$retry" "$WORK/step.log"
     done
   fi
   # Set up again, the cluster goes on with the LRP hello: its image stays as long as its data.
@@ -135,7 +135,7 @@ remove_containers() {
 }
 
 remove_service() {
-  step 'Removing the command, the service and the group' 12
+  step 'Removing the CLI, system service and group' 12
   remove_services
   remove_mesh
   remove_firewall
@@ -155,14 +155,14 @@ remove_service() {
     rm -f "$LAUNCHER" "$LAUNCHER.skep-before" "$LAUNCHER.skep-new"
   fi
   if was_made group "$GROUP" && change "remove the group $GROUP"; then
-    quietly groupdel "$GROUP" || note "the group $GROUP stays: $(tail -n 1 "$WORK/step.log")"
+    quietly groupdel "$GROUP" || note "could not remove group $GROUP: $(tail -n 1 "$WORK/step.log")"
     forget group "$GROUP"
   fi
   step_ok
 }
 
 remove_program() {
-  step 'Removing the program' 12
+  step 'Removing installed releases' 12
   if change "remove $OPT and $RELEASES"; then
     # The only install.sh that is left, where it was this release's: with --purge it takes the rest away.
     if [ -z "$PURGE" ] && is_installed_release; then
@@ -179,7 +179,7 @@ remove_program() {
 }
 
 remove_data() {
-  step 'Removing settings, data and logs' 12
+  step 'Removing configuration, data and logs' 12
   if change "remove $(data_folder), $(dirname "$CONFIG") and $(dirname "$LOG")"; then
     if [ -n "$DELETE_VOLUMES" ]; then delete_volumes; fi
     remove_but_volumes "$(data_folder)"
@@ -191,12 +191,12 @@ remove_data() {
 }
 
 remove_debian_packages() {
-  step 'Removing the Debian packages that were installed' 12
+  step 'Removing Debian packages installed by Skep' 12
   names=$(our_packages)
   kept=
   if [ -n "$names" ] && change "apt-get purge $names"; then
     if printf ' %s' "$names" | grep -q ' docker.io ' && ! engine_is_empty; then
-      kept='Docker has containers, volumes or images of somebody else'
+      kept='Docker has containers, volumes or images that this script did not create'
     else
       stop_our_dockerd
       # shellcheck disable=SC2086 # a list of names
@@ -205,8 +205,8 @@ remove_debian_packages() {
     fi
   fi
   if [ -n "$kept" ]; then
-    note "they stay: $kept"
-    note "to remove them yourself: apt-get purge $names"
+    note "the packages were kept: $kept"
+    note "to remove them manually: apt-get purge $names"
   fi
   step_ok
   if [ -z "$DRY_RUN" ]; then forget_everything; fi
@@ -234,16 +234,16 @@ stop_our_dockerd() {
 
 dockerd_farewell() {
   if [ ! -e "$DOCKERD_PID" ]; then return 0; fi
-  echo "The dockerd that install.sh started runs on (log: $DOCKERD_LOG). To stop it: kill \$(cat $DOCKERD_PID)"
+  echo "The dockerd started by install.sh is still running (log: $DOCKERD_LOG). To stop it: kill \$(cat $DOCKERD_PID)"
 }
 
 # Other servers keep the name of a host that is gone. A lone host took its cluster along.
 name_farewell() {
   if [ -z "$HOST_NAME" ] || [ "$ROLE" = cli ] || { [ "$cells" = 1 ] && [ -z "$JOIN" ]; }; then return 0; fi
-  echo "If the cluster still runs on other hosts, free the name $HOST_NAME before a host joins with it again. On a server:"
+  echo "If the cluster is still running on other hosts, release the name $HOST_NAME before reusing it. On a server:"
   echo "  skep server rm $HOST_NAME   # if skep server ls lists it"
   echo "  skep cert revoke $HOST_NAME"
-  if [ "$ROLE" != server ]; then echo "  skep host forget $HOST_NAME   # otherwise a drained host comes back drained"; fi
+  if [ "$ROLE" != server ]; then echo "  skep host forget $HOST_NAME   # otherwise it will still be drained when it rejoins"; fi
 }
 
 farewell() {
@@ -262,13 +262,13 @@ farewell() {
     dockerd_farewell
     return 0
   fi
-  echo "Skep was removed. These stay for a new installation: $(dirname "$CONFIG"), $(data_folder), $(dirname "$LOG")."
+  echo "Skep was removed. These directories were kept for reinstallation: $(dirname "$CONFIG"), $(data_folder), $(dirname "$LOG")."
   echo "To remove them too: ${SUDO}$AGAIN --uninstall --purge"
   volumes_farewell
   dockerd_farewell
   names=$(our_packages)
   if [ -n "$names" ]; then
-    echo 'These Debian packages stay; --purge removes them if nothing else uses them:'
+    echo 'These Debian packages were kept; --purge removes them if nothing else uses them:'
     echo "  $names"
   fi
 }

@@ -43,19 +43,19 @@ list_volumes() {
 announce_volumes() {
   if [ -z "$(volume_sets)" ]; then return 0; fi
   if [ -n "$DELETE_VOLUMES" ]; then
-    echo '  and these volumes, copies and snapshots, for good:'
+    echo '  and these volumes, copies and snapshots, permanently:'
   else
-    echo 'These volumes, copies and snapshots stay on the disk. The cluster cannot use them while this host is away:'
+    echo 'These volumes, copies and snapshots will remain on disk. The cluster cannot use them until this host rejoins:'
   fi
   list_volumes
   if [ -z "${NO_DRAIN:-}" ]; then
-    echo 'If the cluster has other cells, the drain first moves volumes and their instances there.'
+    echo 'If the cluster has other hosts, the drain first moves volumes and their instances there.'
   fi
 }
 
 ask_about_volumes() {
   if [ -z "$PURGE" ] || [ -n "$DELETE_VOLUMES$YES$DRY_RUN" ] || [ -z "$(volume_sets)" ]; then return 0; fi
-  printf 'Delete the volumes too? Nobody can undo that. [y/N] ' >&2
+  printf 'Delete the volumes too? This cannot be undone. [y/N] ' >&2
   read -r answer || answer=
   case $answer in y | Y | yes) DELETE_VOLUMES=1 ;; esac
 }
@@ -100,6 +100,6 @@ leads_to_volumes() {
 
 volumes_farewell() {
   if [ -z "$(volume_sets)" ]; then return 0; fi
-  echo 'These volumes stay. If the host joins a cluster again, "skep volume use" finds them:'
+  echo 'These volumes were kept. If the host joins a cluster again, recover them with "skep volume use":'
   list_volumes
 }

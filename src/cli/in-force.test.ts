@@ -101,16 +101,16 @@ test.each([
 test('a closed route fails its own command, and no other', async () => {
   const gaps = [
     { port: 51_266, reason: 'port 51266 belongs to an outgoing connection' },
-    { route: 'other.test', reason: 'HAProxy refuses the settings of other.test' },
+    { route: 'other.test', reason: 'HAProxy rejected the configuration of other.test' },
   ];
   report = () => ({ ...well, gaps });
   expect(await skep('route add :51266 web')).toMatch(
     /^9: .*ip_local_reserved_ports.*c-2: port 51266 belongs/s,
   );
-  expect(await skep('route set other.test --sticky')).toMatch(/^9: .*refuses the settings/s);
+  expect(await skep('route set other.test --sticky')).toMatch(/^9: .*rejected the configuration/s);
   expect(await skep('route set ok.test --allow-from 10.9.9.9')).toMatch(/^0: .*only from 10.9.9.9/s);
   expect(await skep('routes')).toMatch(
-    /:51266: port 51266 is taken on c-2.*other.test: HAProxy on c-2 refuses/s,
+    /:51266: port 51266 is already in use on c-2.*other.test: HAProxy on c-2 refuses/s,
   );
 });
 
@@ -167,7 +167,7 @@ test('a command waits for its own change, and not for those that come after it',
 
 test('an edge host that is away may go on without the new guard, but holds up no new route', async () => {
   await api.seed({ puts: [edge(first, 'gone')] });
-  expect(await skep('route add new.test web')).toMatch(/^0: .*gone: its agent is away/s);
+  expect(await skep('route add new.test web')).toMatch(/^0: .*gone: its agent is down/s);
   expect(await skep('route add own.test web --allow-from 10.9.9.9')).toMatch(/^0: /);
   expect(await skep('route add new.test/admin web --allow-from 10.9.9.9')).toMatch(
     /^9: .*may still be serving/s,
@@ -230,9 +230,9 @@ test('why names the other version of HTTP when requests fail', async () => {
   const row = { guid: 'web' as ProcessGuid, rate: 2, errorRate: 2, latencyMs: 1, open: 0 };
   await skep('route add :5432 web');
   report = () => ({ ...well, rows: ['ok.test', ':5432'].map((route) => ({ ...row, route })) });
-  expect(await skep('why http://ok.test')).toMatch(/100% .* failed.*as gRPC does, the route needs --http2/s);
+  expect(await skep('why http://ok.test')).toMatch(/100% .* failed.*as with gRPC, set --http2/s);
   await skep('route set ok.test --http2');
-  expect(await skep('why http://ok.test')).toMatch(/only HTTP\/1\.1, the route needs --no-http2/);
+  expect(await skep('why http://ok.test')).toMatch(/only supports HTTP\/1\.1, set --no-http2/);
   const { steps } = await api.client.call('traceRoute', { query: { name: ':5432' } }, api);
   expect(steps.at(-1)?.hint).toBe('skep logs web');
 });
@@ -260,7 +260,7 @@ test('status says that routes do not answer on 127.0.0.1, and names the cure', a
 });
 
 test('a range that holds every address is not shown as a limit', async () => {
-  expect(await skep('route set ok.test --allow-from 10.9.9.9/0')).toContain('from everybody (10.9.9.9/0)');
+  expect(await skep('route set ok.test --allow-from 10.9.9.9/0')).toContain('from anywhere (10.9.9.9/0)');
 });
 
 test('port 80 is said to be taken by a web route, also beside a TCP route', async () => {

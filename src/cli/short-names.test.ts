@@ -306,7 +306,7 @@ test('exec takes -u, -e and -w; the audit gets no value, and an older cell refus
     ],
   });
   const events = JSON.stringify([...fixture.api.replica.state.events.values()]);
-  expect([events.includes('asked to run'), events.includes('s3cret')]).toEqual([true, false]);
+  expect([events.includes('requested to run'), events.includes('s3cret')]).toEqual([true, false]);
   expect((await skep('exec -w srv db ls')).err).toContain('an absolute path');
   await fixture.seed({ cells: [buildCell('c-1')] });
   expect((await skep('exec -w /srv db ls')).err).toContain('does not support -e and -w');

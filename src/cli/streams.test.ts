@@ -202,7 +202,7 @@ describe('streams', () => {
     });
     const { code, err } = await skep(['exec', 'web/0', '--', 'true']);
     expect(code).toBe(4);
-    expect(err).toMatch(/does not run now: it crashed[\s\S]*17/);
+    expect(err).toMatch(/is not running: it crashed[\s\S]*17/);
   });
 
   test('attach shows output; Ctrl-] leaves', async () => {

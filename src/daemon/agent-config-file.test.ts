@@ -32,7 +32,7 @@ it('reads the file and lets flags win, setting by setting', () => {
 
 it('names file, line, field, reason and the value', () => {
   expect(refusal('name: host-a\nports:\n  api: 70000\n')).toBe(
-    `${file}:3: ports.api: must be 1 to 65535 (it is 70000)`,
+    `${file}:3: ports.api: must be between 1 and 65535 (it is 70000)`,
   );
 });
 
@@ -50,7 +50,7 @@ it('says when the wrong value came from a flag', () => {
 
 it('says where YAML is broken', () => {
   expect(refusal('name: host-a\njoin: [1\ncell: {}\n')).toMatch(
-    new RegExp(`^${file}:[23]:\\d+: not valid YAML`),
+    new RegExp(`^${file}:[23]:\\d+: invalid YAML`),
   );
 });
 

@@ -40,11 +40,11 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
   const broken = document.errors[0];
   if (broken !== undefined) {
     const { line, col } = lines.linePos(broken.pos[0]);
-    throw refusal(`${file}:${line}:${col}: not valid YAML: ${reasonOf(broken, source)}`);
+    throw refusal(`${file}:${line}:${col}: invalid YAML: ${reasonOf(broken, source)}`);
   }
   const content: unknown = document.toJS() ?? {};
   if (typeof content !== 'object' || Array.isArray(content)) {
-    throw refusal(`${file}:1: must hold settings such as "name: host-a"`);
+    throw refusal(`${file}:1: expected settings such as "name: host-a"`);
   }
   const given = merge(content as ConfigOverrides, flags);
   // The settings of the host are about root's agent, whoever reads them.
@@ -58,7 +58,7 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
   );
   throw refusal(reports.join('\n'), {
     field: String(checked.problems[0]?.path.join('.')),
-    hint: 'every setting is described in docs/reference/settings.md and "skep agent --help"',
+    hint: 'see docs/reference/settings.md or "skep agent --help" for all settings',
   });
 }
 
@@ -94,9 +94,9 @@ export function loadHostConfig(
   if (isNamed || existsSync(defaultConfigPath) || existsSync(flagsPath(config.dataDir))) return config;
   throw new SkepError(
     'InvalidRequest',
-    'this command works on a host of the cluster, and no agent is installed on this machine',
+    'this command must be run on a cluster host, but no agent is installed on this machine',
     {
-      hint: `${steps}. For an agent that you start by hand, add --config FILE or --data-dir DIR`,
+      hint: `${steps}. If you start the agent manually, add --config FILE or --data-dir DIR`,
     },
   );
 }
@@ -154,7 +154,7 @@ interface Origin {
 function report(problem: ConfigProblem, origin: Origin): string {
   const field = problem.path.join('.') || '(file)';
   const value = valueAt(origin.merged, problem.path);
-  const shown = value === undefined || isPlain(value) ? '' : ` (it is ${JSON.stringify(value)})`;
+  const shown = value === undefined || isPlain(value) ? '' : ` (got ${JSON.stringify(value)})`;
   const where = valueAt(origin.flags, problem.path) === undefined ? inFile(problem.path, origin) : 'flag';
   return `${where}: ${field}: ${problem.reason}${shown}`;
 }

@@ -51,7 +51,7 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
   const restart = restartNotice();
   let log: Log | undefined;
   for (const name of ['SIGTERM', 'SIGINT'] as const) {
-    const end = (): void => stop.abort(new SkepError('Cancelled', `the agent got ${name}`));
+    const end = (): void => stop.abort(new SkepError('Cancelled', `the agent received ${name}`));
     process.once(name, () => {
       exitWithin(stopDeadlineMs, 1, log);
       void restart.mayEnd().then(end);
@@ -180,7 +180,7 @@ async function run(
   } finally {
     // Bound the shutdown after a failure too, because systemd cannot restart the agent until it exits.
     exitWithin(stopDeadlineMs, 1, log);
-    shutdown.abort(new SkepError('Cancelled', 'the agent is ending'));
+    shutdown.abort(new SkepError('Cancelled', 'the agent is shutting down'));
     await Promise.allSettled([cell, stalls, watching, meshing, firewall?.done, server.stop()]);
     await listener?.close();
     lock.close();

@@ -36,11 +36,12 @@ export function secretsNeedingServerKey({ ring, values }: BackupSecrets): string
 
 /** The private key of the passphrase. Throws unless it is the passphrase of this backup. */
 export function unlock({ ring: { passphrase: lock } }: BackupSecrets, passphrase: string): string {
-  if (lock === undefined) throw new SkepError('InvalidRequest', 'this backup was made without a passphrase');
+  if (lock === undefined)
+    throw new SkepError('InvalidRequest', 'this backup was created without a passphrase');
   const privateKey = keyOfPassphrase(passphrase, lock.salt);
   if (publicKeyOf(privateKey) === lock.publicKey) return privateKey;
-  throw new SkepError('InvalidRequest', 'this is not the passphrase of the backup', {
-    hint: 'a backup needs the passphrase that was set when it was made. If it is lost, restore with --without-secrets',
+  throw new SkepError('InvalidRequest', 'incorrect backup passphrase', {
+    hint: 'use the passphrase that was set when the backup was created. If you have lost it, restore with --without-secrets',
   });
 }
 
@@ -73,13 +74,13 @@ export async function keysFor(
   if (closed.length === 0 || options.withoutSecrets) return { held, closed };
   const way =
     wouldHelp && passphrase === undefined
-      ? 'give the passphrase of the backup: --passphrase-file FILE'
-      : `no passphrase opens them. Restore on a server of the cluster, or copy its pki/secrets-key.json to ${dataDir}/pki`;
+      ? 'provide the backup passphrase with --passphrase-file FILE'
+      : `they cannot be decrypted with a passphrase. Restore on one of the cluster's servers, or copy its pki/secrets-key.json to ${dataDir}/pki`;
   throw new SkepError(
     'InvalidRequest',
-    `this host has no key for ${namesText(closed)}: nothing was restored`,
+    `this host has no key to decrypt ${namesText(closed)}, so nothing was restored`,
     {
-      hint: `${way}. To restore all the rest and set them again, add --without-secrets`,
+      hint: `${way}. To restore everything else and recreate the secrets afterwards, add --without-secrets`,
     },
   );
 }

@@ -59,7 +59,7 @@ function cellOnly(name: string, servers: readonly string[]): SkepError {
   const where = servers.length === 0 ? '' : ` (${servers.join(', ')})`;
   return new SkepError(
     'Unavailable',
-    `${name} is only a cell: its agent runs, but only servers have the API`,
+    `${name} is not a server: its agent is running, but the API is only available on servers`,
     {
       field: cellOnlyField,
       hint: `run the command on a server${where}, or add a context here: skep ctx add FILE`,

@@ -214,7 +214,10 @@ function stepsOf(dataDir: string, runtime: Runtime, options: Parameters<typeof d
 function ownerOf(cell: Cell, cellId: string): { readonly clusterId: string; readonly cellId: string } {
   const { clusterId } = cell.status();
   if (clusterId !== undefined) return { clusterId, cellId };
-  throw new SkepError('Unavailable', 'no server has welcomed this cell yet, so its cluster is unknown');
+  throw new SkepError(
+    'Unavailable',
+    'the cluster ID is unknown because this host has not connected to a server yet',
+  );
 }
 
 /** The install.sh of the installed release, which lies beside the program. */

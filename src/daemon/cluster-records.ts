@@ -65,12 +65,12 @@ export function announceServer(
     const revision = stored?.revision ?? 0;
     const puts = [{ key, value: encode('server', record) }];
     if (revision === 0) {
-      const message = `server ${config.name} joined, its API answers at ${apiAddress}`;
+      const message = `server ${config.name} joined, with its API at ${apiAddress}`;
       const event: ClusterEvent = { v: 1, type: 'server.joined', at: now, subject: config.name, message };
       puts.push({ key: eventKey(now, randomName(rng)), value: encode('event', event) });
     }
     const [outcome] = await bbs.commit([{ compare: [{ key, revision }], puts }], { signal });
-    if (!outcome?.committed) throw new SkepError('ResourceConflict', `${key} changed while it was written`);
+    if (!outcome?.committed) throw new SkepError('ResourceConflict', `${key} was modified concurrently`);
   });
 }
 

@@ -27,10 +27,10 @@ export function prepareDataDirectory(path: string): void {
   } catch (error) {
     // A full disk is no error in the settings. With `InvalidConfig`, nobody would start the agent again.
     const code = isShortage(error) ? 'Unavailable' : 'InvalidConfig';
-    throw new SkepError(code, `data directory ${path} cannot be written: ${messageOf(error)}`, {
+    throw new SkepError(code, `cannot write to data directory ${path}: ${messageOf(error)}`, {
       field: 'dataDir',
       hint: isShortage(error)
-        ? `see what this says: df -h ${path}; df -i ${path}`
+        ? `check for free space and inodes: df -h ${path}; df -i ${path}`
         : 'run the agent as root, or choose another directory: skep agent --data-dir PATH',
       cause: error,
     });
@@ -64,9 +64,9 @@ export async function lockDataDirectory(path: string): Promise<Server> {
         error.code === 'EADDRINUSE'
           ? new SkepError(
               'ResourceConflict',
-              `another agent already uses the data directory ${path}${holder(path)}`,
+              `data directory ${path} is already in use by another agent${holder(path)}`,
               {
-                hint: 'stop that agent first, or give this one a directory of its own: --data-dir PATH',
+                hint: 'stop that agent first, or use a separate directory: --data-dir PATH',
               },
             )
           : error,

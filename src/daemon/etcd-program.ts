@@ -117,7 +117,10 @@ export async function etcdProgram(
   if (earlier && before && (next === undefined || minorOf(next) !== minorOf(before))) {
     if (receipt === undefined || next === undefined || !isTestedUpgrade(before, next)) {
       if (before !== kept) await copy(earlier, spare);
-      log.warn('etcd.version_kept', { version: before, offered: next ?? 'one that does not run here' });
+      log.warn('etcd.version_kept', {
+        version: before,
+        offered: next ?? 'a binary that cannot run on this host',
+      });
       return { binary: spare };
     }
 

@@ -20,7 +20,7 @@ test('one server at a time; the next when that one is done, also when it failed'
   const { bbs, turn } = world(3);
   const done: string[] = [];
   await turn('a', async () => {
-    await expect(turn('b', async () => void done.push('b'))).rejects.toThrow(/another server is restarting/);
+    await expect(turn('b', async () => void done.push('b'))).rejects.toThrow(/restarting on another server/);
     done.push('a');
   });
   await expect(
@@ -45,5 +45,5 @@ test('a server that died in its turn holds up the others for a minute', async ()
 
 test('none is restarted while the others are no majority', async () => {
   const { turn } = world(2);
-  await expect(turn('a', async () => undefined)).rejects.toThrow('2 of 3 etcd members answer');
+  await expect(turn('a', async () => undefined)).rejects.toThrow('2 of 3 members are responding');
 });

@@ -34,7 +34,7 @@ export async function runInTurn(
   if (!mayRestart(all, answering)) {
     throw new SkepError(
       'Unavailable',
-      `only ${answering} of ${all} etcd members answer, so none may restart now`,
+      `cannot restart etcd safely: only ${answering} of ${all} members are responding`,
     );
   }
   const leaseId = await bbs.grantLease(turnMs, { signal });
@@ -42,7 +42,8 @@ export async function runInTurn(
     const compare = [{ key: etcdTurnKey, revision: 0 }];
     const puts = [{ key: etcdTurnKey, value: server, leaseId }];
     const [outcome] = await bbs.commit([{ compare, puts }], { signal });
-    if (outcome?.committed !== true) throw new SkepError('Busy', 'another server is restarting its etcd now');
+    if (outcome?.committed !== true)
+      throw new SkepError('Busy', 'etcd is currently restarting on another server');
     await work();
   } finally {
     // If this fails, the lease ends the turn a minute later.

@@ -32,7 +32,7 @@ export function explainSwitch({ config, log }: Pick<AgentContext, 'config' | 'lo
   const tell = (): void => log.info(isOn ? 'explain.on' : 'explain.off', { path });
   const turn = (): void => {
     if (config.serverSetting === false) {
-      log.warn('explain.no_brain', { reason: 'this agent is a cell only: ask the servers' });
+      log.warn('explain.no_brain', { reason: 'this host is not a server: query a server instead' });
       return;
     }
     isOn = !isOn;

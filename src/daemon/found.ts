@@ -48,7 +48,7 @@ export async function selfSigned(context: Pick<BaseContext, 'config' | 'clock'>,
     by: `server ${config.name}`,
   });
   if (answer.store === undefined)
-    throw new SkepError('Internal', 'a server was given no certificate for the store');
+    throw new SkepError('Internal', 'no etcd certificate was issued for this server');
   const older = await olderLeaf(context, authorities, cluster);
   const host: HostPki = {
     v: 1,
@@ -113,8 +113,8 @@ export async function agreeOnCaSet(
   const { records } = await bbs.read([caSetKey], { signal });
   const parsed = caSetSchema.safeParse(JSON.parse(records[0]?.value ?? 'null'));
   if (parsed.success) return parsed.data;
-  throw new SkepError('InvalidConfig', 'the cluster in this store was founded without TLS', {
+  throw new SkepError('InvalidConfig', 'the cluster stored in this etcd was created without TLS', {
     field: 'insecure',
-    hint: 'set "insecure: true", or found a new cluster with another data directory',
+    hint: 'set "insecure: true", or create a new cluster in another data directory',
   });
 }

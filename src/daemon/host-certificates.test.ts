@@ -83,7 +83,7 @@ test('a host that joined as a cell opens no store', async () => {
   const { host } = await selfSigned(context, await testCaSet('c', context.clock.now()));
   const { store: _store, storeAuthority: _authority, ...cell } = host;
   const held = new HostCertificates(new PkiDirectory(dataDir), cell);
-  expect(() => held.storeCredentials()).toThrow(/joined as a cell/);
+  expect(() => held.storeCredentials()).toThrow(/did not join as a server/);
 });
 
 test('a host that is no server any more is due for the certificate of a cell, after a restart too', async () => {

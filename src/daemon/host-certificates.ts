@@ -52,7 +52,7 @@ export class HostCertificates implements RenewedTls {
   want(epoch: number): void {
     if (epoch <= this.#wanted) return;
     this.#wanted = epoch;
-    this.#wake.abort(new SkepError('Cancelled', 'the CAs are being changed'));
+    this.#wake.abort(new SkepError('Cancelled', 'the CAs are being rotated'));
   }
 
   /** Whether the cluster knows the epoch of these certificates. */
@@ -78,10 +78,14 @@ export class HostCertificates implements RenewedTls {
   /** Throws `InvalidConfig` on a host that joined as a cell, because it has none. */
   readonly storeCredentials: StoreCredentials = () => {
     if (this.#store !== undefined) return this.#store;
-    throw new SkepError('InvalidConfig', 'this host joined as a cell: it has no certificate for the store', {
-      field: 'server',
-      hint: 'set "server: false", or move the directory pki away and join again with a token for a server',
-    });
+    throw new SkepError(
+      'InvalidConfig',
+      'this host has no etcd certificate because it did not join as a server',
+      {
+        field: 'server',
+        hint: 'set "server: false", or move the pki directory aside and rejoin with a server token',
+      },
+    );
   };
 
   get storeFiles(): StoreFiles {
@@ -92,7 +96,7 @@ export class HostCertificates implements RenewedTls {
   forgetStore(): void {
     const { store: _store, storeAuthority: _authority, ...host } = this.#host;
     this.replace(host);
-    this.#wake.abort(new SkepError('Cancelled', 'this host is no server any more'));
+    this.#wake.abort(new SkepError('Cancelled', 'this host is no longer a server'));
   }
 
   /**

@@ -67,7 +67,7 @@ export async function joinAsServer(
   const store = await x509Maker.request(context.config.name);
   const keys = { key: host.cluster.key, storeKey: store.key };
   const asServer = { ...context, config: { ...context.config, server: true } };
-  let last: unknown = new SkepError('Unavailable', 'the order names no server to ask');
+  let last: unknown = new SkepError('Unavailable', 'the promotion request lists no servers to contact');
   for (const address of servers) {
     try {
       return await askToJoin(asServer, address, parseToken(token), keys, signal);
@@ -114,11 +114,11 @@ const tokenFileMaxChars = 4_096;
 /** Throws `InvalidConfig`. The error never repeats the content, which is secret. */
 function readToken(file: string | undefined): TokenText {
   const hint =
-    'on a server: `skep token add --role cell` (or server); write what it prints to a file (0600) and give --token-file FILE, or pipe it to --token-file -';
+    'run `skep token add --role cell` (or server) on a server. Save the token to a file (mode 0600) and use --token-file FILE, or pipe it to --token-file -';
   if (file === undefined) {
     throw new SkepError(
       'InvalidConfig',
-      'this host has no certificate yet, and needs a join token to get one',
+      'a join token is required because this host has no certificate yet',
       {
         field: 'tokenFile',
         hint,
@@ -191,7 +191,7 @@ export async function returnToCluster(
     }
   }
   const refusal = errors.find((one) => one instanceof SkepError && one.code !== 'Unavailable');
-  throw refusal ?? errors[0] ?? new SkepError('Unavailable', 'this host knows no server');
+  throw refusal ?? errors[0] ?? new SkepError('Unavailable', 'this host has no server addresses');
 }
 
 /**

@@ -57,7 +57,7 @@ export function memberStatuses(
     );
   };
   let known: readonly string[] = [];
-  const late = (): SkepError => new SkepError('Timeout', "this server's own etcd member does not answer");
+  const late = (): SkepError => new SkepError('Timeout', 'the local etcd member is not responding');
   const list = async (signal: AbortSignal, maxAgeMs = 0): Promise<readonly string[]> => {
     try {
       const listed = await withDeadline(clock, listDeadlineMs, signal, late, (inner) =>

@@ -36,8 +36,8 @@ async function repairCertificates(config: AgentConfig): Promise<HostCertificates
   const folder = new PkiDirectory(config.dataDir);
   const host = folder.readHost();
   if (host?.store === undefined) {
-    throw new SkepError('InvalidRequest', `this host has no certificate for a store in ${folder.path}`, {
-      hint: 'a host that never was a server has no store to repair; without TLS set "insecure: true"',
+    throw new SkepError('InvalidRequest', `no etcd certificate found in ${folder.path}`, {
+      hint: 'only a host that has been a server has cluster state to repair. If the cluster does not use TLS, set "insecure: true"',
     });
   }
   const certificates = new HostCertificates(folder, host);
@@ -70,9 +70,9 @@ export async function planAdoption(
   if (config.insecure) return { puts: [] };
   const saved = await caSetIn(file);
   if (saved === undefined) {
-    throw new SkepError('InvalidRequest', `${file.path} is of a cluster without TLS`, {
+    throw new SkepError('InvalidRequest', `${file.path} is a backup of a cluster without TLS`, {
       field: 'insecure',
-      hint: 'set "insecure: true" in the settings of this host',
+      hint: 'set "insecure: true" in this host\'s configuration',
     });
   }
   if (recoveredAt !== undefined) return await withNewStoreCa(config, { ...saved, recoveredAt });
@@ -110,9 +110,9 @@ const readyDeadlineMs = 60_000;
  */
 export async function holdServer(config: AgentConfig, verb: string): Promise<Server> {
   if (!config.server || config.etcdEndpoints.length > 0) {
-    const why = config.server ? 'uses an external etcd' : 'is only a cell';
-    throw new SkepError('InvalidRequest', `${config.name} ${why}: there is no store here to ${verb}`, {
-      hint: 'run it on a host whose configuration has "server: true" and no "etcdEndpoints", and whose data directory has no serving.json that says otherwise',
+    const why = config.server ? 'uses an external etcd' : 'is not a server';
+    throw new SkepError('InvalidRequest', `${config.name} ${why}, so it has no cluster state to ${verb}`, {
+      hint: 'run this on a host configured with "server: true" and no "etcdEndpoints". Note that serving.json in the data directory overrides "server"',
     });
   }
   prepareDataDirectory(config.dataDir);
@@ -120,8 +120,8 @@ export async function holdServer(config: AgentConfig, verb: string): Promise<Ser
     return await lockDataDirectory(config.dataDir);
   } catch (error) {
     if (!(error instanceof SkepError) || error.code !== 'ResourceConflict') throw error;
-    throw new SkepError('ResourceConflict', `the agent of this host runs: ${error.message}`, {
-      hint: 'stop it first: systemctl stop skep; its containers run on',
+    throw new SkepError('ResourceConflict', `the agent is still running on this host: ${error.message}`, {
+      hint: 'stop it first (containers keep running): systemctl stop skep',
       cause: error,
     });
   }
@@ -178,7 +178,7 @@ export async function withEtcd<T>(
 /** For an error after the first change: it keeps its code and its hint, and says in which state the host is. */
 export function unfinished(cause: unknown, state: string, next: string): SkepError {
   const known = cause instanceof SkepError ? cause : undefined;
-  const hint = `${known?.hint ?? 'remove the cause'}. ${next}`;
+  const hint = `${known?.hint ?? 'fix the cause'}. ${next}`;
   return new SkepError(known?.code ?? 'Internal', `${state}: ${messageOf(cause)}`, {
     ...known?.toBody(),
     hint,

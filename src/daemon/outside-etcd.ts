@@ -61,7 +61,7 @@ function text(field: string, file: string): Buffer {
   } catch (error) {
     throw new SkepError('InvalidConfig', `${field}: ${file} cannot be read: ${messageOf(error)}`, {
       field,
-      hint: 'give the path of a PEM file that the user of the agent may read',
+      hint: 'specify a PEM file that the agent has permission to read',
       cause: error,
     });
   }
@@ -71,9 +71,9 @@ function checkCertificate(field: string, file: string, pem: Buffer): void {
   try {
     new X509Certificate(pem);
   } catch (error) {
-    throw new SkepError('InvalidConfig', `${field}: ${file} holds no certificate`, {
+    throw new SkepError('InvalidConfig', `${field}: no certificate found in ${file}`, {
       field,
-      hint: 'it must be PEM: -----BEGIN CERTIFICATE-----',
+      hint: 'the file must be in PEM format: -----BEGIN CERTIFICATE-----',
       cause: error,
     });
   }

@@ -32,7 +32,7 @@ test('a server without its address says so in its log and to commands, until it 
     .toHaveBeenCalledWith('agent.waits_for_address', expect.anything());
   const asked = runCli(['status'], { server: context.config.socket });
   expect(await asked.code).toBe(7);
-  expect(asked.err.text).toContain(`the agent of h1 waits for its address ${absent}`);
+  expect(asked.err.text).toContain(`the agent on h1 is waiting for address ${absent}`);
   stop.abort(new Error('stopped'));
   await expect(waiting).rejects.toThrow('stopped');
 });

@@ -25,9 +25,9 @@ export async function untilOwnAddress(
   const { name, address } = config;
   const listens = config.server || splitPort(config.metricsListen ?? '')?.host === address;
   if (!listens || (await isHere(address))) return;
-  const reason = `the agent of ${name} waits for its address ${address}, which this host does not have`;
+  const reason = `the agent on ${name} is waiting for address ${address} to be assigned to this host`;
   const hint =
-    'start the network or VPN that brings it (`ip address` shows what is here), or correct the setting "address"';
+    'start the network or VPN that provides it (check with `ip address`), or fix the "address" setting';
   const notice = cellNotice(context, new SkepError('Unavailable', reason, { field: 'address', hint }));
   await notice.open();
   try {

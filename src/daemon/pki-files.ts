@@ -122,7 +122,7 @@ export class PkiDirectory {
   }
 
   readSecretsKey() {
-    const hint = 'move this file away. If another server has the key, it sends it again';
+    const hint = 'move this file aside. If another server has the key, it will be restored automatically';
     return this.#read('secrets-key.json', secretsKeySchema, hint);
   }
 
@@ -138,7 +138,7 @@ export class PkiDirectory {
   #read<S extends z.ZodType>(
     name: string,
     schema: S,
-    hint = 'put back a copy of the file. Without one, follow "The agent does not start" in docs/guides/troubleshooting.md',
+    hint = 'restore the file from a copy. If you have none, see "The agent does not start" in docs/guides/troubleshooting.md',
   ): z.output<S> | undefined {
     const file = join(this.path, name);
     if (!existsSync(file)) return undefined;

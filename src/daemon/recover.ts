@@ -46,16 +46,20 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
   try {
     const folder = etcdDirectoryOf(config);
     if (!existsSync(join(etcdDataDirectory(folder), 'member'))) {
-      throw new SkepError('InvalidRequest', `${folder} holds no state: this host was never a server`, {
-        hint: 'run it on a server that survived, or restore a backup: skep backup restore FILE',
-      });
+      throw new SkepError(
+        'InvalidRequest',
+        `no cluster state found in ${folder}: this host was never a server`,
+        {
+          hint: 'run this on a surviving server, or restore a backup: skep backup restore FILE',
+        },
+      );
     }
     await confirm();
     const step = stepper(signal, say);
-    if (await step('looking for a running etcd', minuteMs, () => endLeftEtcd(config, folder)))
-      say('The etcd that the agent left running was ended.');
+    if (await step('checking for a running etcd', minuteMs, () => endLeftEtcd(config, folder)))
+      say('Stopped the etcd process left running by the agent.');
     const copiedTo = `${folder}.before-recover-${stampOf(systemClock.now())}`;
-    await step('copying the store', 10 * minuteMs, async (inner) => {
+    await step('copying the cluster state', 10 * minuteMs, async (inner) => {
       await cp(folder, copiedTo, { recursive: true, errorOnExist: true, force: false });
       await syncTree(copiedTo, inner);
     });
@@ -69,8 +73,8 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
     say('Starting etcd without the other servers ...');
     const told = await withEtcd(config, how, signal, (bbs) => settle(bbs, config, signal)).catch(
       (error: unknown) => {
-        const next = `Then type the command again. A copy of the old data is in ${copiedTo}`;
-        throw unfinished(error, 'the recovery is not complete', next);
+        const next = `Then run the command again. A copy of the old data is in ${copiedTo}`;
+        throw unfinished(error, 'recovery is incomplete', next);
       },
     );
     return { ...told, copiedTo };
@@ -84,9 +88,13 @@ function stepper(signal: AbortSignal, say: RecoverRequest['say']) {
   return <T>(doing: string, deadlineMs: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> => {
     say(`${doing.charAt(0).toUpperCase()}${doing.slice(1)} ...`);
     const late = (): SkepError =>
-      new SkepError('Timeout', `${doing} has not ended after ${spanOf(deadlineMs)}; the store is unchanged`, {
-        hint: 'the usual cause is a disk that does not answer: look for disk errors with dmesg',
-      });
+      new SkepError(
+        'Timeout',
+        `${doing} timed out after ${spanOf(deadlineMs)}; the cluster state is unchanged`,
+        {
+          hint: 'this is usually caused by an unresponsive disk: check dmesg for disk errors',
+        },
+      );
     return withDeadline(systemClock, deadlineMs, signal, late, work);
   };
 }
@@ -99,7 +107,7 @@ async function settle(
   const { revision, records } = await bbs.list(root, { signal });
   const at = systemClock.now();
   const { puts, deletes, dropped } = recoveryPlan(records, { server: name, revision, at });
-  const message = `made the only server after the majority was lost; the state is of revision ${revision}`;
+  const message = `recovered as the only server after loss of quorum, at state revision ${revision}`;
   const event = { v: 1, type: 'backup.restored', at, subject: name, message } as const;
   const noted = { key: eventKey(at, randomName(systemRng)), value: encode('event', event) };
   const mutations = [...puts, noted].map((put) => ({ compare: [], puts: [put] }));

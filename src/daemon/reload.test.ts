@@ -30,19 +30,19 @@ test('it takes what containers may do, and tells the cell', async () => {
   const seen: unknown[] = [];
   settings.onChange(() => seen.push(settings.now().allowFolders));
   const text = 'cell: {allowFolders: [/new], allowPrivileged: true, labels: {b: "2", a: "1"}}';
-  expect(await reload(text)).toBe('The agent has taken cell.allowPrivileged, cell.allowFolders.');
+  expect(await reload(text)).toBe('Applied cell.allowPrivileged, cell.allowFolders.');
   expect(seen).toEqual([['/new']]);
-  expect(await reload(text)).toBe('The agent has taken no new setting.');
+  expect(await reload(text)).toBe('No new settings were applied.');
 });
 
 test('it names what needs a restart each time, and takes the rest', async () => {
   const { settings, reload } = agent();
   const text = 'logLevel: debug\ncell: {allowFolders: [/new]}';
   await expect(reload(text)).rejects.toThrow(
-    'cell.allowFolders. These need a restart: logLevel, cell.labels',
+    'cell.allowFolders. These settings require a restart: logLevel, cell.labels',
   );
   expect(settings.now().allowFolders).toEqual(['/new']);
-  await expect(reload(text)).rejects.toThrow('These need a restart: logLevel, cell.labels');
+  await expect(reload(text)).rejects.toThrow('These settings require a restart: logLevel, cell.labels');
 });
 
 test('a file with an error changes nothing, also when only the agent sees it', async () => {
@@ -50,7 +50,7 @@ test('a file with an error changes nothing, also when only the agent sees it', a
   const text = 'cell:\n  allowFolders: [/new]\n  allowCapabilities: [FLY]';
   const refusal = {
     message: expect.stringContaining('agent.yaml:3: cell.allowCapabilities'),
-    hint: expect.stringContaining('nothing has changed'),
+    hint: expect.stringContaining('still using its previous configuration'),
   };
   await expect(reload(text)).rejects.toMatchObject(refusal);
   await expect(reload(text, () => first)).rejects.toMatchObject(refusal);

@@ -76,7 +76,7 @@ function readOutcome(path: string): Outcome | undefined {
 
 const nothingChanged = (problem: string): SkepError =>
   new SkepError('InvalidConfig', problem, {
-    hint: 'nothing has changed: the agent runs on with its old settings. Correct the file, and reload again',
+    hint: 'the agent is still using its previous configuration. Fix the file and reload again',
   });
 
 /** Returns what to tell the operator. Throws unless the whole file is in force afterwards. */
@@ -92,7 +92,7 @@ export async function askToReload(pid: number, load: () => AgentConfig, clock: C
     process.kill(pid, 'SIGHUP');
   } catch (error) {
     throw new SkepError('Unavailable', `cannot signal process ${pid}: ${messageOf(error)}`, {
-      hint: 'name the process of the running agent, as root',
+      hint: 'run as root and specify the PID of the running agent',
     });
   }
   for (const until = clock.monotonic() + answerDeadlineMs; clock.monotonic() < until; ) {
@@ -100,17 +100,20 @@ export async function askToReload(pid: number, load: () => AgentConfig, clock: C
     if (outcome !== undefined && outcome.id !== before) return textOf(outcome);
     await clock.sleep(lookEveryMs, new AbortController().signal);
   }
-  throw new SkepError('Timeout', `the agent has not answered within ${answerDeadlineMs / 1_000} s`, {
-    hint: 'its log says why: journalctl -u skep. Another "socket" needs a restart: systemctl restart skep',
+  throw new SkepError('Timeout', `the agent did not respond within ${answerDeadlineMs / 1_000} s`, {
+    hint: 'check its log: journalctl -u skep. Changing "socket" requires a restart: systemctl restart skep',
   });
 }
 
 function textOf({ changed, needRestart, problem }: Outcome): string {
   if (problem !== undefined) throw nothingChanged(problem);
-  const taken =
-    changed.length === 0 ? 'The agent has taken no new setting' : `The agent has taken ${changed.join(', ')}`;
+  const taken = changed.length === 0 ? 'No new settings were applied' : `Applied ${changed.join(', ')}`;
   if (needRestart.length === 0) return `${taken}.`;
-  throw new SkepError('InvalidStateTransition', `${taken}. These need a restart: ${needRestart.join(', ')}`, {
-    hint: 'type: systemctl restart skep. No container stops',
-  });
+  throw new SkepError(
+    'InvalidStateTransition',
+    `${taken}. These settings require a restart: ${needRestart.join(', ')}`,
+    {
+      hint: 'restart the agent (containers keep running): systemctl restart skep',
+    },
+  );
 }

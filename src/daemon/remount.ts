@@ -32,7 +32,7 @@ export async function untilRemounted(options: {
     if (signal.aborted || state?.isReadOnly !== true) return await never;
     // systemd sets this variable, and starts the agent again.
     const isSupervised = process.env['INVOCATION_ID'] !== undefined;
-    const reason = `${dataDir} can be written again, but only by an agent that starts now`;
+    const reason = `${dataDir} is writable again, but the agent must restart to use it`;
     log.warn(isSupervised ? 'agent.begins_anew' : 'agent.must_begin_anew', { reason });
     if (isSupervised) return;
   } catch (error) {

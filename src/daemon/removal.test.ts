@@ -46,7 +46,7 @@ test("its own etcd's word is enough, and is heard at once", async () => {
   it.health = { ...waiting, isRemoved: true };
   it.end();
   await it.clock.advance(1);
-  expect(it.outcome).toBe('the cluster has removed it');
+  expect(it.outcome).toBe('removed by the cluster');
 });
 
 test('whom the others’ etcd refuses hears from their API that it was removed', async () => {
@@ -58,9 +58,9 @@ test('whom the others’ etcd refuses hears from their API that it was removed',
   await it.clock.advance(3 * askAfterMs);
   expect(it.asked).toBe(3);
   expect(it.outcome).toBeUndefined();
-  others.answer = 'b was removed from the servers';
+  others.answer = 'b is no longer a server';
   await it.clock.advance(askAfterMs + 500);
-  expect(it.outcome).toBe('b was removed from the servers');
+  expect(it.outcome).toBe('b is no longer a server');
 });
 
 test('servers that cannot be reached say nothing: it goes on as a server', async () => {

@@ -46,7 +46,7 @@ export async function untilRemoved(
   const either = AbortSignal.any([signal, over.signal]);
   for (;;) {
     const { state, isRemoved } = health();
-    if (isRemoved === true) return 'the cluster has removed it';
+    if (isRemoved === true) return 'removed by the cluster';
     if (state === 'running') askAt = clock.monotonic() + askAfterMs;
     if (standing !== undefined && clock.monotonic() >= askAt) {
       askAt = clock.monotonic() + askAfterMs;
@@ -83,7 +83,7 @@ export function membershipChecker(context: AgentContext): RemovalSigns['standing
     if (certificates.hasExpired(clock.now())) {
       // They answer nothing else to such a certificate, and refuse this to a server.
       await certificates.requestInTurn(() => returnToCluster(context, certificates, servers, signal));
-      return 'the cluster has removed it while it was away';
+      return 'removed by the cluster while it was down';
     }
     const answers = await Promise.allSettled(
       servers.map(async (address) => {

@@ -71,7 +71,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const place = await restoredPlace(config, meshHosts, backup.header.clusterId);
     await request.confirm(backup, existsSync(folder));
 
-    if (await endLeftEtcd(config, folder)) say('The etcd that the agent left running was ended.');
+    if (await endLeftEtcd(config, folder)) say('Stopped the etcd process left running by the agent.');
     const { at: asOf, revision } = backup.header;
     const restored = restoredRecord('backup', { asOf, revision }, systemClock.now());
     const staging = await clearStaging(config, folder);
@@ -87,8 +87,8 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
       writeClusterId(config.dataDir, certificates?.clusterId ?? backup.header.clusterId);
       return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
     } catch (error) {
-      const next = 'Then type the command again, before you start the agent';
-      throw unfinished(error, 'this host is only partly restored', next);
+      const next = 'Then run the command again before starting the agent';
+      throw unfinished(error, 'this host was only partially restored', next);
     }
   } finally {
     lock.close();
@@ -173,7 +173,7 @@ function reportProgress(request: RestoreRequest, { trailer }: VerifiedBackup): (
   return (records) => {
     if (systemClock.monotonic() - reportedAt < 2_000) return;
     reportedAt = systemClock.monotonic();
-    request.say(`${records} of about ${trailer.records} records are written.`);
+    request.say(`Restored ${records} of about ${trailer.records} records.`);
   };
 }
 
@@ -183,7 +183,7 @@ async function recordEvent(
   { backup, restored, signal }: Pick<Building, 'backup' | 'restored'> & Pick<RestoreRequest, 'signal'>,
 ): Promise<void> {
   const { header } = backup;
-  const message = `the state of ${new Date(header.at).toISOString()} (revision ${header.revision}) was restored from ${basename(backup.path)}`;
+  const message = `restored the cluster state as of ${new Date(header.at).toISOString()} (revision ${header.revision}) from ${basename(backup.path)}`;
   const cause = { code: 'restored', since: header.at };
   const event = { v: 1, type: 'backup.restored', at: restored.at, subject: server, message, cause } as const;
   const key = eventKey(restored.at, randomName(systemRng));

@@ -119,7 +119,7 @@ class Role implements HostRole {
     await this.#watching;
     if (certificates !== undefined) {
       if (token === undefined)
-        throw new SkepError('InvalidRequest', 'this host uses TLS, and the order has no token');
+        throw new SkepError('InvalidRequest', 'this host uses TLS, but the promotion request has no token');
       await certificates.requestInTurn(async () => {
         const host = await joinAsServer(this.#context, certificates.host, { token, servers }, this.#signal);
         certificates.replace(host);
@@ -134,7 +134,7 @@ class Role implements HostRole {
       v: 1,
       serves: true,
       isTrial: true,
-      reason: `ordered by ${by}`,
+      reason: `requested by ${by}`,
       at: clock.now(),
     });
     this.begin();
@@ -189,7 +189,7 @@ class Role implements HostRole {
     const leftMs = trialLeftMs(since, clock.now());
     const over = new AbortController();
     const late = clock.sleep(leftMs, AbortSignal.any([this.#signal, over.signal])).then(() => {
-      throw new SkepError('Timeout', `it was no server after ${Math.round(leftMs / 1_000)} s`);
+      throw new SkepError('Timeout', `promotion to server timed out after ${Math.round(leftMs / 1_000)} s`);
     });
     late.catch(() => undefined);
     const removed = handle.removed.then((reason) => {
@@ -201,7 +201,7 @@ class Role implements HostRole {
     } finally {
       over.abort();
     }
-    await this.#note({ serves: true, reason: 'it became a server' });
+    await this.#note({ serves: true, reason: 'promoted to server' });
     log.info('server.became_one', {});
   }
 
@@ -217,7 +217,7 @@ class Role implements HostRole {
     if (!config.cell.enabled) throw noServerHere(config, reason);
     log.warn('server.stands_down', { reason });
     await this.#note({ serves: false, reason });
-    ending.abort(new SkepError('Cancelled', `this host is no server any more: ${reason}`));
+    ending.abort(new SkepError('Cancelled', `this host is no longer a server: ${reason}`));
     await handle.stop();
     // The server may have written the file again while it stopped.
     await forgetKeys();
@@ -239,7 +239,7 @@ class Role implements HostRole {
   }
 
   async stop(): Promise<void> {
-    this.#ending?.abort(new SkepError('Cancelled', 'the agent is ending'));
+    this.#ending?.abort(new SkepError('Cancelled', 'the agent is shutting down'));
     await this.#watching;
     await this.#server?.stop();
     await this.notice.close();
@@ -249,7 +249,7 @@ class Role implements HostRole {
 function noServerHere({ name, dataDir }: AgentConfig, reason: string): SkepError {
   return new SkepError('InvalidConfig', reason, {
     field: 'server',
-    hint: `no cell runs here, so nothing is left to do; to join again: \`skep cert revoke ${name}\` on a server, move ${dataDir} away, and start with a new token`,
+    hint: `this host runs no containers, so the agent has nothing left to do. To rejoin, run \`skep cert revoke ${name}\` on a server, move ${dataDir} aside, and start with a new token`,
   });
 }
 

@@ -68,7 +68,7 @@ export function hostRouter(
     log,
   });
   const obstacle: Kernel['obstacle'] = async (how) => {
-    if (!isIpv4(address)) return `services need an IPv4 address, and this host has ${address}`;
+    if (!isIpv4(address)) return `service networking requires an IPv4 address, but this host uses ${address}`;
     return (await kernel.obstacle(how)) ?? (await places.obstacle(how));
   };
   const list = keepServiceList({ ...common, memory: listFile(dataDir, log) });

@@ -154,10 +154,10 @@ class Server implements RunningServer {
     if (known !== undefined && known !== clusterId) {
       throw new SkepError(
         'InvalidConfig',
-        `the store belongs to cluster ${clusterId}, but this host was in ${known}`,
+        `etcd contains the state of cluster ${clusterId}, but this host belongs to ${known}`,
         {
           field: 'dataDir',
-          hint: `use another data directory, or remove ${config.dataDir}/cluster.json if this host should change its cluster`,
+          hint: `use another data directory, or remove ${config.dataDir}/cluster.json to move this host to that cluster`,
         },
       );
     }
@@ -254,7 +254,7 @@ class Server implements RunningServer {
     const { members, memberStatuses } = store;
     // After the first snapshot, reads work without the store, and say how old they are.
     const ready = (): string | undefined =>
-      replica.staleReason === undefined ? store.health() || 'the state is being read' : undefined;
+      replica.staleReason === undefined ? store.health() || 'loading the cluster state' : undefined;
     const folder = `${config.socket}.proof`;
     const tickets = localTickets({ folder, groupId: groupIdOf(socketGroup), clock, rng, log });
     const isOpen = certificates === undefined;
@@ -375,7 +375,7 @@ async function withKeeper(
   try {
     await brain.lead(term);
   } finally {
-    over.abort(new SkepError('Cancelled', 'the term is over'));
+    over.abort(new SkepError('Cancelled', 'this server is no longer the leader'));
     await kept;
   }
 }

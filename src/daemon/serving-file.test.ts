@@ -75,7 +75,7 @@ describe.each(['', '{"v":1,"serv', '\0\0\0'])('a serving.json that a power cut l
 
   it('lets no removed founder found a second cluster', () => {
     mkdirSync(join(dataDir, 'etcd/data.left-1/member/wal'), { recursive: true });
-    expect(() => repairServing(told({ server: true }), silentLog, 7)).toThrow('servers.json names none');
+    expect(() => repairServing(told({ server: true }), silentLog, 7)).toThrow('no servers are listed in');
     writeServers(dataDir, joining.join);
     expect(told({ server: true })).toMatchObject({ server: false, ...joining });
     repairServing(told({ server: true }), silentLog, 7);

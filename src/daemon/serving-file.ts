@@ -41,7 +41,7 @@ export function readServing(dataDir: string): Serving | undefined {
   return read(path, servingSchema) ?? { v: 1, serves: hasStore(dataDir), reason: restored, at: 0 };
 }
 
-const restored = "the file was damaged, so etcd's data has decided";
+const restored = 'the file was corrupt, so the role was inferred from the etcd data';
 const hasStore = (dataDir: string): boolean =>
   existsSync(join(etcdDataDirectory(join(dataDir, 'etcd')), 'member/wal'));
 
@@ -57,10 +57,14 @@ export function repairServing({ dataDir, server, join: given }: AgentConfig, log
     }
   }
   if (serving === undefined || server || given.length > 0) return;
-  throw new SkepError('InvalidConfig', `this host is no server, and ${serversPath(dataDir)} names none`, {
-    field: 'join',
-    hint: 'add `join: ["ADDRESS:7400"]` with the address of a server to the settings, and start the agent again',
-  });
+  throw new SkepError(
+    'InvalidConfig',
+    `this host is not a server, and no servers are listed in ${serversPath(dataDir)}`,
+    {
+      field: 'join',
+      hint: 'add a server to the configuration with `join: ["ADDRESS:7400"]`, then restart the agent',
+    },
+  );
 }
 
 export function writeServing(dataDir: string, serving: Serving): void {

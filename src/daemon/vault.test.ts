@@ -255,7 +255,7 @@ test('the passphrase also opens later keys, until it is removed', async () => {
   const restore = (passphrase?: string) => keysFor(saved, dataDir('new'), wishing(passphrase));
   expect(secretsNeedingServerKey(saved)).toEqual([]);
   expect((await restore('cafe\u0301')).closed).toEqual([]);
-  await expect(restore('cafe')).rejects.toThrow('not the passphrase');
+  await expect(restore('cafe')).rejects.toThrow('incorrect backup passphrase');
   expect(await refusal(restore())).toMatchObject({ hint: expect.stringContaining('--passphrase-file') });
   await start('a').setPassphrase(undefined, line, call);
   expect(JSON.stringify(await backup())).not.toContain(saved.ring.passphrase?.publicKey);

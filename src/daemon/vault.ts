@@ -60,8 +60,10 @@ export class ServerVault implements Vault, BackupLock {
     const { key, servers } = await this.settle(call, { needsKey: true });
     if (key !== undefined) return sealValue(key, storeKey, value);
     const without = [...servers].flatMap(([name, recipient]) => (recipient === undefined ? [name] : []));
-    const message = `too few servers can keep the key of the secrets: ${without.join(', ')} cannot`;
-    throw new SkepError('Unavailable', message, { hint: 'try again; if it stays so: skep doctor' });
+    const message = `could not store the secrets encryption key on enough servers: failed on ${without.join(', ')}`;
+    throw new SkepError('Unavailable', message, {
+      hint: 'try again. If the problem persists, run: skep doctor',
+    });
   }
 
   async open(storeKey: string, sealed: string, call: CallOptions): Promise<Uint8Array> {
@@ -69,7 +71,7 @@ export class ServerVault implements Vault, BackupLock {
     const id = keyIdIn(sealed);
     const value = id && openValue(await this.#keyWith(id, name, call), storeKey, sealed);
     if (value) return value;
-    throw new SkepError('Unavailable', `the stored value of ${name} is damaged`, { hint: 'set it again' });
+    throw new SkepError('Unavailable', `the stored value of ${name} is corrupt`, { hint: 'set it again' });
   }
 
   async #keyWith(id: string, name: string, call: CallOptions): Promise<string> {
@@ -77,8 +79,8 @@ export class ServerVault implements Vault, BackupLock {
     if (!held.keys.has(id)) held.take(await readKeyring(this.#options, call));
     const key = held.keys.get(id);
     if (key !== undefined) return key;
-    throw new SkepError('Unavailable', `server ${this.#options.server} has no key for ${name}`, {
-      hint: 'set it again, or see where the key is: skep doctor',
+    throw new SkepError('Unavailable', `server ${this.#options.server} has no key to decrypt ${name}`, {
+      hint: 'set it again, or check which servers have the key: skep doctor',
     });
   }
 
@@ -89,7 +91,7 @@ export class ServerVault implements Vault, BackupLock {
       // A useless public key in the record would make every later write of a key fail.
       if (passphrase !== undefined) wrapKey(randomKey(), passphrase.publicKey);
     } catch (cause) {
-      throw new SkepError('InvalidRequest', 'publicKey is not a usable X25519 key', {
+      throw new SkepError('InvalidRequest', 'publicKey is not a valid X25519 key', {
         field: 'publicKey',
         cause,
       });
@@ -127,7 +129,9 @@ export class ServerVault implements Vault, BackupLock {
       this.#onDisk(() => held.save());
       return { servers, keys, key: epoch === undefined ? undefined : keys.get(ring.keys.at(-1)?.id ?? '') };
     }
-    throw new SkepError('Unavailable', 'other servers keep changing the keys', { hint: 'try again' });
+    throw new SkepError('Unavailable', 'the encryption keys are being modified by other servers', {
+      hint: 'try again',
+    });
   }
 
   /** For `skep doctor`. It writes nothing, and reads the values only if this server lacks a key. */
@@ -183,7 +187,7 @@ export class ServerVault implements Vault, BackupLock {
 
   #diskError(cause: unknown): SkepError {
     const { server, dataDir } = this.#options;
-    const message = `server ${server} cannot keep the key of the secrets: ${messageOf(cause)}`;
+    const message = `server ${server} cannot store the secrets encryption key: ${messageOf(cause)}`;
     const hint = (cause instanceof SkepError ? cause.hint : undefined) ?? `on that host: df -h ${dataDir}`;
     return new SkepError('Unavailable', message, { hint, cause });
   }

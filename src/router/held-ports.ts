@@ -107,7 +107,7 @@ export class HeldPorts {
         taken.set(key, '');
         continue;
       }
-      const program = other.program || 'another program';
+      const program = other.program || 'another process';
       if (!this.#taken.has(key)) log.warn('port.taken', { port: key, program });
       taken.set(key, program);
     }

@@ -150,8 +150,8 @@ class EnginePlaces implements RunningPlaces {
     if (second !== undefined) return second;
     throw new SkepError(
       'InsufficientResources',
-      `this host has no network left for the application ${application}: ${this.#rooms.length} others have one`,
-      { hint: 'put LRPs that belong together into one application, or let other hosts run some of them' },
+      `no free network on this host for application ${application}: ${this.#rooms.length} are in use by other applications`,
+      { hint: 'group related services into one application, or run some of them on other hosts' },
     );
   }
 
@@ -236,6 +236,10 @@ const isNoAnswer = (error: unknown): boolean =>
   error instanceof SkepError && (error.code === 'Unavailable' || error.code === 'Timeout');
 
 const tooLate = (): SkepError =>
-  new SkepError('Unavailable', `no network was ready for the container within ${deadlineMs / 1_000} s`, {
-    hint: 'see what the container engine says: journalctl -u docker',
-  });
+  new SkepError(
+    'Unavailable',
+    `timed out after ${deadlineMs / 1_000} s waiting for the container's network`,
+    {
+      hint: "check the container engine's log: journalctl -u docker",
+    },
+  );

@@ -1,6 +1,6 @@
 /**
- * Joins the parts that give services names and addresses on this host. The list of services, the containers of the cell
- * and the silent neighbours become rules of the kernel. Then the servers hear which revision is in force.
+ * Service networking for this host. Turns the service list, local containers and unresponsive peers into nftables
+ * rules and DNS records, then reports the applied revision to the servers.
  */
 
 import type { ConnectionsAnswer } from '../api/services/connection-shapes.ts';
@@ -31,9 +31,9 @@ import { RuleKeeper } from './rule-keeper.ts';
 
 export interface RouterOptions {
   readonly cellId: CellId;
-  /** Where the other hosts reach this one: an IPv4 address. */
+  /** The IPv4 address that other hosts use to reach this one. */
   readonly address: string;
-  /** The address is that of a tunnel. */
+  /** Whether `address` belongs to the WireGuard mesh. */
   readonly hasMesh?: boolean;
   readonly kernel: Kernel;
   readonly holder: PortHolder;
@@ -52,18 +52,19 @@ export function startRouter(options: RouterOptions): Router {
   return new HostRouter(options);
 }
 
-/** A server that is older sends no list. */
+/** Older servers never send a service list. */
 const listDeadlineMs = 3_000;
 const rulesDeadlineMs = 30_000;
-/** The cell tells of a container as soon as it has its place. */
-const unheardMs = 5_000;
+/** How long an address stays reserved for a container that the cell has not reported yet. */
+const reservationMs = 5_000;
 const namesSweepMs = 600_000;
-const longestReason = 256;
+const reasonMaxChars = 256;
 
-interface Arrival {
+/** An address assigned to a container that is about to be created. */
+interface Reservation {
   readonly newcomer: Newcomer;
   readonly spot: Spot;
-  /** Undefined while the rules are made. */
+  /** Undefined until its rules are applied. */
   placedAt: number | undefined;
 }
 
@@ -71,63 +72,66 @@ class HostRouter implements Router {
   readonly #options: RouterOptions;
   readonly #keeper: RuleKeeper;
   readonly #ports: PublishedPorts;
-  readonly #naming: Loop;
-  readonly #listed = Promise.withResolvers<void>();
-  readonly #arrivals = new Map<string, Arrival>();
+  readonly #dnsLoop: Loop;
+  readonly #firstList = Promise.withResolvers<void>();
+  readonly #reservations = new Map<string, Reservation>();
   readonly #routingListeners: (() => void)[] = [];
   readonly #troubleListeners: (() => void)[] = [];
   #containers: readonly LocalContainer[] | undefined;
-  #inForce = { revision: 0, epoch: 0 };
-  /** How often the list has changed: until now, when the rules were made last, and when they came into force. */
+  #applied = { revision: 0, epoch: 0 };
+  /** Counts service list changes: all so far, those in the last rules built, and those in the last rules applied. */
   #changes = 0;
-  #made = 0;
-  #followed = 0;
+  #builtChanges = 0;
+  #appliedChanges = 0;
   #mayWaitForList = true;
   #isChecked = false;
-  /** Rules have been in force since this agent started. */
-  #isPrepared = false;
+  /** Whether rules have been applied at least once since the agent started. */
+  #hasAppliedRules = false;
   readonly done: Promise<void>;
 
   constructor(options: RouterOptions) {
     this.#options = options;
     const { list, names, neighbours, places } = options;
     const wake = (): void => this.#keeper.wake();
+
     this.#keeper = new RuleKeeper({
       ...options,
       facts: () => this.#facts(),
       onTurn: () => {
-        this.#naming.wake();
-        this.#tellTroubles();
+        this.#dnsLoop.wake();
+        this.#notifyTroubles();
       },
-      onInForce: (facts) => this.#nowInForce(facts),
+      onInForce: (facts) => this.#onRulesApplied(facts),
     });
     this.#ports = watchPublishedPorts({
       ...options,
       onChange: () => {
         wake();
-        this.#tellTroubles();
+        this.#notifyTroubles();
       },
     });
-    this.#naming = this.#startNaming();
-    list.onChange((change) => this.#listChanged(change));
+    this.#dnsLoop = this.#startDnsLoop();
+
+    list.onChange((change) => this.#onListChanged(change));
     places.onChange(wake);
     neighbours.onChange(() => {
       wake();
-      this.#tellRouting();
+      this.#notifyRouting();
     });
     names.onPorts(wake);
-    names.onTroubles(() => this.#tellTroubles());
+    names.onTroubles(() => this.#notifyTroubles());
     options.proxy?.onChange(() => {
-      this.#tellTroubles();
-      this.#tellRouting();
+      this.#notifyTroubles();
+      this.#notifyRouting();
     });
+
     const checked = this.#keeper.checked.then(() => {
       this.#isChecked = true;
-      this.#tellTroubles();
+      this.#notifyTroubles();
     });
     this.done = Promise.all([
       checked,
-      ...[this.#keeper, this.#ports, this.#naming, list, names].map((part) => part.done),
+      ...[this.#keeper, this.#ports, this.#dnsLoop, list, names].map((part) => part.done),
     ]).then(() => undefined);
   }
 
@@ -144,13 +148,13 @@ class HostRouter implements Router {
   }
 
   get routing(): Routing {
-    const { behind = this.#inForce } = this.#options.proxy ?? {};
-    const { revision, epoch } = behind.revision < this.#inForce.revision ? behind : this.#inForce;
+    const { behind = this.#applied } = this.#options.proxy ?? {};
+    const { revision, epoch } = behind.revision < this.#applied.revision ? behind : this.#applied;
     return { revision, epoch, silent: [...this.#options.neighbours.unanswered] };
   }
 
   get troubles(): readonly HostProblem[] {
-    const reason = this.#isChecked ? this.#keeper.off?.slice(0, longestReason) : undefined;
+    const reason = this.#isChecked ? this.#keeper.off?.slice(0, reasonMaxChars) : undefined;
     const off = reason === undefined ? [] : [{ code: 'network.off', reason }];
     const { names, proxy } = this.#options;
     const docker = this.#keeper.docker.areLost ? [{ code: 'network.docker' }] : [];
@@ -180,13 +184,14 @@ class HostRouter implements Router {
   holds(containers: readonly LocalContainer[]): void {
     this.#containers = containers;
     const now = this.#options.clock.monotonic();
-    const heard = new Set(containers.map((one) => one.instanceGuid));
-    for (const [guid, { placedAt }] of this.#arrivals) {
-      const isOver = placedAt !== undefined && (heard.has(guid) || now - placedAt > unheardMs);
-      if (isOver) this.#arrivals.delete(guid);
+    const reported = new Set(containers.map((container) => container.instanceGuid));
+    for (const [guid, { placedAt }] of this.#reservations) {
+      const canRelease = placedAt !== undefined && (reported.has(guid) || now - placedAt > reservationMs);
+      if (canRelease) this.#reservations.delete(guid);
     }
+
     this.#options.places.holds(containers);
-    this.#naming.wake();
+    this.#dnsLoop.wake();
     this.#keeper.wake();
   }
 
@@ -195,6 +200,7 @@ class HostRouter implements Router {
     await this.#keeper.checked;
     const range = this.isOn ? await this.#range(signal) : undefined;
     if (range === undefined) return undefined;
+
     const { application, resolver } = newcomer;
     const resolvConf = await names.resolvConf(newcomer, range);
     if (newcomer.isOnHost) {
@@ -202,25 +208,30 @@ class HostRouter implements Router {
       const hosts = resolver?.dns && shortNames(services, application, resolver);
       return { network: 'host', address: '', resolvConf, ...(hosts && { hosts }) };
     }
+
     const mac = this.bindsAddresses ? secretMac(this.#options.rng) : undefined;
     const spot = await places.choose({ ...newcomer, mac }, range, { signal });
-    const named = { resolvConf, nameServers: engineUpstreams(range, resolver) };
-    const arrival: Arrival = { newcomer, spot, placedAt: undefined };
-    this.#arrive(arrival);
+    const dnsConfig = { resolvConf, nameServers: engineUpstreams(range, resolver) };
+
+    const reservation: Reservation = { newcomer, spot, placedAt: undefined };
+    this.#reserve(reservation);
     try {
-      await withDeadline(clock, rulesDeadlineMs, signal, tooLate, () => this.#openWay(newcomer, range));
+      await withDeadline(clock, rulesDeadlineMs, signal, rulesTimeout, () =>
+        this.#prepareNetwork(newcomer, range),
+      );
     } catch (error) {
-      this.#leave(arrival);
+      this.#release(reservation);
       throw error;
     }
-    arrival.placedAt = clock.monotonic();
-    if (this.isOn) return { network: spot.network.name, address: spot.address, mac: spot.mac, ...named };
-    this.#leave(arrival);
+
+    reservation.placedAt = clock.monotonic();
+    if (this.isOn) return { network: spot.network.name, address: spot.address, mac: spot.mac, ...dnsConfig };
+    this.#release(reservation);
     return undefined;
   }
 
-  /** Its first question may come at once, so its name server answers, and the rules lead there. */
-  async #openWay(newcomer: Newcomer, range: string): Promise<void> {
+  /** A container may query DNS as soon as it starts, so its DNS server and rules must be ready first. */
+  async #prepareNetwork(newcomer: Newcomer, range: string): Promise<void> {
     const { names } = this.#options;
     const port = names.portOf(newcomer, range);
     await this.#keeper.settled();
@@ -229,31 +240,35 @@ class HostRouter implements Router {
     if (names.portOf(newcomer, range) !== port) await this.#keeper.settled();
   }
 
-  async finish(instanceGuid: string, how: Finishing): Promise<void> {
+  async finish(instanceGuid: string, options: Finishing): Promise<void> {
     const { clock, kernel, log } = this.#options;
-    const { signal } = how;
-    const address = this.#containers?.find((one) => one.instanceGuid === instanceGuid)?.address;
+    const { signal } = options;
+    const address = this.#containers?.find((container) => container.instanceGuid === instanceGuid)?.address;
     if (!this.isOn || address === undefined) return;
+
     const count = address === '' ? undefined : () => kernel.connectionsTo(address, { signal });
     try {
-      await untilFinished(count, how, clock);
+      await untilFinished(count, options, clock);
     } catch (error) {
       signal.throwIfAborted();
       log.warn('network.connections_unknown', { instance: instanceGuid, reason: messageOf(error) });
     }
   }
 
-  listeners(ports: readonly WantedPort[], how: { readonly signal: AbortSignal }): Promise<ListenersAnswer> {
-    return this.#ports.taken(ports, how);
+  listeners(
+    ports: readonly WantedPort[],
+    options: { readonly signal: AbortSignal },
+  ): Promise<ListenersAnswer> {
+    return this.#ports.taken(ports, options);
   }
 
-  arrivedTries(how: { readonly signal: AbortSignal }): Promise<readonly ArrivedTry[]> {
-    return this.#options.kernel.arrivedTries(how);
+  arrivedTries(options: { readonly signal: AbortSignal }): Promise<readonly ArrivedTry[]> {
+    return this.#options.kernel.arrivedTries(options);
   }
 
-  async connections(how: { readonly signal: AbortSignal }): Promise<ConnectionsAnswer> {
-    const counts = await this.#options.kernel.connections(how);
-    const instances = (this.#containers ?? []).filter((one) => one.instance !== undefined);
+  async connections(options: { readonly signal: AbortSignal }): Promise<ConnectionsAnswer> {
+    const counts = await this.#options.kernel.connections(options);
+    const instances = (this.#containers ?? []).filter((container) => container.instance !== undefined);
     return {
       instances: Object.fromEntries(
         instances.map(({ instanceGuid, address }) => [instanceGuid, counts.get(address) ?? 0]),
@@ -261,30 +276,30 @@ class HostRouter implements Router {
     };
   }
 
-  /** Who had the address before has no right to it any more. */
-  #arrive(arrival: Arrival): void {
-    for (const other of this.#arrivals.values())
-      if (other.spot.address === arrival.spot.address) this.#leave(other);
-    this.#arrivals.set(arrival.newcomer.instanceGuid, arrival);
+  /** Replaces any earlier reservation of the same address. */
+  #reserve(reservation: Reservation): void {
+    for (const other of this.#reservations.values())
+      if (other.spot.address === reservation.spot.address) this.#release(other);
+    this.#reservations.set(reservation.newcomer.instanceGuid, reservation);
   }
 
-  #leave(arrival: Arrival): void {
-    const guid = arrival.newcomer.instanceGuid;
-    if (this.#arrivals.get(guid) === arrival) this.#arrivals.delete(guid);
+  #release(reservation: Reservation): void {
+    const guid = reservation.newcomer.instanceGuid;
+    if (this.#reservations.get(guid) === reservation) this.#reservations.delete(guid);
     this.#keeper.wake();
   }
 
-  /** Servers tell the first container and the list at the same time. Only the first container waits for the list. */
+  /** The first container can arrive just before the service list, so wait briefly. After one timeout, stop waiting. */
   async #range(signal: AbortSignal): Promise<string | undefined> {
     const { clock, list } = this.#options;
     if (list.current === undefined && this.#mayWaitForList) {
-      const noList = new SkepError('Timeout', 'no server has sent the list of services');
+      const noList = new SkepError('Timeout', 'timed out waiting for the service list from a server');
       await withDeadline(
         clock,
         listDeadlineMs,
         signal,
         () => noList,
-        () => this.#listed.promise,
+        () => this.#firstList.promise,
       ).catch((error: unknown) => {
         if (error !== noList) throw error;
         this.#mayWaitForList = false;
@@ -299,10 +314,11 @@ class HostRouter implements Router {
     const ports = this.#ports.free;
     const isKnown = list.current !== undefined && networks !== undefined && ports !== undefined;
     if (!isKnown || this.#containers === undefined) return undefined;
-    this.#made = this.#changes;
+
+    this.#builtChanges = this.#changes;
     const { range } = list.current;
     const bridges = new Map(networks.map(({ name, bridge }) => [name, bridge]));
-    const arrived = [...this.#arrivals.values()].map(({ newcomer, spot }) =>
+    const reserved = [...this.#reservations.values()].map(({ newcomer, spot }) =>
       asHostContainer(
         { ...newcomer, mac: spot.mac, isStarting: true },
         spot.address,
@@ -310,53 +326,64 @@ class HostRouter implements Router {
         names.portOf(newcomer, range),
       ),
     );
-    const coming = new Set(arrived.map((one) => one.instanceGuid));
+
+    const reservedGuids = new Set(reserved.map((container) => container.instanceGuid));
     const present = this.#containers
-      .filter((one) => !coming.has(one.instanceGuid))
-      .map((one) => (this.unbound === undefined ? one : { ...one, mac: undefined }))
-      .map((one) => asHostContainer(one, one.address, bridges.get(one.network), names.portOf(one, range)));
+      .filter((container) => !reservedGuids.has(container.instanceGuid))
+      .map((container) => (this.unbound === undefined ? container : { ...container, mac: undefined }))
+      .map((container) =>
+        asHostContainer(
+          container,
+          container.address,
+          bridges.get(container.network),
+          names.portOf(container, range),
+        ),
+      );
+
     return {
       cellId,
       address,
       list: list.current,
       silent: neighbours.silent,
-      containers: [...present, ...arrived],
+      containers: [...present, ...reserved],
       networks,
       ports,
     };
   }
 
-  #listChanged(change: ListChange): void {
+  #onListChanged(change: ListChange): void {
     const { current } = this.#options.list;
     if (current === undefined) return;
-    this.#listed.resolve();
-    const isSame = change.services.size === 0 && !change.cells && !change.range;
-    if (isSame && this.#changes > 0) {
-      // The rules follow this revision, too, unless they are being made.
-      if (this.#changes === this.#followed) this.#follow(current);
+    this.#firstList.resolve();
+
+    const isUnchanged = change.services.size === 0 && !change.cells && !change.range;
+    if (isUnchanged && this.#changes > 0) {
+      // The current rules also satisfy this revision, unless an earlier change is still pending.
+      if (this.#changes === this.#appliedChanges) this.#markApplied(current);
       return;
     }
+
     this.#changes += 1;
     this.#keeper.wake();
     if (change.services.size === 0 && this.#ports.free !== undefined) return;
     this.#ports.wake();
-    this.#naming.wake();
+    this.#dnsLoop.wake();
   }
 
-  #nowInForce({ list }: HostFacts): void {
-    this.#followed = this.#made;
-    if (!this.#isPrepared) this.#naming.wake();
-    this.#isPrepared = true;
-    this.#follow(this.#changes === this.#made ? (this.#options.list.current ?? list) : list);
+  #onRulesApplied({ list }: HostFacts): void {
+    this.#appliedChanges = this.#builtChanges;
+    if (!this.#hasAppliedRules) this.#dnsLoop.wake();
+    this.#hasAppliedRules = true;
+    this.#markApplied(this.#changes === this.#builtChanges ? (this.#options.list.current ?? list) : list);
   }
 
-  #follow({ revision, epoch }: { readonly revision: number; readonly epoch: number }): void {
-    if (revision === this.#inForce.revision && epoch === this.#inForce.epoch) return;
-    this.#inForce = { revision, epoch };
-    this.#tellRouting();
+  #markApplied({ revision, epoch }: { readonly revision: number; readonly epoch: number }): void {
+    if (revision === this.#applied.revision && epoch === this.#applied.epoch) return;
+    this.#applied = { revision, epoch };
+    this.#notifyRouting();
   }
 
-  #startNaming(): Loop {
+  #startDnsLoop(): Loop {
     return startLoop({
       ...this.#options,
       name: 'names',
@@ -369,30 +396,31 @@ class HostRouter implements Router {
 
   async #serveNames(): Promise<void> {
     const { list, names } = this.#options;
-    // The name servers need the addresses that come with the rules.
-    if (!this.#isPrepared || list.current === undefined) return;
+    // The DNS servers listen on addresses that are created along with the rules.
+    if (!this.#hasAppliedRules || list.current === undefined) return;
+
     const { range, services } = list.current;
     const containers = [
-      ...(this.#containers ?? []).map((one) => ({ ...one, isOnHost: one.address === '' })),
-      ...[...this.#arrivals.values()].map(({ newcomer }) => newcomer),
+      ...(this.#containers ?? []).map((container) => ({ ...container, isOnHost: container.address === '' })),
+      ...[...this.#reservations.values()].map(({ newcomer }) => newcomer),
     ];
     await names.serve({ range, services: [...services.values()], containers });
   }
 
-  #tellRouting(): void {
+  #notifyRouting(): void {
     for (const changed of this.#routingListeners) changed();
   }
 
-  #tellTroubles(): void {
+  #notifyTroubles(): void {
     for (const changed of this.#troubleListeners) changed();
   }
 }
 
-const tooLate = (): SkepError =>
+const rulesTimeout = (): SkepError =>
   new SkepError(
     'Unavailable',
-    `the kernel had no rules for the container after ${rulesDeadlineMs / 1_000} s`,
+    `timed out after ${rulesDeadlineMs / 1_000} s waiting for the container's firewall rules`,
     {
-      hint: 'see the log of the agent',
+      hint: 'check the agent log',
     },
   );

@@ -205,7 +205,8 @@ export class RuleKeeper {
     const { kernel, signal } = this.#options;
     if (range === this.#range) return undefined;
     const [route] = await kernel.foreignRoutes(range, { signal });
-    if (route !== undefined) return `this host uses addresses of ${range} already: ${route}`;
+    if (route !== undefined)
+      return `a route on this host conflicts with the service range ${range}: ${route}`;
     await kernel.prepare(range, { signal });
     this.#range = range;
     this.#isLoaded = false;

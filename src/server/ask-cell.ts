@@ -35,10 +35,10 @@ export async function askCell<N extends QuestionName>(
 ): Promise<QuestionAnswer<N>> {
   // The compiler cannot see that each name has its own row here.
   const { request, answer } = cellQuestions[name] as Question<unknown>;
-  const late = (): SkepError => new SkepError('Timeout', `it did not answer within ${deadlineMs / 1_000} s`);
+  const late = (): SkepError => new SkepError('Timeout', `it did not respond within ${deadlineMs / 1_000} s`);
   return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
     const socket = await dispatcher.openStream(cellId, request(params), { signal: within });
-    const stop = (): void => socket.close(1000, 'nobody waits any more');
+    const stop = (): void => socket.close(1000, 'request cancelled');
     // The time may have run out just when the cell connected.
     if (within.aborted) stop();
     within.addEventListener('abort', stop, { once: true });
@@ -79,7 +79,7 @@ export async function askCells<
     for (const [place, asked] of waiting) {
       try {
         if (leftMs <= 0)
-          throw new SkepError('Timeout', 'it was not asked, because other cells took all the time');
+          throw new SkepError('Timeout', 'it was skipped because the request timed out on other hosts');
         const answer = await askCell(asking, asked.cellId, name, asked.params, signal, leftMs);
         answers[place] = { ...asked, answer, at: asking.clock.now() };
       } catch (error) {
@@ -111,13 +111,13 @@ async function answerOn<T>(socket: Socket, answer: z.ZodType<T>): Promise<T> {
       throw new SkepError(isErrorCode(control.code) ? control.code : 'Unavailable', control.message);
     }
   }
-  throw new SkepError('Unavailable', 'it sent no answer');
+  throw new SkepError('Unavailable', 'it sent no response');
 }
 
 function readAs<T>(schema: z.ZodType<T>, payload: Uint8Array): T {
   const parsed = schema.safeParse(parsedJson(payload));
   if (parsed.success) return parsed.data;
-  throw new SkepError('Unavailable', 'this release does not know its answer');
+  throw new SkepError('Unavailable', 'its response is not supported by this release');
 }
 
 /** Undefined when the text is not JSON. The schema then refuses it. */

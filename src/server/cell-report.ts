@@ -80,7 +80,7 @@ export async function settleReport<R>(context: CellContext, report: Report<R>): 
       return;
     }
   }
-  const message = `${report.subject} changed ${maxFreshTries} times while the report of cell ${context.cellId} was applied`;
+  const message = `${report.subject} changed ${maxFreshTries} times while applying the report from host ${context.cellId}`;
   throw new SkepError('ResourceConflict', message, { hint: 'send the report again' });
 }
 
@@ -96,8 +96,9 @@ export function slotOf<K extends Key['kind']>(
 
 /** The refusal for a record that cannot be read. The cell tries again later and leaves its container alone. */
 export function corruptRefusal(subject: string): Decision {
-  const message = `the record of ${subject} in the store cannot be read`;
-  const hint = 'see the key: skep status. The container stays as it is until the record is repaired';
+  const message = `the stored record for ${subject} cannot be read`;
+  const hint =
+    'run skep status to find its key. The container is left unchanged until the record is repaired';
   return { kind: 'refuse', error: new SkepError('Unavailable', message, { hint }) };
 }
 

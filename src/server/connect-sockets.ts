@@ -70,9 +70,12 @@ export async function serveWithArguments(
   open: (process: ExecProcess, signal: AbortSignal) => Promise<Socket>,
 ): Promise<void> {
   const gone = new AbortController();
-  void socket.closed.then(() => gone.abort(new SkepError('Cancelled', 'the client went away')));
+  void socket.closed.then(() => gone.abort(new SkepError('Cancelled', 'the client disconnected')));
   const late = (): SkepError =>
-    new SkepError('Timeout', `the arguments did not come within ${defaults.apiDeadlineMs / 1_000} s`);
+    new SkepError(
+      'Timeout',
+      `timed out after ${defaults.apiDeadlineMs / 1_000} s waiting for the command arguments`,
+    );
   let cell: Socket;
   try {
     const process = await withDeadline(clock, defaults.apiDeadlineMs, gone.signal, late, () =>
@@ -83,7 +86,7 @@ export async function serveWithArguments(
     const { code, message, hint } = errorBodyOf(error);
     const frame = JSON.stringify({ kind: 'error', code, message, hint });
     await socket.send(packFrame('control', new TextEncoder().encode(frame))).catch(() => undefined);
-    return socket.close(1000, 'the stream was refused');
+    return socket.close(1000, 'the stream was rejected');
   }
   await connectSockets(socket, cell, log);
 }
@@ -108,11 +111,11 @@ function parseJson(text: string): unknown {
 function enteredText({ kind, arg, path = '', port }: StreamQuery): string | undefined {
   const quoted = (value: unknown): string => JSON.stringify(value).slice(0, 300);
   const texts: Partial<Record<StreamQuery['kind'], string>> = {
-    attach: 'asked to attach to it',
-    exec: `asked to run ${quoted(arg)} in it`,
-    copyIn: `asked to copy files to ${quoted(path)} in it`,
-    copyOut: `asked to copy ${quoted(path)} from it`,
-    forward: `asked to forward connections to its port ${port}`,
+    attach: 'requested to attach to the container',
+    exec: `requested to run ${quoted(arg)} in the container`,
+    copyIn: `requested to copy files to ${quoted(path)} in the container`,
+    copyOut: `requested to copy ${quoted(path)} from the container`,
+    forward: `requested port forwarding to port ${port}`,
   };
   return texts[kind];
 }

@@ -268,11 +268,11 @@ export async function currentState(context: ApiContext, signal: AbortSignal): Pr
   } catch (error) {
     signal.throwIfAborted();
     const lack = lackOf(context.server, context.troubledHosts?.());
-    const what = `server ${context.server} has not read the state of the cluster yet`;
+    const what = `server ${context.server} has not loaded the cluster state yet`;
     throw new SkepError('Unavailable', lack === undefined ? what : `${what}: ${lack.what}`, {
       hint:
         lack?.remedy ??
-        'try again in a few seconds; if it stays so, the store has no quorum: look at the agents of the other servers',
+        'try again in a few seconds. If this persists, etcd has no quorum: check the agents on the other servers',
       cause: error,
     });
   }

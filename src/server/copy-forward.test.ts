@@ -71,10 +71,10 @@ test('copies and forwards need the right console, and stand in the audit log', a
   await expect
     .poll(messages)
     .toEqual([
-      'asked to copy "/a[1]" from it',
-      'asked to copy files to "/srv" in it',
-      'asked to forward connections to its port 80',
-      'asked to forward connections to its port 81',
+      'requested to copy "/a[1]" from the container',
+      'requested to copy files to "/srv" in the container',
+      'requested port forwarding to port 80',
+      'requested port forwarding to port 81',
     ]);
   expect(server.opened.at(-1)?.request).toEqual({
     kind: 'forward',
@@ -92,7 +92,7 @@ test('an older cell is not asked, and a request needs its port or its path', asy
   await expect(open({ kind: 'copyOut', target: 'web/1', path: '/a' })).rejects.toThrow(
     'cell old runs an older release',
   );
-  await expect(open({ kind: 'forward', target: 'web' })).rejects.toThrow('forward needs a port');
+  await expect(open({ kind: 'forward', target: 'web' })).rejects.toThrow('forward requires a port');
   await expect(open({ kind: 'copyIn', target: 'web/0' })).rejects.toThrow('copyIn needs a path');
   expect(server.opened).toEqual([]);
 });

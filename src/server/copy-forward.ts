@@ -16,7 +16,7 @@ export function copyForwardRequest(
   { path, port, check = false, followLink = false, sidecar }: StreamQuery,
   instanceGuid: string,
 ): CopyForwardRequest {
-  const lacks = (field: string) => new SkepError('InvalidRequest', `${kind} needs a ${field}`, { field });
+  const lacks = (field: string) => new SkepError('InvalidRequest', `${kind} requires a ${field}`, { field });
   if (kind === 'forward') {
     if (port === undefined) throw lacks('port');
     return { kind, instanceGuid, port, check };
@@ -31,9 +31,9 @@ export function copyForwardRequest(
 export function refuseOlderCell(state: ClusterState, cellId: CellId): void {
   const presence = state.cells.get(cellId)?.value;
   if (presence === undefined)
-    throw new SkepError('Unavailable', `cell ${cellId} does not answer`, { hint: 'see: skep hosts' });
+    throw new SkepError('Unavailable', `host ${cellId} is not responding`, { hint: 'see: skep hosts' });
   if (cellKnows(presence, capabilities.copyForward)) return;
-  const message = `cell ${cellId} runs an older release, which does not know ${capabilities.copyForward.what}`;
+  const message = `host ${cellId} runs an older release that does not support ${capabilities.copyForward.what}`;
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });
 }
 
@@ -51,7 +51,7 @@ export function indexToForwardTo(state: ClusterState, guid: ProcessGuid): number
   if (best !== undefined) return best.index;
   throw (
     stoppedLrp(state, guid, 'NotRunning') ??
-    new SkepError('NotRunning', `${guid} has no instance`, { hint: `see: skep why ${guid}` })
+    new SkepError('NotRunning', `${guid} has no instances`, { hint: `see: skep why ${guid}` })
   );
 }
 

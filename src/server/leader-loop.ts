@@ -90,7 +90,7 @@ function beginTerm<C extends ApiContext>(definition: Definition<C>, context: C, 
   const pass = definition.begin(context, { call, wake });
   const end = (): Promise<void> => {
     timer?.cancel();
-    over.abort(new SkepError('Cancelled', 'this server no longer leads'));
+    over.abort(new SkepError('Cancelled', 'this server is no longer the leader'));
     return loop.done;
   };
   return { revision, wake, end };

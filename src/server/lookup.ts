@@ -23,26 +23,26 @@ export function sidecarService(
 export function noSuchLrp(state: ClusterState, guid: string): SkepError {
   const found = sidecarService(state, guid);
   if (found !== undefined) {
-    const hint = `it runs as a sidecar, so name it ${found.service}:${found.sidecar}`;
-    return new SkepError('ResourceNotFound', `there is no LRP "${guid}"`, { field: 'sidecar', hint });
+    const hint = `it is a sidecar: refer to it as ${found.service}:${found.sidecar}`;
+    return new SkepError('ResourceNotFound', `service "${guid}" not found`, { field: 'sidecar', hint });
   }
-  const hint = didYouMean(guid, state.desired.keys()) ?? '`skep ps` lists the LRPs';
-  return new SkepError('ResourceNotFound', `there is no LRP "${guid}"`, { field: 'guid', hint });
+  const hint = didYouMean(guid, state.desired.keys()) ?? 'list services with `skep ps`';
+  return new SkepError('ResourceNotFound', `service "${guid}" not found`, { field: 'guid', hint });
 }
 
 export function noSuchTask(state: ClusterState, guid: string): SkepError {
-  const hint = didYouMean(guid, state.tasks.keys()) ?? '`skep task ls` lists the tasks';
-  return new SkepError('ResourceNotFound', `there is no task "${guid}"`, { field: 'guid', hint });
+  const hint = didYouMean(guid, state.tasks.keys()) ?? 'list tasks with `skep task ls`';
+  return new SkepError('ResourceNotFound', `task "${guid}" not found`, { field: 'guid', hint });
 }
 
 export function noSuchCell(state: ClusterState, id: string): SkepError {
   if (Object.hasOwn(state.roster?.value.cells ?? {}, id) || state.cellSpecs.has(id as CellId)) {
-    const hint = `to see since when, and what to do: skep host show ${id}`;
+    const hint = `for details and next steps: skep host show ${id}`;
     if (!state.cells.has(id as CellId))
-      return new SkepError('ResourceNotFound', `cell ${id} is away`, { field: 'id', hint });
+      return new SkepError('ResourceNotFound', `host ${id} is down`, { field: 'id', hint });
   }
-  const hint = didYouMean(id, state.cells.keys()) ?? '`skep hosts` lists the cells that are present';
-  return new SkepError('ResourceNotFound', `there is no cell "${id}"`, { field: 'id', hint });
+  const hint = didYouMean(id, state.cells.keys()) ?? 'list hosts with `skep hosts`';
+  return new SkepError('ResourceNotFound', `host "${id}" not found`, { field: 'id', hint });
 }
 
 /** Undefined unless somebody has stopped the LRP. */
@@ -61,7 +61,7 @@ export function noSuchInstance(state: ClusterState, guid: ProcessGuid, index: nu
   if (desired !== undefined && isWanted(desired, index)) {
     return new SkepError('ResourceNotFound', `instance ${guid}/${index} does not exist yet`, {
       field: 'index',
-      hint: `the brain creates it in a moment. To see what it waits for: skep why ${guid}`,
+      hint: `the scheduler will create it shortly. To see what it is waiting for: skep why ${guid}`,
     });
   }
   const stopped = stoppedLrp(state, guid, 'ResourceNotFound');
@@ -70,9 +70,9 @@ export function noSuchInstance(state: ClusterState, guid: ProcessGuid, index: nu
   const range =
     valid === 'none'
       ? 'it has no instances'
-      : `${/^\d+$/.test(valid) ? 'the valid index is' : 'valid indexes:'} ${valid}`;
-  return new SkepError('ResourceNotFound', `LRP "${guid}" has no instance ${index}: ${range}`, {
+      : `${/^\d+$/.test(valid) ? 'the only valid index is' : 'valid indexes:'} ${valid}`;
+  return new SkepError('ResourceNotFound', `service "${guid}" has no instance ${index}: ${range}`, {
     field: 'index',
-    hint: `\`skep ps ${guid}\` lists its instances`,
+    hint: `list its instances with \`skep ps ${guid}\``,
   });
 }

@@ -20,7 +20,7 @@ const againAfterMs = 100;
 const graceMs = 1_200;
 
 const seconds = defaults.changeDeadlineMs / 1_000;
-const seeStatus = '`skep status` shows which servers are away or cut off';
+const seeStatus = '`skep status` shows which servers are down or unreachable';
 
 const isPassing = (error: unknown): error is StoreFailure =>
   error instanceof StoreFailure && (error.kind === 'lost' || error.kind === 'refused');
@@ -33,8 +33,8 @@ export function readPatiently(
 ): Promise<ReadResult> {
   const { bbs, clock, replica } = context;
   const refuseAt = clock.monotonic() + ((replica.staleReason ?? '') === '' ? graceMs : 0);
-  const late = () => unchanged(context, `the store did not answer within ${seconds} s`);
-  const slow = () => new StoreFailure('lost', 'Unavailable', 'the store is slow');
+  const late = () => unchanged(context, `etcd did not respond within ${seconds} s`);
+  const slow = () => new StoreFailure('lost', 'Unavailable', 'etcd is responding slowly');
   return withDeadline(clock, defaults.changeDeadlineMs, signal, late, async (within) => {
     for (let tryMs = firstTryMs; ; ) {
       try {
@@ -44,7 +44,7 @@ export function readPatiently(
         if (!isPassing(error)) throw error;
         if (error.kind === 'lost') tryMs = Math.min(2 * tryMs, defaults.storeDeadlineMs);
         else if (clock.monotonic() >= refuseAt && !(await mayElect(context, within)))
-          throw unchanged(context, 'this server does not reach a quorum', error.message);
+          throw unchanged(context, 'this server cannot reach a quorum', error.message);
         await clock.sleep(againAfterMs, within);
       }
     }
@@ -66,7 +66,7 @@ function unchanged({ server, troubledHosts }: ApiContext, why: string, detail?: 
   const lack = lackOf(server, troubledHosts?.());
   const cause = lack?.what ?? detail;
   return new SkepError('Unavailable', `nothing was changed, because ${why}${cause ? `: ${cause}` : ''}`, {
-    hint: lack?.remedy ?? `ask another server, or try again later: ${seeStatus}`,
+    hint: lack?.remedy ?? `use another server, or try again later: ${seeStatus}`,
   });
 }
 
@@ -83,9 +83,9 @@ export function commitPatiently(
   const late = () =>
     new SkepError(
       'Unavailable',
-      `the store did not confirm the change within ${seconds} s: it may have been made or not`,
+      `etcd did not confirm the change within ${seconds} s, so it may or may not have been applied`,
       {
-        hint: `see whether it was made before you try again; ${seeStatus}`,
+        hint: `check whether it was applied before retrying; ${seeStatus}`,
       },
     );
   // An event has a key that nobody else writes. So it keeps a second copy of the write out, and proves the first.

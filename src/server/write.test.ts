@@ -155,7 +155,7 @@ describe('a store that confirms late', () => {
 
   test.each([
     ['read', 'nothing was changed'],
-    ['commit', 'it may have been made or not'],
+    ['commit', 'it may or may not have been applied'],
   ])('one that never answers a %s is given up before the client gives up', async (method, message) => {
     const silent: Bbs = { ...bbs, [method]: () => new Promise(() => undefined) };
     const started = clock.now();

@@ -70,7 +70,7 @@ async function tryWrite<T>(
     const { records, revision } = await readPatiently(context, keys, signal);
     // The fence is compared with the other keys. If it fails there, the next try ends here.
     if (fence !== undefined && records.at(-1)?.revision !== fence.revision)
-      throw new SkepError('Fenced', `server ${context.server} no longer leads`);
+      throw new SkepError('Fenced', `server ${context.server} is no longer the leader`);
     const taken = records.slice(own.length, own.length + turns.length);
     const lastTurn = Math.max(0, ...taken.map((record) => record?.revision ?? 0));
     if (lastTurn > 0) await catchUp(context, lastTurn, signal);
@@ -86,9 +86,13 @@ async function tryWrite<T>(
     if (written !== undefined) return { revision: written, result };
     context.log.debug('api.write_conflict', { keys, attempt });
   }
-  throw new SkepError('ResourceConflict', `others kept changing it: ${maxTries} tries to write it failed`, {
-    hint: 'try again',
-  });
+  throw new SkepError(
+    'ResourceConflict',
+    `write failed after ${maxTries} attempts because of concurrent changes`,
+    {
+      hint: 'try again',
+    },
+  );
 }
 
 /** Reads a record on which a change depends. Without a majority it fails as soon as the change would. */
@@ -118,8 +122,9 @@ export async function catchUp(context: ApiContext, revision: number, signal: Abo
     await context.replica.waitFor(revision, defaults.apiDeadlineMs, signal);
   } catch (error) {
     signal.throwIfAborted();
-    const message = `nothing was changed, because server ${context.server} does not have the newest state`;
-    const hint = 'try again, or ask another server; `skep status` shows which are away or cut off';
+    const message = `nothing was changed, because server ${context.server} does not have the latest cluster state`;
+    const hint =
+      'try again, or use another server; `skep status` shows which servers are down or unreachable';
     throw new SkepError('Unavailable', message, { hint, cause: error });
   }
 }
@@ -144,8 +149,8 @@ export function decodeRecord<K extends Key['kind']>(
   if (record === undefined) return undefined;
   const decoded = decode(kind, record.value);
   if (decoded.ok) return decoded.value;
-  throw new SkepError('Internal', `the record ${record.key} cannot be read: ${decoded.reason}`, {
-    hint: `\`skep status\` lists such records; to give it up: etcdctl del ${record.key} (how: docs/reference/hosts.md, Servers)`,
+  throw new SkepError('Internal', `record ${record.key} cannot be read: ${decoded.reason}`, {
+    hint: `\`skep status\` lists unreadable records. To discard this one: etcdctl del ${record.key} (see docs/reference/hosts.md, Servers)`,
   });
 }
 

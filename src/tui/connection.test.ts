@@ -138,12 +138,12 @@ test('a server that is late at the beginning is no move', async () => {
 test('it says since when, and why, what the server shows may be old', async () => {
   const { clock, say, told, statusOf } = world();
   await clock.settle();
-  say(0, { ...statusOf(0), stale: 'etcd does not answer' });
+  say(0, { ...statusOf(0), stale: 'etcd is not responding' });
   await clock.advance(2_000);
   const since = clock.now();
   await clock.advance(20_000);
   expect(told.slice(1)).toEqual([
-    { server: 'host-01', state: 'connected', since, reason: 'etcd does not answer' },
+    { server: 'host-01', state: 'connected', since, reason: 'etcd is not responding' },
   ]);
 });
 

@@ -121,13 +121,13 @@ const rows = (kind: keyof typeof viewData): readonly ViewRow[] =>
   viewData[kind].slice(0, rowsMax).map((row) => spoil(row));
 
 const route = { name: 'a.test', targets: [{ guid: 'web', port: 80, weight: 1 }], problem: 'it is down' };
-const routes = { rows: [route], edge: { hosts: [{ cellId: 'host-05', problem: 'it is away' }] } };
+const routes = { rows: [route], edge: { hosts: [{ cellId: 'host-05', problem: 'it is down' }] } };
 const image = { id: 'sha256:1', names: ['web:1'], bytes: 1, cellId: 'host-05', usedBy: ['web'], keptFor: [] };
 const users = [{ guid: 'web', versions: [1], state: 'behind', why: 'it failed' }];
 const secret = { kind: 'secret', name: 'pw', versions: [{ version: 2, at: now, by: 'ann' }], users };
 const answers: Readonly<Record<string, unknown>> = {
   routes,
-  images: { rows: [image], silent: [{ cellId: 'host-06', reason: 'it is away' }] },
+  images: { rows: [image], silent: [{ cellId: 'host-06', reason: 'it is down' }] },
   secrets: { rows: [secret] },
   alerts: alertsAnswer,
   status: { problems: ['it is lost'] },
@@ -150,7 +150,7 @@ const answers: Readonly<Record<string, unknown>> = {
     lines: [{ at: now, name: 'web/0', stream: 'stdout', text: 'its last line' }],
     events: [],
     moreEvents: 0,
-    missing: ['it is away'],
+    missing: ['it is down'],
     next: [],
   },
 };

@@ -102,7 +102,7 @@ test.each([
     },
     401,
     'Unauthenticated',
-    /not signed by the CA of this cluster/,
+    /not signed by this cluster's CA/,
   ],
   [
     'a certificate that has expired',
@@ -164,7 +164,7 @@ test.each([
     gzipSync('0'.repeat(50_000_000)),
     400,
     'InvalidRequest',
-    /not UTF-8/,
+    /not valid UTF-8/,
   ],
   ['JSON as deep as it goes', post, deep, 400, 'InvalidRequest', /body: is nested more than 64 levels deep/],
   ['a huge array', post, array, 400, 'InvalidRequest', /ports/],
@@ -177,14 +177,14 @@ test.each([
     /__proto__/,
   ],
   ['1e999', post, '{"guid":"w","image":"x","instances":1e999}', 400, 'InvalidRequest', /instances/],
-  ['NaN', post, '{"guid":"w","image":"x","instances":NaN}', 400, 'InvalidRequest', /not JSON/],
+  ['NaN', post, '{"guid":"w","image":"x","instances":NaN}', 400, 'InvalidRequest', /not valid JSON/],
   [
     'bytes that are no UTF-8',
     post,
     Buffer.from('7b2267756964223a22ff227d', 'hex'),
     400,
     'InvalidRequest',
-    /not UTF-8/,
+    /not valid UTF-8/,
   ],
   [
     'what expects more than there is',
@@ -195,7 +195,7 @@ test.each([
     /expect/,
   ],
   ['a browser', [...post, 'origin: http://evil.example'], '{}', 403, 'Unauthorized', /browsers/],
-  ['no HTTP at all', ['\u0000\u0001 nonsense'], '', 400, 'InvalidRequest', /not HTTP/],
+  ['no HTTP at all', ['\u0000\u0001 nonsense'], '', 400, 'InvalidRequest', /invalid HTTP request/],
 ] as const)('%s', async (_name, lines, body, status, code, reason) => {
   const answer = await ask(await holder('oscar', ['operator']), lines, body);
   expectRefusal(answer, status, code, reason);
@@ -223,8 +223,8 @@ test('plain HTTP on the port of the API', async () => {
     });
     socket.on('close', () => resolve(text));
   });
-  expect(answer).toMatch(/^HTTP\/1.1 400[^]*InvalidRequest[^]*this port speaks TLS 1\.3/);
-  expectTold('InvalidRequest', /speaks TLS/);
+  expect(answer).toMatch(/^HTTP\/1.1 400[^]*InvalidRequest[^]*this port requires TLS 1\.3/);
+  expectTold('InvalidRequest', /requires TLS/);
   await expectUndisturbed();
 });
 
@@ -233,10 +233,10 @@ const dial = async (path: string, as: Holder) =>
   await wsDial(`wss://${server.listening.address}${path}`, { signal, tls: as });
 
 test.each([
-  ['no JSON', '{', /not JSON/],
+  ['no JSON', '{', /not valid JSON/],
   ['no request', '{"type":"welcome"}', /malformed/],
   ['an unknown method', '{"type":"request","id":1,"method":"__proto__","params":{}}', /malformed/],
-  ['bytes', new Uint8Array([1, 2, 3]), /text messages/],
+  ['bytes', new Uint8Array([1, 2, 3]), /expected a text message/],
   ['JSON as deep as it goes', deep, /malformed/],
 ] as const)('a cell that says %s loses its link and nothing else', async (_name, frame, reason) => {
   const socket = await dial(linkPath, await holder('c-1', ['cell']));

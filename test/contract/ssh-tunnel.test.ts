@@ -107,7 +107,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     await skep('ctx', 'set', '--ssh', 'far');
     expect(await skep('ps')).toMatchObject({
       code: 7,
-      err: expect.stringContaining('far does not reach 127.0.0.1'),
+      err: expect.stringContaining('far cannot reach 127.0.0.1'),
     });
     await skep('ctx', 'set', '--no-ssh');
     expect(await skep('ps')).toMatchObject({ code: 0 });
@@ -135,7 +135,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     const call = () => client.call('version', {}, { signal });
     await call();
     endConnections();
-    await expect.poll(() => call().catch(String)).toContain('ssh does not know its host key');
+    await expect.poll(() => call().catch(String)).toContain('unknown SSH host key');
     const before = hosts.connections('new');
     await expect(call()).rejects.toMatchObject({ code: 'Unavailable' });
     expect([hosts.connections('new'), readFileSync(`${asked}.count`, 'utf8')]).toEqual([before, '.']);
@@ -149,12 +149,15 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     const { hosts, skep, change } = await laptop('gate');
     hosts.add('gate', near);
     change({ servers: ["a';b:7400"] });
-    expect(await skep('ps')).toMatchObject({ code: 2, err: expect.stringContaining('not the address') });
+    expect(await skep('ps')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('invalid server address'),
+    });
     mkdirSync(join(hosts.folder, 'skep-ssh-0'), { recursive: true });
     chmodSync(join(hosts.folder, 'skep-ssh-0'), 0o777);
-    expect((await skep('ps')).err).toContain('but others can use it');
+    expect((await skep('ps')).err).toContain('is accessible to other users');
     change({ ssh: ['-oProxyCommand=true'] });
-    expect((await skep('ps')).err).toContain('is not a host that ssh can log in to');
+    expect((await skep('ps')).err).toContain('invalid SSH destination');
   });
 
   it('is what skep host add saves where port 7400 is closed, and loses the login of a removed host', async () => {

@@ -122,14 +122,14 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     withAnn('asks', 'ann ALL=(ALL) ALL');
     for (const remote of [await openRemote(cliOf(), 'free'), await openRemote(cliOf('sesame\r'), 'asks')])
       expect(await remote.must('id -un; cat', { input: 'secret' })).toBe('root\nsecret');
-    await expect(openRemote(cliOf(), 'asks')).rejects.toThrow('sudo asks for a password');
+    await expect(openRemote(cliOf(), 'asks')).rejects.toThrow('sudo requires a password');
   });
 
   it('asks again after a wrong password of sudo', async () => {
     withAnn('again', 'ann ALL=(ALL) ALL');
     const cli = cliOf('wrong\r');
     const write = (text: string): boolean => {
-      if (text.startsWith('That was wrong')) (cli.io.stdin as unknown as TestInput).type('sesame\r');
+      if (text.startsWith('Sorry, try again')) (cli.io.stdin as unknown as TestInput).type('sesame\r');
       return true;
     };
     const remote = await openRemote({ ...cli, io: { ...cli.io, stderr: { write } } as Io }, 'again');

@@ -116,7 +116,9 @@ describe('the cluster says why', () => {
     await cluster.client().call('desireLrp', { body: { ...body, action } }, call());
     await eventually('the cell tells it', async () => {
       const why = await skep('why', 'unready/0');
-      expect(why.stdout).toMatch(/has not passed cmd:sh -c .* yet, failed \d+ times, last output: .*no database/);
+      expect(why.stdout).toMatch(
+        /has not passed cmd:sh -c .* yet, failed \d+ times, last output: .*no database/,
+      );
     });
     await eventually('programs are told it too', async () => {
       const { instances } = JSON.parse((await skep('why', 'unready', '-o', 'json')).stdout) as Why;
@@ -158,7 +160,7 @@ describe('the cluster says why', () => {
     });
     const result = await skep('exec', 'crashy/0', '--', 'true');
     expect(result.code).not.toBe(0);
-    expect(result.stderr).toMatch(/does not run now: it crashed/);
+    expect(result.stderr).toMatch(/is not running: it crashed/);
     expect(result.stderr).toMatch(/17/);
     expect((await skep('rm', 'crashy', '--yes')).code).toBe(0);
   });
@@ -237,7 +239,7 @@ describe('an agent refuses to start', () => {
   it('a second one on the same data folder', async () => {
     const result = await agentWith(`dataDir: ${agent.folder}/data\n`);
     expect(result.code).not.toBe(0);
-    expect(result.stderr).toMatch(/another agent already uses the data directory/);
+    expect(result.stderr).toMatch(/is already in use by another agent/);
     expect(result.stderr).toContain(String(agent.process?.pid));
   });
 
@@ -264,7 +266,7 @@ describe('an agent refuses to start', () => {
   it('a setting that is wrong, with file, line, field and reason', async () => {
     const result = await agentWith(`dataDir: ${folder}/data\ncell:\n  containers: -4\n`);
     expect(result.code).toBe(2);
-    expect(result.stderr).toMatch(/agent\.yaml:6: cell\.containers: must be 1 or more \(it is -4\)/);
+    expect(result.stderr).toMatch(/agent\.yaml:6: cell\.containers: must be at least 1 \(got -4\)/);
   });
 });
 

@@ -11,7 +11,7 @@ function surveyOf(text: string, more: Partial<DockerVolume> = {}): Survey {
     const cellId = cell as CellId;
     const users = slot === undefined ? [] : [{ name: 'old', slot: Number(slot) || undefined }];
     const volumes = [{ name: name ?? '', isPlain: true, bytes: 1, users, isAwaited: false, ...more }];
-    if (name === '') survey.silent.push({ cellId, why: 'it is away' });
+    if (name === '') survey.silent.push({ cellId, why: 'it is down' });
     else survey.cells.push({ cellId, hostname: `host${cell}`, nodeId: `id${cell}`, volumes });
   }
   return survey;

@@ -9,7 +9,7 @@ import { meshJoinRequestSchema } from '../mesh/mesh-joining.ts';
 import { meshListSchema } from '../mesh/mesh-list.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
-const pem = z.string().max(16_384).startsWith('-----BEGIN ', 'must be PEM');
+const pem = z.string().max(16_384).startsWith('-----BEGIN ', 'must be in PEM format');
 /** All of the host's addresses, to include in its certificates. */
 const addresses = z
   .array(z.string().regex(/^[0-9a-fA-F.:]{2,45}$/, 'must be an IP address'))

@@ -52,7 +52,7 @@ test('what is written is read again', () => {
 test.each(['', 'SKEP1', 'SKEP2-a-b-c', `SKEP1-${'a'.repeat(51)}-abcdefgh-${'x'.repeat(26)}`])(
   'refuses %j without repeating it',
   (text) => {
-    expect(() => parseToken(text)).toThrow(/^this is not a join token$/);
+    expect(() => parseToken(text)).toThrow(/^invalid join token$/);
   },
 );
 
@@ -94,13 +94,13 @@ describe('who may join', () => {
   });
 
   test.each([
-    ['an unknown token', applicant, { token: undefined, host: undefined }, /^this join token is not known/],
+    ['an unknown token', applicant, { token: undefined, host: undefined }, /^unknown join token/],
     ['a wrong secret', { ...applicant, hasSecret: false }, { token, host: undefined }, /is not known/],
     [
       'another role',
       { ...applicant, role: 'server' as const },
       { token, host: undefined },
-      'token abc is for a cell, and this host asks to be a server',
+      'token abc has the role cell, but this host requested the role server',
     ],
     [
       'a late one',
@@ -108,7 +108,7 @@ describe('who may join', () => {
       { token: { ...token, expiresAt: now }, host: undefined },
       'token abc expired at 2026-11-21T00:00:00.000Z',
     ],
-    ['a taken name', other, { token, host: certificate() }, /^the cluster already has a host h1: .* 01 /],
+    ['a taken name', other, { token, host: certificate() }, /^host h1 already exists in the cluster: .* 01 /],
     [
       'a used token',
       applicant,
@@ -122,10 +122,10 @@ describe('who may join', () => {
   test('too many failed tries must wait: ten from one address, sixty from all', () => {
     const failed = new FailedJoins();
     for (let tries = 0; tries < 10; tries++) failed.add('10.0.0.1', now);
-    expect(() => failed.check('10.0.0.1', now)).toThrow(/too many attempts/);
+    expect(() => failed.check('10.0.0.1', now)).toThrow(/too many failed join attempts/);
     expect(() => failed.check('10.0.0.2', now)).not.toThrow();
     for (let tries = 0; tries < 50; tries++) failed.add(`10.0.1.${tries}`, now);
-    expect(() => failed.check('10.0.0.2', now)).toThrow(/too many attempts/);
+    expect(() => failed.check('10.0.0.2', now)).toThrow(/too many failed join attempts/);
     expect(() => failed.check('10.0.0.1', now + 60_000)).not.toThrow();
   });
 });
@@ -155,7 +155,7 @@ describe('a renewal', () => {
     const removed = { ...revoked, cellUntil: now + 1 };
     expect(() => checkRenewal('h1', undefined, true, now)).not.toThrow();
     expect(() => checkRenewal('h1', removed, false, now)).not.toThrow();
-    expect(() => checkRenewal('h1', removed, true, now)).toThrow('h1 was removed from the servers');
-    expect(() => checkRenewal('h1', revoked, false, now)).toThrow('the certificates of h1 were revoked');
+    expect(() => checkRenewal('h1', removed, true, now)).toThrow('h1 is no longer a server');
+    expect(() => checkRenewal('h1', revoked, false, now)).toThrow('the certificates for h1 were revoked');
   });
 });

@@ -55,9 +55,9 @@ export function formatToken({ pin, id, secret }: TokenText): string {
 export function parseToken(text: string): TokenText {
   const match = /^SKEP1-([a-z2-7]{52})-([a-z0-9]{8})-([a-z0-9]{26})$/.exec(text.trim());
   if (match === null) {
-    throw new SkepError('InvalidRequest', 'this is not a join token', {
+    throw new SkepError('InvalidRequest', 'invalid join token', {
       field: 'token',
-      hint: 'it is one line that begins with SKEP1-: `skep token add --role cell` prints one',
+      hint: 'a token is a single line starting with SKEP1-. Create one with `skep token add --role cell`',
     });
   }
   const [, hash = '', id = '', secret = ''] = match;
@@ -161,13 +161,13 @@ export function admit(
   { token, host }: KnownApplicant,
   now: number,
 ): JoinToken | undefined {
-  const hint = `ask for a new one: \`skep token add --role ${role}\` on a server`;
+  const hint = `create a new token on a server: \`skep token add --role ${role}\``;
   const refusal = (message: string): SkepError => new SkepError('Unauthenticated', message, { hint });
   if (token === undefined || !hasSecret)
-    throw refusal('this join token is not known: it was revoked, never made here, or older than the restore');
+    throw refusal('unknown join token: it was revoked, belongs to another cluster, or predates a restore');
   const { id, expiresAt, usesLeft } = token;
   if (token.role !== role) {
-    const message = `token ${id} is for a ${token.role}, and this host asks to be a ${role}`;
+    const message = `token ${id} has the role ${token.role}, but this host requested the role ${role}`;
     throw new SkepError('Unauthorized', message, { field: 'role', hint });
   }
   if (now >= expiresAt) throw refusal(`token ${id} expired at ${new Date(expiresAt).toISOString()}`);
@@ -179,10 +179,10 @@ export function admit(
 
 function nameTaken(name: CellId, { serial, notAfter }: CertificateRecord): SkepError {
   const until = new Date(notAfter).toISOString();
-  const message = `the cluster already has a host ${name}: its certificate ${serial} is valid until ${until}`;
+  const message = `host ${name} already exists in the cluster: its certificate ${serial} is valid until ${until}`;
   return new SkepError('ResourceExists', message, {
     field: 'name',
-    hint: `give this host another name. If it was installed again, first type: skep cert revoke ${name}`,
+    hint: `choose a different name. If the host was reinstalled, first run: skep cert revoke ${name}`,
   });
 }
 
@@ -199,8 +199,8 @@ export class FailedJoins {
     this.#failed = this.#failed.filter(({ at }) => at > now - windowMs);
     const mine = this.#failed.filter((one) => one.from === from).length;
     if (mine < failuresMax.fromOne && this.#failed.length < failuresMax.together) return;
-    throw new SkepError('Busy', 'too many attempts to join failed within a minute', {
-      hint: 'wait a minute, and look at the token: `skep token ls` on a server',
+    throw new SkepError('Busy', 'too many failed join attempts in the last minute', {
+      hint: 'wait a minute, and check the token with `skep token ls` on a server',
     });
   }
 
@@ -251,10 +251,10 @@ export function checkRenewal(
 ): void {
   if (revocation === undefined) return;
   if (remainingAccess(revocation, now) === 'nothing') {
-    throw new SkepError('Unauthorized', `the certificates of ${name} were revoked`, {
-      hint: 'join again with a new token',
+    throw new SkepError('Unauthorized', `the certificates for ${name} were revoked`, {
+      hint: 'rejoin with a new token',
     });
   }
   if (!asServer) return;
-  throw new SkepError('Unauthorized', `${name} was removed from the servers`, { hint: serverAgain(name) });
+  throw new SkepError('Unauthorized', `${name} is no longer a server`, { hint: serverAgain(name) });
 }

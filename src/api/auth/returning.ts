@@ -28,12 +28,12 @@ export const isOfValidCa = ({ authority }: CertificateRecord, { authorities }: T
 
 /** Undefined: it may return. */
 export function whyNoReturn({ record, isMember }: Listed, trust: TrustNow, now: Millis): string | undefined {
-  if (!isMember) return 'the cluster has forgotten it';
-  if (!isOfValidCa(record, trust)) return 'the CAs were replaced while it was away';
+  if (!isMember) return 'it is no longer a cluster member';
+  if (!isOfValidCa(record, trust)) return 'the CAs were rotated while it was down';
   // The restored store lacks the revocations that came after its backup.
   if (record.issuedAt <= (trust.restoredAt ?? -Infinity))
-    return 'the store was restored after its last renewal';
-  if (now >= returnEndOf(record)) return 'its last renewal was more than a year ago';
+    return 'the cluster state was restored after its last certificate renewal';
+  if (now >= returnEndOf(record)) return 'its certificate was last renewed more than a year ago';
   return undefined;
 }
 
@@ -57,15 +57,15 @@ export function checkReturn(
   const why =
     listed?.record.keyHash === keyHash
       ? whyNoReturn(listed, trust, now)
-      : 'the cluster does not list its key. It may have been revoked or removed';
+      : 'the cluster does not recognise its key, which may have been revoked or removed';
   if (why !== undefined) {
-    throw new SkepError('Unauthenticated', `${name} cannot return by itself: ${why}`, {
-      hint: `an admin adds it again, and its data stays: ${addAgain(name)}`,
+    throw new SkepError('Unauthenticated', `${name} cannot rejoin automatically: ${why}`, {
+      hint: `an admin can add it again without losing its data: ${addAgain(name)}`,
     });
   }
   if (isServer) {
-    throw new SkepError('ResourceConflict', `${name} is a server, and signs its own certificate`, {
-      hint: `it does so when its etcd reaches the others. To let it return as a cell: skep server rm ${name}`,
+    throw new SkepError('ResourceConflict', `${name} is a server and renews its own certificate`, {
+      hint: `it will renew once etcd reconnects to the other servers. To let it rejoin as a regular host: skep server rm ${name}`,
     });
   }
 }

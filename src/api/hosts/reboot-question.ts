@@ -20,11 +20,11 @@ export type RebootAnswer = z.infer<typeof rebootAnswerSchema>;
 
 export const rebootObstacles = {
   'not-allowed': {
-    text: 'its settings allow no reboot',
-    hint: 'set "allowReboot: true" below "cell:" in its /etc/skep/agent.yaml, and type there: systemctl reload skep',
+    text: 'reboots are disabled in its configuration',
+    hint: 'on that host, set "allowReboot: true" under "cell:" in /etc/skep/agent.yaml, then run: systemctl reload skep',
   },
   'no-systemd': {
-    text: 'systemd does not run its agent, so Skep cannot reboot it',
-    hint: 'drain it with skep host drain, reboot it yourself, and end the drain with skep host undrain',
+    text: 'Skep cannot reboot it because its agent is not managed by systemd',
+    hint: 'run skep host drain, reboot it manually, then run skep host undrain',
   },
 } as const satisfies Record<NonNullable<RebootAnswer['obstacle']>, object>;

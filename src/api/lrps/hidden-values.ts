@@ -105,7 +105,7 @@ export function withoutExecArguments(type: unknown, message: string): string {
   // The path of a copy may have a bracket too, but only after its quotation mark.
   if (start < 0 || message.slice(0, start).includes('"')) return message;
   const words = (message.match(/"(?:[^"\\]|\\.)*"?/g) ?? []).map((word) => word.replace(/^"|"$/g, ''));
-  return `${message.slice(0, start)}${JSON.stringify(shownCommand(words))} in it`;
+  return `${message.slice(0, start)}${JSON.stringify(shownCommand(words))} in the container`;
 }
 
 const isLeafStep = ({ kind, path, env, from }: Parts): boolean =>

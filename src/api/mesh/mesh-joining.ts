@@ -18,21 +18,21 @@ export const meshJoinRequestSchema = z.strictObject({
 export type MeshJoinRequest = z.infer<typeof meshJoinRequestSchema>;
 
 export const wayToMove =
-  'found a new cluster with `install.sh --mesh`, and move the applications there: docs/guides/firewalls.md';
+  'create a new cluster with `install.sh --mesh` and migrate your applications to it: docs/guides/firewalls.md';
 
 export const noMesh = (): SkepError =>
-  new SkepError('InvalidRequest', 'this cluster has no mesh, and a running cluster cannot get one', {
+  new SkepError('InvalidRequest', 'the mesh network cannot be enabled on an existing cluster', {
     field: 'mesh',
-    hint: `leave out --mesh, or ${wayToMove}`,
+    hint: `remove --mesh, or ${wayToMove}`,
   });
 
 /** Throws when the mesh would take away addresses that the host uses. */
 export function checkRange(name: string, range: string, routes: readonly string[]): void {
   const route = routeInto(range, routes);
   if (route === undefined) return;
-  throw new SkepError('InvalidConfig', `${name} already routes ${route}, and the mesh needs ${range}`, {
+  throw new SkepError('InvalidConfig', `route ${route} on ${name} conflicts with the mesh range ${range}`, {
     field: 'mesh.range',
-    hint: 'remove that route (`ip route show table all`), or found the cluster with another --mesh-range',
+    hint: 'remove that route (`ip route show table all`), or create the cluster with a different --mesh-range',
   });
 }
 
@@ -44,27 +44,27 @@ export function checkClaim(host: MeshHost, all: readonly MeshHost[]): void {
     if (other === undefined) return;
     throw new SkepError('ResourceExists', `${host.name} has the same ${what} as ${other.name}`, {
       field: 'mesh',
-      hint: `${hint}. If ${other.name} is gone for good: skep cert revoke ${other.name}`,
+      hint: `${hint}. If ${other.name} is permanently gone: skep cert revoke ${other.name}`,
     });
   };
   refuse(
     'publicKey',
     'WireGuard key',
-    `one is probably a copy of the other. On ${host.name}, delete pki/mesh.key in the data directory, and start the agent again`,
+    `one host was probably cloned from the other. On ${host.name}, delete pki/mesh.key from the data directory and restart the agent`,
   );
   refuse('endpoint', `endpoint ${host.endpoint}`, 'give each host its own address or port with --endpoint');
-  refuse('address', `address ${host.address}`, `let ${host.name} join again`);
+  refuse('address', `address ${host.address}`, `join ${host.name} to the cluster again`);
   const outer = splitPort(host.endpoint ?? '')?.host ?? '';
   if (routeInto(host.range, [outer]) !== undefined) {
-    throw new SkepError('InvalidRequest', `the endpoint ${outer} of ${host.name} is inside the mesh`, {
+    throw new SkepError('InvalidRequest', `endpoint ${outer} of ${host.name} is inside the mesh range`, {
       field: 'mesh.endpoint',
-      hint: 'give --endpoint the address at which other hosts reach it without the mesh',
+      hint: 'set --endpoint to an address that other hosts can reach without the mesh',
     });
   }
   if (isHostAddress(host.range, host.address)) return;
-  throw new SkepError('InvalidRequest', `${host.address} is not an address for a host in ${host.range}`, {
+  throw new SkepError('InvalidRequest', `${host.address} is not a valid host address in ${host.range}`, {
     field: 'address',
-    hint: `let ${host.name} join again`,
+    hint: `join ${host.name} to the cluster again`,
   });
 }
 
@@ -80,8 +80,8 @@ export function admitToMesh(
   const free = all.length < meshHostsMax ? nextAddress(range, taken) : undefined;
   const address = all.find((one) => one.name === name)?.address ?? free;
   if (address === undefined) {
-    throw new SkepError('InvalidRequest', `the mesh ${range} has no room for another host`, {
-      hint: 'revoke hosts that are gone: skep cert revoke NAME',
+    throw new SkepError('InvalidRequest', `no free addresses left in the mesh range ${range}`, {
+      hint: 'revoke hosts that no longer exist: skep cert revoke NAME',
     });
   }
   const { publicKey, endpoint } = request;

@@ -3,7 +3,7 @@ import { spanOf } from '../../base/core/words.ts';
 import { meshMtu } from '../../model/mesh.ts';
 import type { MeshPath } from './path-routes.ts';
 
-export const noMeshText = 'This cluster has no mesh: its hosts reach each other directly.';
+export const noMeshText = 'This cluster does not use a mesh network. Its hosts connect directly.';
 
 export const pathName = ({ hosts }: MeshPath): string => hosts.join(' - ');
 
@@ -47,4 +47,4 @@ export function fewPaths(all: readonly MeshPath[]): { shown: readonly MeshPath[]
 }
 
 export const morePathsText = (more: number): string =>
-  `${more} more paths are no worse than these: skep mesh paths`;
+  `showing the worst paths; for the other ${more}: skep mesh paths`;

@@ -22,49 +22,49 @@ export function nameProblem(
   if (isReached && other === undefined) return undefined;
   const wrong = other ?? knocks[0];
   if (wrong === undefined)
-    return `${host} has no address in the DNS. Add an A record that points to an edge host`;
+    return `no DNS record found for ${host}. Add an A record that points to an edge host`;
   const { address, detail } = wrong;
   const record = `the ${address.includes(':') ? 'AAAA' : 'A'} record`;
   if (edges.includes(address))
-    return `${host} points to the edge host at ${address}, but Skep does not answer on its port 80 (${detail}). Look at that host: skep doctor`;
-  const found = `${record} of ${host} points to ${address}, where ${other ? 'another web server' : 'nobody'} answers on port 80 (${detail})`;
-  if (isReached) return `${found}. Correct or delete this record`;
-  return `${found}. Point it to an edge host. If it works from outside only: skep https set --nat-address ${address}`;
+    return `${host} points to the edge host at ${address}, but Skep is not responding on port 80 (${detail}). Run on that host: skep doctor`;
+  const found = `${record} for ${host} points to ${address}, where ${other ? 'another web server' : 'nothing'} is responding on port 80 (${detail})`;
+  if (isReached) return `${found}. Fix or delete this record`;
+  return `${found}. Point it to an edge host. If the address is only reachable externally: skep https set --nat-address ${address}`;
 }
 
 export const connectionWords = (code: string): string =>
   ({
     ECONNREFUSED: 'connection refused',
     ECONNRESET: 'connection reset',
-    EHOSTUNREACH: 'no route to the host',
-    ENETUNREACH: 'no route to the network',
-    ENOTFOUND: 'unknown name',
-    EAI_AGAIN: 'the name server does not answer',
+    EHOSTUNREACH: 'no route to host',
+    ENETUNREACH: 'network unreachable',
+    ENOTFOUND: 'hostname not found',
+    EAI_AGAIN: 'DNS server not responding',
   })[code] ?? code;
 
 const unreachable =
-  'could not reach port 80 of this name. Open it in the firewall, and check the A and AAAA records';
-const wrongAnswer = 'got a wrong answer for this name. Check its records in the public DNS';
-const wrongEmail = 'does not accept the e-mail address. Change it: skep https set --email ADDRESS';
+  'could not connect to this hostname on port 80. Open the port in your firewall and check the A and AAAA records';
+const wrongAnswer = 'received an invalid challenge response for this hostname. Check its public DNS records';
+const wrongEmail = 'rejected the email address. To change it: skep https set --email ADDRESS';
 const wrongName =
-  'does not sign this name. Bring your own certificate, or type: skep https set --internal-for DOMAIN';
+  'does not issue certificates for this hostname. Add your own certificate, or run: skep https set --internal-for DOMAIN';
 
 /** By the error types of RFC 8555. */
 const refusals = new Map([
   ['connection', unreachable],
   ['incorrectResponse', wrongAnswer],
-  ['dns', 'could not look up this name. Check its records in the public DNS'],
-  ['caa', 'may not sign this name, because a CAA record forbids it. Change that record'],
-  ['rateLimited', 'was asked too often. Skep waits as long as it demands'],
+  ['dns', 'could not resolve this hostname. Check its public DNS records'],
+  ['caa', 'is not allowed to issue certificates for this hostname. Update its CAA record'],
+  ['rateLimited', 'is rate limiting requests. Skep will retry when the limit resets'],
   ['rejectedIdentifier', wrongName],
   ['unsupportedIdentifier', wrongName],
   ['invalidContact', wrongEmail],
   ['unsupportedContact', wrongEmail],
   [
     'externalAccountRequired',
-    'needs an external account, which Skep does not support. Choose another one: skep https set --directory URL',
+    'requires external account binding, which Skep does not support. Use another CA: skep https set --directory URL',
   ],
-  ['serverInternal', 'has a fault of its own. Skep tries again'],
+  ['serverInternal', 'reported an internal error. Skep will retry'],
 ]);
 
 export interface Refusal {
@@ -76,6 +76,7 @@ export interface Refusal {
 export function refusalText({ type, detail }: Refusal, isOfProof: boolean): string {
   const code = type.slice(type.lastIndexOf(':') + 1);
   const text =
-    refusals.get(code) ?? (isOfProof && code === 'unauthorized' ? wrongAnswer : `refuses (${code})`);
-  return `the CA ${text}${detail ? `. It says: ${detail.replace(/\s+/g, ' ').trim()}` : ''}`;
+    refusals.get(code) ??
+    (isOfProof && code === 'unauthorized' ? wrongAnswer : `rejected the request (${code})`);
+  return `the CA ${text}${detail ? `. Details: ${detail.replace(/\s+/g, ' ').trim()}` : ''}`;
 }

@@ -43,7 +43,7 @@ export function certificateView(
   const attempt = attemptOf(certificate, settings);
   const state = stateOf({ ...certificate, attempt }, now);
   if (held?.source === 'own') {
-    const why = isKeyLost ? 'the cluster cannot decrypt its key' : 'Skep cannot renew your own certificate';
+    const why = isKeyLost ? 'the cluster cannot decrypt its key' : 'Skep cannot renew custom certificates';
     return {
       ...facts,
       state,
@@ -65,8 +65,8 @@ function stateOf({ held, attempt, isKeyLost }: RouteCertificate, now: number): R
 /** Follows "the certificate of NAME". */
 export function certificateText({ state, notAfter = 0, reason }: RouteCertificateView, now: number): string {
   const text = {
-    unused: 'serves no route',
-    pending: 'is on its way',
+    unused: 'is not used by any route',
+    pending: 'is pending',
     failed: 'is missing',
     valid: `is valid for ${roughSpan(notAfter - now)}${reason === undefined ? '' : ', but its renewal failed'}`,
     expiring: `expires in ${roughSpan(notAfter - now)}`,

@@ -49,7 +49,7 @@ test.each([
 ])('a complaint hides the token: %s', (said, shown) => {
   const output = `2026/01/02 03:04:05 [INFO] trying\n2026/01/02 03:04:06 Could not obtain certificates:\n\terror: one or more domains had a problem:\n${said}\n`;
   const given = provider('duckdns', { DUCKDNS_TOKEN: 'p w/"x+', DUCKDNS_TTL: '60' });
-  expect(legoComplaint(output, given, 1)).toBe(`lego failed with the provider duckdns: ${shown}`);
+  expect(legoComplaint(output, given, 1)).toBe(`lego failed with provider duckdns: ${shown}`);
 });
 
 test.each([
@@ -65,6 +65,6 @@ test.each([
 test('a provider that the build lacks is named with the way out', () => {
   const output = '2026/01/02 03:04:05 unrecognized DNS provider: cloudflare\n';
   expect(legoComplaint(output, provider('cloudflare', { CF_DNS_API_TOKEN: 'secret' }), 1)).toMatch(
-    /lacks the provider cloudflare.*\/usr\/local\/bin$/,
+    /does not include the cloudflare provider.*\/usr\/local\/bin$/,
   );
 });

@@ -4,7 +4,7 @@ import { refusalText } from './acme-text.ts';
 
 export const dnsProviderSchema = z.strictObject({
   /** Its code in `lego dnshelp`. */
-  name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, 'must be a code that "lego dnshelp" lists'),
+  name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, 'must be a provider code listed by "lego dnshelp"'),
   /** As `lego dnshelp -c NAME` lists them. Skep keeps them encrypted, and no answer has them. */
   variables: z
     .array(
@@ -13,7 +13,7 @@ export const dnsProviderSchema = z.strictObject({
         value: z
           .string()
           .max(16_384)
-          .regex(/^[^\0]+$/, 'must not be empty or hold NUL'),
+          .regex(/^[^\0]+$/, 'must not be empty or contain NUL characters'),
       }),
     )
     .min(1)
@@ -29,14 +29,16 @@ const steers = /^(LD_|LEGO_|SSL_|GO(DEBUG|TRACEBACK)$|(PATH|HOME|TMPDIR)$)|_PROX
 
 /** Why Skep gives lego no such provider. lego runs as root on a server, and the API must not lead to that right. */
 export function providerProblem({ name, variables }: DnsProvider): string | undefined {
-  if (name === 'exec') return 'the provider exec runs a program. For that, set acme.dnsCommand in agent.yaml';
-  if (name === 'manual') return 'the provider manual needs a person at each renewal. Name your DNS provider';
+  if (name === 'exec')
+    return 'the exec provider is not supported. To run a custom command, set acme.dnsCommand in agent.yaml';
+  if (name === 'manual')
+    return 'the manual provider cannot renew certificates automatically. Specify your DNS provider';
   const names = variables.map((variable) => variable.name);
   for (const [at, one] of names.entries()) {
-    if (steers.test(one))
-      return `${one} steers lego itself. Give only the environment variables of the provider`;
-    if (namesFile.test(one)) return `${one} makes lego read a file of the server. Give the value itself`;
-    if (names.indexOf(one) < at) return `${called(one, at)} is given twice. Keep one`;
+    if (steers.test(one)) return `${one} configures lego itself. Only provider variables are allowed`;
+    if (namesFile.test(one))
+      return `${one} would make lego read a file on the server. Specify the value directly`;
+    if (names.indexOf(one) < at) return `${called(one, at)} is set more than once. Remove the duplicate`;
   }
   return undefined;
 }
@@ -46,7 +48,7 @@ export function unknownVariable({ name, variables }: DnsProvider, help: string):
   const known = new Set(help.match(/\b[A-Z][A-Z0-9]*_\w+/g));
   const at = variables.findIndex((variable) => !known.has(variable.name));
   const unknown = variables[at];
-  return unknown && `${called(unknown.name, at)} is not among those that "lego dnshelp -c ${name}" lists`;
+  return unknown && `${called(unknown.name, at)} is not listed by "lego dnshelp -c ${name}"`;
 }
 
 /** A pasted token that ends with "=" looks like a name. */
@@ -59,14 +61,14 @@ export function legoComplaint(output: string, provider: DnsProvider, status: num
   const entries = withoutValues(output, provider).split(/^(?:time=)?\d{4}[/-]\d\d[/-]\d\d[ T]\S+ /m);
   const said = (entries.at(-1) ?? '').replace(/\\[nt]|\s+/g, ' ').trim();
   if (said.includes('unrecognized DNS provider'))
-    return `this build of lego lacks the provider ${provider.name}. Debian leaves some out: put a release from github.com/go-acme/lego into /usr/local/bin`;
+    return `this build of lego does not include the ${provider.name} provider. Debian omits some providers, so install a release from github.com/go-acme/lego in /usr/local/bin`;
   const [, type, detail] = /(urn:ietf:params:acme:error:\w+) :: (.*)/.exec(said) ?? [];
   if (type !== undefined) return refusalText({ type, detail }, true);
   const reason = said.replace(/^.*had a problem: *(\[\S+\] )*/, '');
   const hint = ofResolver.test(reason)
-    ? '. If the name servers of this host cannot see the zone, name others: acme.nameServers in agent.yaml'
+    ? ". If this host's DNS servers cannot resolve the zone, set acme.nameServers in agent.yaml"
     : '';
-  return `lego failed with the provider ${provider.name}: ${reason.slice(0, hint === '' ? 500 : 400) || `status ${status}`}${hint}`;
+  return `lego failed with provider ${provider.name}: ${reason.slice(0, hint === '' ? 500 : 400) || `status ${status}`}${hint}`;
 }
 
 /** lego asks a name server for the zone and for its record, also when it need not wait for that. */

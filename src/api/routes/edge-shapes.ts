@@ -93,7 +93,7 @@ export type EdgeGap = Readonly<z.infer<typeof edgeGapSchema>>;
 /** The gaps of certificates come last, in the order of the list. Those beyond this number are left out. */
 export const edgeGapsMax = 500;
 
-export const notShownYet = (name: string): string => `HAProxy does not have the certificate ${name} yet`;
+export const notShownYet = (name: string): string => `HAProxy has not loaded certificate ${name} yet`;
 
 /** Names a list. `epoch` is the time of the last restore, after which revisions began again. */
 const markSchema = z.object({ epoch: z.number(), revision: z.number(), digest: z.string().max(64) });

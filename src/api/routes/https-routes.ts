@@ -58,14 +58,14 @@ export const httpsRoutes = {
     body: z.strictObject({
       /** The ACME directory of the CA. */
       directory: z
-        .url({ protocol: /^https$/, error: 'must be a URL that begins with https://' })
+        .url({ protocol: /^https$/, error: 'must be a URL starting with https://' })
         .max(512)
         .nullable()
         .optional(),
       /** CA certificate for connecting to the ACME server, in PEM format. */
       ca: pem.nullable().optional(),
       /** Contact email address for the CA. */
-      email: z.email('must be an e-mail address').max(254).nullable().optional(),
+      email: z.email('must be an email address').max(254).nullable().optional(),
       /** Internal domains that should also use ACME. */
       acmeFor: domains.nullable().optional(),
       /** Public domains that Skep's own CA signs. */

@@ -35,7 +35,7 @@ export function changedRoute(
   if (route === undefined)
     throw refusal(
       'name',
-      'a route can have 256 users, and 32 headers in each direction',
+      'a route can have at most 256 users, 32 request headers and 32 response headers',
       'remove some first',
     );
   refuseUseless(route);
@@ -50,8 +50,8 @@ export function refuseLargeHeaders(route: RouteSpec): void {
   if (headerBytes(route) <= headersMaxBytes) return;
   throw refusal(
     'name',
-    `the headers of ${routeName(route)} are over ${headersMaxBytes / 1_024} KiB in one direction, and every connection of every route would need room for them`,
-    'let the application set the long ones',
+    `the request or response headers of ${routeName(route)} exceed ${headersMaxBytes / 1_024} KiB, which would increase memory use for all connections`,
+    'set large headers in the application instead',
   );
 }
 
@@ -73,7 +73,7 @@ function targetsOf(
   const named = change.targets ?? before.map(({ guid, weight }) => ({ guid, weight, port: undefined }));
   const targets = named.map(({ guid, port = change.port, weight = 100 }, at) => {
     if (named.findIndex((one) => one.guid === guid) !== at)
-      throw refusal('targets', `${guid} is named twice`, 'leave one of them out');
+      throw refusal('targets', `${guid} is specified more than once`, 'remove the duplicate');
     const had = before.find((one) => one.guid === guid)?.port;
     const stays = had !== undefined && (port ?? had) === had;
     return { guid, port: stays ? had : portFor(guid, port, portsOf(guid)), weight };
@@ -81,8 +81,8 @@ function targetsOf(
   if (targets.some(({ weight }) => weight > 0)) return targets;
   throw refusal(
     'targets',
-    'every weight is 0, so no LRP would get a request',
-    'give one of them a weight above 0',
+    'all weights are 0, so no service would receive requests',
+    'set at least one weight above 0',
   );
 }
 
@@ -100,7 +100,11 @@ function loginOf(
       ? before
       : { guid, port: portFor(guid, port, portsOf(guid), `--forward-auth ${guid}:`), path };
   if (place === undefined)
-    throw refusal('forwardAuth', 'the route has no login service', 'name one: --forward-auth LRP:PORT/PATH');
+    throw refusal(
+      'forwardAuth',
+      'the route has no forward auth service',
+      'specify one with --forward-auth SERVICE:PORT/PATH',
+    );
   return { guid: place.guid, port: place.port, path: place.path, ...(headers.length > 0 && { headers }) };
 }
 
@@ -113,27 +117,31 @@ function portFor(
   const expose = `skep update ${guid} --expose ${port ?? 'PORT'}`;
   const [only, second] = declared.length > 0 ? declared : all;
   if (only === undefined)
-    throw refusal('port', `${guid} has no TCP port that a route could use`, `give it one: ${expose}`);
+    throw refusal('port', `${guid} does not expose a TCP port to route to`, `expose a port: ${expose}`);
   if (port === undefined && second === undefined) return only;
   if (port === undefined)
-    throw refusal('port', `${guid} has several ports: ${all.join(', ')}`, `name one, as in: ${flag}${only}`);
+    throw refusal(
+      'port',
+      `${guid} exposes multiple ports: ${all.join(', ')}`,
+      `specify one, for example: ${flag}${only}`,
+    );
   if (all.includes(port)) return port;
   throw refusal(
     'port',
-    `${guid} does not expose port ${port}, only ${all.join(', ')}`,
-    `name another port, or expose this one: ${expose}`,
+    `${guid} does not expose port ${port} (exposed: ${all.join(', ')})`,
+    `use another port, or expose this one: ${expose}`,
   );
 }
 
 export function refuseHash({ name, hash }: { readonly name: string; readonly hash: string }): void {
   if (hashKindOf(hash) !== undefined) return;
   const why = isTooSlow(hash)
-    ? 'is too slow: other clients would wait for it'
-    : 'is not one that htpasswd makes';
+    ? 'is too expensive to verify and would delay other clients'
+    : 'is not in htpasswd format';
   throw refusal(
     'users',
-    `the password hash of ${name} ${why}`,
-    `make it with \`htpasswd -5\`, or let Skep ask for the password: --user ${name}`,
+    `the password hash for ${name} ${why}`,
+    `generate it with \`htpasswd -5\`, or enter the password interactively with --user ${name}`,
   );
 }
 
@@ -144,54 +152,54 @@ function usersOf(before: RouteSpec['users'], { users, removeUsers = [] }: RouteC
   if (unknown !== undefined)
     throw refusal(
       'removeUsers',
-      `the route has no user ${JSON.stringify(unknown)}`,
-      `its users: ${names.join(', ') || 'none'}`,
+      `user ${JSON.stringify(unknown)} not found on this route`,
+      `existing users: ${names.join(', ') || 'none'}`,
     );
   const left = merged(before, users)?.filter(({ name }) => !removeUsers.includes(name));
   if (left?.length !== 0) return left;
   throw refusal(
     'removeUsers',
-    'without its last user, the route would be open to everybody',
-    'if you want that: --no-password',
+    'removing the last user would leave the route without a password',
+    'to disable basic authentication, use --no-password',
   );
 }
 
 const onlyHttp = {
-  stripPath: 'path',
+  stripPath: 'paths',
   sticky: 'cookies',
-  maxBodyBytes: 'limit for bodies',
+  maxBodyBytes: 'body size limits',
   users: 'passwords',
   redirect: 'redirects',
   requestHeaders: 'headers',
   responseHeaders: 'headers',
-  http2: 'version of HTTP',
+  http2: 'HTTP/2',
   trustedProxies: 'headers',
-  rewrite: 'path',
-  forwardAuth: 'login service',
+  rewrite: 'path rewriting',
+  forwardAuth: 'forward auth',
 } as const;
 
 /** A setting without effect would look like protection. */
 export function refuseUseless(route: RouteSpec): void {
   const name = routeName(route);
   if (route.endsTls === true && (route.protocol === 'http' || route.host === undefined))
-    throw refusal('endsTls', `${name} is no TCP route with a host name`, 'leave that out');
+    throw refusal('endsTls', `${name} is not a TCP route with a hostname`, 'remove that option');
   if (route.host === anyHost && (route.protocol === 'tcp' || route.https !== 'off'))
     throw refusal(
       'https',
-      'a route for any host is plain HTTP, because no certificate fits all names',
-      'name a host',
+      'a catch-all route supports only plain HTTP, because no certificate can cover all hostnames',
+      'specify a hostname',
     );
   if (route.protocol === 'http') {
     if (route.stripPath !== true || route.path !== '') return;
     throw refusal(
       'stripPath',
-      `${name} has no path to remove`,
-      `leave that out, or name a path: ${name}/api`,
+      `${name} has no path prefix to strip`,
+      `remove that option, or specify a path: ${name}/api`,
     );
   }
-  const hint = 'leave that out. A name without a port makes an HTTP route';
+  const hint = 'remove that option, or omit the port to create an HTTP route';
   if (route.https !== 'off')
-    throw refusal('https', `${name} is a TCP route, so its instances do TLS themselves`, hint);
+    throw refusal('https', `${name} is a TCP route, so TLS is handled by its instances`, hint);
   for (const [field, what] of Object.entries(onlyHttp))
-    if (field in route) throw refusal(field, `${name} is a TCP route, which has no ${what}`, hint);
+    if (field in route) throw refusal(field, `${name} is a TCP route, which does not support ${what}`, hint);
 }

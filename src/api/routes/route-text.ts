@@ -12,7 +12,7 @@ export function targetsText({ targets }: { readonly targets: readonly Target[] }
   const share = (one: Target): string =>
     isRemoved(one) ? ' removed' : ` ${Number(((100 * one.weight) / (sum || 1)).toFixed(1))}%`;
   const place = ({ guid, port }: Target): string =>
-    port === imagePort ? `${guid} at the port of its image` : withPort(guid, port);
+    port === imagePort ? `${guid} on the port exposed by its image` : withPort(guid, port);
   return targets.map((one) => place(one) + (targets.length > 1 ? share(one) : '')).join(', ');
 }
 
@@ -41,19 +41,19 @@ export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'us
   const https = { redirect: undefined, both: 'HTTP and HTTPS', off: 'HTTP only' }[route.https];
   return [
     route.protocol === 'http' ? https : route.host === undefined ? 'TCP' : 'TCP by TLS server name',
-    route.endsTls && 'TLS ends at the edge',
+    route.endsTls && 'TLS terminated at the edge',
     route.redirect && `redirects to ${route.redirect.to}`,
-    route.stripPath && `removes ${barePath(route.path)}`,
+    route.stripPath && `strips ${barePath(route.path)}`,
     ...(route.rewrite ?? []).map(({ from, to }) => `rewrites ${from} to ${to || 'nothing'}`),
     route.http2 && 'HTTP/2 to the instances',
     route.sticky && 'sticky',
-    route.perInstance && 'counts per instance',
+    route.perInstance && 'per-instance metrics',
     route.timeoutMs && `timeout ${route.timeoutMs / 1_000}s`,
-    route.maxBodyBytes !== undefined && `bodies up to ${route.maxBodyBytes} bytes`,
-    route.rateLimit && `${route.rateLimit} requests a second from one address`,
-    route.users && `password for ${route.users.join(', ')}`,
+    route.maxBodyBytes !== undefined && `max body size ${route.maxBodyBytes} bytes`,
+    route.rateLimit && `max ${route.rateLimit} requests per second per client`,
+    route.users && `basic auth for ${route.users.join(', ')}`,
     route.forwardAuth && loginText(route.forwardAuth),
-    route.trustedProxies && `trusts the proxies ${route.trustedProxies.join(', ')}`,
+    route.trustedProxies && `trusted proxies ${route.trustedProxies.join(', ')}`,
     route.allowFrom && allowedText(route.allowFrom),
     ...headers('request', route.requestHeaders),
     ...headers('response', route.responseHeaders),
@@ -62,7 +62,7 @@ export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'us
 }
 
 const loginText = ({ guid, port, path, headers }: ForwardAuth): string =>
-  `login by ${withPort(guid, port)}${path}${headers ? ` (sets ${headers.join(', ')})` : ''}`;
+  `forward auth via ${withPort(guid, port)}${path}${headers ? ` (sets ${headers.join(', ')})` : ''}`;
 
 const figure = (value: number | undefined): string =>
   value === undefined ? '-' : String(Number(value.toFixed(value < 10 ? 1 : 0)));
@@ -114,8 +114,8 @@ export function edgeLines({ hosts, proxyFrom, front, trust }: EdgeView): string[
   if (hosts.length === 0) return [];
   return [
     `Edge hosts: ${hostsText(hosts)}`,
-    ...(proxyFrom.length === 0 ? [] : [`Load balancers with the PROXY protocol: ${proxyFrom.join(', ')}`]),
-    ...(front === undefined ? [] : ['They stand in front of an old proxy, which gets what has no route.']),
+    ...(proxyFrom.length === 0 ? [] : [`Load balancers using the PROXY protocol: ${proxyFrom.join(', ')}`]),
+    ...(front === undefined ? [] : ['Traffic that matches no route is forwarded to your existing proxy.']),
     `Proxies that applications must trust: ${trust.join(', ')}`,
   ];
 }
@@ -140,13 +140,13 @@ export function routeProblemText({ problem, certificate }: RouteView): string | 
   if (problem !== undefined) return problem;
   if (certificate?.state === 'expired') return 'its certificate has expired';
   return certificate?.state === 'failed'
-    ? `no certificate: ${certificate.reason ?? 'its key is lost'}`
+    ? `no certificate: ${certificate.reason ?? 'its private key is missing'}`
     : undefined;
 }
 
 function allowedText(ranges: readonly string[]): string {
   const all = ranges.find((range) => range.endsWith('/0'));
-  return all === undefined ? `only from ${ranges.join(', ')}` : `from everybody (${all})`;
+  return all === undefined ? `only from ${ranges.join(', ')}` : `from anywhere (${all})`;
 }
 
 /**
@@ -163,5 +163,5 @@ export const lostLoginTexts = (
         forwardAuth?.guid === guid && targets.some((one) => !gone.includes(one.guid)),
     );
     if (closed.length === 0) return [];
-    return `${guid} is the login service of ${closed.map(routeName).join(', ')}. Without it, nobody gets in there`;
+    return `${guid} provides forward auth for ${closed.map(routeName).join(', ')}. Without it, all requests there are denied`;
   });

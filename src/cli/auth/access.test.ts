@@ -57,7 +57,7 @@ test.skipIf(because(noRoot))(
   async () => {
     const { skep, current, contexts } = await aliceAndBob();
     expect((await skep(['ctx', 'ls'])).out).toMatch(
-      /^\* +a +alice +skep-test +in 89d\d+h, renews itself +127\.0\.0\.1:\d+$/m,
+      /^\* +a +alice +skep-test +in 89d\d+h, renews automatically +127\.0\.0\.1:\d+$/m,
     );
     const shown = await skep(['ctx', 'show', 'b']);
     expect(shown.out).toContain('user: bob');

@@ -73,7 +73,7 @@ async function list(cli: Cli): Promise<void> {
     ],
     rows,
     nameOf: (row) => row.name,
-    none: 'No contexts: `skep ctx add FILE` adds one.',
+    none: 'No contexts. Add one with `skep ctx add FILE`.',
   });
 }
 
@@ -81,7 +81,7 @@ async function list(cli: Cli): Promise<void> {
 function endText({ endsAt, renews }: { endsAt: number | undefined; renews: boolean }, now: number): string {
   if (endsAt === undefined) return '-';
   if (endsAt <= now) return 'expired';
-  return `in ${formatDuration(endsAt - now)}${renews ? ', renews itself' : ''}`;
+  return `in ${formatDuration(endsAt - now)}${renews ? ', renews automatically' : ''}`;
 }
 
 function useCommand(host: Host): Command {
@@ -93,7 +93,7 @@ function useCommand(host: Host): Command {
       offline(host, command, ({ io: { contexts }, note }) => {
         if (name === '-') return contexts.use(undefined);
         contexts.use(loadContext(contexts, name).name);
-        note(`Commands now use ${name}.`);
+        note(`Switched to context ${name}.`);
       }),
     );
   return withGlobals(command);
@@ -115,7 +115,7 @@ function addCommand(host: Host): Command {
         if (old !== undefined && !isExpired) throw taken(name);
         io.contexts.write(name, contextText(context));
         if (io.contexts.current === undefined) io.contexts.use(name);
-        note(`Added as ${name}. Now remove ${file}: it holds a key, and Skep no longer needs it.`);
+        note(`Added context ${name}. Delete ${file} now: it contains a private key and is no longer needed.`);
       }),
     );
   return withGlobals(command);
@@ -156,14 +156,14 @@ function setCommand(host: Host): Command {
           ssh: (ssh ?? context.ssh) || undefined,
         };
         if ((address ?? ssh) === undefined || next.servers.length === 0) {
-          throw new SkepError('InvalidRequest', `the context ${name} needs an address`, {
+          throw new SkepError('InvalidRequest', `context ${name} requires at least one address`, {
             field: '--address',
             hint: `for example: skep ctx set ${name} --address 10.0.0.11`,
           });
         }
         cli.io.contexts.write(name, contextText(next));
-        const through = next.ssh === undefined ? '' : `, through ssh ${next.ssh.join(' or ')}`;
-        cli.note(`The context ${name} now tries ${next.servers.join(', ')}${through}.`);
+        const through = next.ssh === undefined ? '' : ` via SSH to ${next.ssh.join(' or ')}`;
+        cli.note(`Context ${name} now connects to ${next.servers.join(', ')}${through}.`);
       }),
     );
   return withGlobals(command);
@@ -172,7 +172,9 @@ function setCommand(host: Host): Command {
 function nameOrCurrent({ flags, io }: Cli, given: string | undefined): string {
   const name = given ?? flags.context ?? (io.env['SKEP_CONTEXT'] || io.contexts.current);
   if (name !== undefined) return name;
-  throw new SkepError('ResourceNotFound', 'no context is in use', { hint: '`skep ctx ls` lists them' });
+  throw new SkepError('ResourceNotFound', 'no current context is set', {
+    hint: 'list contexts with `skep ctx ls`',
+  });
 }
 
 function renameCommand(host: Host): Command {
@@ -195,8 +197,8 @@ function renameCommand(host: Host): Command {
 }
 
 const taken = (name: string): SkepError =>
-  new SkepError('ResourceExists', `a context named ${name} exists already`, {
-    hint: 'choose another name with --name NAME, or remove the old one: skep ctx rm ' + name,
+  new SkepError('ResourceExists', `context ${name} already exists`, {
+    hint: 'choose another name with --name NAME, or remove the existing context: skep ctx rm ' + name,
   });
 
 function removeCommand(host: Host): Command {

@@ -34,7 +34,9 @@ async function warnOfUnknown(cli: Cli, name: string): Promise<void> {
   ]);
   const known = lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []));
   if (known.includes(name)) return;
-  cli.warn(`skep: there is no application ${name} yet, and no user for it. The grants wait for that name`);
+  cli.warn(
+    `skep: application ${name} does not exist yet and has no users. The grants will apply once it is created`,
+  );
   const hint = didYouMean(name, known);
   if (hint !== undefined) cli.warn(`  hint: ${hint}`);
 }
@@ -74,7 +76,7 @@ export function grantCommand(host: Host): Command {
             grants[kind].map((one) => ({ grant: grantFlags[kind].flag, name: one })),
           ),
           nameOf: (row) => row.name,
-          none: `The users of ${name} may use only its own things.`,
+          none: `No grants. Users of ${name} can only access that application's resources.`,
         });
         if (given.length > 0 && verb === 'add') await warnOfUnknown(cli, name);
         return undefined;

@@ -50,7 +50,7 @@ function startCommand(host: Host): Command {
       runCli(host, command, async ({ client, signal, note }) => {
         await client.call('startRotation', {}, { signal });
         note(
-          'There are new CAs, and the hosts learn to trust them. To see the progress: skep cert rotate-ca status',
+          'Created new CAs, which are being distributed to all hosts. To check progress: skep cert rotate-ca status',
         );
         return undefined;
       }),
@@ -89,8 +89,8 @@ function finishCommand(host: Host): Command {
         await warnUsers(cli);
         const body = { force: flags.force === true };
         const { tokens } = await cli.client.call('finishRotation', { body }, { signal: cli.signal });
-        const gone = tokens.length === 0 ? '' : ` These join tokens stopped working: ${tokens.join(', ')}.`;
-        cli.note(`The old CAs are no longer valid.${gone} Make a backup now: skep backup save`);
+        const gone = tokens.length === 0 ? '' : ` These join tokens are now invalid: ${tokens.join(', ')}.`;
+        cli.note(`The old CAs are no longer valid.${gone} Create a backup now: skep backup save`);
         return undefined;
       }),
     );
@@ -101,7 +101,9 @@ function finishCommand(host: Host): Command {
 async function warnUsers({ client, signal, warn }: Cli): Promise<void> {
   const { users } = await client.call('getRotation', {}, { signal });
   if (users.length === 0) return;
-  warn(`skep: these users have not renewed and need a new context (skep user add): ${listed(users)}`);
+  warn(
+    `skep: these users did not renew their certificates and need a new context (skep user add): ${listed(users)}`,
+  );
 }
 
 function abortCommand(host: Host): Command {
@@ -115,7 +117,7 @@ function abortCommand(host: Host): Command {
     .action(() =>
       runCli(host, command, async ({ client, signal, note }) => {
         await client.call('abortRotation', {}, { signal });
-        note('The cluster rolls back to the old CAs. To see the progress: skep cert rotate-ca status');
+        note('Rolling back to the old CAs. To check progress: skep cert rotate-ca status');
         return undefined;
       }),
     );
@@ -123,10 +125,10 @@ function abortCommand(host: Host): Command {
 }
 
 const phases: Readonly<Record<Rotation['phase'], string>> = {
-  spread: 'hosts learn to trust the new CAs beside the old ones',
-  reissue: 'the new CAs sign everything; the old ones are still valid',
-  retire: 'the old CAs are no longer valid; the servers drop them',
-  steady: 'the CAs are not being replaced',
+  spread: 'distributing the new CAs to all hosts',
+  reissue: 'reissuing certificates from the new CAs; the old CAs are still valid',
+  retire: 'the old CAs are no longer valid and are being removed from the servers',
+  steady: 'no CA rotation in progress',
 };
 
 const shownMax = 10;
@@ -139,25 +141,23 @@ function standing(rotation: Rotation, now: number): string[] {
   const lines = [`CA:         ${authority.slice(0, 32)}`];
   const since = at === undefined ? '' : `, for ${formatDuration(Math.max(0, now - at))}`;
   lines.push(
-    `Phase:      ${phase}: ${isBack && phase === 'reissue' ? 'rolling back: the old CAs sign everything again' : phases[phase]}${since}`,
+    `Phase:      ${phase}: ${isBack && phase === 'reissue' ? 'rolling back: reissuing certificates from the old CAs' : phases[phase]}${since}`,
   );
   if (phase === 'steady') return lines;
   if (startedAt !== undefined)
     lines.push(`Started:    ${new Date(startedAt).toISOString()} by ${startedBy ?? ''}`);
-  if (waitsFor.length > 0) lines.push(`Waits for:  ${listed(waitsFor)}`);
+  if (waitsFor.length > 0) lines.push(`Pending:    ${listed(waitsFor)}`);
   if (away.length > 0)
-    lines.push(
-      `Away:       ${listed(away)} (the cluster does not wait for them; they must join again if they miss it)`,
-    );
+    lines.push(`Down:       ${listed(away)} (skipped; hosts that miss the rotation must rejoin)`);
   if (users.length > 0)
-    lines.push(`Users:      ${listed(users)} have not renewed; their next command does it`);
-  if (tokens.length > 0) lines.push(`Tokens:     ${listed(tokens)} stop working when you type finish`);
+    lines.push(`Users:      ${listed(users)} (not renewed yet; certificates renew on their next command)`);
+  if (tokens.length > 0) lines.push(`Tokens:     ${listed(tokens)} (invalid after you run finish)`);
   lines.push(`Next:       ${nextText(next, phase)}`);
   return lines;
 }
 
 function nextText(next: Rotation['next'], phase: Rotation['phase']): string {
   if (next === 'finish') return 'skep cert rotate-ca finish';
-  if (next === 'wait') return 'continues by itself when these hosts have confirmed';
-  return phase === 'reissue' ? 'skep cert rotate-ca finish' : 'continues by itself';
+  if (next === 'wait') return 'continues automatically once the pending hosts confirm';
+  return phase === 'reissue' ? 'skep cert rotate-ca finish' : 'continues automatically';
 }

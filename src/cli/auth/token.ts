@@ -69,13 +69,13 @@ async function create(cli: Cli, flags: CreateFlags): Promise<number> {
   }
   cli.print(made.token);
   cli.note(
-    `${plural(flags.uses, flags.role)} can join with it in the next ${formatDuration(flags.ttl)}. Keep it secret.`,
+    `${plural(flags.uses, flags.role === 'cell' ? 'host' : flags.role)} can join with this token in the next ${formatDuration(flags.ttl)}. Keep it secret.`,
   );
   if (flags.printJoin === true) {
     // A shell would take the brackets of an IPv6 address for a pattern.
     const servers = made.servers.map((server) => (server.startsWith('[') ? `'${server}'` : server)).join(' ');
     const only = flags.role === 'cell' ? ' --server=auto' : '';
-    cli.note('On the new host, write the token to the file ./token (chmod 600), then type:');
+    cli.note('On the new host, save the token as ./token (chmod 600), then run:');
     cli.note(`  skep agent --address ITS-ADDRESS${only} --join ${servers} --token-file ./token`);
   }
   return 0;
@@ -124,7 +124,7 @@ function revokeCommand(host: Host): Command {
     .action((id: string) =>
       runCli(host, command, async (cli) => {
         await cli.client.call('revokeToken', { params: { id } }, { signal: cli.signal });
-        cli.note(`Token ${id} is revoked.`);
+        cli.note(`Revoked token ${id}.`);
         return undefined;
       }),
     );

@@ -95,7 +95,7 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
   const { app, file, role = app === undefined ? undefined : 'operator' } = flags;
   if (role === undefined || (file ?? app) === undefined) {
     const flag = role === undefined ? '--role' : '--file';
-    throw new SkepError('InvalidRequest', `${flag} is missing`, {
+    throw new SkepError('InvalidRequest', `${flag} is required`, {
       field: flag,
       hint: 'for a person: --role ROLE --file FILE. For a CI job: --app NAME',
     });
@@ -103,8 +103,8 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
   // A CI system cannot store a renewed certificate.
   const ttlMs = flags.ttl ?? (file === undefined ? variableTtlMs : undefined);
   if (file !== undefined && io.exists(file)) {
-    throw new SkepError('ResourceExists', `${file} exists already`, {
-      hint: 'name a file that does not exist',
+    throw new SkepError('ResourceExists', `${file} already exists`, {
+      hint: 'choose a different file name',
     });
   }
   const { key, request } = await io.makeRequest(name);
@@ -122,12 +122,12 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
   if (file === undefined) {
     cli.print(Buffer.from(JSON.stringify(context)).toString('base64'));
     cli.note(
-      `This line gives ${name} access to ${app} ${until(ttlMs)}. Store it as the secret variable SKEP_CONTEXT_DATA.`,
+      `These credentials give ${name} access to ${app} ${until(ttlMs)}. Store them in the secret variable SKEP_CONTEXT_DATA.`,
     );
     return undefined;
   }
   await saveOrRevoke(cli, file, { ...context, learned: answer.servers });
-  cli.note(`${file} gives ${name} access ${until(ttlMs)}. The user types: skep ctx add ${file}`);
+  cli.note(`${file} gives ${name} access ${until(ttlMs)}. They can import it with: skep ctx add ${file}`);
   return undefined;
 }
 
@@ -138,8 +138,8 @@ async function saveOrRevoke({ client, io, signal }: Cli, file: string, context: 
     io.writeSecret(file, contextText(context));
   } catch (cause) {
     const hint = await client.call('revokeUser', { params: { name } }, { signal }).then(
-      () => `Skep has revoked ${name} again. Repeat the command with another --file`,
-      () => `type skep user revoke ${name}, and repeat the command with another --file`,
+      () => `user ${name} was revoked. Retry with a different --file`,
+      () => `run skep user revoke ${name}, then retry with a different --file`,
     );
     const message = `cannot write ${file}: ${messageOf(cause)}`;
     throw new SkepError('InvalidRequest', message, { field: '--file', hint, cause });
@@ -148,7 +148,7 @@ async function saveOrRevoke({ client, io, signal }: Cli, file: string, context: 
 
 const until = (ttlMs: number | undefined): string =>
   ttlMs === undefined
-    ? `until you revoke it, if they use it at least every ${formatDuration(defaultTtlMs / 3)}`
+    ? `until revoked, provided they connect at least every ${formatDuration(defaultTtlMs / 3)}`
     : `for ${formatDuration(ttlMs)}`;
 
 function listCommand(host: Host): Command {
@@ -199,7 +199,7 @@ function revokeCommand(host: Host): Command {
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         await cli.client.call('revokeUser', { params: { name } }, { signal: cli.signal });
-        cli.note(`${name} is locked out.`);
+        cli.note(`Revoked user ${name}.`);
         return undefined;
       }),
     );

@@ -19,7 +19,7 @@ const onA = (presence: 'ORDINARY' | 'EVACUATING') =>
 test('a shell on a cell that is not there: that is said, not what this terminal lacks', async () => {
   expect(await skep(['cell', 'shell', 'nope'])).toMatchObject({
     code: 3,
-    err: expect.stringMatching(/^skep: there is no cell "nope"/),
+    err: expect.stringMatching(/^skep: host "nope" not found/),
   });
   expect((await skep(['cell', 'shell', 'a'])).err).toMatch(/a console requires an interactive terminal/);
 });
@@ -105,10 +105,10 @@ describe('usage', () => {
   test.each([
     [['cell', 'drain'], 2, 'specify the hosts to drain'],
     [['cell', 'drain', '--zone', 'nowhere'], 3, 'zone "nowhere"'],
-    [['cell', 'drain', 'nope'], 3, 'there is no cell "nope"'],
+    [['cell', 'drain', 'nope'], 3, 'host "nope" not found'],
     [['cell', 'drain', 'a', '--deadline', 'soon'], 2, '--deadline: "soon"'],
     [['cell', 'drain', '--monitor'], 3, 'no drain is in progress'],
-    [['cell', 'show', 'nope'], 3, 'there is no cell "nope"'],
+    [['cell', 'show', 'nope'], 3, 'host "nope" not found'],
     [['brain', 'settings', 'maxStartin=3'], 2, 'did you mean "maxStarting"'],
     [['brain', 'settings', 'maxStarting=lots'], 2, 'maxStarting: "lots" is not a non-negative number'],
     [['brain', 'settings', 'preemption=1'], 2, 'is not true or false'],
@@ -129,7 +129,7 @@ describe('cordon', () => {
   });
   test('of several: one that is refused does not keep the others', async () => {
     const run = await skep(['cell', 'cordon', 'a', 'nope']);
-    expect(run.err).toContain('nope: there is no cell "nope"');
+    expect(run.err).toContain('nope: host "nope" not found');
     expect([run.code, specOf('a')?.cordon !== undefined]).toEqual([9, true]);
   });
 });

@@ -88,7 +88,7 @@ test.each([
   ['--every 1m --since 720h', 'maximum is 1440'],
   ['--routes --volumes', 'cannot be used together'],
   ['nope --since 1h', 'service, task, schedule or host "nope" not found'],
-  ['--cell b', 'there is no cell "b"'],
+  ['--cell b', 'host "b" not found'],
 ])('top %s is refused', async (args, reason) => {
   const { code, err } = await top(args);
   expect([code > 0, err]).toEqual([true, expect.stringContaining(reason)]);

@@ -120,7 +120,7 @@ function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
     if (destination !== undefined && known !== undefined) return [destination, known];
     throw new SkepError(
       'InvalidRequest',
-      `--address: ${JSON.stringify(text)} is not one of these hosts with an IP address`,
+      `invalid --address ${JSON.stringify(text)}: expected HOST=IP for one of the hosts being added`,
       {
         hint: `for example --address ${destinations[0]}=10.0.0.11`,
       },
@@ -167,7 +167,9 @@ async function add(
   if (changed.length > 0) await confirm(cli, `Set up ${plural(changed.length, 'host')}?`);
   const { server, failures, notes } = await setUp(cli, visits, found).catch((error: unknown) => {
     if (cli.signal.aborted)
-      cli.warn('Installations that have begun continue on their hosts. Type the same command to finish.');
+      cli.warn(
+        'Installations already in progress will continue on their hosts. Run the same command again to finish.',
+      );
     throw error;
   });
   for (const note of notes) cli.warn(note);
@@ -179,7 +181,7 @@ async function add(
   await printHosts(cli, plan, isIn);
   if (failures.length > 0) {
     cli.warn(`skep: ${failures.length} of ${plural(plan.hosts.length, 'host')} could not be added`);
-    cli.warn('  hint: fix the cause, then run the same command again: it continues where it stopped');
+    cli.warn('  hint: fix the cause, then run the same command again to resume');
     return done.length > 0 ? exitCodes.partial : exitCodes.failed;
   }
   if (!isUsable) return exitCodes.partial;

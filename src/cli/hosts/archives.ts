@@ -24,7 +24,7 @@ export async function unpackFiles(archive: Buffer): Promise<Files> {
       if (type === 'file' && !/^(\.\.)?\//.test(path))
         files.set(path, { bytes, isProgram: (mode & 0o100) !== 0 });
     },
-    broken: (why) => new SkepError('Internal', `an archive is damaged: ${why}`),
+    broken: (why) => new SkepError('Internal', `corrupt archive: ${why}`),
   });
   return files;
 }
@@ -47,7 +47,11 @@ export async function downloadFiles(remote: Remote, script: string): Promise<Fil
     write(chunk: Buffer, _encoding, done) {
       chunks.push(chunk);
       bytes += chunk.length;
-      done(bytes > maxBytes ? new SkepError('TooLarge', 'it sends more than any release has') : undefined);
+      done(
+        bytes > maxBytes
+          ? new SkepError('TooLarge', 'the download exceeds the maximum release size')
+          : undefined,
+      );
     },
   });
   await remote.must(script, { output, deadlineMs: downloadDeadlineMs });

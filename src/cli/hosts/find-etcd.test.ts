@@ -65,10 +65,10 @@ async function found(hosts: Visited[], more: Partial<EtcdSearch> = {}): Promise<
 }
 
 test.each([
-  [[rocky, older], '3.4.23 from the packages of older'],
-  [[newer, older], '3.4.23 from the packages of older'],
+  [[rocky, older], '3.4.23 from the packages on older'],
+  [[newer, older], '3.4.23 from the packages on older'],
   [[jammy, host('own', { libc: 35, own: '3.5.9' })], '3.5.9 from own'],
-  [[older, arm], '3.4.23 from the packages of older, 3.4.30 from the packages of arm'],
+  [[older, arm], '3.4.23 from the packages on older, 3.4.30 from the packages on arm'],
 ])('any host with a good etcd gives it: %#', async (hosts, wanted) => {
   expect(await found(hosts)).toBe(wanted);
 });
@@ -77,10 +77,10 @@ test('without one, it names the reason of each host and the way out', async () =
   const error = await found([jammy, rocky, newer]).catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ hint: expect.stringContaining('--etcd etcd-v3.5.N-linux-amd64.tar.gz') });
   expect((error as Error).message.split('\n    ').slice(1)).toEqual([
-    'jammy: etcd 3.3.25, and Skep needs 3.4 or later',
-    'the packages of jammy: etcd 3.3.25, and Skep needs 3.4 or later',
-    'the packages of rocky: there is no apt-get',
-    'the packages of newer: etcd 3.5.16 needs glibc 2.41, and a host has 2.35',
+    'jammy: etcd 3.3.25, but Skep requires 3.4 or later',
+    'the packages on jammy: etcd 3.3.25, but Skep requires 3.4 or later',
+    'the packages on rocky: there is no apt-get',
+    'the packages on newer: etcd 3.5.16 requires glibc 2.41, but one host has 2.35',
   ]);
 });
 
@@ -93,7 +93,7 @@ test('a new cluster gets the newest etcd that runs on all hosts and exists for a
 });
 
 test('a cluster keeps its minor version', async () => {
-  await expect(found([newer], { running: '3.4.23' })).rejects.toThrow('3.5.16, but the cluster needs 3.4');
+  await expect(found([newer], { running: '3.4.23' })).rejects.toThrow('3.5.16, but the cluster requires 3.4');
 });
 
 test("a release of etcd comes before any host's, if it fits", async () => {
@@ -109,5 +109,5 @@ test("a release of etcd comes before any host's, if it fits", async () => {
     hint: expect.stringContaining('--etcd-minor 3.5'),
   });
   await expect(found([arm], { named })).rejects.toThrow('it is for linux-x64');
-  await expect(read('etcd-v3.5.21-darwin-arm64', 'other')).rejects.toThrow('it has no etcd for Linux');
+  await expect(read('etcd-v3.5.21-darwin-arm64', 'other')).rejects.toThrow('no etcd binary for Linux');
 });

@@ -32,7 +32,10 @@ const reasonsShown = 6;
 export async function findEtcds(cli: Cli, search: EtcdSearch): Promise<Etcd[]> {
   const unused = search.named.find(({ arch }) => !search.arches.includes(arch));
   if (unused !== undefined)
-    throw refusedFile(unused.from, `it is for linux-${unused.arch}, and no host with that CPU needs an etcd`);
+    throw refusedFile(
+      unused.from,
+      `the file is for linux-${unused.arch}, but no host with that architecture needs etcd`,
+    );
 
   return await findMatching(cli, search, search.running || search.named[0]?.version);
 }
@@ -94,13 +97,13 @@ async function fromHosts(
   const file = `etcd-v${needs.minor ?? '3.5'}.N-linux-${needs.arch === 'x64' ? 'amd64' : 'arm64'}.tar.gz`;
   throw new SkepError(
     'InvalidStateTransition',
-    `no host has a good etcd for linux-${needs.arch}, so nothing was changed:${reasons.slice(0, reasonsShown).join('')}`,
+    `no compatible etcd for linux-${needs.arch} found on any host, so nothing was changed:${reasons.slice(0, reasonsShown).join('')}`,
     { hint: `download a release from https://github.com/etcd-io/etcd/releases, and add --etcd ${file}` },
   );
 }
 
 const sourceOf = ({ destination }: Visited, place: EtcdPlace): string =>
-  place === 'own' ? destination : `the packages of ${destination}`;
+  place === 'own' ? destination : `the packages on ${destination}`;
 
 /** A text says why there is none. */
 async function download(cli: Cli, host: Visited, place: EtcdPlace, arch: Arch): Promise<Etcd | string> {
@@ -124,7 +127,7 @@ async function download(cli: Cli, host: Visited, place: EtcdPlace, arch: Arch): 
 const refusedFile = (
   path: string,
   why: string,
-  hint = 'name a file from https://github.com/etcd-io/etcd/releases: etcd-vVERSION-linux-ARCH.tar.gz',
+  hint = 'specify a file from https://github.com/etcd-io/etcd/releases: etcd-vVERSION-linux-ARCH.tar.gz',
 ): SkepError => new SkepError('InvalidRequest', `--etcd ${path}: ${why}`, { field: '--etcd', hint });
 
 /** Reads an archive as etcd publishes them. The name of its directory has the version. */
@@ -140,5 +143,5 @@ export async function readEtcdRelease(path: string): Promise<Etcd> {
     const { arch, libc } = programFacts(bytes.toString('latin1'));
     if (arch !== undefined) return { bytes, version, arch, libc, from: path };
   }
-  throw refusedFile(path, 'it has no etcd for Linux on x86_64 or aarch64');
+  throw refusedFile(path, 'the file contains no etcd binary for Linux on x86_64 or aarch64');
 }

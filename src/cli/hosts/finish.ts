@@ -29,9 +29,11 @@ export async function finish(
   const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName, done));
   const why = await saveAndTestContext(cli, saved, server, status);
   if (why === undefined) return true;
-  cli.warn(`skep: the cluster runs, but the context ${saved.name} does not work from here: ${why}`);
   cli.warn(
-    `  hint: let this machine reach port 7400 of a server, or work there: ssh -t ${shellWord(server.destination)} skep`,
+    `skep: the cluster is running, but context ${saved.name} cannot connect from this machine: ${why}`,
+  );
+  cli.warn(
+    `  hint: allow this machine to reach port 7400 on a server, or run commands there: ssh -t ${shellWord(server.destination)} skep`,
   );
   return false;
 }

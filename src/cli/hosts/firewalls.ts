@@ -17,7 +17,7 @@ export async function openFirewalls(cli: Cli, visits: Visits, survey: Survey): P
   const { network, plan } = survey;
   const hosts = network.peers.filter((host) => host.getsRules && newWords(host, network).length > 0);
   if (hosts.length === 0) return;
-  cli.note(`Adding rules to the firewall of ${hosts.map(({ name }) => name).join(', ')}…`);
+  cli.note(`Adding firewall rules on ${hosts.map(({ name }) => name).join(', ')}…`);
   try {
     stopAt(cli, await forHosts(cli, hosts, (host) => change(cli, visits, survey, host, 'admit')));
     const obstacles = obstaclesIn(await tryAll(cli, visits, network, true), true);
@@ -37,7 +37,7 @@ export async function closeFirewalls(
 ): Promise<void> {
   const opened = hosts.filter(({ getsRules }) => getsRules);
   const failures = await forHosts(cli, opened, (host) => change(cli, visits, survey, host, 'dismiss'));
-  if (failures.length > 0) cli.warn('Some new rules stay in a firewall:');
+  if (failures.length > 0) cli.warn('Some of the new firewall rules could not be removed:');
   printRefusals(cli, failures);
 }
 

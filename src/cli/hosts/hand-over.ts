@@ -20,13 +20,13 @@ export async function handOverKey(cli: Cli, remote: Remote): Promise<void> {
     fromAny(cli, visits, {
       clusterId: facts.cluster,
       destinations: logins.filter((other) => other !== destination),
-      none: `${facts.name} keeps the key that signs upgrades, and no other server can take it over ssh`,
-      hint: `nothing was changed. First show Skep how to log in to another server: skep host add USER@SERVER`,
+      none: `${facts.name} stores the upgrade signing key, which could not be copied to another server over SSH`,
+      hint: 'nothing was changed. First register the SSH destination of another server: skep host add USER@SERVER',
       async ask(other) {
         if (other.facts.name === facts.name) throw new Error('it is the same host');
         if ((await pinnedKeyOn(other)) !== undefined) return;
         await writeKey(other.remote, key);
-        cli.note(`${other.facts.name} now keeps the key that signs upgrades`);
+        cli.note(`the upgrade signing key is now stored on ${other.facts.name}`);
       },
     }),
   );

@@ -21,7 +21,7 @@ export async function patiently<T>(cli: Cli, tell: Tell, work: () => Promise<T>)
       return await work();
     } catch (error) {
       if (!(error instanceof SshError) || error.code !== 'Unavailable') throw error;
-      tell('the connection broke; trying again');
+      tell('connection lost; retrying');
       await cli.io.clock.sleep(waitMs, cli.signal);
     }
   }
@@ -36,7 +36,7 @@ export async function upload(
 ): Promise<void> {
   await patiently(cli, tell, async () => {
     const arrived = Math.min(Number(await remote.must(arrivedScript(sha256))) || 0, bytes.length);
-    const step = arrived === 0 ? 'receiving the release' : 'receiving the rest of the release';
+    const step = arrived === 0 ? 'uploading the release' : 'resuming the upload';
     async function* rest(): AsyncGenerator<Uint8Array> {
       for (let at = arrived; at < bytes.length; at += chunkBytes) {
         tell(step, `${Math.floor((100 * at) / bytes.length)}%`);

@@ -111,7 +111,7 @@ export async function askJson<T>(remote: Remote, schema: z.ZodType<T>, ...words:
   lastQuestions.set(remote, question);
   const answer = readJson(schema, await question);
   if (answer !== undefined) return answer;
-  throw new SkepError('Internal', `the answer to 'skep ${words.join(' ')}' cannot be read`);
+  throw new SkepError('Internal', `cannot parse the output of 'skep ${words.join(' ')}'`);
 }
 
 export const statusOf = (server: Remote): Promise<ClusterStatus> =>

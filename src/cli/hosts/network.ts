@@ -119,13 +119,13 @@ export function closedPortsError(cli: Cli, network: Network, obstacles: readonly
     cli.warn(line);
   const isGuessed = obstacles.some(({ to }) => to.outer !== undefined && to.address === to.outer);
   const ways = [
-    'open them, and type the same command',
-    `name another address with --address HOST=IP${isGuessed ? ', or HOST=none for a host behind NAT' : ''}`,
+    'open the ports and run the command again',
+    `specify another address with --address HOST=IP${isGuessed ? ', or HOST=none for a host behind NAT' : ''}`,
     'or add --anyway',
   ];
   return new SkepError(
     'InvalidStateTransition',
-    'ports between the hosts are closed, so nothing was changed',
+    'required ports between the hosts are blocked, so nothing was changed',
     {
       hint: ways.join('; '),
     },

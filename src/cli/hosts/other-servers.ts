@@ -26,8 +26,8 @@ function withoutLogin({ io }: Cli, context: Context, servers: Status['servers'],
   const ofServers = servers.flatMap(({ server }) => known.get(server) ?? []);
   const ssh = [...new Set([...context.ssh, ...ofServers])].filter(isOther);
   if (ssh.length > 0) return { ...context, ssh };
-  throw new SkepError('InvalidRequest', `this context reaches the cluster only through ${host}`, {
-    hint: 'first name a login on another host: skep ctx set --ssh USER@HOST',
+  throw new SkepError('InvalidRequest', `this context can only reach the cluster through ${host}`, {
+    hint: 'first add another SSH host: skep ctx set --ssh USER@HOST',
   });
 }
 
@@ -47,9 +47,9 @@ export async function viaOthers(cli: Cli, status: Status, host: string): Promise
     if (status.server !== host) return cli;
     throw new SkepError(
       'InvalidRequest',
-      `this command asks the server on ${host}, which would end halfway`,
+      `this command is connected to server ${host}, which would shut down before it finishes`,
       {
-        hint: 'type it on another server, or use a context',
+        hint: 'run it on another server, or use a context',
       },
     );
   }

@@ -30,7 +30,7 @@ export async function orderReboot(
     const hint = `see skep status. To wait longer: ${again} --timeout 3h`;
     await untilNothingLeft(
       cli,
-      { host, late: 'is not ready for its reboot', limitMs: drainLimitMs, hint },
+      { host, late: 'is not ready to reboot', limitMs: drainLimitMs, hint },
       async () => {
         const waits = mayGoDown ? [] : await step(hasBegun ? 'continue' : 'begin');
         hasBegun = true;
@@ -58,18 +58,18 @@ export async function awaitReturn(
   unready: ReadonlySet<string>,
 ): Promise<void> {
   const health = () => cli.client.call('getHostHealth', { params: { id: host } }, { signal: cli.signal });
-  const hint = `look at its console, or log in and type: systemctl status skep`;
+  const hint = 'check its console, or log in and run: systemctl status skep';
   await untilNothingLeft(cli, { host, late: 'has not come back', limitMs: returnLimitMs, hint }, async () => {
     const now = await health();
-    if (!now.isPresent) return ['it is off'];
-    return now.hostBoot === hostBoot ? ['it has not gone down yet'] : [];
+    if (!now.isPresent) return ['it is offline'];
+    return now.hostBoot === hostBoot ? ['it has not shut down yet'] : [];
   }).catch((error: unknown) => {
     tellDrained(cli, host);
     throw error;
   });
   const wait = {
     host,
-    late: 'is back, but not well',
+    late: 'is back online but still unhealthy',
     limitMs: settleLimitMs,
     hint: 'see skep status and skep doctor',
   };
@@ -81,13 +81,13 @@ export async function awaitReturn(
     // The brain needs a moment to give the host the instances that belong to it.
     const isFirst = !wasWell;
     wasWell = lacks.length === 0;
-    return wasWell && isFirst ? ['it is back'] : lacks;
+    return wasWell && isFirst ? ['it is back online'] : lacks;
   });
 }
 
 function tellDrained(cli: Cli, host: CellId): void {
   cli.warn(
-    `${host} was told to reboot. It stays drained until it is back, and the cluster then ends the drain. If it does not reboot: skep host undrain ${host}`,
+    `A reboot of ${host} was requested. It will be undrained automatically once it is back. If it does not reboot: skep host undrain ${host}`,
   );
 }
 
@@ -101,9 +101,9 @@ async function takeBack(cli: Cli, host: CellId, isRefused: boolean): Promise<voi
     if (upkeep?.kind !== 'reboot') return;
     if (upkeep.orderedAt !== undefined && !isRefused) return tellDrained(cli, host);
     await client.call('undrainCell', { params }, limits);
-    warn(`${host} was not rebooted, and is in service again.`);
+    warn(`${host} was not rebooted and is back in service.`);
   } catch (error) {
     warn(`${host} may still be drained (${messageOf(error)}).`);
-    warn(`To continue: skep host reboot ${host}. To end the drain: skep host undrain ${host}`);
+    warn(`To continue: skep host reboot ${host}. To cancel the drain: skep host undrain ${host}`);
   }
 }

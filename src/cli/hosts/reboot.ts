@@ -59,8 +59,8 @@ export function hostRebootCommand(host: Host): Command {
 
 async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   if (names.length === 0 ? !flags.all && !flags.needed : flags.all) {
-    throw new SkepError('InvalidRequest', 'name the hosts to reboot, or give --all or --needed', {
-      hint: 'skep hosts lists the hosts',
+    throw new SkepError('InvalidRequest', 'specify the hosts to reboot, or use --all or --needed', {
+      hint: 'to list hosts: skep hosts',
     });
   }
   const { roles, hosts, leftOut } = await survey(cli, names);
@@ -95,14 +95,14 @@ const nothingToDo = 'No host needs a reboot.';
 async function report(cli: Cli, rebooted: readonly CellId[], rebooting: CellId | undefined): Promise<void> {
   if (isData(cli)) return await printData(cli, { rebooted, rebooting });
   if (cli.format === 'name') for (const host of rebooted) cli.print(host);
-  else if (rebooted.length > 0) cli.print(`Rebooted and well: ${rebooted.join(', ')}.`);
+  else if (rebooted.length > 0) cli.print(`Rebooted and healthy: ${rebooted.join(', ')}.`);
   else if (rebooting === undefined) cli.print(nothingToDo);
   if (rebooting !== undefined)
     cli.warn(
-      `${rebooting} goes down now, so this command ends here. The cluster ends the drain when it is back. Then see: skep status`,
+      `${rebooting} is shutting down, so this command will exit. The host will be undrained automatically once it is back. To check: skep status`,
     );
   else if (rebooted.length > 0)
-    cli.note('What has moved stays where it is. To spread it again: skep rebalance');
+    cli.note('Instances do not move back automatically. To redistribute them: skep rebalance');
 }
 
 interface Survey {
@@ -132,15 +132,16 @@ async function survey(cli: Cli, names: readonly string[]): Promise<Survey> {
   const hosts: string[] = [...cells.map(({ presence }) => presence.cellId), ...drainedOff];
   const away: string[] = lost.map(({ cellId }) => cellId).filter((host) => !hosts.includes(host));
   const bare = servers.filter((server) => !hosts.includes(server) && !away.includes(server));
-  const notCell = (host: string): string => `${host} is a server without a cell, so Skep cannot reboot it`;
+  const notCell = (host: string): string =>
+    `Skep cannot reboot ${host} because it is a dedicated server that runs no containers`;
   const named = bare.find((host) => names.includes(host));
   if (named !== undefined) {
     throw new SkepError('InvalidRequest', notCell(named), {
-      hint: 'reboot it yourself, while skep server ls says that the cluster survives a loss',
+      hint: 'reboot it manually, after checking with skep server ls that the cluster can tolerate a server failure',
     });
   }
   if (names.length > 0) return { roles, hosts: names as CellId[], leftOut: [] };
-  const leftOut = [...bare.map(notCell), ...away.map((host) => `${host} is away, so it is left out`)];
+  const leftOut = [...bare.map(notCell), ...away.map((host) => `skipping ${host} because it is down`)];
   return { roles, hosts: hosts as CellId[], leftOut };
 }
 
@@ -151,7 +152,7 @@ async function awaitEarlier(cli: Cli, hosts: readonly CellId[], { begun }: Roles
   const { present, spec } = await cli.client.call('getDrain', { params: { id } }, { signal: cli.signal });
   const hostBoot = spec?.drain?.upkeep?.hostBoot;
   if (present || hostBoot === undefined) return [];
-  cli.note(`${id}: its reboot has begun earlier`);
+  cli.note(`${id}: reboot already in progress`);
   // Nobody knows any more what was ready before. At least what pauses for the host must come back.
   const { rows } = await cli.client.call('listVolumes', { query: { cell: id } }, { signal: cli.signal });
   const unready = await unreadyNow(cli, id);
@@ -169,10 +170,10 @@ async function unreadyNow({ client, signal }: Cli, id: CellId): Promise<Set<stri
 }
 
 function refuse({ host, refusal, risks: [risk] }: RebootPlan, isAnyway: boolean): void {
-  const accept = risk && { ...risk, hint: `${risk.hint}. To reboot in spite of the warnings, add --anyway` };
+  const accept = risk && { ...risk, hint: `${risk.hint}. To reboot despite the warnings, add --anyway` };
   const obstacle = refusal ?? (isAnyway ? undefined : accept);
   if (obstacle === undefined) return;
-  throw new SkepError('InvalidStateTransition', `${host} is not rebooted: ${obstacle.text}`, {
+  throw new SkepError('InvalidStateTransition', `cannot reboot ${host}: ${obstacle.text}`, {
     hint: obstacle.hint,
   });
 }
@@ -192,7 +193,7 @@ async function inTurn(
 ): Promise<CellId | undefined> {
   const left = plans.map(({ host }) => host);
   const tellRest = (host: CellId): void => {
-    const when = left.includes(host) ? 'To continue' : `When ${host} is well, continue with`;
+    const when = left.includes(host) ? 'To continue' : `Once ${host} is healthy, continue with`;
     if (left.length > 0) cli.warn(`${when}: skep host reboot ${left.join(' ')}${anyway ? ' --anyway' : ''}`);
   };
   for (const agreed of plans) {
@@ -207,10 +208,10 @@ async function inTurn(
         return host;
       }
       await awaitReturn(cli, host, agreed.hostBoot ?? '', unready);
-      cli.note(`${host} is well`);
+      cli.note(`${host} is healthy`);
       rebooted.push(host);
     } catch (error) {
-      if (rebooted.length > 0) cli.warn(`Rebooted and well: ${rebooted.join(', ')}.`);
+      if (rebooted.length > 0) cli.warn(`Rebooted and healthy: ${rebooted.join(', ')}.`);
       if (plans.length > 1) tellRest(host);
       throw error;
     }
@@ -221,11 +222,16 @@ async function inTurn(
 /** The cluster has changed since the operator agreed. Undefined: the host has booted meanwhile. */
 async function planAgain(cli: Cli, agreed: RebootPlan, anyway: boolean): Promise<RebootPlan | undefined> {
   const { host } = agreed;
-  const wait = { host, late: 'still waits for the servers', limitMs: 60_000, hint: 'see skep server ls' };
+  const wait = {
+    host,
+    late: 'is still waiting for the servers',
+    limitMs: 60_000,
+    hint: 'see skep server ls',
+  };
   await untilNothingLeft(cli, wait, () => serverLacks(cli));
   const plan = await planOf(cli, host);
   if (plan.hostBoot !== undefined && plan.hostBoot !== agreed.hostBoot) {
-    cli.note(`${host} has booted meanwhile`);
+    cli.note(`${host} has already rebooted`);
     return undefined;
   }
   refuse(plan, anyway);
@@ -237,6 +243,8 @@ async function planAgain(cli: Cli, agreed: RebootPlan, anyway: boolean): Promise
 function refuseNewPause(agreed: RebootPlan, now: RebootPlan, isAnyway: boolean): void {
   const pause = now.pauses.find(({ guid }) => !agreed.pauses.some((known) => known.guid === guid));
   if (pause === undefined || isAnyway) return;
-  const message = `${now.host} is not rebooted, because the plan did not say this: ${pauseText(pause)}`;
-  throw new SkepError('InvalidStateTransition', message, { hint: `to agree: skep host reboot ${now.host}` });
+  const message = `cannot reboot ${now.host}, because this downtime was not in the plan: ${pauseText(pause)}`;
+  throw new SkepError('InvalidStateTransition', message, {
+    hint: `to review the new plan: skep host reboot ${now.host}`,
+  });
 }

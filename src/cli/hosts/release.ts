@@ -54,8 +54,8 @@ function programOf(files: Files): Program {
 function textOf(files: Files, name: string): string {
   const file = files.get(name);
   if (file !== undefined) return file.bytes.toString();
-  throw new SkepError('InvalidConfig', `this installation of Skep lacks ${name}`, {
-    hint: 'install Skep again',
+  throw new SkepError('InvalidConfig', `${name} is missing from this Skep installation`, {
+    hint: 'reinstall Skep',
   });
 }
 
@@ -151,7 +151,7 @@ async function fromNpm(cli: Cli, name: string, version: string, file: string): P
     );
     const [archive = ''] = await readdir(scratch);
     const found = (await unpackFiles(await readFile(join(scratch, archive)))).get(`package/${file}`);
-    if (found === undefined) throw new SkepError('Internal', `the npm package ${name} has no ${file}`);
+    if (found === undefined) throw new SkepError('Internal', `npm package ${name} does not contain ${file}`);
     return found.bytes;
   });
 }
@@ -167,11 +167,11 @@ async function runTool(
     (error: unknown) => {
       throw new SkepError(
         'Internal',
-        `the release for the hosts could not be made: ${messageOf(error).trim()}`,
+        `failed to build the release for the hosts: ${messageOf(error).trim()}`,
         {
           hint:
             command === 'npm'
-              ? "hosts get their Node from npm: see that 'npm ping' works here"
+              ? "Node.js is downloaded from npm: check that 'npm ping' works on this machine"
               : "run 'npm ci' in the checkout",
         },
       );

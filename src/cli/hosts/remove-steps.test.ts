@@ -70,7 +70,7 @@ test.each(['host rm --no-uninstall', 'server rm'])(
     await put(revokedKey('0A'), { serial: '0A', storeSerial: '0B', name: 'host-c', at: 1, by: 'ann' });
     await members.remove('host-c', api);
     await store({ last: { ...change, isDone: true, outcome: 'removed', endedAt: change.at } });
-    await eventually('it waits', async () => expect(run.err.text).toContain('the etcd of host-a restarts'));
+    await eventually('it waits', async () => expect(run.err.text).toContain('etcd is restarting on host-a'));
     await put(serverKey('host-a'), { ...server, settledSerials: ['0B'] });
     expect(await run.code).toBe(0);
   },

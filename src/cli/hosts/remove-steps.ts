@@ -21,7 +21,7 @@ export const removalPlan = (cli: Cli, id: CellId, force: boolean): Promise<Remov
 
 export function refuseObstacles({ host, obstacles: [first] }: RemovalPlan): void {
   if (first === undefined) return;
-  throw new SkepError('InvalidStateTransition', `${host} is not removed: ${first.text}`, {
+  throw new SkepError('InvalidStateTransition', `cannot remove ${host}: ${first.text}`, {
     hint: first.hint,
   });
 }
@@ -40,7 +40,7 @@ export async function emptyHost(
   cli.note(`${host}: draining`);
   let hasBegun = false;
   const hint = `see skep host drain --watch ${host}. To keep the host: skep host undrain ${host}`;
-  await untilNothingLeft(cli, { host, late: 'is not empty', limitMs: drainLimitMs, hint }, async () => {
+  await untilNothingLeft(cli, { host, late: 'is still draining', limitMs: drainLimitMs, hint }, async () => {
     const waits = await step(hasBegun ? 'continue' : 'begin');
     hasBegun = true;
     return waits;
@@ -65,18 +65,14 @@ async function moveAway(
   const begin = () => cli.client.call('moveVolume', { params, body: { cell: to } }, { signal: cli.signal });
   const end = await followJob(cli, params, job?.kind === 'move' ? job.id : (await begin()).job);
   if (end.outcome === 'done') return cli.note(`${volume}: ${end.text}`);
-  throw new SkepError(
-    'InvalidStateTransition',
-    `the move of volume ${volume} did not end well: ${end.text}`,
-    {
-      hint: `see skep volume show ${volume}`,
-    },
-  );
+  throw new SkepError('InvalidStateTransition', `failed to move volume ${volume}: ${end.text}`, {
+    hint: `see skep volume show ${volume}`,
+  });
 }
 
 const serversWait = (host: CellId) => ({
   host,
-  late: 'still waits for the servers',
+  late: 'is still waiting for the servers',
   limitMs: serversLimitMs,
   hint: 'see skep server ls',
 });
@@ -86,7 +82,7 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
   const { client, signal } = cli;
   const { host, edgeHosts, isServer } = plan;
   if (edgeHosts !== undefined) await client.call('setEdge', { body: { hosts: edgeHosts } }, { signal });
-  if (isServer) cli.note(`${host}: leaving the servers`);
+  if (isServer) cli.note(`${host}: removing the server role`);
   let askedAt: number | undefined;
   let startedAt: number | undefined;
   const wait = serversWait(host);
@@ -117,7 +113,7 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
     }
     const heir = standby.find((one) => one.host !== host && one.canServe && one.reason === undefined);
     const isShort = auto.isOn && rows.length < auto.wanted && rows.length % 2 === 0;
-    if (isShort && heir !== undefined) return [next?.text ?? 'another host becomes a server'];
+    if (isShort && heir !== undefined) return [next?.text ?? 'promoting another host to server'];
     return await serverLacks(cli, silentBefore(rows, startedAt));
   });
 }
@@ -153,11 +149,11 @@ export async function forgetHost(cli: Cli, host: CellId): Promise<void> {
   const hint = `stop its agent, then: skep host forget ${host}`;
   await untilNothingLeft(cli, { host, late: 'is still connected', limitMs: leaveLimitMs, hint }, async () => {
     const { cell } = await removalPlan(cli, host, true);
-    if (cell !== 'away') return cell === 'absent' ? [] : ['its cell is still listed'];
+    if (cell !== 'away') return cell === 'absent' ? [] : ['it is still registered'];
     await cli.client
       .call('forgetCell', { params: { id: host } }, { signal: cli.signal })
       .catch(unless('ResourceNotFound'));
-    return ['forgetting its cell'];
+    return ['removing it from the host list'];
   });
 }
 

@@ -118,7 +118,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
 function refuseLeftData(plan: RemovalPlan): void {
   const obstacles = (plan.leavesData ?? []).map(({ text, hint }) => ({
     text,
-    hint: `${hint}. To give it up instead, add --leave-data`,
+    hint: `${hint}. To abandon the data instead, add --leave-data`,
   }));
   refuseObstacles({ ...plan, obstacles });
 }
@@ -139,8 +139,8 @@ async function hostNames(
 }
 
 const noSuchHost = (given: string, names: readonly string[]): SkepError =>
-  new SkepError('ResourceNotFound', `the cluster has no host ${JSON.stringify(given)}`, {
-    hint: didYouMean(given, names) ?? 'skep hosts and skep server ls list the hosts',
+  new SkepError('ResourceNotFound', `host ${JSON.stringify(given)} not found`, {
+    hint: didYouMean(given, names) ?? 'list hosts with skep hosts and skep server ls',
   });
 
 function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
@@ -148,18 +148,18 @@ function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
   const steps = [
     ...volumes.map(
       ({ volume, to, bytes }) =>
-        `move volume ${volume}${bytes === undefined ? '' : ` (${sizeText(bytes)})`} to ${to}; its instances pause for the last changes`,
+        `move volume ${volume}${bytes === undefined ? '' : ` (${sizeText(bytes)})`} to ${to}, with downtime during the final sync`,
     ),
     cell === 'present' &&
       `drain it: ${plural(moves, 'instance')} to move, ${plural(tasks, 'task')} to wait for`,
     edgeHosts !== undefined && 'remove it from the edge hosts',
-    isServer && 'remove it from the servers',
+    isServer && 'remove its server role',
     isTrusted && 'revoke its certificates',
-    reached && `uninstall Skep with ssh ${reached.remote.destination}; its data stays there`,
-    cell !== 'absent' && 'forget its cell',
+    reached && `uninstall Skep over SSH (${reached.remote.destination}), leaving its data in place`,
+    cell !== 'absent' && 'remove it from the host list',
   ];
   return [
-    `To remove ${host}${cell === 'away' ? ', which is away' : ''}:`,
+    `To remove ${host}${cell === 'away' ? ', which is down' : ''}:`,
     ...steps.flatMap((step) => (step ? `  - ${step}` : [])),
     ...notes.map((note) => `NOTE: ${note}`),
     ...obstacles.map(({ text }) => `REFUSED: ${text}`),
@@ -189,7 +189,7 @@ async function carryOut(
   } catch (error) {
     const again = `skep host rm ${reached === undefined ? `${host} --no-uninstall` : reached.remote.destination}`;
     cli.warn(
-      `The removal of ${host} has not ended, and it may be drained. To continue: ${again}${force ? ' --anyway' : ''}`,
+      `The removal of ${host} is incomplete, and the host may still be drained. To continue: ${again}${force ? ' --anyway' : ''}`,
     );
     throw error;
   }
@@ -197,10 +197,10 @@ async function carryOut(
 
 async function report(cli: Cli, host: CellId, reached: Reached | undefined): Promise<void> {
   if (isData(cli)) await printData(cli, { removed: host, isUninstalled: reached !== undefined });
-  else cli.print(cli.format === 'name' ? host : `${host} has left the cluster.`);
+  else cli.print(cli.format === 'name' ? host : `Removed ${host} from the cluster.`);
   cli.note(
     reached === undefined
-      ? 'If it still runs, uninstall Skep there: sh /opt/skep/current/install.sh --uninstall --no-drain'
-      : 'Its settings, logs and data stay. To delete them, type there: sh /var/lib/skep-install/install.sh --uninstall --purge',
+      ? 'If the host is still running, uninstall Skep on it: sh /opt/skep/current/install.sh --uninstall --no-drain'
+      : 'Its configuration, logs and data were kept. To delete them, run on that host: sh /var/lib/skep-install/install.sh --uninstall --purge',
   );
 }

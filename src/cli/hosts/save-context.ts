@@ -36,8 +36,8 @@ export function contextOf({ io, context }: Cli, clusterId: string): NamedContext
 export function refuseTakenName(cli: Cli, name: string | undefined, clusterId: string | undefined): void {
   if (name === undefined || cli.io.contexts.read(name) === undefined) return;
   if (loadContext(cli.io.contexts, name).context.clusterId === clusterId) return;
-  throw new SkepError('ResourceExists', `a context named ${name} exists already`, {
-    hint: `choose another --name, or remove the old one: skep ctx rm ${name}`,
+  throw new SkepError('ResourceExists', `context ${name} already exists`, {
+    hint: `choose another --name, or remove the existing context: skep ctx rm ${name}`,
   });
 }
 
@@ -68,14 +68,12 @@ export async function saveContext(
     const { servers, learned } = context;
     const { trust: _trust, renewAt: _renewAt, ...kept } = context;
     context = { ...kept, ...(await newContext(cli, server)), servers, learned };
-    cli.note(
-      `The context ${name} had lost its access. It has a new certificate, as the admin ${context.user}.`,
-    );
+    cli.note(`Restored access for context ${name} with a new certificate for admin user ${context.user}.`);
   }
   contexts.write(name, contextText(context));
   if (cli.context?.name !== name && !isDrill(status.clusterId)) {
     contexts.use(name);
-    cli.note(`Commands now use the context ${name}, as the user ${context.user}.`);
+    cli.note(`Switched to context ${name} (user ${context.user}).`);
   }
   const tried = known === undefined ? outer.flatMap((door) => splitPort(door) ?? []) : [];
   const isOpen = await Promise.all(tried.map(({ host, port }) => answers(host, port)));
@@ -96,7 +94,7 @@ async function isLockedOut(cli: Cli, context: Context): Promise<boolean> {
 }
 
 const newContext = async (cli: Cli, server: Remote): Promise<Context> =>
-  parseContext(await addUser(cli, server), 'the answer of the server');
+  parseContext(await addUser(cli, server), "the server's response");
 
 async function addUser({ io }: Cli, server: Remote): Promise<string> {
   const own = `${io.env['SUDO_USER'] || userInfo().username}-${hostname().split('.')[0]}`;
@@ -133,12 +131,10 @@ export async function saveAndTestContext(
   const second = await failureOf(cli, overSsh);
   if (second !== undefined) {
     const first = early ?? (await failureOf(cli, context));
-    return first === undefined ? undefined : `${messageOf(first)}. Over ssh: ${messageOf(second)}`;
+    return first === undefined ? undefined : `${messageOf(first)}. Over SSH: ${messageOf(second)}`;
   }
   store(overSsh);
-  cli.note(
-    `This machine does not reach port 7400 of each server, so the context ${name} goes through your ssh.`,
-  );
+  cli.note(`This machine cannot reach port 7400 on every server, so context ${name} will connect over SSH.`);
   return undefined;
 }
 

@@ -118,7 +118,7 @@ const undoneOf = ({ network }: Survey, failures: readonly Refusal[]): Peer[] =>
   );
 
 function notFounded(): never {
-  throw new SkepError('Unavailable', 'it was not installed, because the first server failed');
+  throw new SkepError('Unavailable', 'skipped because the first server failed to install');
 }
 
 /** The key is on the founder before anything pins it. A run that was cut has left one, and its uploads fit only that. */
@@ -138,7 +138,7 @@ async function releasesOf(
   const releases = new Map<Arch | undefined, Release>();
   if (program === undefined) return releases;
   for (const etcd of etcds) {
-    cli.note(`Packing Skep ${program.version} for linux-${etcd.arch}…`);
+    cli.note(`Packaging Skep ${program.version} for linux-${etcd.arch}…`);
     releases.set(etcd.arch, await makeRelease(cli, program, { etcd, key }));
   }
   return releases;
@@ -151,10 +151,12 @@ async function awaitArrival(cli: Cli, { server }: Door, host: HostPlan, tell: Te
   const lack = async (): Promise<string | undefined> => {
     const { servers } = await statusOf(server);
     const own = servers.find((one) => one.server === host.name);
-    if (host.role === 'both' && !(own && votes(own))) return 'it does not vote as a server';
+    if (host.role === 'both' && !(own && votes(own))) return 'the server is not a voting member';
     // A member may be a server without a cell.
     if (own !== undefined && !isNew(host)) return undefined;
-    return (await cellsOf(server)).present.includes(host.name) ? undefined : 'its cell is not present';
+    return (await cellsOf(server)).present.includes(host.name)
+      ? undefined
+      : 'the host has not registered with the cluster';
   };
   for (;;) {
     const why = await patiently(cli, tell, lack).catch((error: unknown) => {
@@ -164,10 +166,10 @@ async function awaitArrival(cli: Cli, { server }: Door, host: HostPlan, tell: Te
     if (why === undefined) return;
     if (clock.monotonic() > until) {
       throw new SkepError('Timeout', `Skep is installed, but ${why}`, {
-        hint: 'see why: skep status, and on the host: journalctl -u skep',
+        hint: 'for details, run skep status, and on the host: journalctl -u skep',
       });
     }
-    tell('waiting for the cluster to see it');
+    tell('waiting for the host to register');
     await clock.sleep(pollMs, cli.signal);
   }
 }

@@ -114,7 +114,10 @@ export class SshConnection implements Connection {
     child.stdout.on('data', () => printed().includes(beginMark) && resolve());
     exitOf(child).then(() => reject(sshFailure(this.#destination, `${printed()}${said()}`, false)), reject);
     const late = (): Error =>
-      new SkepError('Timeout', mayAsk ? 'nobody answered the question of ssh' : 'the login does not end');
+      new SkepError(
+        'Timeout',
+        mayAsk ? 'timed out waiting for input at the SSH prompt' : 'SSH login timed out',
+      );
     return withDeadline(io.clock, mayAsk ? typingDeadlineMs : loginDeadlineMs, signal, late, () => promise);
   }
 }

@@ -33,8 +33,8 @@ function createPrivateDirectory({ env }: GatewayIo): string {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const found = lstatSync(folder);
   if (found.isDirectory() && found.uid === uid && (found.mode & 0o077) === 0) return folder;
-  throw new SkepError('InvalidConfig', `${folder} is for your connections of ssh, but others can use it`, {
-    hint: 'remove it, or set TMPDIR to a directory of your own',
+  throw new SkepError('InvalidConfig', `SSH socket directory ${folder} is accessible to other users`, {
+    hint: 'remove it, or set TMPDIR to a private directory',
   });
 }
 
@@ -95,7 +95,7 @@ export class Gateway {
     const { mayAsk } = options;
     rmSync(this.#relayMark, { recursive: true, force: true });
     const words = loginWords(this.login, { ...options, socket: this.#socket });
-    const late = (): Error => new SkepError('Timeout', 'the login does not end');
+    const late = (): Error => new SkepError('Timeout', 'SSH login timed out');
     const deadlineMs = mayAsk ? typingDeadlineMs : loginDeadlineMs;
     const said = await withDeadline(clock, deadlineMs, outer, late, async (signal) => {
       const child = spawn('ssh', words, {

@@ -17,9 +17,9 @@ export function exitOf(child: ChildProcess): Promise<number> {
   return new Promise((resolve, reject) => {
     child.once('close', (code) => resolve(code ?? statusOfSsh));
     child.on('error', (error: NodeJS.ErrnoException) => {
-      const hint = 'install the client of OpenSSH: apt-get install openssh-client';
+      const hint = 'install the OpenSSH client: apt-get install openssh-client';
       reject(
-        error.code === 'ENOENT' ? new SkepError('InvalidConfig', 'there is no ssh here', { hint }) : error,
+        error.code === 'ENOENT' ? new SkepError('InvalidConfig', 'ssh is not installed', { hint }) : error,
       );
     });
   });
@@ -44,8 +44,8 @@ export function isShared(
   outer: AbortSignal,
 ): Promise<boolean> {
   const late = (): Error =>
-    new SkepError('Timeout', 'the shared connection of your ssh does not answer', {
-      hint: 'end the ssh that holds it: ControlPath in your config of ssh names its socket',
+    new SkepError('Timeout', 'the shared SSH connection is not responding', {
+      hint: 'stop the SSH master process. Its socket is set by ControlPath in your SSH configuration',
     });
   return withDeadline(clock, checkDeadlineMs, outer, late, async (signal) => {
     const words = [...socket, '-O', 'check', '--', destination];

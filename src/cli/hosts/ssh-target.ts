@@ -13,7 +13,7 @@ import { exitOf, textOf } from './ssh-process.ts';
 const deadlineMs = 15_000;
 
 export function withOuterAddress({ io, signal }: Cli, { destination, facts }: Seen): Promise<Seen> {
-  const late = (): Error => new SkepError('Timeout', `the address of ${destination} cannot be looked up`);
+  const late = (): Error => new SkepError('Timeout', `timed out resolving ${destination}`);
   return withDeadline(io.clock, deadlineMs, signal, late, async (until) => {
     const child = spawn('ssh', ['-G', '--', destination], { env: io.env, signal: until });
     const printed = textOf(child.stdout);

@@ -70,7 +70,7 @@ export class SshTunnel implements Tunnel {
 
   /** Ends a login that is under way. The connection stays for the next command. */
   close(): void {
-    this.#closed.abort(new SkepError('Cancelled', 'the command has ended'));
+    this.#closed.abort(new SkepError('Cancelled', 'the command has exited'));
     this.#current?.release();
   }
 

@@ -124,7 +124,7 @@ async function askAbout(cli: Cli, login: Login, error: unknown): Promise<boolean
   const turn = (questions.get(cli) ?? Promise.resolve()).then(async () => {
     cli.signal.throwIfAborted();
     if (askSsh !== undefined) return await askSsh();
-    const what = login.sudoTries === undefined ? 'Password' : 'That was wrong. Password';
+    const what = login.sudoTries === undefined ? 'Password' : 'Sorry, try again. Password';
     login.sudoTries = (login.sudoTries ?? 0) + 1;
     login.sudoPassword = await readPassword(cli, `${what} for sudo on ${login.destination}`);
   });
@@ -139,8 +139,8 @@ async function askAbout(cli: Cli, login: Login, error: unknown): Promise<boolean
 async function runScript(cli: Cli, login: Login, script: string, options: ScriptOptions): Promise<Ran> {
   const { deadlineMs = defaultDeadlineMs } = options;
   const late = (): Error =>
-    new SkepError('Timeout', `a command has not ended after ${formatDuration(deadlineMs)}`, {
-      hint: 'look whether the host or its line is overloaded, then run the same command again',
+    new SkepError('Timeout', `remote command timed out after ${formatDuration(deadlineMs)}`, {
+      hint: 'check whether the host or its network is overloaded, then run the same command again',
     });
   const [program = 'ssh', ...words] = await login.connection.words();
   return await withDeadline(cli.io.clock, deadlineMs, cli.signal, late, async (signal) => {

@@ -111,7 +111,7 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
   const closed = await forHosts(cli, named, async ({ destination }) => {
     const host = await visits.visit(destination);
     if (!host.facts.isRunning) return;
-    cli.note(`${destination}: waiting for the install.sh of an earlier run`);
+    cli.note(`${destination}: waiting for a previous install.sh run to finish`);
     await awaitInstaller(cli, host.remote, () => undefined);
     await visits.revisit(host);
   });
@@ -167,7 +167,7 @@ async function planOf(
 function refuseLoopback(cluster: Existing | undefined): void {
   if (cluster === undefined || !isLoopback(cluster.door)) return;
   const message = `the cluster listens only on ${cluster.door}, so no host can join it`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'make a new cluster with --new' });
+  throw new SkepError('InvalidStateTransition', message, { hint: 'create a new cluster with --new' });
 }
 
 async function checkHost(visits: Visits, host: HostPlan, script: string, program: Program): Promise<void> {
@@ -191,9 +191,9 @@ async function clusterIdOf(
   if (via === undefined) return hosts.find(({ facts }) => facts.cluster !== '')?.facts.cluster;
   const { facts } = await visits.visit(via);
   if (facts.cluster !== '') return facts.cluster;
-  throw new SkepError('InvalidRequest', `${via} is in no cluster`, {
+  throw new SkepError('InvalidRequest', `${via} is not part of a cluster`, {
     field: '--via',
-    hint: 'leave out --via',
+    hint: 'remove --via',
   });
 }
 
@@ -209,7 +209,7 @@ async function existing(
     const [{ servers }, cells] = await Promise.all([statusOf(server.remote), cellsOf(server.remote)]);
     const voters = servers.filter(votes);
     const [join] = doorsOf([...voters.filter((one) => one.server === server.facts.name), ...voters]);
-    if (join === undefined) throw new Error('no server leads');
+    if (join === undefined) throw new Error('the cluster has no leader');
     const names = servers.map((one) => one.server);
     return {
       id: clusterId,
@@ -232,9 +232,9 @@ async function existing(
           ...(isCurrent ? await serverLogins(cli, clusterId, user) : []),
         ]
       : [options.via];
-  const none = `new hosts get their release from a server of cluster ${clusterId}, and none answers over ssh`;
+  const none = `cannot fetch the release for new hosts: no server in cluster ${clusterId} is reachable over SSH`;
   const hint =
-    'name one with --via USER@HOST, or make another cluster with --new. If all its hosts are lost: skep host add --restore TARGET HOSTS';
+    'specify a server with --via USER@HOST, or create another cluster with --new. If all hosts are lost: skep host add --restore TARGET HOSTS';
   const found = await fromAny(cli, visits, { clusterId, destinations, none, hint, ask });
   if (found.key !== undefined || found.server.facts.pinned === '') return found;
   // A cell that became a server by itself has no copy of the key.

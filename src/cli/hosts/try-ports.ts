@@ -64,7 +64,7 @@ async function playRound(cli: Cli, visits: Visits, peers: readonly Peer[], round
 }
 
 const failed = ({ destination }: Peer, { message }: SkepError): SkepError =>
-  new SkepError('Internal', `${destination} could not try ports: ${message}`);
+  new SkepError('Internal', `port test failed on ${destination}: ${message}`);
 
 const dialsOf = (host: Peer, { tries }: Round): string[] =>
   tries.flatMap(({ from, protocol, address, port, outerPort = port }, id) =>

@@ -25,7 +25,7 @@ rm -f "$root/etc/skep/release-key.pem"
 for script in "$root/opt/skep/current/install.sh" "$root/var/lib/skep-install/install.sh"; do
   if [ -f "$script" ]; then exec sh "$script" --uninstall --no-drain --yes </dev/null; fi
 done
-echo 'install.sh has not set up this host, so remove Skep there yourself' >&2
+echo 'this host was not set up with install.sh, so uninstall Skep manually' >&2
 exit 1`;
 
 export interface Reached {
@@ -39,7 +39,8 @@ export async function reachHost(cli: Cli, given: string, known: ExpectedHost): P
   const destination = loginsOf(cli.io, known.clusterId).get(given) ?? given;
   const remote = await openRemote(cli, destination).catch((error: unknown) => {
     if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
-    const other = `Name another login with skep host rm USER@ADDRESS. If the host is gone for good: skep host rm NAME --no-uninstall`;
+    const other =
+      'Specify another SSH destination with skep host rm USER@ADDRESS. If the host is permanently gone: skep host rm NAME --no-uninstall';
     const hint = error.hint === undefined ? other : `${error.hint}. ${other}`;
     throw new SkepError(error.code, `ssh ${destination}: ${error.message}; nothing was changed`, { hint });
   });
@@ -50,9 +51,9 @@ export async function reachHost(cli: Cli, given: string, known: ExpectedHost): P
     if (wrong === undefined) return { name, remote };
     throw new SkepError(
       'InvalidStateTransition',
-      `ssh ${destination} reaches ${wrong}; nothing was changed`,
+      `ssh ${destination} connects to ${wrong}; nothing was changed`,
       {
-        hint: 'name the right login with skep host rm USER@ADDRESS, or leave Skep on the host with skep host rm NAME --no-uninstall',
+        hint: 'specify the correct SSH destination with skep host rm USER@ADDRESS, or skip uninstalling with skep host rm NAME --no-uninstall',
       },
     );
   } catch (error) {
@@ -67,7 +68,7 @@ export async function uninstallFrom({ name, remote }: Reached): Promise<void> {
       error instanceof SkepError && error.code !== 'Internal' ? error.code : 'InvalidStateTransition';
     throw new SkepError(
       code,
-      `${name} has left the cluster, but Skep is still installed there: ${messageOf(error)}`,
+      `${name} was removed from the cluster, but Skep could not be uninstalled: ${messageOf(error)}`,
       {
         cause: error,
       },

@@ -43,7 +43,7 @@ export async function untilNothingLeft(
   await follow(
     { ...cli, warn: () => undefined },
     {
-      what: `the work on ${host}`,
+      what: `the operation on ${host}`,
       howToWatch: 'skep status',
       everyMs: pollMs,
       ask,
@@ -66,12 +66,12 @@ export async function serverLacks(
   const { leader, servers, stale } = await client.call('status', {}, { signal });
   return [
     ...(stale === '' ? [] : [stale]),
-    ...(leader === undefined ? ['no server leads'] : []),
+    ...(leader === undefined ? ['the cluster has no leader'] : []),
     ...servers.flatMap(({ server, health, agentProblem }) => {
       if (except.includes(server)) return [];
       if (health === 'learner') return `server ${server} has not caught up`;
-      if (health === 'unknown') return `server ${server} has no vote`;
-      return agentProblem === undefined ? [] : `the agent of server ${server} does not answer`;
+      if (health === 'unknown') return `server ${server} is not a voting member`;
+      return agentProblem === undefined ? [] : `the agent on server ${server} is not responding`;
     }),
   ];
 }

@@ -83,7 +83,7 @@ test.each([
   ['web:6', 'used by a container on c-1'],
   ['web:8', 'host c-2 did not respond'],
   ['web:8 --cell c-1', 'image web:8 not found on host c-1'],
-  ['web:3 --cell c-9', 'there is no cell'],
+  ['web:3 --cell c-9', 'host "c-9" not found'],
 ])('rm %s removes nothing', async (words, reason) => {
   expect(await skep(`image rm -y ${words}`)).toMatchObject({
     err: expect.stringContaining(reason),

@@ -63,8 +63,8 @@ async function list(cli: Cli, name: string | undefined): Promise<number> {
   const all = await askPaths(cli);
   const hosts = all.hosts.filter((one) => one.name === (name ?? one.name));
   if (name !== undefined && hosts.length === 0 && all.hosts.length > 0) {
-    const hint = 'see all hosts: skep mesh paths';
-    throw new SkepError('ResourceNotFound', `the mesh has no host ${name}`, { hint });
+    const hint = 'to list all hosts: skep mesh paths';
+    throw new SkepError('ResourceNotFound', `host ${name} not found in the mesh`, { hint });
   }
   const rows = all.rows.filter((path) => name === undefined || path.hosts.includes(name));
   if (isData(cli)) await printData(cli, { hosts, rows });

@@ -44,7 +44,7 @@ async function rekey(cli: Cli, name: CellId, timeoutMs: number): Promise<undefin
   for (const until = clock.monotonic() + timeoutMs; clock.monotonic() < until; ) {
     const { rows } = await client.call('listMeshHosts', {}, { signal });
     const host = rows.find((one) => one.name === name);
-    if (host === undefined) throw new SkepError('ResourceNotFound', `${name} has left the mesh meanwhile`);
+    if (host === undefined) throw new SkepError('ResourceNotFound', `${name} is no longer in the mesh`);
     if (host.needsNewKey !== true) {
       if (isData(cli)) await printData(cli, host);
       cli.note(`${name} has a new key: ${host.publicKey}`);
@@ -53,6 +53,6 @@ async function rekey(cli: Cli, name: CellId, timeoutMs: number): Promise<undefin
     await clock.sleep(lookEveryMs, signal);
   }
   throw new SkepError('Timeout', `${name} still has its old key after ${formatDuration(timeoutMs)}`, {
-    hint: "it changes the key as soon as its agent reaches a server's outer address: skep doctor",
+    hint: "the key will be rotated once the agent can reach a server's public IP. For details: skep doctor",
   });
 }

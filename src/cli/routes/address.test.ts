@@ -19,7 +19,7 @@ async function seed(...hosts: string[]): Promise<void> {
 
 test.each([
   ['10.0.0.11', 'is the address of host c-1'],
-  ['198.19.3.4', 'is in the range of services'],
+  ['198.19.3.4', 'is in the service range'],
   ['127.0.0.2', 'is a loopback address'],
   ['2001:db8::1', 'must be IPv4'],
   ['10.0.0.99/24', 'must be a single IPv4 address'],
@@ -38,7 +38,7 @@ test('the address of another machine is refused', async () => {
   const adding = skep(`address add ${address}`);
   const { cell } = await until(() => fixture.api.opened[0]);
   await sendData(cell, { obstacle: 'a printer has it' });
-  expect((await adding).err).toContain(`c-1 cannot take ${address}: a printer has it`);
+  expect((await adding).err).toContain(`cannot assign ${address} to c-1: a printer has it`);
   expect((await skep('address ls -o name')).out).toBe('');
 });
 
@@ -48,7 +48,7 @@ test('two holders fail the command and show in the status, until the address is 
   await seed('c-1', 'c-2');
   expect((await skep(`address add --force ${address}`)).code).toBe(1);
   expect((await skep('address ls')).out).toMatch(/10.0.0.99 +c-1,c-2 +eth0/);
-  expect((await skep('status')).out).toContain(`2 hosts hold the address ${address}`);
+  expect((await skep('status')).out).toContain(`floating IP ${address} is active on 2 hosts`);
   expect((await skep(`address rm ${address}`)).err).toContain('--yes');
   const removing = skep(`address rm ${address} --yes`);
   await until(() => fixture.api.replica.state.edge.addresses === undefined);

@@ -91,14 +91,14 @@ async function add(cli: Cli, address: string, flags: AddFlags): Promise<number> 
     { params: { address }, body },
     { signal: cli.signal, deadlineMs: waitMs },
   );
-  cli.note(`Added ${address}. Waiting until a host holds it.`);
+  cli.note(`Added ${address}. Waiting for it to be assigned to a host.`);
   const view = await settled(cli, address);
   if (isData(cli)) await printData(cli, view);
   for (const problem of view.problems) cli.warn(problem);
   const [holder, second] = view.holders;
   if (holder === undefined || second !== undefined) return 1;
-  const others = view.standby.join(', ') || 'No other host';
-  cli.note(`${holder.host} holds it on ${holder.interface}. ${others} can hold it next.`);
+  const others = view.standby.join(', ') || 'none';
+  cli.note(`Assigned to ${holder.host} on ${holder.interface}. Standby hosts: ${others}.`);
   return 0;
 }
 
@@ -115,7 +115,7 @@ async function settled(cli: Cli, address: string): Promise<AddressView> {
     },
   });
   if (view !== undefined) return view;
-  throw new SkepError('ResourceNotFound', `somebody has removed ${address} meanwhile`);
+  throw new SkepError('ResourceNotFound', `${address} was removed in the meantime`);
 }
 
 async function list(cli: Cli): Promise<undefined> {
@@ -130,23 +130,26 @@ async function list(cli: Cli): Promise<undefined> {
     ],
     rows,
     nameOf: (row) => row.address,
-    none: 'The cluster has no public address: skep address add ADDRESS',
+    none: 'No floating IPs. To add one: skep address add ADDRESS',
   });
   for (const problem of rows.flatMap((row) => row.problems)) cli.warn(problem);
 }
 
 async function remove(cli: Cli, address: string): Promise<number> {
   const view = await viewOf(cli, address);
-  if (view !== undefined) await confirm(cli, `Clients will get no answer at ${address}. Remove it?`);
+  if (view !== undefined)
+    await confirm(cli, `Clients will no longer be able to connect to ${address}. Remove it?`);
   const answer = await cli.client.call('removeAddress', { params: { address } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, answer);
   const { lacks } = await settle(cli, 'skep hosts', async () => {
     const { removed = [] } = await cli.client.call('listAddresses', {}, { signal: cli.signal });
     const holders = removed.filter((one) => one.address === address);
-    return { lacks: holders.map(({ host }) => ({ text: `${host} still holds it`, isUnderWay: true })) };
+    return {
+      lacks: holders.map(({ host }) => ({ text: `it is still assigned to ${host}`, isUnderWay: true })),
+    };
   });
   const away = (view?.away ?? []).map((host) => ({
-    text: `No agent answers on ${host}. That host may hold the address until its agent is back.`,
+    text: `The agent on ${host} is not responding. That host may keep the address until its agent reconnects.`,
     isUnderWay: false,
   }));
   cli.note(`Removed ${address}.`);

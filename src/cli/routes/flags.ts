@@ -166,13 +166,13 @@ function collectRewrites(text: string, before?: Rewrite[] | false): Rewrite[] {
     throw wrongValue(
       '--rewrite',
       text,
-      "an expression and the new path in quotes, as in '^/old/(.*) /new/$1'",
+      "a quoted regular expression and replacement, such as '^/old/(.*) /new/$1'",
     );
   const { data, error } = rewriteSchema.safeParse({ from, to }, { error: phrase });
   if (data !== undefined) return [...(before || []), data];
   const [issue] = error.issues;
-  const part = issue?.path[0] === 'to' ? 'new path' : 'expression';
-  throw new SkepError('InvalidRequest', `the ${part} of --rewrite ${issue?.message}`);
+  const part = issue?.path[0] === 'to' ? 'replacement' : 'expression';
+  throw new SkepError('InvalidRequest', `the --rewrite ${part} ${issue?.message}`);
 }
 
 function parseLogin(text: string): Login {
@@ -183,7 +183,7 @@ function parseLogin(text: string): Login {
   throw wrongValue(
     '--forward-auth',
     text,
-    'an LRP with a path, such as authelia:9091/api/authz/forward-auth',
+    'a service and path, such as authelia:9091/api/authz/forward-auth',
   );
 }
 

@@ -45,11 +45,15 @@ export function frontCommand(host: Host): Command {
 
 async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: FrontFlags): Promise<number> {
   const { client, signal } = cli;
-  if (off && proxyProtocol) throw new SkepError('InvalidRequest', 'name --off or --proxy-protocol, not both');
+  if (off && proxyProtocol)
+    throw new SkepError('InvalidRequest', '--off and --proxy-protocol cannot be used together');
   const { rows, edge: before } = await client.call('listRoutes', { query: {} }, { signal });
   if (!off) await confirm(cli, question(before, proxyProtocol));
   else if (before.front !== undefined && rows.length > 0)
-    await confirm(cli, 'Where the old proxy still runs, it gets the clients of all routes too. Continue?');
+    await confirm(
+      cli,
+      'On hosts where your existing proxy is still running, it will also receive all route traffic. Continue?',
+    );
   const front = off ? null : { ...(proxyProtocol && { proxyProtocol }) };
   warnAll(cli, (await client.call('setEdge', { body: { front } }, { signal })).notes);
   // After --off the old proxy may keep the ports, and the question has said so.
@@ -63,15 +67,15 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
 
 const question = ({ hosts }: EdgeView, proxyProtocol: boolean): string =>
   [
-    `Skep will take all clients of the ports 80 and 443 on ${hostsText(hosts)}, and pass those without a route to the old proxy.`,
-    "Rules of the hosts' firewalls for these ports will no longer count.",
+    `Skep will handle all traffic to ports 80 and 443 on ${hostsText(hosts)}, and forward anything without a route to your existing proxy.`,
+    'Host firewall rules for these ports will no longer apply.',
     proxyProtocol
-      ? 'The old proxy must expect the PROXY protocol, or its sites fail.'
-      : 'The old proxy will not see the addresses of clients, so its allow lists will let nobody in (see --proxy-protocol).',
+      ? 'Your existing proxy must accept the PROXY protocol, or its sites will stop working.'
+      : 'Your existing proxy will not see client addresses, so its allowlists will block everyone (see --proxy-protocol).',
     'Continue?',
   ].join(' ');
 
 const outcome = ({ front }: EdgeView): string =>
   front === undefined
-    ? 'Skep stands in front of no other proxy.'
-    : `Skep stands in front of the old proxy, and connects to it from ${front.source}. To undo this: skep route front --off`;
+    ? 'Skep is not forwarding traffic to another proxy.'
+    : `Skep forwards unmatched traffic to your existing proxy from ${front.source}. To undo this: skep route front --off`;

@@ -28,7 +28,7 @@ export async function checkRoutes(
   { route = [], routePort }: RouteOption,
 ): Promise<string[]> {
   if (route.length === 0 && routePort !== undefined)
-    throw new SkepError('InvalidRequest', '--route-port needs --route');
+    throw new SkepError('InvalidRequest', '--route-port requires --route');
   const check = async (name: string) =>
     (await inFlags(client.call('checkRoute', { query: { name, guid } }, { signal }))).name;
   return await Promise.all(route.map(check));
@@ -101,9 +101,9 @@ export function portOfNew(
     return routePort ?? declared[0];
   const why =
     declared.length > 0
-      ? `there are several: ${declared.join(', ')}`
-      : 'only a running instance shows those of its image';
-  throw new SkepError('InvalidRequest', `--route needs a port, and ${why}`, {
-    hint: `name it, as in: --route-port ${declared[0] ?? 80}`,
+      ? `the service exposes several: ${declared.join(', ')}`
+      : "the image's ports are unknown until an instance is running";
+  throw new SkepError('InvalidRequest', `--route requires a port because ${why}`, {
+    hint: `specify one, for example: --route-port ${declared[0] ?? 80}`,
   });
 }

@@ -68,7 +68,7 @@ test('the options reach the edge host, show in the list, and can be taken back',
     { ...plain, http2: true, trustedProxies: ['10.0.0.0/8', '2001:db8::/32'], rewrite, forwardAuth },
   ]);
   expect(await skep('routes a.test')).toContain(
-    'rewrites ^/old/(.*) to /new/$1; HTTP/2 to the instances; login by auth:9091/check?a=b (sets Remote-User); trusts the proxies 10.0.0.0/8, 2001:db8::/32',
+    'rewrites ^/old/(.*) to /new/$1; HTTP/2 to the instances; forward auth via auth:9091/check?a=b (sets Remote-User); trusted proxies 10.0.0.0/8, 2001:db8::/32',
   );
   await skep('route set a.test --forward-auth two:81/');
   expect(served()[0]?.forwardAuth).toEqual({ ...forwardAuth, guid: 'two', port: 81, path: '/' });
@@ -79,7 +79,7 @@ test('the options reach the edge host, show in the list, and can be taken back',
 });
 
 test.each([
-  ['a.test web --rewrite ^/a', 'an expression and the new path'],
+  ['a.test web --rewrite ^/a', 'regular expression and replacement'],
   ['a.test web --rewrite (a~/b', 'is not a valid regular expression: unterminated group'],
   ['a.test web --rewrite a)|(b~/b', 'is not a valid regular expression'],
   ['a.test web --rewrite (*LIMIT_MATCH=9)a~/b', 'has unsupported syntax at "(*LIMIT_MATC"'],
@@ -87,19 +87,19 @@ test.each([
   ['a.test web --rewrite (?=a)~/b', 'cannot be read'],
   ['a.test web --rewrite [^](]~/b', 'cannot be read'],
   ['a.test web --rewrite ()()()()()()()()~/b', 'over 7 groups'],
-  ['a.test web --rewrite (a)~/$2', 'the new path of --rewrite names $2'],
+  ['a.test web --rewrite (a)~/$2', 'the --rewrite new path names $2'],
   ['a.test web --rewrite a~/%[src]', 'must be a path'],
   ['a.test web --trusted-proxy cloudflare', 'an address or range'],
-  ['a.test web --forward-auth https://auth.example.com/check', 'an LRP with a path'],
-  ['a.test web --forward-auth auth', 'an LRP with a path'],
+  ['a.test web --forward-auth https://auth.example.com/check', 'a service and path'],
+  ['a.test web --forward-auth auth', 'a service and path'],
   ['a.test web --rewrite a~/b?c', 'only the path can be rewritten'],
   ['a.test web --rewrite ^/café~/b', 'Write é as %C3%A9'],
   ['a.test web --rewrite a~/ü', 'Write ü as %C3%BC'],
-  ['a.test web --forward-auth nobody/check', 'there is no LRP "nobody"'],
+  ['a.test web --forward-auth nobody/check', 'service "nobody" not found'],
   ['a.test web --forward-auth two/check', 'as in: --forward-auth two:80'],
-  ['a.test web --forward-auth-header Remote-User', 'has no login service'],
+  ['a.test web --forward-auth-header Remote-User', 'has no forward auth service'],
   ['a.test web --forward-auth auth/ --forward-auth-header Content-Length', 'forward auth cannot set'],
-  [':5432 web --forward-auth auth/', 'a TCP route, which has no login service'],
+  [':5432 web --forward-auth auth/', 'a TCP route, which does not support forward auth'],
 ])('route add %s is refused', async (line, reason) => {
   expect(await skep(`route add ${line}`)).toContain(reason);
   expect(served()).toEqual([]);
@@ -108,7 +108,7 @@ test.each([
 test('why names a login service that cannot answer', async () => {
   await skep('route add a.test web --https off --forward-auth auth/check');
   expect(await skep('why http://a.test/')).toContain(
-    'nobody gets in: the login service auth has no ready instance on port 9091',
+    'all requests are denied: forward auth service auth has no ready instance on port 9091',
   );
 });
 
@@ -121,7 +121,7 @@ test('an edge host of an older release serves no route without its login', async
   const { http2: _a, trustedProxies: _b, rewrite: _c, forwardAuth: _d, ...known } = routeSpecSchema.shape;
   const asItReads = z.array(z.object(known)).parse(edgeListOf(api.replica.state, edge).routes);
   expect(asItReads).toMatchObject([{ host: 'a.test', targets: [{ guid: 'web', weight: 0 }] }]);
-  expect(await skep('routes')).toContain('it is closed on c-1, whose release is too old');
+  expect(await skep('routes')).toContain('it is disabled on c-1 because its options require a newer release');
   expect(await skep('route set a.test --no-forward-auth')).toMatch(/^done/);
 });
 
@@ -129,21 +129,23 @@ test.each(['rm auth -y -d', 'stop auth -d', 'scale auth 0 -d'])(
   'skep %s names the routes that it closes',
   async (line) => {
     await skep('route add a.test web --https off --forward-auth auth/check');
-    expect(await skep(line.replace('auth', 'two'))).not.toContain('login service');
+    expect(await skep(line.replace('auth', 'two'))).not.toContain('forward auth');
     expect(await skep(line)).toContain(
-      'auth is the login service of a.test. Without it, nobody gets in there',
+      'auth provides forward auth for a.test. Without it, all requests there are denied',
     );
   },
 );
 
 test('a login service keeps the port that a route asks', async () => {
   await skep('route add a.test web --https off --forward-auth auth/check');
-  expect(await skep('update auth -p 81 -y -d')).toContain('auth would lose port 9091');
+  expect(await skep('update auth -p 81 -y -d')).toContain('auth would no longer expose port 9091');
 });
 
 test('it says when an address list keeps nobody out, and when a certificate cannot come', async () => {
   const add = 'web --https off --allow-from 10.0.0.0/8 --trusted-proxy';
-  expect(await skep(`route add a.test ${add} 0.0.0.0/0`)).toContain('Every client counts as a trusted proxy');
+  expect(await skep(`route add a.test ${add} 0.0.0.0/0`)).toContain(
+    'Every client is treated as a trusted proxy',
+  );
   expect(await skep(`route add b.test ${add} 10.0.0.1`)).not.toContain('Every client');
   const https = { v: 1, directory: 'https://ca.test/directory', acmeFor: ['wild.test'] };
   await api.seed({ puts: [{ key: httpsSettingsKey, value: JSON.stringify(https) }] });

@@ -32,9 +32,9 @@ export async function tellRoute(
     ({ state, problem }) => state === 'current' || problem === undefined,
   );
   if (route === undefined || code !== exitCodes.done || working.length === 0) return { code, route };
-  if (route.problem !== undefined) warnAll(cli, [`But ${route.problem}.`]);
+  if (route.problem !== undefined) warnAll(cli, [`Warning: ${route.problem}.`]);
   if (route.certificate !== undefined)
     cli.note(`Its certificate ${certificateText(route.certificate, cli.io.clock.now())}.`);
-  cli.note(`Edge hosts: ${hostsText(working)}. To check the whole way: skep why ${typedName(name)}`);
+  cli.note(`Edge hosts: ${hostsText(working)}. To check the route end to end: skep why ${typedName(name)}`);
   return { code, route };
 }

@@ -22,21 +22,25 @@ const refusal = (message: string, hint: string): SkepError =>
 export async function usersOf(cli: Cli, { user = [], passwordStdin, htpasswd, password }: PasswordFlags) {
   if (password === false) return null;
   if (passwordStdin === true && user.length !== 1)
-    throw refusal('--password-stdin needs one --user', 'for several users: --htpasswd FILE');
+    throw refusal('--password-stdin requires exactly one --user', 'for multiple users, use --htpasswd FILE');
   const users =
     htpasswd === undefined ? [] : parseHtpasswd(htpasswd, readFile(cli.io, htpasswd, '--htpasswd'));
   for (const name of user) {
     if (name.includes(':'))
       throw refusal(
-        '--user takes only the name',
-        'Skep asks for the password, or reads it with --password-stdin',
+        '--user accepts only a username',
+        'enter the password at the prompt, or use --password-stdin',
       );
-    if (!userName.test(name)) throw wrongValue('--user', name, 'a name of letters, digits and . _ @ -');
+    if (!userName.test(name))
+      throw wrongValue('--user', name, 'a valid username (letters, digits and . _ @ -)');
     if (passwordStdin !== true && cli.io.stdin.isTTY !== true)
-      throw refusal('there is no terminal to ask for the password', 'add --password-stdin < FILE');
+      throw refusal('cannot prompt for a password without a terminal', 'add --password-stdin < FILE');
     const typed = await readPassword(cli, `Password for ${name}`);
     if (!/^\P{Cc}{1,100}$/u.test(typed))
-      throw refusal(`the password of ${name} must be one line of 1 to 100 characters`, 'nothing was changed');
+      throw refusal(
+        `the password for ${name} must be a single line of 1 to 100 characters`,
+        'nothing was changed',
+      );
     users.push({ name, hash: shaCrypt(typed, randomBytes(8).toString('hex')) });
   }
   return users.length === 0 ? undefined : users;
@@ -48,11 +52,11 @@ function parseHtpasswd(file: string, text: string): { name: string; hash: string
     if (/^\s*(#|$)/.test(line)) return [];
     const [name = '', hash] = line.trim().split(':');
     if (hash === undefined || !userName.test(name))
-      throw refusal(`line ${at + 1} of ${file} is not NAME:HASH`, hint);
+      throw refusal(`invalid line ${at + 1} in ${file}: expected NAME:HASH`, hint);
     refuseHash({ name, hash });
     return { name, hash };
   });
-  if (users.length === 0) throw refusal(`${file} has no user`, hint);
+  if (users.length === 0) throw refusal(`no users found in ${file}`, hint);
   return users;
 }
 

@@ -88,33 +88,33 @@ test.each([
   ['DB.test:443', 'db.test:443'],
 ])('%s is the route %s', async (typed, name) => {
   expect(await skep(`route add ${typed} blue`)).toContain(`done: ${name} routes to blue:80`);
-  expect(await skep(`route add ${name} green`)).toContain('is taken: it routes to blue:80');
+  expect(await skep(`route add ${name} green`)).toContain('already routes to blue:80');
   await skep(`route rm ${typed} -y`);
   expect(told()).toEqual([]);
 });
 
 test.each([
-  ['a..test blue', 'does not begin with a host name'],
+  ['a..test blue', 'does not start with a valid hostname'],
   ['5432 blue', 'For TCP: :5432'],
-  ['https://ann:secret@a.test blue', '"https://…@a.test" is not the name'],
-  ['https://a.test:8443 blue', 'answer on 80 and 443'],
-  ['a.test/../b blue', 'a path that no route can have'],
-  ['blue a.test', 'The route comes first'],
-  ['a.test blu', 'there is no LRP "blu"'],
-  ['a.test two', 'several ports: 80, 81'],
+  ['https://ann:secret@a.test blue', '"https://…@a.test" is not a valid route name'],
+  ['https://a.test:8443 blue', 'always use 80 and 443'],
+  ['a.test/../b blue', 'has an invalid path'],
+  ['blue a.test', 'Specify the route first'],
+  ['a.test blu', 'service "blu" not found'],
+  ['a.test two', 'multiple ports: 80, 81'],
   ['a.test none', 'skep update none --expose PORT'],
   ['a.test blue --port 81', 'does not expose port 81'],
-  ['a.test blue=0', 'every weight is 0'],
-  ['a.test blue blue', 'named twice'],
-  [':80 blue', 'HTTP routes use it'],
-  ['* blue --https both', 'no certificate fits all names'],
-  ['a.test/a$/b blue', 'no route can have'],
+  ['a.test blue=0', 'all weights are 0'],
+  ['a.test blue blue', 'specified more than once'],
+  [':80 blue', 'reserved for HTTP routes'],
+  ['* blue --https both', 'no certificate can cover all hostnames'],
+  ['a.test/a$/b blue', 'has an invalid path'],
   [':7400 blue', 'it is reserved for Skep'],
   [':5432 blue --htpasswd good', 'has no passwords'],
   ['a.test blue --htpasswd slow', 'too slow'],
   ['a.test blue --htpasswd plain', 'htpasswd -5'],
-  ['a.test blue --htpasswd empty', 'has no user'],
-  ['a.test blue --user ann --password-stdin', 'must be one line'],
+  ['a.test blue --htpasswd empty', 'no users found'],
+  ['a.test blue --user ann --password-stdin', 'must be a single line'],
 ])('route add %s is refused', async (line, reason) => {
   expect(await skep(`route add ${line}`)).toContain(reason);
   expect(told()).toEqual([]);
@@ -175,7 +175,7 @@ test('only edge hosts get the hashes, and the last user does not go by accident'
   expect(hash).toBe(shaCrypt('pw', hash.split('$')[3] ?? ''));
   const dump = JSON.stringify(await api.client.call('debugState', { query: {} }, api));
   expect(added + dump + (await skep('why a.test -o json'))).not.toMatch(/\$6\$|\$2y/);
-  expect(await skep('route set a.test --user-rm ann --user-rm bob')).toContain('open to everybody');
+  expect(await skep('route set a.test --user-rm ann --user-rm bob')).toContain('without a password');
   await skep('route set a.test --no-password');
   expect(told()[0]).not.toHaveProperty('users');
 });
@@ -214,7 +214,7 @@ test('routes, programs and LRPs do not take ports from each other', async () => 
   expect(await skep('run web web:1 -p 443:80 -d')).toContain('the route a.test needs it');
   expect(await skep('run web web:1 --host-port 80:80 -p 5432:1 -d')).toContain('web cannot start there');
   expect(await skep('route add :5432 blue')).toContain('but web publishes it');
-  expect(await skep('update blue -p 81 -y -d')).toContain('blue would lose port 80');
+  expect(await skep('update blue -p 81 -y -d')).toContain('blue would no longer expose port 80');
 });
 
 test("Skep's own HAProxy is not in the way right after the last route, but another one is", async () => {
@@ -270,14 +270,14 @@ test('skep why finds the route of a URL, and says where a request ends', async (
   expect(await skep('why http://x.a.test/apiary')).toMatch(/^done.*blue\/0 on c-1 is accepting connections/s);
   expect(await skep('why x.a.test/api/%20')).toMatch(/^failed.*no {2}green: none of its/s);
   dns = ['10.0.0.1', '10.0.0.9'];
-  expect(await skep('why x.a.test')).toMatch(/^failed: no .*10\.0\.0\.9, which Skep does not know/);
-  expect(await skep('why b.test')).toContain('there is no route b.test');
+  expect(await skep('why x.a.test')).toMatch(/^failed: no .*10\.0\.0\.9, which is not a known edge host/);
+  expect(await skep('why b.test')).toContain('route b.test not found');
 });
 
 test('it says so when no host can be an edge host', async () => {
   await seed({ cells: cellsThatKnow(newFields) });
   await api.seed({ deletes: [edgeSettingsKey] });
-  expect(await skep('route add a.test blue')).toMatch(/^failed: .*no host can be an edge host/s);
+  expect(await skep('route add a.test blue')).toMatch(/^failed: .*no host can act as an edge host/s);
   expect(await skep('route edge c-1')).toContain('c-1 cannot be an edge host');
 });
 
@@ -287,11 +287,11 @@ test('in front of an old proxy, routes do not need its ports', async () => {
   expect(await skep('route add a.test blue')).toMatch(/^failed: .*nginx \(pid 8\) on c-2.*skep route front/s);
   expect(await skep('route front')).toMatch(/^failed: /);
   expect(front()).toBeUndefined();
-  expect(await skep('route front --yes')).toContain('connects to it from 198.19.0.1');
+  expect(await skep('route front --yes')).toContain('existing proxy from 198.19.0.1');
   expect(await skep('route add a.test blue')).toMatch(/^done: /);
   expect(await skep('route add :5432 blue')).toMatch(/^failed: .*port 5432/);
-  expect(await skep('route edge --proxy-from 10.9.0.0/16')).toContain('in front of an old proxy');
+  expect(await skep('route edge --proxy-from 10.9.0.0/16')).toContain('forwarded to your existing proxy');
   expect(front()).toEqual({});
-  expect(await skep('route front --off --yes')).toContain('in front of no other proxy');
+  expect(await skep('route front --off --yes')).toContain('not forwarding traffic to another proxy');
   expect(front()).toBeUndefined();
 });

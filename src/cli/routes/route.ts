@@ -67,9 +67,9 @@ const targetsOf = (texts: readonly string[]) =>
     const target = parseRouteTarget(text);
     if (target !== undefined) return target;
     throw wrongValue(
-      'the LRP',
+      'service',
       text,
-      'web, web:8080, or web=10 with a weight up to 256. The route comes first',
+      'a target such as web, web:8080 or web=10 (maximum weight 256). Specify the route first',
     );
   });
 
@@ -105,7 +105,7 @@ function setCommand(host: Host): Command {
           ...(await routeFieldsOf(cli, flags)),
         };
         if (Object.values(change).every((value) => value === undefined))
-          throw new SkepError('InvalidRequest', 'nothing to change: name LRPs or an option', {
+          throw new SkepError('InvalidRequest', 'nothing to change: specify a service or an option', {
             hint: 'skep route set --help',
           });
         return await tell(
@@ -153,7 +153,7 @@ async function remove(cli: Cli, names: readonly string[]): Promise<number> {
   await confirm(cli, `Remove ${all.join(', ')}?`);
   for (const name of routes.keys()) {
     await client.call('removeRoute', { query: { name } }, { signal });
-    cli.note(`The route ${name} has been removed.`);
+    cli.note(`Removed route ${name}.`);
   }
   return await edgeInForce(cli, { revokes: true });
 }
@@ -187,15 +187,15 @@ function edgeCommand(host: Host): Command {
 async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: EdgeFlags): Promise<number> {
   const { client, signal } = cli;
   if (servers === true && named.length > 0)
-    throw new SkepError('InvalidRequest', 'name hosts or --servers, not both');
+    throw new SkepError('InvalidRequest', 'specify either hosts or --servers, not both');
   const hosts = servers === true ? null : named.length > 0 ? named : undefined;
   const { rows, edge: before } = await client.call('listRoutes', { query: {} }, { signal });
   let settled: SettledEdge = { rows, edge: before, lacks: [] };
   if (hosts !== undefined || proxyFrom !== undefined) {
     const stays = hosts === undefined || rows.length === 0 || (hosts === null && before.areServers);
     const leaving = stays ? [] : before.hosts.map(({ cellId }) => cellId).filter((id) => !named.includes(id));
-    const where = hosts === null ? 'hosts that are no servers' : leaving.join(', ');
-    if (leaving.length > 0) await confirm(cli, `Routes will no longer answer at ${where}. Continue?`);
+    const where = hosts === null ? 'hosts that are not servers' : leaving.join(', ');
+    if (leaving.length > 0) await confirm(cli, `Routes will no longer be served on ${where}. Continue?`);
     const body = { hosts, proxyFrom: proxyFrom === false ? [] : proxyFrom };
     warnAll(cli, (await client.call('setEdge', { body }, { signal })).notes);
     settled = await settleEdge(cli, (routes) => ({ routes, revokes: proxyFrom !== undefined }));
@@ -205,6 +205,6 @@ async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: Edg
   if (isData(cli)) await printData(cli, edge);
   else for (const line of lines) cli.print(line);
   if (edge.areServers && edge.hosts.length > 0)
-    cli.note('The edge hosts are the servers, and change with them. To choose: skep route edge HOST…');
+    cli.note('The current servers automatically act as edge hosts. To choose others: skep route edge HOST…');
   return tellEdge(cli, settled);
 }

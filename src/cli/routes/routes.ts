@@ -69,7 +69,7 @@ async function list(cli: Cli, name: string | undefined, { lrp: guid, app }: Flag
   );
   const isMember = await membersOf(cli, app);
   const rows = all.filter((route) => isMember(route.name));
-  const none = `There is no route${(guid ?? app) === undefined ? '' : ` to ${guid ?? app}`}. To add one: skep route add HOST ${guid ?? 'LRP'}`;
+  const none = `No routes${(guid ?? app) === undefined ? '' : ` to ${guid ?? app}`}. To add one: skep route add HOST ${guid ?? 'SERVICE'}`;
   await printListing(cli, { columns, rows, nameOf: (route) => route.name, none });
   const [first] = rows;
   if (first === undefined || (cli.format !== 'table' && cli.format !== 'wide')) return;

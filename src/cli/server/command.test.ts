@@ -24,7 +24,7 @@ async function removing(name: string, members = fakeMembers('host-a', 'host-b', 
 test('a name that is no server is refused before anybody is asked, with those that are', async () => {
   expect(await removing('host-x')).toEqual({
     code: 3,
-    err: 'skep: there is no server "host-x"\n  hint: did you mean "host-a"? the servers are host-a, host-b, host-c\n',
+    err: 'skep: server "host-x" not found\n  hint: did you mean "host-a"? current servers: host-a, host-b, host-c\n',
   });
 });
 

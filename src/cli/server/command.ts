@@ -94,13 +94,13 @@ function linesOf({ rows, survives, auto, quorum, standby, now }: Servers): strin
   const others = standby.length - ready.length;
   const [first] = standby.filter(({ canServe, reason }) => !canServe || reason !== undefined);
   const why =
-    first === undefined ? '' : `${others} cannot be servers, such as ${first.host}: ${first.reason ?? ''}`;
+    first === undefined ? '' : `${others} not eligible, including ${first.host}: ${first.reason ?? ''}`;
   const could = ready.map(({ host }) => host).join(', ') || 'none';
   const next = quorumLine(quorum, now);
   const last = lastChangeLine(quorum, now);
   return [
     '',
-    `Survives   ${survives === 0 ? 'the loss of no server' : `the loss of ${survives} of the servers that keep up`}`,
+    `Tolerates  ${survives === 0 ? 'no server failures' : `the failure of ${survives} of the healthy servers`}`,
     ...rows.flatMap(({ server, unreachablePeers }) =>
       unreachablePeers === undefined
         ? []
@@ -114,8 +114,8 @@ function linesOf({ rows, survives, auto, quorum, standby, now }: Servers): strin
 }
 
 function autoText({ isOn, wanted, replaceAfterMs }: Servers['auto']): string {
-  if (!isOn) return 'off: the cluster does not add or replace servers by itself';
-  return `on: the cluster keeps ${wanted}, and replaces one that is silent for ${formatDuration(replaceAfterMs)}`;
+  if (!isOn) return 'off: servers are not added or replaced automatically';
+  return `on: the cluster maintains ${wanted} and replaces any that are unresponsive for ${formatDuration(replaceAfterMs)}`;
 }
 
 const addManual = `
@@ -198,9 +198,9 @@ function requireServer(name: string, rows: readonly ServerRow[]): void {
   const nameless = rows.find(({ server }) => server.includes('://'));
   const hint =
     nameless === undefined
-      ? [didYouMean(name, servers), `the servers are ${servers.join(', ')}`]
-      : [`a host that has not finished its join is known by its address: skep server rm ${nameless.server}`];
-  throw new SkepError('ResourceNotFound', `there is no server ${JSON.stringify(name)}`, {
+      ? [didYouMean(name, servers), `current servers: ${servers.join(', ')}`]
+      : [`a host that has not finished joining is listed by its address: skep server rm ${nameless.server}`];
+  throw new SkepError('ResourceNotFound', `server ${JSON.stringify(name)} not found`, {
     hint: hint.filter((part) => part !== undefined).join(' '),
   });
 }
@@ -241,7 +241,7 @@ const wantedOf: Readonly<Record<string, 1 | 3 | 5>> = { '1': 1, '3': 3, '5': 5 }
 
 async function setAuto(cli: Cli, what: string, replaceAfterMs: number | undefined): Promise<undefined> {
   if (replaceAfterMs !== undefined && replaceAfterMs < 1_000) {
-    throw new SkepError('InvalidRequest', 'the shortest time is 1s', {
+    throw new SkepError('InvalidRequest', 'the duration must be at least 1s', {
       field: '--replace-after',
     });
   }
@@ -253,5 +253,5 @@ async function setAuto(cli: Cli, what: string, replaceAfterMs: number | undefine
   };
   const done = await cli.client.call('setAutoServers', { body }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, done);
-  else cli.print(`Automatic servers are ${autoText(done.auto)}.`);
+  else cli.print(`Automatic server management is ${autoText(done.auto)}.`);
 }

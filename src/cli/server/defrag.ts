@@ -57,4 +57,4 @@ async function everyServer({ client, signal }: Cli): Promise<string[]> {
 }
 
 const lineOf = ({ server, beforeBytes, afterBytes }: Defragmented): string =>
-  `${server}: ${formatBytes(beforeBytes)} before, ${formatBytes(afterBytes)} now`;
+  `${server}: ${formatBytes(beforeBytes)} before, ${formatBytes(afterBytes)} after`;

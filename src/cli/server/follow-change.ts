@@ -26,7 +26,9 @@ interface Progress {
 export async function followChange(cli: Cli, change: QuorumChange): Promise<number> {
   const { client, signal } = cli;
   const { kind, server, at } = change;
-  cli.note(`${kind === 'add' ? 'Adding' : 'Removing'} ${server}; skep server ls shows it too.`);
+  cli.note(
+    `${kind === 'add' ? 'Adding' : 'Removing'} ${server}. You can also track progress with skep server ls.`,
+  );
   // The record may name the next change before the restarts are over.
   let result: Result | undefined;
   const ask = async (): Promise<Progress> => {
@@ -46,7 +48,7 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
     }
   };
   const { silence = '' } = await follow(cli, {
-    what: 'the change of servers',
+    what: 'the server membership change',
     howToWatch: 'skep server ls',
     timeoutMs: patienceMs,
     // The change itself may take the majority away for a while.
@@ -57,8 +59,8 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
     news: whenChanged(({ why }) => (why === undefined ? '' : `${server}: ${why}`)),
   });
   if (result !== undefined) return await ended(cli, result);
-  cli.warn(`This server no longer answers (${silence}).`);
-  cli.warn('To see the result, ask another server: skep --server HOST:7400 server ls');
+  cli.warn(`This server stopped responding (${silence}).`);
+  cli.warn('To check the result on another server: skep --server HOST:7400 server ls');
   return exitCodes.done;
 }
 
@@ -77,7 +79,7 @@ async function ended(cli: Cli, last: Result): Promise<number> {
   if (isData(cli)) await printData(cli, last);
   const { kind, server, isDone, outcome } = last;
   if (!isDone) {
-    const what = kind === 'add' ? 'was not made a server' : 'is still a server';
+    const what = kind === 'add' ? 'was not promoted to server' : 'is still a server';
     throw new SkepError('ResourceConflict', `${server} ${what}: ${outcome}`, {
       hint: 'skep events; skep server ls',
     });

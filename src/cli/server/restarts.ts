@@ -13,5 +13,5 @@ export function dueRestarts({ rows, survives }: Servers, dead: readonly string[]
   if (dead.length > 0 && survives === 0) return [];
   return rows
     .filter(({ server, isRestartDue }) => isRestartDue && !dead.includes(server))
-    .map(({ server }) => `the etcd of ${server} restarts`);
+    .map(({ server }) => `etcd is restarting on ${server}`);
 }

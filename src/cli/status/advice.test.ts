@@ -126,6 +126,6 @@ test('a lost host is one problem, with what it broke and the ways out', async ()
     ]);
   }
   await expect(api.client.call('getCell', { params: { id: 'b' as CellId } }, api)).rejects.toThrow(
-    'cell b is away',
+    'host b is down',
   );
 });

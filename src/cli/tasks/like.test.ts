@@ -87,7 +87,7 @@ test('a word before the flags or before -- is a name, and no command means that 
   expect((await skep(['task', 'run', 'second', '--like', 'db', '-d', '-o', 'name'])).out).toBe('second\n');
   const wrong = await skep(['task', 'run', 'two', 'busybox', '--like', 'db', '--', 'ls']);
   expect([wrong.code, wrong.err]).toEqual([2, expect.stringMatching(/inherits the service's image/)]);
-  expect((await skep(['task', 'run', '--like', 'dv'])).err).toMatch(/no LRP "dv"[^]*db/);
+  expect((await skep(['task', 'run', '--like', 'dv'])).err).toMatch(/service "dv" not found[^]*db/);
   expect((await skep(['task', 'run', '--like', 'db/3'])).err).toMatch(/no instance 3/);
   expect(await skep(['task', 'run', 'three'])).toMatchObject({
     code: 2,

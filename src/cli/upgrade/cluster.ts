@@ -55,7 +55,7 @@ export async function upgradeCluster(cli: Cli, request: ClusterUpgrade): Promise
   if (order.steps.length > 0 && request.action !== 'check') {
     await confirm(
       cli,
-      `${request.action === 'rollback' ? 'Take back' : 'Upgrade'} ${plural(order.steps.flat().length, 'host')}?`,
+      `${request.action === 'rollback' ? 'Roll back' : 'Upgrade'} ${plural(order.steps.flat().length, 'host')}?`,
     );
     await request.etcd?.minor?.backUp();
   }
@@ -68,7 +68,7 @@ export async function upgradeCluster(cli: Cli, request: ClusterUpgrade): Promise
   }
   const verb = {
     install: `Upgraded to ${releaseName(request)}`,
-    check: 'Could be upgraded',
+    check: 'Ready to upgrade',
     rollback: 'Rolled back',
   };
   cli.print(`${verb[request.action]}: ${plural(count, 'host')}.`);
@@ -103,7 +103,7 @@ async function allOrStop(
     const name = escapeText(step[at] ?? '');
     if (outcome.status === 'fulfilled') {
       const { ranOn, instances } = outcome.value;
-      cli.note(`${name} is well; ${ranOn} of ${plural(instances, 'instance')} ran on`);
+      cli.note(`${name} is healthy; ${ranOn} of ${plural(instances, 'instance')} kept running`);
     } else {
       problem ??= outcome.reason;
       cli.warn(verbatim(escapeLines(`${name}: ${messageOf(outcome.reason)}`)));
@@ -112,8 +112,8 @@ async function allOrStop(
   if (problem === undefined) return outcomes.length;
   cli.signal.throwIfAborted();
   const code = problem instanceof SkepError ? problem.code : 'Internal';
-  throw new SkepError(code, 'the upgrade stopped there; the other hosts stay as they are', {
-    hint: 'fix the cause, then run the same command again: it continues with the other hosts',
+  throw new SkepError(code, 'the upgrade was stopped; the remaining hosts are unchanged', {
+    hint: 'fix the cause, then run the same command again to continue with the remaining hosts',
     cause: problem,
   });
 }
@@ -122,15 +122,19 @@ async function allOrStop(
 async function refuseUnhealthy({ client, signal }: Cli): Promise<void> {
   const { leader, servers, cells } = await client.call('status', {}, { signal });
   const hint = 'fix this first; for details: skep status, skep doctor';
-  if (leader === undefined) throw new SkepError('Unavailable', 'no server leads', { hint });
+  if (leader === undefined) throw new SkepError('Unavailable', 'the cluster has no leader', { hint });
   const silent = servers.find(({ health }) => health === 'unknown' || health === 'learner');
   if (silent !== undefined) {
-    throw new SkepError('InvalidStateTransition', `server ${silent.server} is not well (${silent.health})`, {
-      hint,
-    });
+    throw new SkepError(
+      'InvalidStateTransition',
+      `server ${silent.server} is not healthy (${silent.health})`,
+      {
+        hint,
+      },
+    );
   }
   if (cells.engineDown > 0) {
-    const message = `the container engine of ${plural(cells.engineDown, 'cell')} does not answer`;
+    const message = `the container engine is not responding on ${plural(cells.engineDown, 'host')}`;
     throw new SkepError('InvalidStateTransition', message, { hint });
   }
 }
@@ -165,25 +169,22 @@ function explain(cli: Cli, order: UpgradeOrder, request: ClusterUpgrade): void {
   const { action, etcd } = request;
   const [foreign] = order.foreign;
   if (foreign !== undefined) {
-    const message = `host ${foreign.name} is linux-${foreign.arch}, and no file is for that`;
+    const message = `no release file for linux-${foreign.arch}, which host ${foreign.name} requires`;
     throw new SkepError('InvalidRequest', message, {
       field: 'FILE',
-      hint: 'name one file for each CPU architecture',
+      hint: 'specify one file per CPU architecture',
     });
   }
   if (order.done.length > 0) {
-    const [runs, does] = order.done.length === 1 ? ['runs', 'does'] : ['run', 'do'];
-    const how = action === 'rollback' ? `${does} not run` : runs;
-    cli.note(
-      `${plural(order.done.length, 'host')} ${how} ${releaseName(request)} already: nothing to do there`,
-    );
+    const how = action === 'rollback' ? 'not running' : 'already running';
+    cli.note(`skipping ${plural(order.done.length, 'host')} ${how} ${releaseName(request)}`);
   }
   for (const server of order.unreachable) {
-    cli.warn(`server ${server} is not a cell. Upgrade it on that host: skep upgrade FILE --local`);
+    cli.warn(`server ${server} runs no containers and must be upgraded locally: skep upgrade FILE --local`);
   }
   if (etcd?.minor !== undefined) {
     cli.note(
-      `etcd will be upgraded to ${etcd.minor.target} after a backup. The only way back is to restore that backup.`,
+      `etcd will be upgraded to ${etcd.minor.target} after a backup. You can only undo this by restoring that backup.`,
     );
   }
   for (const [at, step] of order.steps.entries()) cli.note(`step ${at + 1}: ${step.join(', ')}`);

@@ -106,7 +106,7 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
   const version = files.length === 0 ? cli.io.version : oneVersion(files);
   const isForced = flags.force === true;
   if (isForced && action !== 'rollback')
-    throw new SkepError('InvalidRequest', '--anyway works only with --rollback', { hint: 'leave it out' });
+    throw new SkepError('InvalidRequest', '--anyway requires --rollback', { hint: 'remove --anyway' });
   const { via = [], etcd = [], etcdMinor } = flags;
   if (etcdMinor !== undefined && etcd.length === 0)
     throw new SkepError('InvalidRequest', '--etcd-minor requires --etcd', {
@@ -117,7 +117,11 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
       field: '--etcd-minor',
     });
   if (etcd.length > 0 && files.length > 0)
-    throw new SkepError('InvalidRequest', 'a release file has its own etcd', { hint: 'leave out --etcd' });
+    throw new SkepError(
+      'InvalidRequest',
+      '--etcd cannot be used with a release file, which already includes etcd',
+      { hint: 'remove --etcd' },
+    );
   if (flags.local !== true) {
     if (action === 'rollback') await refuseNewerRecords(cli, version, isForced);
     const send = (some: readonly ReleaseFile[], etcdUpgrade?: EtcdUpgrade): Promise<number> =>
@@ -133,12 +137,16 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
     return await runWithOwnRelease(cli, { via, etcd, etcdMinor }, send);
   }
   if (files.length === 0)
-    throw new SkepError('InvalidRequest', '--local needs a release file', { field: 'FILE' });
+    throw new SkepError('InvalidRequest', '--local requires a release file', { field: 'FILE' });
   const own = files.find(({ arch }) => arch === process.arch);
   if (own !== undefined) return await upgradeHere(cli, action, own.path, isForced);
-  throw new SkepError('InvalidRequest', `this host is linux-${process.arch}, and no file is for that`, {
-    field: 'FILE',
-  });
+  throw new SkepError(
+    'InvalidRequest',
+    `no release file for linux-${process.arch}, which this host requires`,
+    {
+      field: 'FILE',
+    },
+  );
 }
 
 function oneVersion(files: readonly ReleaseFile[]): string {
@@ -151,7 +159,7 @@ function oneVersion(files: readonly ReleaseFile[]): string {
     'the files must have the same version and be for different CPU architectures',
     {
       field: 'FILE',
-      hint: 'name one file for each CPU architecture, all of the same version',
+      hint: 'specify one file per CPU architecture, all with the same version',
     },
   );
 }

@@ -66,7 +66,10 @@ export function refuseOverrides(hosts: readonly Visited[], versions: readonly st
 /** Saves a verified backup on each server, outside the directory that retention prunes. */
 export async function backUpServers(cli: Cli, servers: readonly Visited[], target: string): Promise<void> {
   if (servers.length === 0)
-    throw refusal('no server is reachable over SSH to take the backup', 'name one with --via USER@HOST');
+    throw refusal(
+      'no server is reachable over SSH to take the backup',
+      'specify a server with --via USER@HOST',
+    );
 
   const timestamp = new Date(cli.io.clock.now()).toISOString().slice(0, 19).replaceAll(':', '');
   const script = backupScript(`before-etcd-${target}-${timestamp}Z.skep-backup`);

@@ -61,10 +61,10 @@ test('a rollback may end at the same version, with the etcd of before', async ()
 });
 
 test.each([
-  [{}, 'h1 has not come back after 180 s: its agent has not restarted'],
+  [{}, 'h1 did not reconnect within 180 s: its agent has not restarted'],
   [
     { ...restarted, engine: { ok: false, reason: 'it hangs' } },
-    'h1 is not well: its container engine: it hangs',
+    'h1 is not healthy: container engine error: it hangs',
   ],
 ])('at the deadline it names the last reason: %j', async (change, message) => {
   const s = fixture();
@@ -91,5 +91,5 @@ test('after Ctrl-C it says that the host continues, and how to watch it', async 
   const reason = new SkepError('Cancelled', 'interrupted');
   s.interrupt.abort(reason);
   expect(await s.end).toBe(reason);
-  expect(s.said).toEqual(['Stopped watching; the change on h1 continues: skep host show h1']);
+  expect(s.said).toEqual(['Stopped watching; the operation on h1 continues: skep host show h1']);
 });

@@ -60,12 +60,12 @@ export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome
   const report = (await send(cli, task)) ?? (await reportAfterRestart(cli, name, before));
   if (report.code !== 0) throw failed(report, name);
   if (action === 'check') return { name, ranOn: ran.length, instances: ran.length };
-  const fate = await until(cli, { name, late: 'is not well', deadlineMs: settleDeadlineMs }, async () => {
+  const fate = await until(cli, { name, late: 'is not healthy', deadlineMs: settleDeadlineMs }, async () => {
     const cell = await wellCell(cli, name);
     // The release before may have the same version, with another etcd.
     const isBack = cell.presence.version !== version || cell.presence.bootId !== before.presence.bootId;
     if (action === 'install' ? cell.presence.version !== version : !isBack)
-      throw unhealthy(`it runs ${cell.presence.version}`);
+      throw unhealthy(`it is running ${cell.presence.version}`);
     const now = await fateOf(cli, cell, ran, generations);
     if (now.undecided !== undefined) throw unhealthy(now.undecided);
     return now;
@@ -130,12 +130,12 @@ async function sendAll(socket: Socket, order: UpgradeOrder, file: ReleaseFile | 
 
 async function firstReport(socket: Socket): Promise<UpgradeReport> {
   for await (const report of readData(socket, upgradeReportSchema)) return report;
-  throw new SkepError('Unavailable', 'the agent ended the stream without a report');
+  throw new SkepError('Unavailable', 'the agent closed the stream without reporting a result');
 }
 
 /** Waits for the new agent of the host, and asks it how the installation ended. */
 async function reportAfterRestart(cli: Cli, name: CellId, before: CellView): Promise<UpgradeReport> {
-  const late = `has not come back after ${returnDeadlineMs / 1_000} s`;
+  const late = `did not reconnect within ${returnDeadlineMs / 1_000} s`;
   return await until(cli, { name, late, deadlineMs: returnDeadlineMs }, async () => {
     const now = await cellOf(cli, name);
     if (now.presence.bootId === before.presence.bootId)
@@ -157,12 +157,12 @@ async function reportAfterRestart(cli: Cli, name: CellId, before: CellView): Pro
  */
 async function wellCell(cli: Cli, name: CellId): Promise<CellView> {
   const cell = await cellOf(cli, name);
-  const { ok, reason = 'no answer' } = cell.presence.engine;
-  if (!ok) throw unhealthy(`its container engine: ${reason}`);
+  const { ok, reason = 'no response' } = cell.presence.engine;
+  if (!ok) throw unhealthy(`container engine error: ${reason}`);
   const { leader, servers } = await cli.client.call('status', {}, { signal: cli.signal });
-  if (leader === undefined) throw unhealthy('no server leads');
+  if (leader === undefined) throw unhealthy('the cluster has no leader');
   const silent = servers.find(({ health }) => health === 'unknown');
-  if (silent !== undefined) throw unhealthy(`server ${silent.server} does not answer`);
+  if (silent !== undefined) throw unhealthy(`server ${silent.server} is not responding`);
   return cell;
 }
 
@@ -208,9 +208,9 @@ async function generationsOf(
 
 function restarted({ restarted: names }: InstancesOutcome, count: number): SkepError {
   const shown = someOf(names.map(escapeText), shownInstances);
-  const message = `${names.length} of ${plural(count, 'instance')} did not run on: ${shown}`;
+  const message = `${names.length} of ${plural(count, 'instance')} did not keep running: ${shown}`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: 'the host has the new release and is well; to see what happened to them: skep events',
+    hint: 'the host is healthy and running the new release. To see what happened to the instances: skep events',
   });
 }
 
@@ -224,7 +224,7 @@ function failed({ code, lines }: UpgradeReport, name: string): SkepError {
   const said = [...reason, ...lines.slice(-shownLines)].map((line) => `\n    ${escapeText(line)}`);
   const message = `install.sh on ${name} exited with status ${code}:${said.join('')}`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: `the host uses its previous release again; fix the cause, then run this command again`,
+    hint: 'the host is back on its previous release. Fix the cause, then run this command again',
   });
 }
 
@@ -234,9 +234,9 @@ async function until<T>(
   { name, late, deadlineMs }: { name: CellId; late: string; deadlineMs: number },
   look: () => Promise<T>,
 ): Promise<T> {
-  const silent = (): SkepError => unhealthy('nothing answered');
+  const silent = (): SkepError => unhealthy('no response');
   const { found } = await follow<{ found?: T; error?: unknown }>(cli, {
-    what: `the change on ${name}`,
+    what: `the operation on ${name}`,
     howToWatch: `skep host show ${name}`,
     everyMs: pollMs,
     ask: () =>
@@ -247,7 +247,7 @@ async function until<T>(
     isDone(answer, waitedMs) {
       if ('found' in answer || waitedMs < deadlineMs) return 'found' in answer;
       throw new SkepError('Timeout', `${name} ${late}: ${escapeText(messageOf(answer.error))}`, {
-        hint: 'see skep hosts, skep status and the log of its agent',
+        hint: "check skep hosts, skep status and the host's agent log",
       });
     },
   });

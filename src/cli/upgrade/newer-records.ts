@@ -13,34 +13,42 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
   [
     'routes',
     'Routes',
-    'They would be closed. Clients could send the headers of a login service on other routes.',
-    'Remove them, and the other routes of an LRP that trusts such headers: skep route rm NAME',
+    'These routes would be disabled, and clients could spoof forward auth headers on other routes.',
+    'Remove them, and any other routes to services that trust those headers: skep route rm NAME',
   ],
   [
     'lrps',
-    'LRPs',
-    'They would lose their names, ports and routes, and nobody would restart them.',
-    'Remove their applications, and bring them up again afterwards. Volumes stay: skep down NAME',
-    'For an LRP of skep run: skep rm NAME',
-    'If its last update had --no-snapshot, another update without that flag may be enough.',
+    'Services',
+    'These services would lose their DNS names, ports and routes, and would not be restarted.',
+    'Remove their applications and redeploy after the rollback. Volumes are kept: skep down NAME',
+    'For a service created with skep run: skep rm NAME',
+    'If its last update used --no-snapshot, updating again without that flag may be enough.',
   ],
-  ['tasks', 'Tasks', 'Nobody could start, follow or remove them. Let them end, and remove them.'],
-  ['volumes', 'Volumes', 'No new instance could mount them, and they would get no backups.'],
+  [
+    'tasks',
+    'Tasks',
+    'These tasks could not be started, monitored or removed. Wait for them to finish, then remove them.',
+  ],
+  ['volumes', 'Volumes', 'These volumes could not be mounted by new instances or backed up.'],
   [
     'settings',
     'Settings',
-    'All settings of the cluster would be unreadable. Set the default again: skep settings requestWaitSeconds=60',
+    'All cluster settings would be unreadable. Restore the default: skep settings requestWaitSeconds=60',
   ],
-  ['https', 'HTTPS', 'No certificate would be renewed. Remove the provider: skep https dns --off'],
-  ['alerts', 'Alert channels', 'They would get no alerts and no heartbeats. Remove them: skep alert rm NAME'],
-  ['sinks', 'Sinks', 'They would get no lines. Remove them: skep sink rm NAME'],
-  ['schedules', 'Schedules', 'They would start no runs. Remove them: skep schedule rm NAME'],
+  ['https', 'HTTPS', 'Certificates would not be renewed. Remove the DNS provider: skep https dns --off'],
+  [
+    'alerts',
+    'Alert channels',
+    'These channels would stop receiving alerts and heartbeats. Remove them: skep alert rm NAME',
+  ],
+  ['sinks', 'Log sinks', 'These sinks would stop receiving logs. Remove them: skep sink rm NAME'],
+  ['schedules', 'Schedules', 'These schedules would stop running. Remove them: skep schedule rm NAME'],
   [
     'follows',
     'Followed repositories',
-    'No commit would be applied. Stop following them: skep app unfollow NAME',
+    'New commits would not be deployed. Stop following these repositories: skep app unfollow NAME',
   ],
-  ['others', 'Other records', 'What they describe would stop working.'],
+  ['others', 'Other records', 'The resources in these records would stop working.'],
 ];
 
 const linesOf = (records: NewerRecords): string[] =>
@@ -70,9 +78,9 @@ export async function refuseNewerRecords(cli: Cli, version: string, isForced: bo
   if (isForced) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `a release before ${version} cannot read ${plural(count, 'record')}`,
+    `releases before ${version} cannot read ${plural(count, 'record')}`,
     {
-      hint: 'do what is said above, or roll back anyway: --anyway',
+      hint: 'follow the steps above, or force the rollback with --anyway',
     },
   );
 }

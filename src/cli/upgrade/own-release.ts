@@ -105,8 +105,8 @@ async function dueHosts({ client, signal, io }: Cli, isForAll: boolean): Promise
 
   throw new SkepError(
     'InvalidStateTransition',
-    `${newer.cellId} runs ${escapeText(newer.version)}, and this skep is only ${io.version}`,
-    { hint: 'upgrade this skep first' },
+    `${newer.cellId} is running ${escapeText(newer.version)}, which is newer than this client (${io.version})`,
+    { hint: 'upgrade this client first' },
   );
 }
 
@@ -138,7 +138,7 @@ async function packReleases(
   const files: ReleaseFile[] = [];
   for (const etcd of etcds) {
     cli.note(
-      `Packing Skep ${program.version} for linux-${etcd.arch}, with etcd ${etcd.version} from ${etcd.from}…`,
+      `Packaging Skep ${program.version} for linux-${etcd.arch}, with etcd ${etcd.version} from ${etcd.from}…`,
     );
     const path = join(folder, `skep-${program.version}-linux-${etcd.arch}.run`);
     await writeDurably(path, (await makeRelease(cli, program, { ...options, etcd })).bytes);
@@ -153,8 +153,8 @@ function refuseOlder(etcds: readonly Etcd[], running: string): void {
   if (older === undefined) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `${older.from} have only etcd ${older.version}, and the cluster runs ${running}`,
-    { hint: 'leave out --etcd, or name a release of etcd with it' },
+    `${older.from} only provide etcd ${older.version}, but the cluster is running ${running}`,
+    { hint: 'remove --etcd, or pass it an etcd release file' },
   );
 }
 
@@ -167,11 +167,11 @@ function keyOf(
   return fromAny(cli, visits, {
     clusterId,
     destinations,
-    none: 'no server gave the key that signs upgrades',
-    hint: "name a host that keeps it with --via USER@HOST. If 'skep host add' did not make this cluster, name a release file",
+    none: 'could not get the upgrade signing key from any server',
+    hint: "specify a host that has the key with --via USER@HOST. If the cluster was not created with 'skep host add', specify a release file",
     async ask(host) {
       const key = await pinnedKeyOn(host);
-      if (key === undefined) throw new Error('it does not keep the key that it has pinned');
+      if (key === undefined) throw new Error('it has no signing key that matches its pinned key');
       return { key, server: host };
     },
   });
@@ -200,9 +200,11 @@ function hostWith(
   return fromAny(cli, visits, {
     clusterId,
     destinations,
-    none: `the release for linux-${arch} gets its etcd from such a host, and none answers over ssh`,
-    hint: 'name one with another --via USER@HOST',
+    none: `cannot fetch etcd for linux-${arch}: no host with that architecture is reachable over SSH`,
+    hint: 'specify one with an additional --via USER@HOST',
     ask: (host) =>
-      host.facts.arch === arch ? Promise.resolve(host) : Promise.reject(new Error('it has another CPU')),
+      host.facts.arch === arch
+        ? Promise.resolve(host)
+        : Promise.reject(new Error('it has a different CPU architecture')),
   });
 }

@@ -29,7 +29,7 @@ export async function upgradeHere(
     !io.exists(join(dirname(script), 'node')) ||
     process.argv[1]?.endsWith('skep.mjs') !== true
   ) {
-    throw new SkepError('InvalidStateTransition', 'install.sh did not install this skep', {
+    throw new SkepError('InvalidStateTransition', 'this copy of skep was not installed by install.sh', {
       hint: `install the release file on this host: sudo sh ${file}`,
     });
   }
@@ -71,7 +71,7 @@ export async function openReleaseFile(path: string): Promise<ReleaseFile> {
   } catch (error) {
     throw new SkepError('InvalidRequest', `${path}: ${messageOf(error)}`, {
       field: 'FILE',
-      hint: 'name a file that npm run release made: skep-VERSION-linux-ARCH.run',
+      hint: 'specify a file built with npm run release: skep-VERSION-linux-ARCH.run',
       cause: error,
     });
   }

@@ -60,7 +60,7 @@ test('is refused with the names of the records, also with --yes', async () => {
 });
 
 test('goes on with --force, without such records, and from a later release', async () => {
-  const goesOn = 'no server leads';
+  const goesOn = 'the cluster has no leader';
   expect(await rollBack('0.2.0')).toContain(goesOn);
   await seedNewer();
   expect(await rollBack('0.2.0', '--force')).toMatch(new RegExp(`a\\.test/admin.*${goesOn}`, 's'));

@@ -92,7 +92,7 @@ describe('upgrade instances', () => {
     });
 
     it.each([
-      ['in another container', running({ containerId: 'c2' }), 'web/0 (it is in another container)'],
+      ['in another container', running({ containerId: 'c2' }), 'web/0 (its container was replaced)'],
       [
         'restarted by its cell while no server answered',
         running({ containerId: 'c2', crashReason: 'Exited with status 1' }),
@@ -112,12 +112,12 @@ describe('upgrade instances', () => {
       [
         'replaced',
         running({ instanceGuid: 'second', cellId: 'b' }),
-        'web/0 (another one is on b: was the host silent for longer than its lease?)',
+        'web/0 (replaced by an instance on b: the host may have been unresponsive long enough to be marked as lost)',
       ],
       [
         'without a place',
         buildActual(),
-        'web/0 (has no place yet: was the host silent for longer than its lease?)',
+        'web/0 (not scheduled yet: the host may have been unresponsive long enough to be marked as lost)',
       ],
     ])('was started anew: %s', (_what, after, said) => {
       expect(fate([after])).toEqual({ ...left, restarted: [said] });
@@ -126,7 +126,7 @@ describe('upgrade instances', () => {
     it('is waited for while it is suspect, or on its way', () => {
       const suspect = running({ presence: 'SUSPECT' });
       const replacement = buildActual({ state: 'CLAIMED', cellId: 'b' });
-      expect(fate([suspect, replacement]).undecided).toBe('web/0 (suspect: its host was away)');
+      expect(fate([suspect, replacement]).undecided).toBe('web/0 (suspect: its host was down)');
       expect(fate([running({ state: 'CLAIMED' })]).undecided).toBe('web/0 (claimed)');
     });
 

@@ -125,14 +125,18 @@ function fateOf(before: ActualLrp, seen: InstancesSeen): Fate {
   if (ordinary.state === 'CRASHED' || ordinary.crashCount > before.crashCount) {
     return { kind: 'restarted', why: ordinary.crashReason ?? 'it crashed' };
   }
-  const where = ordinary.cellId === undefined ? 'has no place yet' : `another one is on ${ordinary.cellId}`;
-  return { kind: 'restarted', why: `${where}: was the host silent for longer than its lease?` };
+  const where =
+    ordinary.cellId === undefined ? 'not scheduled yet' : `replaced by an instance on ${ordinary.cellId}`;
+  return {
+    kind: 'restarted',
+    why: `${where}: the host may have been unresponsive long enough to be marked as lost`,
+  };
 }
 
 function fateOfSame(before: ActualLrp, same: ActualLrp): Fate {
   if (same.retire !== undefined || same.presence === 'EVACUATING') return left;
-  if (same.presence === 'SUSPECT') return { kind: 'undecided', why: 'suspect: its host was away' };
+  if (same.presence === 'SUSPECT') return { kind: 'undecided', why: 'suspect: its host was down' };
   if (same.state !== 'RUNNING') return { kind: 'undecided', why: same.state.toLowerCase() };
   if (same.containerId === before.containerId) return { kind: 'ranOn' };
-  return { kind: 'restarted', why: same.crashReason ?? 'it is in another container' };
+  return { kind: 'restarted', why: same.crashReason ?? 'its container was replaced' };
 }

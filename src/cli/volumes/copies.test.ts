@@ -386,7 +386,7 @@ test('a move waits for the link of a cell that has just returned', async () => {
   const { openStream } = b;
   b.openStream = () => {
     b.openStream = openStream;
-    throw new SkepError('Unavailable', 'the link of cell b ended before it opened the stream');
+    throw new SkepError('Unavailable', 'host b disconnected before opening the stream');
   };
   await world.skep('volume move data b');
   expect(world.volume().home).toBe('b');

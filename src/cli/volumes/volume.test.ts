@@ -154,7 +154,7 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
 test('why offers the takeover with the age of the copy', async () => {
   const cause = { code: 'volume-home', wanted: ['data'], cellId: 'gone' as CellId, said: 'is away' };
   const placementError = {
-    message: 'volume data is on host gone, which is away',
+    message: 'volume data is on host gone, which is down',
     cause,
     cells: 1,
     counts: {},
@@ -188,7 +188,7 @@ describe('create', () => {
   test.each([
     ['--cell full', 'host full is not accepting new volumes: its disk is full'],
     ['--cell b', 'host b is not accepting new volumes: it is drained'],
-    ['--cell nobody', 'there is no cell "nobody"'],
+    ['--cell nobody', 'host "nobody" not found'],
     ['--cell a --driver rbd', 'cannot be assigned to a host'],
     ['--opt o=addr=nas', 'requires the type and device options'],
     ['--opt type=none --opt o=bind --opt device=/srv/../etc', 'must be an absolute path'],

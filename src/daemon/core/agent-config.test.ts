@@ -20,7 +20,7 @@ describe('the agent configuration', () => {
   it('lists every problem, not just the first', () => {
     expect(problemsOf({ name: 'a b', ports: { api: 0 }, cell: { zone: '' } })).toEqual([
       'name: may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit',
-      'ports.api: must be 1 to 65535',
+      'ports.api: must be between 1 and 65535',
       'cell.zone: must not be empty',
     ]);
   });
@@ -33,15 +33,18 @@ describe('the agent configuration', () => {
     [{ name: 'a', server: 'yes' }, 'server: must be true, false or auto'],
     [
       { name: 'a', metricsListen: '0.0.0.0:7409' },
-      'metricsListen: must be on a loopback address, such as 127.0.0.1:7409: metrics are served without TLS',
+      'metricsListen: must be a loopback address, such as 127.0.0.1:7409, because metrics are served without TLS',
     ],
     [
       { name: 'a', server: false, join: ['b:7400'], explain: true },
-      'explain: is only for servers, and "server" is false',
+      'explain: cannot be set when "server" is false',
     ],
-    [{ name: 'a', ports: { api: 7400, etcdPeer: 7400 } }, 'ports: must differ from each other'],
-    [{ name: 'a', cell: { hostPorts: { from: 9, to: 8 } } }, 'cell.hostPorts: "from" must not be above "to"'],
-    [{ name: 'a', address: 'fe80::1' }, 'address: must not be link-local: give an address such as fd00::1'],
+    [{ name: 'a', ports: { api: 7400, etcdPeer: 7400 } }, 'ports: must all be different'],
+    [
+      { name: 'a', cell: { hostPorts: { from: 9, to: 8 } } },
+      'cell.hostPorts: "from" must not be greater than "to"',
+    ],
+    [{ name: 'a', address: 'fe80::1' }, 'address: must not be link-local: use an address such as fd00::1'],
     [{ name: 'a', address: 'here' }, 'address: must be an IPv4 or IPv6 address'],
     [
       { name: 'a', join: ['fd00::1:7400'] },

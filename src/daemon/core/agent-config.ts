@@ -17,14 +17,14 @@ import { meshProblems, meshSettingsSchema } from '../mesh/core/settings.ts';
 const port = z
   .number()
   .int('must be a whole number')
-  .min(1, 'must be 1 to 65535')
-  .max(65_535, 'must be 1 to 65535');
+  .min(1, 'must be between 1 and 65535')
+  .max(65_535, 'must be between 1 and 65535');
 const absolutePath = z.string().startsWith('/', 'must be an absolute path');
-const mebibytes = z.number().int('must be a whole number of MiB').min(1, 'must be 1 or more');
+const mebibytes = z.number().int('must be a whole number of MiB').min(1, 'must be at least 1');
 
 const hostAddress = ipAddressSchema.refine(
   (text) => !isLinkLocal(text),
-  'must not be link-local: give an address such as fd00::1',
+  'must not be link-local: use an address such as fd00::1',
 );
 
 const hostAndPort = z
@@ -43,7 +43,7 @@ function shortened(text: string): string {
 
 const tags = z
   .array(z.string().min(1, 'must not be empty').max(128))
-  .max(64, 'may hold at most 64')
+  .max(64, 'must have at most 64 entries')
   .default([]);
 
 const deviceSchema = z.strictObject({
@@ -54,7 +54,7 @@ const deviceSchema = z.strictObject({
   /** Path inside the container. Defaults to the host path. */
   containerPath: absolutePath.optional(),
   /** How many containers may use it at once. */
-  shares: z.number().int().min(1, 'must be 1 or more').max(10_000).default(1),
+  shares: z.number().int().min(1, 'must be at least 1').max(10_000).default(1),
 });
 
 const cellSchema = z.strictObject({
@@ -73,7 +73,7 @@ const cellSchema = z.strictObject({
   /** Disk space for containers, in MiB. Default: 90% of the container engine's disk. */
   diskMb: mebibytes.optional(),
   /** Maximum number of containers. */
-  containers: z.number().int().min(1, 'must be 1 or more').max(10_000).default(250),
+  containers: z.number().int().min(1, 'must be at least 1').max(10_000).default(250),
   /** Extra memory to reserve per instance or task for runtime overhead, in MiB. */
   overheadMemoryMb: z
     .number()
@@ -85,11 +85,11 @@ const cellSchema = z.strictObject({
   logDays: z
     .number()
     .int('must be a whole number of days')
-    .min(1, 'must be 1 or more')
+    .min(1, 'must be at least 1')
     .max(3_650)
     .default(14),
   /** Maximum percentage of the data directory's disk used for logs. */
-  logDiskPercent: z.number().min(0.01, 'must be 0.01 or more').max(90).default(5),
+  logDiskPercent: z.number().min(0.01, 'must be at least 0.01').max(90).default(5),
   hostPorts: z
     .strictObject({
       /** First port in the range for automatically assigned host ports. */
@@ -97,7 +97,7 @@ const cellSchema = z.strictObject({
       /** Last port of that range. */
       to: port.default(29_999),
     })
-    .refine((range) => range.from <= range.to, { message: '"from" must not be above "to"' })
+    .refine((range) => range.from <= range.to, { message: '"from" must not be greater than "to"' })
     .prefault({}),
   /** Enables service DNS and virtual IPs on this host. `skep doctor` checks the requirements. */
   services: z.boolean().default(true),
@@ -141,7 +141,7 @@ const cellSchema = z.strictObject({
     .max(256)
     .refine(
       (all) => new Set(all.map(({ path }) => path)).size === all.length,
-      'must name each path once. For several containers, set "shares"',
+      'must not contain duplicate paths. To share a device between containers, set "shares"',
     )
     .default([]),
   /** Host paths allowed as writable bind mounts, such as `[/srv/media]`. */
@@ -158,9 +158,7 @@ const cellSchema = z.strictObject({
   /** Existing Docker volumes that `skep up` may use. Wildcards are supported, as in `[shop_*]`. Use `[]` for none. */
   allowAdopting: z
     .array(
-      z
-        .string()
-        .regex(/^[\w.*-]{1,255}$/, 'must be the name of a Docker volume, in which "*" stands for any text'),
+      z.string().regex(/^[\w.*-]{1,255}$/, 'must be a Docker volume name, optionally with "*" wildcards'),
     )
     .max(256)
     .default(['*']),
@@ -178,10 +176,10 @@ const backupsSchema = z.strictObject({
     .number()
     .int('must be a whole number of minutes')
     .min(0, 'must be 0 or more')
-    .max(10_080, 'must be at most a week: 10080')
+    .max(10_080, 'must be at most 10080 (one week)')
     .default(60),
   /** Number of recent backups to keep. */
-  newest: z.number().int().min(1, 'must be 1 or more').max(1_000).default(24),
+  newest: z.number().int().min(1, 'must be at least 1').max(1_000).default(24),
   /** Number of daily backups to keep in addition. */
   days: z.number().int().min(0, 'must be 0 or more').max(366).default(7),
 });
@@ -194,7 +192,7 @@ const acmeSchema = z.strictObject({
     .array(
       hostAndPort.refine(
         (text) => ipAddress(splitPort(text)?.host ?? '') !== undefined,
-        'must have an IP address',
+        'must contain an IP address',
       ),
     )
     .max(4)
@@ -231,7 +229,7 @@ export const agentConfigSchema = z.strictObject({
       /** etcd peer port, used for replication. */
       etcdPeer: port.default(defaultPorts.etcdPeer),
     })
-    .refine((ports) => new Set(Object.values(ports)).size === 3, { message: 'must differ from each other' })
+    .refine((ports) => new Set(Object.values(ports)).size === 3, { message: 'must all be different' })
     .prefault({}),
   /** Whether this host is a server. With `auto`, it can be promoted, and creates a cluster if `join` is empty. */
   server: z.union([z.boolean(), z.literal('auto')], { error: 'must be true, false or auto' }).default(true),
@@ -239,10 +237,10 @@ export const agentConfigSchema = z.strictObject({
    * API addresses of existing servers, such as `10.0.0.1:7400` or `'[fd00::1]:7400'`. Leave empty to create a
    * cluster.
    */
-  join: z.array(hostAndPort).max(7, 'must name at most 7 servers').default([]),
+  join: z.array(hostAndPort).max(7, 'must list at most 7 servers').default([]),
   /** URLs of an external etcd, such as `https://10.0.0.5:2379`. `http://` works only on loopback. */
   etcdEndpoints: z
-    .array(z.string().regex(/^https?:\/\/[^/\s]+$/, 'must be like https://10.0.0.5:2379'))
+    .array(z.string().regex(/^https?:\/\/[^/\s]+$/, 'must be a URL such as https://10.0.0.5:2379'))
     .max(7)
     .default([]),
   etcdTls: z
@@ -255,7 +253,7 @@ export const agentConfigSchema = z.strictObject({
       keyFile: absolutePath.optional(),
     })
     .refine(({ certFile, keyFile }) => (certFile === undefined) === (keyFile === undefined), {
-      message: 'needs "certFile" and "keyFile" together',
+      message: 'requires both "certFile" and "keyFile"',
     })
     .optional(),
   /** etcd binary to run, overriding the bundled one. Default: the one on the agent's `PATH`. */
@@ -263,7 +261,7 @@ export const agentConfigSchema = z.strictObject({
   /** Container engine address. Defaults to `DOCKER_HOST`, then Docker's socket, then Podman's. */
   dockerHost: z
     .string()
-    .regex(/^(unix:\/\/\/|tcp:\/\/)/, 'must begin with unix:/// or tcp://')
+    .regex(/^(unix:\/\/\/|tcp:\/\/)/, 'must start with unix:/// or tcp://')
     .optional(),
   /** Lets the agent manage [ufw or firewalld rules](networking.md#ufw-and-firewalld) for other hosts and routes. */
   firewall: z.boolean().default(false),
@@ -281,7 +279,7 @@ export const agentConfigSchema = z.strictObject({
    */
   metricsListen: hostAndPort
     .refine((text) => isLoopback(splitPort(text)?.host ?? ''), {
-      message: 'must be on a loopback address, such as 127.0.0.1:7409: metrics are served without TLS',
+      message: 'must be a loopback address, such as 127.0.0.1:7409, because metrics are served without TLS',
     })
     .optional(),
 });
@@ -339,13 +337,13 @@ function contradictions(config: AgentConfig): ConfigProblem[] {
   if (!config.server && !config.cell.enabled) {
     problems.push({
       path: ['cell', 'enabled'],
-      reason: 'must be true when "server" is false: nothing would run',
+      reason: 'must be true when "server" is false, or the agent has nothing to run',
     });
   }
   if (!config.server && config.join.length === 0) {
     problems.push({
       path: ['join'],
-      reason: 'must name a server when "server" is false, for example [127.0.0.1:7400]',
+      reason: 'must list a server when "server" is false, for example [127.0.0.1:7400]',
     });
   }
   // Without TLS nothing of Skep may be reachable from outside: the API can run anything as root on the host.
@@ -353,14 +351,14 @@ function contradictions(config: AgentConfig): ConfigProblem[] {
     problems.push({
       path: ['address'],
       reason:
-        'must be a loopback address (127.x.y.z or ::1) with "insecure": the API may not be reachable from outside without TLS',
+        'must be a loopback address (127.x.y.z or ::1) when "insecure" is set, so that the API is not exposed without TLS',
     });
   }
   if (!config.server && config.explain) {
-    problems.push({ path: ['explain'], reason: 'is only for servers, and "server" is false' });
+    problems.push({ path: ['explain'], reason: 'cannot be set when "server" is false' });
   }
   if (!config.server && config.etcdEndpoints.length > 0) {
-    problems.push({ path: ['etcdEndpoints'], reason: 'is only for servers, and "server" is false' });
+    problems.push({ path: ['etcdEndpoints'], reason: 'cannot be set when "server" is false' });
   }
   return [...problems, ...outsideEtcdProblems(config), ...meshProblems(config)];
 }
@@ -371,18 +369,18 @@ function outsideEtcdProblems({ etcdEndpoints, etcdTls, insecure }: AgentConfig):
   const secure = etcdEndpoints.length - plain.length;
   const far = plain.find((endpoint) => !isLocalHost(endpoint.replace(/^http:\/\//, '').replace(/:\d+$/, '')));
   if (far !== undefined && !insecure) {
-    const reason = `must be https:// for ${far}: plain HTTP is for loopback; use https:// with "etcdTls.caFile", or "insecure: true"`;
+    const reason = `must use https:// for ${far}, because plain HTTP is only allowed on loopback. Use https:// with "etcdTls.caFile", or set "insecure: true"`;
     return [{ path: ['etcdEndpoints'], reason }];
   }
   if (secure > 0 && plain.length > 0)
-    return [{ path: ['etcdEndpoints'], reason: 'must be all https:// or all http://' }];
+    return [{ path: ['etcdEndpoints'], reason: 'must not mix https:// and http://' }];
   if (secure > 0 && etcdTls === undefined) {
     const reason =
-      'must name the CA of the etcd in "etcdEndpoints": etcdTls: {caFile: /etc/skep/etcd-ca.pem}';
+      'must specify the CA for "etcdEndpoints", for example etcdTls: {caFile: /etc/skep/etcd-ca.pem}';
     return [{ path: ['etcdTls'], reason }];
   }
   if (secure === 0 && etcdTls !== undefined)
-    return [{ path: ['etcdTls'], reason: 'is only for "etcdEndpoints" that begin with https://' }];
+    return [{ path: ['etcdTls'], reason: 'requires "etcdEndpoints" that start with https://' }];
   return [];
 }
 

@@ -26,9 +26,9 @@ test.each<Case<CertificateSource>>([
 });
 
 test.each<Case<string>>([
-  ['this host has certificates in /data/pki', { insecure: true }, { hasCertificates: true }],
-  ['its cluster uses TLS', { insecure: true }, { isFounding: () => true }],
-  ['was founded without TLS', {}, { hasOpenStore: true }],
+  ['found certificates in /data/pki', { insecure: true }, { hasCertificates: true }],
+  ['a cluster that uses TLS', { insecure: true }, { isFounding: () => true }],
+  ['was created without TLS', {}, { hasOpenStore: true }],
 ])('refuses to change between TLS and no TLS: %s', (why, more, found) => {
   expect(() => certificateSource({ ...settings, ...more }, { ...empty, ...found })).toThrow(why);
 });

@@ -31,16 +31,20 @@ export function certificateSource(
 ): CertificateSource {
   if (insecure) {
     if (!hasCertificates && !isFounding()) return 'none';
-    throw new SkepError('InvalidConfig', `this host has certificates in ${folder}: its cluster uses TLS`, {
-      field: 'insecure',
-      hint: 'take "insecure" out of the settings, or use another data directory',
-    });
+    throw new SkepError(
+      'InvalidConfig',
+      `this host belongs to a cluster that uses TLS (found certificates in ${folder})`,
+      {
+        field: 'insecure',
+        hint: 'remove "insecure" from the configuration, or use another data directory',
+      },
+    );
   }
   if (hasCertificates) return 'disk';
   if (hasOpenStore) {
-    throw new SkepError('InvalidConfig', 'the cluster in this data directory was founded without TLS', {
+    throw new SkepError('InvalidConfig', 'the cluster in this data directory was created without TLS', {
       field: 'insecure',
-      hint: 'set "insecure: true", or found a new cluster with another data directory',
+      hint: 'set "insecure: true", or create a new cluster in another data directory',
     });
   }
   if (etcdEndpoints.length > 0) return 'store';

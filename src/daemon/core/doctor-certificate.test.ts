@@ -23,8 +23,8 @@ const ending = (leftMs: number, isAuthority = false) =>
 test('a host without TLS has nothing to check', () => expect(certificateChecks(undefined, now)).toEqual([]));
 
 test.each([
-  [20 * dayMs, { verdict: 'ok', value: 'good for 20 d' }],
-  [7 * dayMs, { verdict: 'warn', value: 'good for 7 d', remedy: expect.stringContaining('not_renewed') }],
+  [20 * dayMs, { verdict: 'ok', value: 'valid for 20 d' }],
+  [7 * dayMs, { verdict: 'warn', value: 'valid for 7 d', remedy: expect.stringContaining('not_renewed') }],
   [-dayMs, { verdict: 'bad', value: 'expired 1 d ago', remedy: expect.stringContaining('host add') }],
 ])('a certificate that ends in %s ms', (leftMs, expected) => {
   expect(certificateChecks(ending(leftMs), now)[0]).toMatchObject({ id: 'certificate.api', ...expected });
@@ -77,9 +77,9 @@ test('a change of the authorities is told, and one that was forgotten is a warni
 });
 
 test.each([
-  [{ endsAt: now + 20 * dayMs, notBefore: now - 1, renews: true }, 'ok', 'renews itself'],
-  [{ endsAt: now + 2 * dayMs, notBefore: now - 1, renews: true }, 'ok', 'good for 2 d'],
-  [{ endsAt: now + 2 * dayMs, notBefore: now - 1, renews: false }, 'warn', 'good for 2 d'],
+  [{ endsAt: now + 20 * dayMs, notBefore: now - 1, renews: true }, 'ok', 'renews automatically'],
+  [{ endsAt: now + 2 * dayMs, notBefore: now - 1, renews: true }, 'ok', 'valid for 2 d'],
+  [{ endsAt: now + 2 * dayMs, notBefore: now - 1, renews: false }, 'warn', 'valid for 2 d'],
   [{ endsAt: now - dayMs, notBefore: now - 2 * dayMs, renews: true }, 'bad', 'expired 1 d ago'],
   [{ endsAt: now + dayMs, notBefore: now + 60_000, renews: true }, 'bad', 'clock is behind'],
 ] as const)('the certificate of a context: %j', (context, verdict, value) => {

@@ -46,16 +46,16 @@ export function certificateChecks(facts: HostCertificateFacts | undefined, now: 
 function endCheck({ what, isAuthority, notAfter }: CertificateFact, now: number): Check {
   const id = `certificate.${what}`;
   const leftMs = notAfter - now;
-  const rotate = 'skep cert rotate-ca start   # changes the CAs while everything runs';
+  const rotate = 'skep cert rotate-ca start   # containers keep running during the rotation';
   if (leftMs <= 0) {
     const remedy = isAuthority
-      ? 'skep cert rotate-ca --help; every host must join again with a token'
-      : 'the agent asks for a new one: journalctl -u skep | grep certificate_not_renewed. If it is refused: skep host add root@HOST';
+      ? 'skep cert rotate-ca --help; every host must rejoin with a token'
+      : 'the agent requests a new certificate automatically: journalctl -u skep | grep certificate_not_renewed. If the request is denied: skep host add root@HOST';
     return check(id, 'bad', `expired ${spanOf(-leftMs)} ago`, remedy);
   }
-  const value = `good for ${spanOf(leftMs)}`;
+  const value = `valid for ${spanOf(leftMs)}`;
   const late = certificateLateMs[isAuthority ? 'authority' : 'host'];
-  const why = 'journalctl -u skep | grep certificate_not_renewed; can a server be reached?';
+  const why = 'journalctl -u skep | grep certificate_not_renewed   # and check that a server is reachable';
   return leftMs < late ? check(id, 'warn', value, isAuthority ? rotate : why) : check(id, 'ok', value);
 }
 
@@ -64,39 +64,42 @@ function clockChecks({ certificates }: HostCertificateFacts, now: number): Check
   const early = certificates.filter(({ notBefore }) => notBefore > now);
   const [first] = early;
   if (first === undefined) return [];
-  const value = `that for ${first.what} begins in ${spanOf(first.notBefore - now)}: this clock is behind, or the signer's was ahead`;
+  const value = `the certificate for ${first.what} is not valid for another ${spanOf(first.notBefore - now)}: this host's clock is behind, or the issuer's was ahead`;
   return [check('certificate.clock', 'bad', value, 'timedatectl set-ntp true; then: chronyc makestep')];
 }
 
 function nameChecks({ name, certifiedName }: HostCertificateFacts): Check[] {
   if (name === certifiedName) return [];
-  const value = `the settings call this host ${name}, its certificate ${certifiedName ?? 'nothing'}`;
-  const remedy = `set "name: ${certifiedName ?? 'NAME'}", or move the directory pki away and join again with a token`;
+  const value = `this host is configured as ${name}, but its certificate was issued to ${certifiedName ?? 'an unknown name'}`;
+  const remedy = `set "name: ${certifiedName ?? 'NAME'}", or move the pki directory aside and rejoin with a token`;
   return [check('certificate.name', 'bad', value, remedy)];
 }
 
 function addressChecks({ missingAddress }: HostCertificateFacts): Check[] {
   if (missingAddress === undefined) return [];
-  const value = `the address ${missingAddress} is not in the certificate for etcd, so the other members refuse it`;
+  const value = `the etcd certificate does not include address ${missingAddress}, so other members reject it`;
   const remedy =
-    'systemctl restart skep   # until then set "address" back; it renews with every address of this host';
+    'systemctl restart skep   # revert "address" first; the renewed certificate covers all of this host\'s addresses';
   return [check('certificate.address', 'bad', value, remedy)];
 }
 
 function fileCheck({ looseFiles }: HostCertificateFacts): Check {
   const [first] = looseFiles;
-  if (first === undefined) return check('certificate.files', 'ok', 'keys are for their owner alone');
-  const value = looseFiles.map(({ file, mode }) => `${file} is ${mode}`).join(', ');
-  const remedy = `chmod go= ${looseFiles.map(({ file }) => file).join(' ')}   # then: skep cert revoke this host, and join again, if others could read it`;
+  if (first === undefined)
+    return check('certificate.files', 'ok', 'private keys are readable only by their owner');
+  const value = looseFiles.map(({ file, mode }) => `${file} has mode ${mode}`).join(', ');
+  const remedy = `chmod go= ${looseFiles.map(({ file }) => file).join(' ')}   # if the keys may have leaked, also run skep cert revoke for this host and rejoin`;
   return check('certificate.files', 'bad', value, remedy);
 }
 
 /** Whether a change of the CAs is in progress. */
 export function trustChecks(trust: Trust | undefined, now: number): Check[] {
   if (trust === undefined || trust.phase === 'steady') return [];
-  const value = `they are being replaced: in phase ${trust.phase} for ${spanOf(now - trust.at)}`;
+  const value = `CA rotation has been in phase ${trust.phase} for ${spanOf(now - trust.at)}`;
   const verdict = now - trust.startedAt > rotationLateMs ? 'warn' : 'ok';
-  return [check('authorities', verdict, value, 'skep cert rotate-ca status; then finish, or abort')];
+  return [
+    check('authorities', verdict, value, 'skep cert rotate-ca status; then finish or cancel the rotation'),
+  ];
 }
 
 /** The certificate of the user who asks, if it comes from a context. */
@@ -107,13 +110,13 @@ export function contextChecks(
   if (context === undefined) return [];
   const { endsAt, notBefore, renews } = context;
   const again =
-    'ask an admin for another one: skep user add NAME …; then: skep ctx add FILE. After its end this works too: skep host add root@SERVER';
+    'ask an admin for a new certificate (skep user add NAME …), then run: skep ctx add FILE. Once it has expired, you can also run: skep host add root@SERVER';
   if (notBefore > now) {
-    const value = `your certificate begins in ${spanOf(notBefore - now)}: this clock is behind`;
+    const value = `your certificate is not valid for another ${spanOf(notBefore - now)}: this machine's clock is behind`;
     return [check('context', 'bad', value, 'timedatectl set-ntp true')];
   }
   if (endsAt <= now)
     return [check('context', 'bad', `your certificate expired ${spanOf(now - endsAt)} ago`, again)];
-  const value = `your certificate is good for ${spanOf(endsAt - now)}${renews ? ' and renews itself' : ''}`;
+  const value = `your certificate is valid for ${spanOf(endsAt - now)}${renews ? ' and renews automatically' : ''}`;
   return [check('context', !renews && endsAt - now < certificateLateMs.host ? 'warn' : 'ok', value, again)];
 }

@@ -57,8 +57,8 @@ export function clusterChecks(facts: ClusterFacts): Check[] {
     found('quorum') ?? wholeQuorum(facts),
     ...offsets(facts),
     versions(facts),
-    found('engines') ?? check('engines', 'ok', `${cells.length} cells are there, every engine answers`),
-    found('records') ?? check('records', 'ok', 'all can be read'),
+    found('engines') ?? check('engines', 'ok', `responding on all connected hosts (${cells.length})`),
+    found('records') ?? check('records', 'ok', 'all records are readable'),
     // Scripts rely on the exit status, so a failed task or a crashing LRP is only a warning here.
     ...[...byCode]
       .filter(([code]) => !fixed.includes(code))
@@ -86,23 +86,22 @@ export const unjoinedCheck = (server: string): Check =>
   check(
     'join',
     'warn',
-    'this host has begun to join as a server, and has not finished',
-    `let it and the other servers reach each other's etcd peer port, 7402 unless set otherwise. To give up: skep server rm ${server}`,
+    'this host has not finished joining as a server',
+    `open the etcd peer port (7402 by default) between it and the other servers. To cancel: skep server rm ${server}`,
   );
 
 /** About servers that have no problem. */
 function wholeQuorum({ servers }: ClusterFacts): Check {
   const { voters, lost, spare } = votesOf(servers);
   // A server knows the health of the others only when Skep runs their etcd.
-  if (lost.length > 0)
-    return check('quorum', 'ok', 'a server leads; Skep does not check an etcd of your own');
-  const value = `${voters} of ${voters} servers keep up, ${spare} more may be lost`;
+  if (lost.length > 0) return check('quorum', 'ok', 'the cluster has a leader; external etcd is not checked');
+  const value = `${voters} of ${voters} servers are healthy; the cluster can lose ${spare}`;
   if (voters === 2) {
     return check(
       'quorum',
       'warn',
-      `${value}: two servers are weaker than one`,
-      'make a third host a server: skep agent --join HOST:7400',
+      `${value}: two servers are less reliable than one`,
+      'add a third server: skep agent --join HOST:7400',
     );
   }
   return check('quorum', 'ok', value);
@@ -139,6 +138,6 @@ function versions({ servers, cells }: ClusterFacts): Check {
     'versions',
     verdict,
     value,
-    'bring all hosts to one version, one after the other: ./install.sh on each',
+    'upgrade all hosts to the same version by running ./install.sh on each in turn',
   );
 }

@@ -23,31 +23,31 @@ const mib = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
 export function etcdChecks(metrics: StoreMetrics, etcdBinary?: string): Check[] {
   const { unhealthy, version, hasLeader, dbBytes, dbBytesInUse, quotaBytes, fsyncP99Ms, alarms } = metrics;
   const isWell = unhealthy === '' && hasLeader;
-  const why = hasLeader ? unhealthy : 'it knows no leader: most servers are down or cannot be reached';
+  const why = hasLeader ? unhealthy : 'etcd has no leader: most servers are down or unreachable';
   const filled = quotaBytes === 0 ? 0 : (dbBytes / quotaBytes) * 100;
   const size = `${mib(dbBytes)} of ${mib(quotaBytes)}, ${mib(dbBytesInUse)} in use`;
   return [
     check(
       'etcd',
       isWell ? 'ok' : 'bad',
-      isWell ? `serves, version ${version}` : why,
-      'skep status   # which servers answer; for good: skep server recover --help',
+      isWell ? `healthy, version ${version}` : why,
+      'skep status   # shows which servers are up; if quorum is permanently lost: skep server recover --help',
     ),
     versionCheck(version, etcdBinary),
     check(
       'etcd.size',
       atMost(filled, { warn: 60, bad: 85 }),
       size,
-      'skep server defrag   # one server after the other',
+      'skep server defrag   # runs on one server at a time',
     ),
     fsyncCheck(fsyncP99Ms),
     check(
       'etcd.alarms',
       alarms.length > 0 ? 'bad' : isWell ? 'ok' : 'unknown',
-      alarms.join(', ') || (isWell ? 'none' : 'only a majority of the servers can tell'),
+      alarms.join(', ') || (isWell ? 'none' : 'cannot be checked without quorum'),
       alarms.includes('CORRUPT')
-        ? 'its data differ from the others: skep server rm HOST, then skep server add HOST'
-        : 'remove what is not needed, wait five minutes, then: skep server defrag',
+        ? 'its data is inconsistent with the other servers: run skep server rm HOST, then skep server add HOST'
+        : 'remove unused resources, wait five minutes, then run: skep server defrag',
     ),
   ];
 }
@@ -68,13 +68,13 @@ function versionCheck(version: string, etcdBinary: string | undefined): Check {
 
 /** etcd counts in steps that double: 8 ms, 16 ms, 32 ms. Above one second, the time of an election, nothing works. */
 function fsyncCheck(p99Ms: number | undefined): Check {
-  if (p99Ms === undefined) return check('etcd.fsync', 'ok', 'too few writes yet to tell');
-  const value = `99 of 100 writes are durable within ${p99Ms.toFixed(0)} ms`;
+  if (p99Ms === undefined) return check('etcd.fsync', 'ok', 'not enough writes to measure yet');
+  const value = `p99 fsync latency is ${p99Ms.toFixed(0)} ms`;
   return check(
     'etcd.fsync',
     atMost(p99Ms, { warn: 33, bad: 260 }),
     value,
-    'a faster disk for the data directory, or fewer neighbours on it: iostat -x 5',
+    'move the data directory to a faster disk, or reduce other I/O on it: iostat -x 5',
   );
 }
 
@@ -98,12 +98,12 @@ export function backupChecks(
   const isOff = everyMs === 0;
   const remedy = isOff
     ? 'set backups.everyMinutes in /etc/skep/agent.yaml'
-    : 'skep backup save; skep events   # says why there is none';
+    : 'skep backup save; skep events   # shows why backups are missing';
   const isLate = newestAt === undefined || (!isOff && now - newestAt > 2.5 * everyMs);
   const value =
     newestAt === undefined
       ? `none in ${folder}`
-      : `${count}, the newest ${spanOf(now - newestAt)} old, in ${folder}${isOff ? '; none is made by itself' : ''}`;
+      : `${count} in ${folder}, latest ${spanOf(now - newestAt)} ago${isOff ? '; automatic backups are disabled' : ''}`;
   const checks = [check('backups', isLate || isOff ? 'warn' : 'ok', value, remedy)];
   if (broken.length > 0) {
     checks.push(check('backups.broken', 'warn', broken.join(', '), `skep backup rm ${broken[0] ?? ''}`));
@@ -123,7 +123,8 @@ export interface Reach {
 export function reachChecks(ways: readonly Reach[]): Check[] {
   const bad = ways.filter(({ problem }) => problem !== '');
   if (bad.length === 0) {
-    const value = ways.length === 0 ? 'no other host to reach' : `${ways.length} of ${ways.length} answer`;
+    const value =
+      ways.length === 0 ? 'no other hosts to check' : `${ways.length} of ${ways.length} reachable`;
     return [check('ports', 'ok', value)];
   }
   return bad.map(({ what, address, problem }) => {
@@ -132,7 +133,7 @@ export function reachChecks(ways: readonly Reach[]): Check[] {
       'ports',
       'bad',
       `${what} at ${address}: ${problem}`,
-      `check that it runs and that the firewall allows port ${port}: nc -vz ${host} ${port}`,
+      `check that it is running and that the firewall allows port ${port}: nc -vz ${host} ${port}`,
     );
   });
 }

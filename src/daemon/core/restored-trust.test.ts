@@ -29,7 +29,7 @@ test.each([
   ['a rotation that is still open', spread, host(2, '<new><old>'), 'open'],
   ['a host that had not heard of the rotation', spread, host(0, '<old>'), 'open'],
   ['a new host', reissue, undefined, 'open'],
-  ['a host of another cluster', reissue, host(7, '<far>', 'd'), 'open'],
+  ['a host in another cluster', reissue, host(7, '<far>', 'd'), 'open'],
 ])('with %s, the CAs of the backup count', (_name, backup, known, note) => {
   expect(restoredTrust(backup, known, 9)).toEqual({ authorities: backup, note });
 });

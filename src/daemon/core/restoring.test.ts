@@ -13,9 +13,15 @@ const no = { force: false, skipCorrupt: false };
 test.each([
   ['a sound backup on a new host', backup, undefined, no, undefined],
   ['a sound backup of its own cluster', backup, 'skep-1', no, undefined],
-  ['another cluster', backup, 'skep-2', no, '/b is of cluster skep-1, and this host was in skep-2'],
+  [
+    'another cluster',
+    backup,
+    'skep-2',
+    no,
+    '/b is a backup of cluster skep-1, but this host belongs to skep-2',
+  ],
   ['another cluster, by force', backup, 'skep-2', { ...no, force: true }, undefined],
-  ['a broken record', broken, 'skep-1', no, '/b holds records that cannot be read: k1 (no JSON)'],
+  ['a broken record', broken, 'skep-1', no, '/b contains unreadable records: k1 (no JSON)'],
   ['two broken records', twice, 'skep-1', { ...no, force: true }, 'k1 (no JSON) and 1 more'],
   ['broken records left out', twice, 'skep-1', { ...no, skipCorrupt: true }, undefined],
 ])('%s', (_, file, known, options, why) => {

@@ -36,15 +36,18 @@ export function checkBackup(
     const others = andMore(corrupt.length - 1);
     throw new SkepError(
       'InvalidRequest',
-      `${path} holds records that cannot be read: ${first.key} (${first.reason})${others}`,
-      { field: 'file', hint: 'restore without them: --skip-corrupt; skep backup verify FILE lists them' },
+      `${path} contains unreadable records: ${first.key} (${first.reason})${others}`,
+      {
+        field: 'file',
+        hint: 'use --skip-corrupt to restore without them. To list them: skep backup verify FILE',
+      },
     );
   }
   if (known === undefined || known === header.clusterId || force) return;
   throw new SkepError(
     'ResourceConflict',
-    `${path} is of cluster ${header.clusterId}, and this host was in ${known}`,
-    { hint: 'on the right host? --anyway moves this host to that cluster' },
+    `${path} is a backup of cluster ${header.clusterId}, but this host belongs to ${known}`,
+    { hint: 'check that you are on the right host. Use --anyway to move it to that cluster' },
   );
 }
 

@@ -47,10 +47,10 @@ export function keyChecks(facts: KeyFacts): Check[] {
       ? check(
           'secrets.backups',
           'warn',
-          'backups have no passphrase: if all servers are lost, the secrets are lost too',
+          'no backup passphrase is set, so secrets cannot be recovered if all servers are lost',
           'skep backup passphrase',
         )
-      : check('secrets.backups', 'ok', 'a passphrase opens the secrets in new backups'),
+      : check('secrets.backups', 'ok', 'secrets in new backups can be recovered with the passphrase'),
   ];
 }
 
@@ -61,13 +61,13 @@ function keyCheck({ server, ring, servers, closed }: KeyFacts): Check {
   if (closed.length > 0) {
     const remedy =
       holders.length > 0 && !holders.includes(server)
-        ? `start the agent of ${holders.join(' or ')}, which passes the key on`
-        : `restore a backup with its passphrase, or set them again: ${howToSetAgain}`;
-    return check(id, 'bad', `server ${server} has no key for ${namesText(closed)}`, remedy);
+        ? `start the agent on ${holders.join(' or ')} so that it can distribute the key`
+        : `restore a backup with its passphrase, or recreate the secrets: ${howToSetAgain}`;
+    return check(id, 'bad', `server ${server} has no key to decrypt ${namesText(closed)}`, remedy);
   }
   const without = names.filter((name) => !holders.includes(name));
-  if (without.length === 0) return check(id, 'ok', 'every server has the key of the secrets');
-  if (holders.length === 0) return check(id, 'ok', 'no secret needs the key that was lost');
-  const remedy = 'its agent must run, have this release, and be able to write to its disk';
-  return check(id, 'warn', `the key of the secrets has not reached server ${without.join(', ')}`, remedy);
+  if (without.length === 0) return check(id, 'ok', 'every server has the secrets encryption key');
+  if (holders.length === 0) return check(id, 'ok', 'no secrets depend on the lost key');
+  const remedy = 'check that its agent is running this release and that its disk is writable';
+  return check(id, 'warn', `the secrets encryption key is missing on server ${without.join(', ')}`, remedy);
 }

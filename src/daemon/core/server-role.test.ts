@@ -18,22 +18,22 @@ const host: HostFacts = { isInstalled: () => true, servers: () => [], freeBytes:
 
 test.each<readonly [string, Partial<Settings>, Partial<HostFacts>, string | RegExp | undefined]>([
   ['it can', {}, {}, undefined],
-  ['the operator said no', { serverSetting: false }, {}, 'its settings say "server: false"'],
-  ['an outside etcd', { etcdEndpoints: ['https://e:2379'] }, {}, 'its cluster uses an etcd that is not ours'],
-  ['no etcd', {}, { isInstalled: () => false }, /^etcd is not installed there/],
-  ['loopback', { address: '127.0.0.1' }, {}, /^its address is 127.0.0.1, which other hosts cannot reach/],
+  ['the operator said no', { serverSetting: false }, {}, 'it is configured with "server: false"'],
+  ['an outside etcd', { etcdEndpoints: ['https://e:2379'] }, {}, 'the cluster uses an external etcd'],
+  ['no etcd', {}, { isInstalled: () => false }, /^etcd is not installed/],
+  ['loopback', { address: '127.0.0.1' }, {}, /^other hosts cannot reach its address 127.0.0.1/],
   ['loopback, as all others', { address: '127.0.0.1', join: ['127.0.0.2:7400'] }, {}, undefined],
   [
     'loopback, and the cluster told of others',
     { address: '127.0.0.1', join: [] },
     { servers: () => ['10.0.0.1:7400'] },
-    /^its address is/,
+    /^other hosts cannot reach its address/,
   ],
   [
     'a full disk',
     {},
     { freeBytes: () => gib },
-    'only 1024 MiB are free in /var/lib/skep: a server needs 2048',
+    'only 1024 MiB free in /var/lib/skep, but a server requires 2048 MiB',
   ],
 ])('whether a host can be a server: %s', (_, more, facts, why) => {
   const said = whyNoServer({ ...settings, ...more }, { ...host, ...facts });
@@ -56,10 +56,10 @@ test('a restart shortens the time to become a server, but leaves half a minute',
 
 test('only a refusal says that this host was removed', () => {
   const away = new SkepError('Unavailable', 'nobody answers');
-  const refused = new SkepError('Unauthorized', 'b was removed from the servers');
+  const refused = new SkepError('Unauthorized', 'b is no longer a server');
   expect(whyRemoved([], 2)).toBeUndefined();
   expect(whyRemoved([], 0)).toBeUndefined();
   expect(whyRemoved([away], 2)).toBeUndefined();
-  expect(whyRemoved([away, refused], 2)).toBe('b was removed from the servers');
+  expect(whyRemoved([away, refused], 2)).toBe('b is no longer a server');
   expect(() => whyRemoved([away, away], 2)).toThrow('nobody answers');
 });

@@ -24,16 +24,15 @@ type RoleSettings = Pick<
 /** Why this host cannot be a server, for an operator; undefined when it can. */
 export function whyNoServer(settings: RoleSettings, host: HostFacts): string | undefined {
   const { serverSetting, etcdEndpoints, etcdBinary, dataDir, address, join } = settings;
-  if (serverSetting === false) return 'its settings say "server: false"';
-  if (etcdEndpoints.length > 0) return 'its cluster uses an etcd that is not ours';
-  if (!host.isInstalled(etcdBinary ?? 'etcd'))
-    return 'etcd is not installed there: apt-get install etcd-server';
+  if (serverSetting === false) return 'it is configured with "server: false"';
+  if (etcdEndpoints.length > 0) return 'the cluster uses an external etcd';
+  if (!host.isInstalled(etcdBinary ?? 'etcd')) return 'etcd is not installed: apt-get install etcd-server';
   const others = [...join, ...host.servers()];
   if (isLoopback(address) && others.some((one) => !isLoopback(splitPort(one)?.host ?? one)))
-    return `its address is ${address}, which other hosts cannot reach: set "address"`;
+    return `other hosts cannot reach its address ${address}: set "address"`;
   const free = host.freeBytes();
   if (free < diskBytesMin)
-    return `only ${Math.floor(free / 2 ** 20)} MiB are free in ${dataDir}: a server needs ${diskBytesMin / 2 ** 20}`;
+    return `only ${Math.floor(free / 2 ** 20)} MiB free in ${dataDir}, but a server requires ${diskBytesMin / 2 ** 20} MiB`;
   return undefined;
 }
 

@@ -34,7 +34,7 @@ export function meshDevice(folder: string): MeshDevice {
     async raise() {
       if (!hasUnit) return void (await script('up'));
       await run('systemctl', ['restart', unit]).catch((cause: unknown) => {
-        throw new SkepError('Unavailable', `${unit} has failed: see journalctl -u ${unit}`, { cause });
+        throw new SkepError('Unavailable', `${unit} failed: see journalctl -u ${unit}`, { cause });
       });
     },
     loadPeers: async (text) => void (await script('peers', text)),
@@ -82,6 +82,6 @@ async function run(program: string, args: readonly string[], input = ''): Promis
   } catch (error) {
     const reason =
       errnoOf(error) === 'ENOENT' ? `${program} is not installed` : outputOfFailure(error).stderr.trim();
-    throw new SkepError('Unavailable', reason.replaceAll('\n', '; ') || `${program} has failed`);
+    throw new SkepError('Unavailable', reason.replaceAll('\n', '; ') || `${program} failed`);
   }
 }

@@ -25,9 +25,9 @@ export async function prepareMesh(config: AgentConfig): Promise<void> {
   }
   if (mesh === undefined || config.join.length > 0) return;
   if (mesh.endpoint === undefined) {
-    throw new SkepError('InvalidConfig', 'the host that founds a mesh needs an endpoint', {
+    throw new SkepError('InvalidConfig', 'the first host in a mesh requires an endpoint', {
       field: 'mesh.endpoint',
-      hint: 'name the address at which the other hosts reach this one: install.sh --mesh --endpoint ADDRESS',
+      hint: 'specify an address that other hosts can reach: install.sh --mesh --endpoint ADDRESS',
     });
   }
   checkRange(name, mesh.range, await hostRoutes());
@@ -36,16 +36,24 @@ export async function prepareMesh(config: AgentConfig): Promise<void> {
 }
 
 const noMeshLater = (name: string): SkepError =>
-  new SkepError('InvalidConfig', `${name} is in a cluster without a mesh, which cannot get one later`, {
-    field: 'mesh',
-    hint: `take "mesh" out of the settings, or ${wayToMove}`,
-  });
+  new SkepError(
+    'InvalidConfig',
+    `${name} belongs to a cluster without a mesh, and a mesh cannot be added later`,
+    {
+      field: 'mesh',
+      hint: `remove "mesh" from the configuration, or ${wayToMove}`,
+    },
+  );
 
 const meshStays = (name: string): SkepError =>
-  new SkepError('InvalidConfig', `the cluster of ${name} has a mesh, and the settings name none`, {
-    field: 'mesh',
-    hint: 'add "mesh: {}" to the settings, with "endpoint" if other hosts can reach this one',
-  });
+  new SkepError(
+    'InvalidConfig',
+    `${name} belongs to a cluster with a mesh, but "mesh" is missing from its configuration`,
+    {
+      field: 'mesh',
+      hint: 'add "mesh: {}" to the configuration, and set "endpoint" if other hosts can reach this one',
+    },
+  );
 
 /** What a joining host asks for. Undefined: it is not set up for a mesh. */
 export async function meshJoinRequest(config: AgentConfig): Promise<MeshJoinRequest | undefined> {
@@ -58,7 +66,7 @@ export async function meshJoinRequest(config: AgentConfig): Promise<MeshJoinRequ
 export function joinedMesh({ name, dataDir }: AgentConfig, list: MeshList | undefined): void {
   const own = list?.hosts.find((host) => host.name === name);
   if (list === undefined || own === undefined)
-    throw new SkepError('Unavailable', `the server's list of the mesh lacks ${name}`);
+    throw new SkepError('Unavailable', `${name} is missing from the server's list of mesh peers`);
   new MeshFiles(dataDir).enter(own, list);
   // A host that joins again has noted an outer address. With both, it would open two links to one server.
   if (readServers(dataDir).length > 0) writeServers(dataDir, serversIn(list, name));
@@ -104,8 +112,8 @@ export function checkRestoredMesh({ mesh }: AgentConfig, hosts: readonly MeshHos
   if ((mesh === undefined) === (hosts.length === 0)) return;
   const [has, hint] =
     mesh === undefined
-      ? ['a mesh, and this host is not set up for one', 'with --mesh --endpoint ADDRESS']
-      : ['no mesh, and this host is set up for one', 'without --mesh'];
+      ? ['a mesh, but this host is not configured for one', 'with --mesh --endpoint ADDRESS']
+      : ['no mesh, but this host is configured for one', 'without --mesh'];
   throw new SkepError('InvalidRequest', `the cluster in the backup has ${has}`, {
     field: 'mesh',
     hint: `restore it on a host that was installed ${hint}`,
@@ -136,7 +144,8 @@ export async function restoredPlace(
   if (own === undefined) checkRange(name, range, await hostRoutes());
   const taken = hosts.map((host) => host.address);
   const address = (own ?? hosts.find((host) => host.name === name))?.address ?? nextAddress(range, taken);
-  if (address === undefined) throw new SkepError('InvalidRequest', `the mesh ${range} is full`);
+  if (address === undefined)
+    throw new SkepError('InvalidRequest', `no free addresses left in the mesh range ${range}`);
   const place = own ?? { address, range };
   return {
     address,

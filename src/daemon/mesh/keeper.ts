@@ -160,7 +160,8 @@ export class MeshKeeper {
     if (found !== undefined) return;
     await device.raise();
     this.#driver = (await device.read())?.driver;
-    if (this.#driver === undefined) throw new SkepError('Unavailable', 'the interface does not come up');
+    if (this.#driver === undefined)
+      throw new SkepError('Unavailable', 'the mesh interface failed to come up');
     log.info('mesh.up', { address: this.#options.place.address, driver: this.#driver });
   }
 
@@ -194,7 +195,7 @@ export class MeshKeeper {
       if (this.#troubles.delete(part)) this.#wake();
       return true;
     } catch (error) {
-      const what = part === 'record' ? 'register its key and endpoint' : 'keep its interface up to date';
+      const what = part === 'record' ? 'register its key and endpoint' : 'update its mesh interface';
       const hint = error instanceof SkepError && error.hint !== undefined ? `; ${error.hint}` : '';
       const reason = `cannot ${what}: ${messageOf(error)}${hint}`.slice(0, 490);
       if (!signal.aborted && this.#troubles.get(part) !== reason) log.warn('mesh.trouble', { reason });
@@ -216,8 +217,8 @@ export class MeshKeeper {
     const tried = hosts.filter(({ name, endpoint }) => endpoint && servers.some((one) => one.name === name));
     const where = tried.map(({ name, endpoint }) => `${name} at ${endpoint}`).join(', ');
     log.warn('mesh.cut_off', {
-      reason: `a server answers over TCP, but WireGuard gets no answer from ${where}`,
-      hint: 'let UDP to that address and port through all firewalls, or correct --endpoint on that host',
+      reason: `a server is reachable over TCP, but there is no WireGuard response from ${where}`,
+      hint: 'allow UDP to that address and port in all firewalls, or fix --endpoint on that host',
     });
   }
 

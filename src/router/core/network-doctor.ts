@@ -33,8 +33,8 @@ export interface NetworkProbe {
 /** @param unbound why the kernel refuses the rules that bind containers to their addresses */
 export function bindingChecks(unbound: string | undefined): Check[] {
   if (unbound === undefined) return [];
-  const what = `the kernel cannot bind containers to their addresses, so they get no NET_RAW by default: ${unbound}`;
-  const remedy = 'use a kernel with CONFIG_NF_TABLES_BRIDGE, such as that of Debian, and restart the agent';
+  const what = `the kernel cannot prevent address spoofing by containers, so NET_RAW is dropped by default: ${unbound}`;
+  const remedy = "use a kernel with CONFIG_NF_TABLES_BRIDGE, such as Debian's, then restart the agent";
   return [check('network.binding', 'warn', what, remedy)];
 }
 
@@ -61,11 +61,11 @@ const packages: Readonly<Record<string, string>> = {
 const toolsCheck = ({ missing }: NetworkProbe): Check =>
   asked('network.programs', missing, (names) =>
     names.length === 0
-      ? check('network.programs', 'ok', 'all are installed')
+      ? check('network.programs', 'ok', 'all required tools are installed')
       : check(
           'network.programs',
           'bad',
-          `services need ${names.join(', ')}, which ${names.length === 1 ? 'is' : 'are'} not installed`,
+          `service networking requires ${names.join(', ')}, which ${names.length === 1 ? 'is' : 'are'} not installed`,
           `apt-get install ${names.map((name) => packages[name] ?? name).join(' ')}`,
         ),
   );
@@ -75,18 +75,20 @@ const rangeCheck = ({ range, foreignRoutes }: NetworkProbe): Check =>
     check(
       'network.range',
       first === undefined ? 'ok' : 'bad',
-      first === undefined ? range : `this host sends addresses of ${range} elsewhere: ${first}`,
-      'remove that route, or choose other addresses before the first LRP with ports: skep settings serviceRange=10.66.0.0/16',
+      first === undefined
+        ? range
+        : `a route on this host conflicts with the service range ${range}: ${first}`,
+      'remove that route, or change the range before creating any service with ports: skep settings serviceRange=10.66.0.0/16',
     ),
   );
 
 function rulesCheck({ hasRules, hasRouting }: NetworkProbe): Check {
   const id = 'network.rules';
   const remedy =
-    'systemctl restart skep-rules; journalctl -u skep -n 50   # the agent loads them again by itself';
-  const noRules = 'the kernel has no rules for services, so nobody reaches them from here';
+    'systemctl restart skep-rules; journalctl -u skep -n 50   # the agent also reloads the rules automatically';
+  const noRules = "Skep's firewall rules are missing, so services are unreachable from this host";
   const noRouting =
-    'the routing rules 90 and 91 are not both there, so a flushed firewall may let other machines reach containers';
+    'routing rule 90 or 91 is missing, so flushing the firewall could expose containers to other machines';
   return asked(id, hasRules, (has) =>
     has
       ? asked(id, hasRouting, (isLocked) =>
@@ -98,11 +100,11 @@ function rulesCheck({ hasRules, hasRouting }: NetworkProbe): Check {
 
 const namesCheck = ({ silentNames }: NetworkProbe): Check =>
   asked('network.resolvers', silentNames, (silent) => {
-    if (silent.length === 0) return check('network.resolvers', 'ok', 'both name servers answer');
+    if (silent.length === 0) return check('network.resolvers', 'ok', 'both DNS servers are responding');
     const which =
       silent.length === 1
-        ? `the name server ${silent[0]} does not answer; the other one does`
-        : 'no name server answers, so containers find no names';
+        ? `DNS server ${silent[0]} is not responding, but the other one is`
+        : 'no DNS server is responding, so containers cannot resolve names';
     const remedy = 'systemctl restart skep-dns@1 skep-dns@2; journalctl -u skep-dns@1 -u skep-dns@2 -n 50';
     return check('network.resolvers', silent.length === 1 ? 'warn' : 'bad', which, remedy);
   });
@@ -111,13 +113,13 @@ const namesCheck = ({ silentNames }: NetworkProbe): Check =>
 const firewallCheck = ({ dropping, range }: NetworkProbe): Check =>
   asked('network.firewall', dropping, (chains) => {
     const closed = chains.find(({ rules }) => !letsServicesPass(rules, range));
-    if (closed === undefined) return check('network.firewall', 'ok', 'lets services pass');
+    if (closed === undefined) return check('network.firewall', 'ok', 'allows service traffic');
     const { family, table, name } = closed;
     return check(
       'network.firewall',
       'bad',
-      `the chain ${name} of the table ${family} ${table} drops connections to services`,
-      `nft insert rule ${family} ${table} ${name} ct mark and 0x1000 == 0x1000 accept   # and for ever: in /etc/nftables.conf`,
+      `chain ${name} in table ${family} ${table} drops connections to services`,
+      `nft insert rule ${family} ${table} ${name} ct mark and 0x1000 == 0x1000 accept   # to persist, add it to /etc/nftables.conf`,
     );
   });
 
@@ -142,9 +144,9 @@ const sourceCheck = ({ sourceCheck: fact }: NetworkProbe): Check =>
       'network.source-check',
       isOn && !minds ? 'bad' : 'ok',
       isOn && !minds
-        ? 'the kernel drops what containers send: rp_filter is on, and src_valid_mark is off'
-        : 'lets containers send',
-      'sysctl -w net.ipv4.conf.all.src_valid_mark=1   # and for ever: echo net.ipv4.conf.all.src_valid_mark=1 > /etc/sysctl.d/61-skep.conf',
+        ? 'the kernel drops container traffic because rp_filter is on and src_valid_mark is off'
+        : 'allows container traffic',
+      'sysctl -w net.ipv4.conf.all.src_valid_mark=1   # to persist: echo net.ipv4.conf.all.src_valid_mark=1 > /etc/sysctl.d/61-skep.conf',
     ),
   );
 
@@ -154,8 +156,8 @@ const dockerCheck = ({ hasDockerRules }: NetworkProbe): Check =>
       'network.docker',
       has ? 'ok' : 'bad',
       has
-        ? 'has its rules'
-        : 'somebody has removed the rules of Docker from the kernel: it can make no networks, and its published ports do not answer',
-      'systemctl restart docker   # stops its containers, unless live-restore is on',
+        ? 'firewall rules are present'
+        : "Docker's firewall rules were removed, so it cannot create networks and its published ports are unreachable",
+      'systemctl restart docker   # stops containers unless live-restore is enabled',
     ),
   );

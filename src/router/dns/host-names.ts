@@ -224,7 +224,7 @@ export class HostNames implements Names {
     for (const { which, conf, server, updates } of this.#servers) {
       const restart = async (): Promise<void> => {
         await validateConf(conf);
-        if (!(await answersAt(3 - which))) throw new Error('the other name server is not responding');
+        if (!(await answersAt(3 - which))) throw new Error('the other DNS server is not responding');
         await bringUp({ ...this.#options, conf, server, isNew: true, answers: () => answersAt(which) });
       };
       if (await updates.poll(() => server.pid(), restart)) return;
@@ -296,7 +296,7 @@ export class HostNames implements Names {
   #report(): void {
     const silent = this.#servers.find((one) => one.misses >= missesMax || one.failure !== undefined);
     const reason =
-      this.#diskFailure ?? (silent && (silent.failure ?? 'dnsmasq does not answer')) ?? this.#views.failure;
+      this.#diskFailure ?? (silent && (silent.failure ?? 'dnsmasq is not responding')) ?? this.#views.failure;
     const [now] = this.#troubles;
     if (now?.reason === reason) return;
     this.#troubles = reason === undefined ? [] : [{ code: 'network.names', reason: reason.slice(0, 256) }];

@@ -159,7 +159,7 @@ export async function bringUp({ server, conf, isNew, answers, clock, signal }: S
   if (!isNew) await server.start();
   // One that runs and still does not know our names has lost sight of their directory, or hangs.
   if (isNew || !(await comes())) await server.restart();
-  if (!(await comes())) throw new Error((await lastWords(conf)) || 'it does not answer');
+  if (!(await comes())) throw new Error((await lastWords(conf)) || 'it is not responding');
 }
 
 /** What dnsmasq says before it serves is in a file beside its settings. Later it writes to the log of the system. */

@@ -50,7 +50,7 @@ test('a server that cannot start again leaves the rules, is named, and comes bac
   await views.look();
   expect([views.portOf(shop), views.failure]).toEqual([
     undefined,
-    'the name server for shop has failed: no memory',
+    'the DNS server for shop failed: no memory',
   ]);
   world.isBroken = false;
   await world.clock.advance(20_000);

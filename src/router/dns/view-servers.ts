@@ -230,7 +230,7 @@ export class ViewServers {
     if (signal.aborted) return;
     const reason = startFailure(error);
     log.warn('names.view_failed', { view: one.key, port: one.port, reason });
-    one.failure = `the name server for ${one.key} has failed: ${reason}`;
+    one.failure = `the DNS server for ${one.key} failed: ${reason}`;
     one.dueAt = clock.monotonic() + againMs;
     one.hosts = undefined;
     // A server that still answers is better than none, as when the disk is full.
@@ -259,7 +259,7 @@ export class ViewServers {
       if (this.#draining.has(port) || [...this.#served.values()].some((one) => one.port === port)) continue;
       if (!(await isPortInUse(port, '0.0.0.0', 'udp')) && !(await isPortInUse(port, '0.0.0.0'))) return port;
     }
-    throw new Error(`all ${viewPorts.count} ports from ${viewPorts.from} are taken`);
+    throw new Error(`all ${viewPorts.count} ports starting at ${viewPorts.from} are in use`);
   }
 
   #paths(port: number): ViewFiles & { readonly conf: string } {

@@ -84,7 +84,7 @@ test('a route is not in force before its port is open, and a failure is a proble
   keeper.open([80]);
   expect(keeper.gaps()).toEqual([expect.objectContaining({ isUnderWay: true })]);
   await clock.advance(5_000);
-  expect(keeper.gaps()).toEqual([{ port: 80, reason: 'port 80 may be closed: ufw refuses' }]);
+  expect(keeper.gaps()).toEqual([{ port: 80, reason: 'port 80 may be blocked: ufw refuses' }]);
   expect(keeper.troubles).toEqual([{ code: 'network.firewall-rules', reason: 'ufw refuses' }]);
   world.failure = '';
   await clock.advance(20_000);

@@ -56,8 +56,8 @@ export class FirewallKeeper implements RouteGate {
   gaps(): EdgeGap[] {
     const closed = this.#memory.routePorts.filter((port) => !this.#openPorts.includes(port));
     if (this.#failure !== undefined)
-      return closed.map((port) => ({ port, reason: `port ${port} may be closed: ${this.#failure}` }));
-    return closed.length === 0 ? [] : [{ reason: 'it is opening its firewall', isUnderWay: true }];
+      return closed.map((port) => ({ port, reason: `port ${port} may be blocked: ${this.#failure}` }));
+    return closed.length === 0 ? [] : [{ reason: 'updating firewall rules', isUnderWay: true }];
   }
 
   #learn(memory: FirewallMemory): void {

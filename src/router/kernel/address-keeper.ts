@@ -90,9 +90,9 @@ export class AddressKeeper implements Addresses {
     const { own, clock } = this.#options;
     const link = linkFor(wanted, await hostNetwork(own, signal));
     if (typeof link === 'string') return link;
-    if (isUp(wanted.address)) return 'the host has it already';
+    if (isUp(wanted.address)) return 'it is already assigned to the host';
     const other = link.isNeighbour ? await neighbourAt(wanted.address, clock, signal) : undefined;
-    if (other !== undefined) return `the machine with the MAC address ${other} has it`;
+    if (other !== undefined) return `it is in use by the machine with MAC address ${other}`;
     return await failureOf(this.#keepalived.requireInstalled());
   }
 
@@ -128,9 +128,9 @@ export class AddressKeeper implements Addresses {
     const offered = linked.filter(({ priority }) => priority !== undefined);
     const failure = await failureOf(this.#offer(offered, proxy));
     const isSilent = proxy.ports.length > 0 && offered.length > 0 && !(await proxyAnswers(proxy));
-    const unable = failure ?? (isSilent ? 'HAProxy does not answer on port 80' : undefined);
+    const unable = failure ?? (isSilent ? 'HAProxy is not responding on port 80' : undefined);
     signal.throwIfAborted();
-    const flaw = unsaved ?? (noRules && `a move would end open connections, because ${noRules}`);
+    const flaw = unsaved ?? (noRules && `moving the address would drop open connections, because ${noRules}`);
     this.#tell(placed.map(({ duty, link }) => this.#reportOn(duty, link, unable, flaw)));
     if (unable === undefined) await this.#applyUpdates(linked, proxy);
     return failure === undefined;

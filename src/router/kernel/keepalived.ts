@@ -92,7 +92,7 @@ export class Keepalived {
         await this.stop();
         await this.run(keepalivedConf(duties, proxy));
       }
-      await this.#until('take its addresses back', async () => held.every(isHeld));
+      await this.#until('reclaim its addresses', async () => held.every(isHeld));
     } finally {
       await temporary.stop();
     }
@@ -141,7 +141,7 @@ export class Keepalived {
     const log = hasSystemd ? "journalctl -u 'skep-address*'" : this.#path('keepalived.log');
     for (const end = clock.monotonic() + changeMs; !(await isDone()); await clock.sleep(pollMs, signal)) {
       if (clock.monotonic() > end)
-        throw new SkepError('Unavailable', `keepalived does not ${verb}: see ${log}`);
+        throw new SkepError('Unavailable', `keepalived failed to ${verb}: see ${log}`);
     }
   }
 

@@ -77,7 +77,7 @@ export async function found<T>(
   { clock, signal }: Limits,
   work: (run: RunOptions) => Promise<T>,
 ): Promise<Found<T>> {
-  const late = (): Error => new SkepError('Timeout', `no answer within ${deadlineMs / 1_000} s`);
+  const late = (): Error => new SkepError('Timeout', `no response within ${deadlineMs / 1_000} s`);
   try {
     return {
       found: await withDeadline(clock, deadlineMs, signal, late, (inner) => work({ signal: inner })),

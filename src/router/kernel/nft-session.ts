@@ -44,7 +44,7 @@ export class NftSession {
     this.#changes += 1;
     this.#output = '';
     this.#timer = this.#clock.after(deadlineMs, () =>
-      this.#end(`did not answer within ${deadlineMs / 1_000} s`),
+      this.#end(`did not respond within ${deadlineMs / 1_000} s`),
     );
     child.stdin?.write(`${text.trim().replaceAll('\n', '; ')}\n${question}\n`);
     await waiting.promise;
@@ -65,7 +65,7 @@ export class NftSession {
     child.stdin.on('error', () => undefined);
     child.on('error', ({ message }) => this.#end(message));
     child.on('close', () => {
-      if (this.#child === child) this.#end('has ended');
+      if (this.#child === child) this.#end('exited');
     });
     return child;
   }
@@ -74,7 +74,7 @@ export class NftSession {
     this.#output += text;
     if (!this.#output.includes(answer)) return;
     const complaint = /Error: .*/.exec(this.#output)?.[0];
-    this.#settle(complaint === undefined ? undefined : `says: ${complaint}`);
+    this.#settle(complaint === undefined ? undefined : `failed: ${complaint}`);
   }
 
   #end(reason: string): void {

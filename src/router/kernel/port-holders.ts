@@ -41,7 +41,7 @@ export function socketUnitArguments(wanted: HeldPort, hasIpv6: boolean): string[
     protocol === 'tcp' ? [proxy, withPort(service.address, service.port)] : ['/usr/bin/sleep', 'infinity'];
   return [
     `--unit=${unitOf(wanted)}`,
-    `--description=Published port ${port} of Skep`,
+    `--description=Skep published port ${port}`,
     // A unit that has failed must not keep its name from the next try.
     '--collect',
     '--socket-property=BindToDevice=lo',

@@ -34,9 +34,9 @@ export async function runTool(
 
 function reasonOf({ code, signal, isLate, stderr }: ProgramError, deadlineMs: number): string {
   if (code === 'ENOENT') return 'is not installed';
-  if (isLate) return `did not end within ${deadlineMs / 1_000} s`;
+  if (isLate) return `timed out after ${deadlineMs / 1_000} s`;
   const [line = ''] = stderr.trim().split('\n');
-  return line === '' ? `failed with status ${code ?? signal}` : `says: ${line}`;
+  return line === '' ? `failed with status ${code ?? signal}` : `failed: ${line}`;
 }
 
 const restartMs = 1_000;
@@ -58,7 +58,7 @@ export async function listenTo(
       signal.addEventListener('abort', stop, { once: true });
       child.stdout.setEncoding('utf8').on('data', heard);
       child.on('error', ({ message }) => resolve(message));
-      child.on('close', (status, killer) => resolve(`ended with ${killer ?? status}`));
+      child.on('close', (status, killer) => resolve(`exited with ${killer ?? status}`));
       child.on('close', () => signal.removeEventListener('abort', stop));
     });
     if (signal.aborted) return;

@@ -73,7 +73,7 @@ test('a failed test is a problem until a test passes', async () => {
   const world = await AlertWorld.start();
   await world.add('ops');
   world.sender.behave(urlOf('ops'), { does: 'hang' });
-  expect(await tested(world)).toMatchObject({ failure: 'no answer within 15 s', server: 's1' });
+  expect(await tested(world)).toMatchObject({ failure: 'no response within 15 s', server: 's1' });
   expect(problemsOf(world)).toEqual(['alert.channel']);
   world.sender.behave(urlOf('ops'), { does: 'accept' });
   expect(await tested(world)).not.toHaveProperty('failure');

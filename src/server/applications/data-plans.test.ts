@@ -63,7 +63,9 @@ test('a waiver is refused for a user of one application, and beside an older ser
     how: 'certificate',
     address: '',
   };
-  await expect(world.call('planApplication', input, ci)).rejects.toThrow('may not update without a snapshot');
+  await expect(world.call('planApplication', input, ci)).rejects.toThrow(
+    'not allowed to update without a snapshot',
+  );
   const key = keyOf('server', { server: 'old' });
   const knows = wordsOf('servers').filter((word) => word !== capabilities.waivedSnapshots.servers);
   await world.server.put(

@@ -24,7 +24,7 @@ const portOf = (world: ApplicationWorld) => world.state.edge.routes.get('shop.te
 test('the route takes the only port of the image, and follows it through an update and a rollback', async () => {
   const world = await begin();
   expect((await world.plan(shop('web:1'))).routes[0]?.differences).toEqual([
-    { field: 'leads to', after: 'shop_web at the port of its image' },
+    { field: 'leads to', after: 'shop_web on the port exposed by its image' },
   ]);
   expect([(await world.up(shop('web:1'))).state, portOf(world)]).toEqual(['up', 80]);
   expect((await world.plan(shop('web:1'))).hasChanges).toBe(false);

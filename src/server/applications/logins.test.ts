@@ -29,7 +29,7 @@ test('the plan names the login service, and a second plan has nothing to do', as
   const world = await ApplicationWorld.begin();
   expect((await world.plan(shop('shop_auth'))).routes[0]?.differences).toContainEqual({
     field: 'settings',
-    after: 'login by shop_auth:9091/check',
+    after: 'forward auth via shop_auth:9091/check',
   });
   expect((await world.up(shop('shop_auth'))).state).toBe('up');
   expect(world.state.edge.routes.get('shop.test')?.value.forwardAuth?.guid).toBe('shop_auth');
@@ -38,14 +38,14 @@ test('the plan names the login service, and a second plan has nothing to do', as
 
 test('a file names the login service of others only if it can reach it anyway', async () => {
   const world = await begin();
-  await expect(world.plan(shop('nobody'))).rejects.toThrow('nobody, which does not run');
+  await expect(world.plan(shop('nobody'))).rejects.toThrow('nobody, which is not running');
   await expect(world.plan(shop('sso', { networks }, 22))).rejects.toThrow('does not expose port 22');
-  await expect(world.plan(shop('sso'))).rejects.toThrow('sso, which is closed to shop');
+  await expect(world.plan(shop('sso'))).rejects.toThrow('sso, which is not accessible from shop');
   expect((await world.plan(shop('sso', { networks }))).hasChanges).toBe(true);
 
   const name = 'login.test';
   await world.call('addRoute', { body: { name, targets: [{ guid: 'sso' }], allowFrom: ['10.0.0.0/8'] } });
-  await expect(world.plan(shop('sso'))).rejects.toThrow('sso, which is closed to shop');
+  await expect(world.plan(shop('sso'))).rejects.toThrow('sso, which is not accessible from shop');
   await world.call('changeRoute', { body: { name, allowFrom: null } });
   expect((await world.up(shop('sso'))).state).toBe('up');
   // The application must stay changeable while its login service has trouble.
@@ -59,7 +59,7 @@ test('a plan warns when it removes the login service of a route that stays', asy
   const forwardAuth = { guid: 'shop_auth', path: '/check' };
   await world.call('addRoute', { body: { name: 'other.test', targets: [{ guid: 'sso' }], forwardAuth } });
   expect((await world.plan(buildShop([]))).warnings).toEqual([
-    'shop_auth is the login service of other.test. Without it, nobody gets in there',
+    'shop_auth provides forward auth for other.test. Without it, all requests there are denied',
   ]);
 });
 
@@ -92,6 +92,6 @@ test('the plan of an update warns of an edge host whose agent is away', async ()
   ];
   expect(await warnings()).toEqual([[], []]);
   await world.setCell('b', false);
-  const warned = [expect.stringMatching(/^the agent of edge host b is away/)];
+  const warned = [expect.stringMatching(/^the agent on edge host b is down/)];
   expect(await warnings()).toEqual([warned, warned]);
 });

@@ -13,8 +13,8 @@ import { serversOf } from './tokens.ts';
 
 const challenge: Handler<'challenge'> = async (context, _input, call) => {
   if (context.tickets === undefined || call.caller?.address !== undefined) {
-    throw new SkepError('InvalidRequest', 'tickets work only on the local socket', {
-      hint: 'over TCP a certificate says who asks',
+    throw new SkepError('InvalidRequest', 'authentication tickets are only valid on the local socket', {
+      hint: 'use a client certificate over TCP',
     });
   }
   return context.tickets.challenge();
@@ -31,9 +31,13 @@ const enter: Handler<'enter'> = async (context, { body }, call) => {
   const { caller } = call;
   if (context.certificates === undefined) return {};
   if (caller?.how !== 'socket') {
-    throw new SkepError('InvalidRequest', 'only a session on the local socket needs a pass', {
-      hint: 'your certificate already works on every server',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      'temporary credentials are only issued to sessions on the local socket',
+      {
+        hint: 'your certificate already works on every server',
+      },
+    );
   }
   const authorities = await readCaSet(context, call.signal);
   const name = `${caller.name.replace(/[^a-zA-Z0-9]+/g, '-')}.${context.server}` as CellId;
@@ -46,7 +50,7 @@ const enter: Handler<'enter'> = async (context, { body }, call) => {
     lifeMs: passLifeMs,
   });
   const old = await allCertificates(context, call.signal);
-  const message = `pass for a session of ${caller.name}: ${caller.roles.join('+')}, certificate ${record.serial}`;
+  const message = `issued temporary credentials to ${caller.name}: ${caller.roles.join('+')}, certificate ${record.serial}`;
   await write(context, call, [], () => ({
     puts: [
       putJson(certificateKey(record.serial), record),

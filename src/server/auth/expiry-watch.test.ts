@@ -42,16 +42,16 @@ function watching(present: string[]) {
 
 test.each([
   [21, 'ca', undefined, ''],
-  [25.5, 'ca', 'certificate.away', 'expires in 4 d. It may return by itself for another 339 d'],
-  [100, 'ca', 'certificate.away', 'has expired. It may return by itself'],
+  [25.5, 'ca', 'certificate.away', 'expires in 4 d. It can rejoin automatically for another 339 d'],
+  [100, 'ca', 'certificate.away', 'has expired. It can rejoin automatically'],
   [340.5, 'ca', 'certificate.lockout', 'for another 24 d'],
   [
     366,
     'ca',
     'certificate.lockout',
-    'It cannot return by itself, because its last renewal was more than a year',
+    'It cannot rejoin automatically because its certificate was last renewed more than a year',
   ],
-  [1, 'former', 'certificate.lockout', 'is no longer valid. It cannot return by itself, because the CAs'],
+  [1, 'former', 'certificate.lockout', 'is no longer valid. It cannot rejoin automatically because the CAs'],
 ])('an absent host that has renewed %d days ago, by the CA %s', async (days, authority, code, words) => {
   const { issue, start, problems } = watching([]);
   await issue('b', days, authority);
@@ -90,7 +90,7 @@ test('a host that an older release has forgotten is no problem', async () => {
 
 test.each([
   [{ renews: true }, 90, 15, undefined],
-  [{ renews: true }, 90, 13, 'any command with their context renews it'],
+  [{ renews: true }, 90, 13, 'it renews when they run any command with their context'],
   [
     { application: 'shop' },
     365,

@@ -59,7 +59,7 @@ export class ExpiryWatch {
   /** Runs until the signal aborts. Without a majority the last answer stays. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, log, replica } = this.#options;
-    const late = () => new SkepError('Timeout', 'the store did not answer in time');
+    const late = () => new SkepError('Timeout', 'etcd did not respond in time');
     let isDue: boolean;
     do {
       await withDeadline(clock, readDeadlineMs, signal, late, (within) => this.#read(within)).catch(

@@ -78,7 +78,7 @@ export async function issueHost(
   const answer = { clusterId, ca, certificate, ...(trust === undefined ? {} : { trust }) };
   if (!wanted.roles.includes('server')) return { answer, record };
   if (storeRequest === undefined) {
-    throw new SkepError('InvalidRequest', 'a server needs a certificate for its store too', {
+    throw new SkepError('InvalidRequest', 'a server also requires an etcd certificate', {
       field: 'storeRequest',
     });
   }
@@ -113,8 +113,8 @@ export function personal(
 /** Throws on a server without TLS. */
 export function makerOf({ certificates }: ApiContext): CertificateMaker {
   if (certificates !== undefined) return certificates;
-  throw new SkepError('InvalidRequest', 'this server runs without TLS and makes no certificates', {
-    hint: 'a cluster with TLS is founded by an agent without "insecure: true"',
+  throw new SkepError('InvalidRequest', 'this server cannot issue certificates because TLS is disabled', {
+    hint: 'to use TLS, create a cluster without "insecure: true"',
   });
 }
 

@@ -88,11 +88,11 @@ test('a wrong, late, revoked or mistaken token is refused with the reason', asyn
   });
   expect(await refusal(joinAs('w-2', { ...token, role: 'server' }))).toMatchObject({
     code: 'Unauthorized',
-    message: `token ${token.tokenId} is for a cell, and this host asks to be a server`,
+    message: `token ${token.tokenId} has the role cell, but this host requested the role server`,
   });
   await admin.call('revokeToken', { params: { id: token.tokenId } }, limits);
   expect(await refusal(joinAs('w-3', token))).toMatchObject({
-    message: expect.stringMatching(/not known: .* or older than the restore$/),
+    message: expect.stringMatching(/unknown join token: .* or predates a restore$/),
   });
   const short = await tokenFor('cell');
   await server.clock.advance(61_000);
@@ -143,8 +143,10 @@ test('neither tokens nor the journal show a secret; every attempt is in it', asy
   expect(text).not.toContain(token.secret);
   expect(text).not.toContain('secretHash');
   const lines = events.filter(({ type }) => type === 'auth.join').map(({ message }) => message);
-  expect(lines.some((line) => line.includes('told joined as a cell'))).toBe(true);
-  expect(lines.some((line) => line.includes('mistaken was refused as a server'))).toBe(true);
+  expect(lines.some((line) => line.includes('told joined with role cell'))).toBe(true);
+  expect(
+    lines.some((line) => line.includes('rejected a request from mistaken to join with role server')),
+  ).toBe(true);
 });
 
 test('who fails too often has to wait', async () => {

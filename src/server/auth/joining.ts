@@ -78,13 +78,13 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
     by: `token ${tokenId}`,
   };
   const { answer, record } = await issueHost(context, maker, authorities, wanted);
-  const message = `${name} joined as a ${role} with token ${tokenId}, certificate ${record.serial}`;
+  const message = `${name} joined with role ${role} and token ${tokenId}, certificate ${record.serial}`;
   await write(context, call, place ? [...keys, meshTurn] : keys, (found) => {
     assertUnchanged(found[2], authorities);
     const used = decide(found);
     // The certificates name the address.
     if (placeInMesh(context, body)?.address !== place?.address)
-      throw new SkepError('Busy', 'another host joined at the same moment, and got this address');
+      throw new SkepError('Busy', 'this address was just assigned to another joining host');
     const inMesh = place ? [put(keyOf('meshHost', { name }), place)] : [];
     const line = putEvent(context, call, { type: 'auth.join', subject: name, message });
     return {
@@ -108,7 +108,7 @@ async function tellRefusal(
   body: JoinBody,
   refusal: SkepError,
 ): Promise<void> {
-  const message = `${body.name} was refused as a ${body.role}: ${refusal.message}`;
+  const message = `rejected a request from ${body.name} to join with role ${body.role}: ${refusal.message}`;
   context.log.warn('auth.join_refused', { name: body.name, from: call.actor, reason: refusal.message });
   try {
     const line = putEvent(context, call, { type: 'auth.join', subject: body.name, message });
@@ -122,7 +122,7 @@ const renewCertificate: Handler<'renewCertificate'> = async (context, { body }, 
   const { caller } = call;
   const name = caller?.name as CellId | undefined;
   if (caller?.how !== 'certificate' || name === undefined) {
-    throw new SkepError('Unauthenticated', 'only a host with a certificate can renew it');
+    throw new SkepError('Unauthenticated', 'renewal requires a host certificate');
   }
   const { clock } = context;
   const { storeRequest } = body;
@@ -133,7 +133,7 @@ const renewCertificate: Handler<'renewCertificate'> = async (context, { body }, 
   const { answer, record } = await issueHost(context, makerOf(context), authorities, wanted);
   const message =
     left.length > 0
-      ? `${name} has the certificate of a cell: ${record.serial}; of ${left.map(({ serial }) => serial).join(', ')}: revoked for use as a server, and etcd refuses it`
+      ? `${name} was issued regular host certificate ${record.serial}; revoked for server and etcd access: ${left.map(({ serial }) => serial).join(', ')}`
       : `${name} renewed its certificate: ${record.serial}`;
   const fixed = [hostKey(name), revokedKey(caller.serial ?? ''), caSetKey];
   const keys = [...fixed, ...left.map(({ serial }) => revokedKey(serial))];

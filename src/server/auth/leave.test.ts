@@ -82,7 +82,7 @@ test('a server that was removed speaks as a cell only, is told why, and what it 
   const why = {
     code: 'Unauthorized',
     message: expect.stringMatching(
-      /^b was removed from the servers at .* \(alice\): .* valid only for a cell$/,
+      /^b was removed as a server at .* \(alice\): .* only valid for a regular host$/,
     ),
     hint: expect.stringContaining('skep server add b'),
   };
@@ -116,7 +116,7 @@ test('a host that stands down by itself loses what it had as a server; one that 
   expect(told).toContainEqual(
     expect.stringMatching(
       new RegExp(
-        `^d: d has the certificate of a cell: .* of .*${serialOf(second)}.*: revoked for use as a server`,
+        `^d: d was issued regular host certificate .*; revoked for server and etcd access: .*${serialOf(second)}`,
       ),
     ),
   );

@@ -27,7 +27,7 @@ export function caProblems(endsAt: Millis | undefined, now: Millis): FoundProble
   if (found === undefined) return [];
   const short = `the cluster's CA ${found.words}`;
   const text = `${short}, and hosts and users cannot connect without it`;
-  const way = { text: 'replace it while everything runs', command: ['cert', 'rotate-ca', 'start'] };
+  const way = { text: 'rotate it without stopping containers', command: ['cert', 'rotate-ca', 'start'] };
   return [problem('certificate.authority', { ...found, short, text, ...advice(way) })];
 }
 
@@ -35,9 +35,9 @@ export function caProblems(endsAt: Millis | undefined, now: Millis): FoundProble
 export function unrenewedProblems({ name, notAfter }: CertificateRecord, now: Millis): FoundProblem[] {
   const found = expiry(notAfter, certificateLateMs.host, now);
   if (found === undefined) return [];
-  const short = `certificate of ${name} ${found.words}`;
-  const text = `the certificate of host ${name} ${found.words}, because its agent has not renewed it`;
-  const hint = 'see why, on that host: journalctl -u skep | grep certificate_not_renewed';
+  const short = `certificate for ${name} ${found.words}`;
+  const text = `the certificate for host ${name} ${found.words} because its agent has not renewed it`;
+  const hint = 'for details, run on that host: journalctl -u skep | grep certificate_not_renewed';
   return [problem('certificate.host', { ...found, subject: name, short, text, hint })];
 }
 
@@ -50,28 +50,28 @@ export function absenceProblems(listed: Listed, trust: TrustNow, now: Millis): F
   if (found === undefined && !isRefused) return [];
   const why = whyNoReturn(listed, trust, now);
   const leftMs = returnEndOf(record) - now;
-  const away = `${name} is away, and its certificate ${found?.words ?? 'is no longer valid'}`;
-  const add = `add it again, which keeps its data: ${addAgain(name)}`;
+  const away = `${name} is down, and its certificate ${found?.words ?? 'is no longer valid'}`;
+  const add = `add it again (its data is preserved): ${addAgain(name)}`;
   const orRemove = (text: string) => ({
     subject: name,
     ...advice(
       { text },
       {
-        text: 'remove it, if it is gone for good',
+        text: 'remove it if it is permanently gone',
         command: ['host', 'rm', name, '--no-uninstall'],
-        loses: 'its place in the cluster',
+        loses: 'its cluster membership',
       },
     ),
   });
   if (why !== undefined && isRefused) {
-    const text = `${away}. It cannot return by itself, because ${why}`;
+    const text = `${away}. It cannot rejoin automatically because ${why}`;
     return [problem('certificate.lockout', { ...orRemove(add), short: `${name} is locked out`, text })];
   }
   const text =
     why === undefined
-      ? `${away}. It may return by itself for another ${spanOf(leftMs)}`
-      : `${away}. After that it cannot return by itself, because ${why}`;
-  const draft = { ...orRemove(`start that host. If it stays away, ${add}`), text };
+      ? `${away}. It can rejoin automatically for another ${spanOf(leftMs)}`
+      : `${away}. After that, it cannot rejoin automatically because ${why}`;
+  const draft = { ...orRemove(`start the host. If it does not reconnect, ${add}`), text };
   return why !== undefined || leftMs < certificateLateMs.absence
     ? [problem('certificate.lockout', { ...draft, short: `${name} will be locked out` })]
     : [problem('certificate.away', { ...draft, short: away })];
@@ -82,13 +82,13 @@ export function userProblems(user: User, now: Millis): FoundProblem[] {
   const { name, createdAt, expiresAt, application } = user;
   const lateMs = Math.min(certificateLateMs.user, (expiresAt - createdAt) / 4);
   if (expiresAt <= now || expiresAt - now >= lateMs) return [];
-  const short = `the access of user ${name} ends in ${spanOf(expiresAt - now)}`;
+  const short = `access for user ${name} expires in ${spanOf(expiresAt - now)}`;
   const role = `--role ${user.role}${user.console ? ' --console' : ''}`;
   const flags = `${role} ${application === undefined ? '--file FILE' : `--app ${application}`}`;
   const hint =
     user.renews === true
-      ? 'any command with their context renews it'
-      : `to continue it, replace their context or CI line: skep user revoke ${name}, then skep user add ${name} ${flags}`;
+      ? 'it renews when they run any command with their context'
+      : `to extend access, replace their context or CI credentials: skep user revoke ${name}, then skep user add ${name} ${flags}`;
   const draft = {
     subject: name,
     since: expiresAt - lateMs,

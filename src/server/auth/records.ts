@@ -43,8 +43,8 @@ export function read<S extends z.ZodType>(
   }
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
-  throw new SkepError('Internal', `the record ${record.key} cannot be read`, {
-    hint: `to give it up: etcdctl del ${record.key} (how: docs/reference/hosts.md, Servers)`,
+  throw new SkepError('Internal', `record ${record.key} cannot be read`, {
+    hint: `to discard it: etcdctl del ${record.key} (see docs/reference/hosts.md, Servers)`,
   });
 }
 
@@ -81,9 +81,9 @@ export async function readCaSet({ bbs }: Pick<ApiContext, 'bbs'>, signal: AbortS
   if (found !== undefined) return found;
   throw new SkepError(
     'InvalidRequest',
-    'this cluster runs without TLS: it has no certificates, users or tokens',
+    'certificates, users and tokens are unavailable because this cluster runs without TLS',
     {
-      hint: 'clusters are founded with TLS unless "insecure: true" is set; it cannot be changed later',
+      hint: 'TLS is enabled unless a cluster is created with "insecure: true". This cannot be changed later',
     },
   );
 }
@@ -94,7 +94,7 @@ export async function readCaSet({ bbs }: Pick<ApiContext, 'bbs'>, signal: AbortS
  */
 export function assertUnchanged(record: StoredRecord | undefined, { trust }: CaSet): void {
   if (read(caSetSchema, record)?.trust === trust) return;
-  throw new SkepError('Busy', 'the CAs of the cluster have just changed', {
+  throw new SkepError('Busy', "the cluster's CAs have just changed", {
     hint: 'try again',
   });
 }

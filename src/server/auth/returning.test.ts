@@ -56,7 +56,7 @@ test('a member returns, also when it has lost the answer, and can renew again', 
   const client = server.client({ current: () => ({ ...host.current(), certificate }) });
   const body = { addresses: ['127.0.0.1'], request: (await x509Maker.request('b')).request };
   await client.call('renewCertificate', { body }, limits);
-  expect(await why(host)).toContain('does not list its key');
+  expect(await why(host)).toContain('does not recognise its key');
 });
 
 test('an expired certificate is good for nothing else', async () => {
@@ -80,7 +80,7 @@ test('a user does not return, and learns the command that helps', async () => {
 
 test('the right name with another key does not return', async () => {
   await member();
-  expect(await why(await expired())).toContain('does not list its key');
+  expect(await why(await expired())).toContain('does not recognise its key');
 });
 
 test('the right ends after a year', async () => {
@@ -98,7 +98,7 @@ test('a revocation lasts after its record is deleted', async () => {
   );
   expect((await server.bbs.read([revokedKey(host.serial)], limits)).records).toEqual([undefined]);
   await listAsLost();
-  expect(await why(host)).toContain('does not list its key');
+  expect(await why(host)).toContain('does not recognise its key');
 });
 
 test('a host is listed and can be revoked after the record of its certificate is deleted', async () => {
@@ -109,20 +109,20 @@ test('a host is listed and can be revoked after the record of its certificate is
     expect.objectContaining({ serial: host.serial }),
   );
   await admin.call('revokeCertificates', { params: { which: 'b' }, query: {} }, limits);
-  expect(await why(host)).toContain('does not list its key');
+  expect(await why(host)).toContain('does not recognise its key');
 });
 
 test('a cell that was forgotten does not return', async () => {
   const host = await member();
   await listAsLost();
   await admin.call('forgetCell', { params: { id: 'b' as CellId } }, limits);
-  expect(await why(host)).toContain('has forgotten it');
+  expect(await why(host)).toContain('no longer a cluster member');
 });
 
 test('a host of an older release returns only if the cluster still lists it', async () => {
   const host = await expired();
   await store(putJson(hostKey('b'), host.record));
-  expect(await why(host)).toContain('has forgotten it');
+  expect(await why(host)).toContain('no longer a cluster member');
   await listAsLost();
   await comeBack(host);
 });
@@ -147,7 +147,7 @@ test('a new CA ends the right when the old one becomes invalid', async () => {
   const [host, fresh] = [await member(), await testCaSet(server.clusterId, server.clock.now())];
   const { cluster, store: forEtcd } = server.authorities;
   await store(putJson(caSetKey, fresh));
-  expect(await why(host)).toContain('the CAs were replaced');
+  expect(await why(host)).toContain('the CAs were rotated');
   await store(putJson(caSetKey, { ...fresh, other: { cluster, store: forEtcd }, otherIsOlder: true }));
   await comeBack(host);
 });
@@ -157,7 +157,7 @@ test('a restore ends the right until the next renewal', async () => {
   await store(
     putJson(keyOf('restored', {}), { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: 1 }),
   );
-  expect(await why(await member(60))).toContain('the store was restored');
+  expect(await why(await member(60))).toContain('the cluster state was restored');
   await comeBack(await member(40));
 });
 

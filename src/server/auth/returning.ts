@@ -26,7 +26,7 @@ const failedReturns = new WeakMap<object, FailedJoins>();
 const returnHost: Handler<'returnHost'> = async (context, { body }, call) => {
   const { expired, address = '' } = call.caller ?? {};
   if (expired?.isHost !== true)
-    throw new SkepError('Unauthenticated', 'only a host with an expired certificate can return');
+    throw new SkepError('Unauthenticated', 'only a host with an expired certificate can request readmission');
   const failed = failedReturns.get(context.bbs) ?? new FailedJoins();
   failedReturns.set(context.bbs, failed);
   failed.check(address, context.clock.monotonic());
@@ -49,7 +49,7 @@ async function letReturn(
   const maker = makerOf(context);
   // The store keeps listing this key, so a host that has lost the answer can ask again.
   if ((await maker.keyHash(asked.request)) !== keyHash) {
-    throw new SkepError('InvalidRequest', 'the request must be for the key of the expired certificate', {
+    throw new SkepError('InvalidRequest', 'the request must use the same key as the expired certificate', {
       field: 'request',
     });
   }
@@ -70,7 +70,7 @@ async function letReturn(
   decide((await context.bbs.read(keys, { signal: call.signal })).records);
   const wanted = { ...asked, roles: rolesFor.cell, storeRequest: undefined, by: call.actor };
   const { answer, record } = await issueHost(context, maker, authorities, wanted);
-  const message = `${name} returned as a cell after its certificate had expired: ${record.serial}`;
+  const message = `${name} rejoined as a regular host after its certificate expired: ${record.serial}`;
   await write(context, call, keys, (found) => {
     decide(found);
     const line = putEvent(context, call, { type: 'auth.certificate', subject: name, message });

@@ -106,13 +106,9 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
   );
   const [first] = found;
   if (first === undefined) {
-    throw new SkepError(
-      'ResourceNotFound',
-      `there is no certificate ${which}, and no host of that name has one`,
-      {
-        hint: '`skep cert ls` lists them; `skep user revoke NAME` is for users',
-      },
-    );
+    throw new SkepError('ResourceNotFound', `no certificate found for serial number or host ${which}`, {
+      hint: 'list certificates with `skep cert ls`. To revoke a user, run `skep user revoke NAME`',
+    });
   }
   const wasServer = which === first.name && (await removeFromEtcd(context, first.name, force, call));
   const key = hostKey(first.name);
@@ -121,7 +117,7 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
     const isByName = found.some(({ name }) => name === which);
     const newest = host === undefined ? undefined : (JSON.parse(host.value) as { serial?: string }).serial;
     if (isByName && newest !== undefined && !serials.includes(newest)) {
-      throw new SkepError('ResourceConflict', `${which} renewed its certificate meanwhile`, {
+      throw new SkepError('ResourceConflict', `${which} renewed its certificate in the meantime`, {
         hint: 'try again',
       });
     }

@@ -44,7 +44,7 @@ function decided([authorities, trust]: readonly (StoredRecord | undefined)[]): {
 } {
   const found = read(caSetSchema, authorities);
   if (found !== undefined) return { authorities: found, trust: read(trustSchema, trust) };
-  throw new SkepError('ResourceNotFound', 'the store holds no CAs', {
+  throw new SkepError('ResourceNotFound', 'no CAs found in the cluster state', {
     hint: 'this cluster runs without TLS',
   });
 }
@@ -84,7 +84,7 @@ const startRotation: Handler<'startRotation'> = async (context, _input, call) =>
   const { revision } = await write(context, call, stepKeys, (records) => {
     const { authorities, trust } = decided(records);
     const step = beginRotation(authorities, trust, fresh, { by: byOf(call), now });
-    const message = 'new CAs were made; every host now learns to trust them, together with the old ones';
+    const message = 'created new CAs; distributing them to all hosts alongside the old ones';
     return { puts: [...stepPuts(step), line(context, call, message)], result: undefined };
   });
   return { revision };
@@ -97,8 +97,8 @@ const abortRotationHandler: Handler<'abortRotation'> = async (context, _input, c
     const step = abortRotation(authorities, trust, context.clock.now());
     const message =
       step.trust.phase === 'retire'
-        ? 'the change of the CAs was cancelled before the new ones signed anything'
-        : 'the change of the CAs is being cancelled: the old ones sign everything again';
+        ? 'CA rotation cancelled before the new CAs issued any certificates'
+        : 'cancelling the CA rotation: reissuing certificates from the old CAs';
     return { puts: [...stepPuts(step), line(context, call, message)], result: undefined };
   });
   return { revision };
@@ -118,7 +118,7 @@ const finishRotation: Handler<'finishRotation'> = async (context, { body: { forc
     const waiting = lacking(hosts, trust.epoch);
     if (waiting.length > 0 && !force) throw stillUsed(waiting.map(({ name }) => name));
     const forced = waiting.length === 0 ? '' : `, although ${namesOf(waiting)} still used them`;
-    const message = `the ${trust.isBack ? 'new' : 'old'} CAs are no longer valid${forced}; ${tokens.length} join tokens were deleted with them`;
+    const message = `the ${trust.isBack ? 'new' : 'old'} CAs are no longer valid${forced}; join tokens deleted: ${tokens.length}`;
     return {
       puts: [...stepPuts(step), line(context, call, message)],
       deletes: tokens.map(({ id }) => tokenKey(id)),
@@ -186,8 +186,8 @@ export async function advanceRotation(
   if (puts.length === 0) return false;
   const message =
     next !== undefined
-      ? 'every host trusts the new CAs: they sign from now on'
-      : 'the CAs are replaced: no server trusts the old ones any more';
+      ? 'all hosts trust the new CAs, which now issue all certificates'
+      : 'CA rotation complete: the servers no longer trust the old CAs';
   const compare = stepKeys.map((key, place) => ({ key, revision: records[place]?.revision ?? 0 }));
   const actor = { actor: `server ${server}`, signal };
   const told = line(context as ApiContext, actor, message);
@@ -198,7 +198,7 @@ export async function advanceRotation(
 const confirmTrust: Handler<'confirmTrust'> = async (context, { body: { epoch } }, call) => {
   const { caller } = call;
   if (caller?.how !== 'certificate') {
-    throw new SkepError('Unauthenticated', 'only a host with a certificate can confirm what it trusts');
+    throw new SkepError('Unauthenticated', 'confirming trusted CAs requires a host certificate');
   }
   const name = caller.name;
   const confirmation = { v: 1, name, epoch, at: context.clock.now() };
@@ -222,16 +222,18 @@ const line = (context: ApiContext, call: Call, message: string) =>
 function notYet(trust: Trust | undefined): SkepError {
   const why =
     trust === undefined || trust.phase === 'steady'
-      ? 'the CAs are not being changed'
+      ? 'no CA rotation is in progress'
       : trust.phase === 'spread'
         ? 'not every host trusts the new CAs yet'
         : 'the old CAs are already invalid';
-  return new SkepError('ResourceConflict', why, { hint: '`skep cert rotate-ca status` says how far it is' });
+  return new SkepError('ResourceConflict', why, {
+    hint: 'check the current phase with `skep cert rotate-ca status`',
+  });
 }
 
 function stillUsed(names: readonly string[]): SkepError {
-  return new SkepError('ResourceConflict', `the CAs to drop are still used by ${someOf(names, 10)}`, {
-    hint: 'wait until they have renewed (`skep cert rotate-ca status`); with --anyway they lose access and must join again with a token',
+  return new SkepError('ResourceConflict', `the CAs being removed are still used by ${someOf(names, 10)}`, {
+    hint: 'wait for them to renew (`skep cert rotate-ca status`). With --anyway, they lose access and must rejoin with a token',
   });
 }
 

@@ -37,7 +37,7 @@ export const createToken: Handler<'createToken'> = async (context, { body }, cal
   const expired = (await listRecords(context, tokenPrefix, tokenSchema, call.signal))
     .filter(({ expiresAt }) => expiresAt < now)
     .map(({ id }) => tokenKey(id));
-  const message = `made token ${token.id} for ${body.uses === 1 ? 'one' : body.uses} ${body.role}, good until ${new Date(token.expiresAt).toISOString()}`;
+  const message = `created token ${token.id} (role: ${body.role}, uses: ${body.uses}), valid until ${new Date(token.expiresAt).toISOString()}`;
   await write(context, call, [tokenKey(token.id)], () => ({
     puts: [
       putJson(tokenKey(token.id), token),
@@ -62,8 +62,8 @@ const listTokens: Handler<'listTokens'> = async (context, _input, call) => {
 const revokeToken: Handler<'revokeToken'> = async (context, { params: { id } }, call) => {
   const { revision } = await write(context, call, [tokenKey(id)], ([record]) => {
     if (record === undefined) {
-      throw new SkepError('ResourceNotFound', `there is no token ${id}`, {
-        hint: '`skep token ls` lists them',
+      throw new SkepError('ResourceNotFound', `token ${id} not found`, {
+        hint: 'list tokens with `skep token ls`',
       });
     }
     const line = putEvent(context, call, { type: 'auth.token', subject: id, message: `revoked token ${id}` });

@@ -34,10 +34,10 @@ function rolesOf({ role, console, application }: HandlerInput<'addUser'>['body']
   if (role !== 'admin' && !console) return [limitedRoles[role]];
   throw new SkepError(
     'InvalidRequest',
-    'a user for one application is an operator or a viewer, without console',
+    'a user restricted to one application must be an operator or viewer without console access',
     {
       field: console ? 'console' : 'role',
-      hint: `leave out ${console ? '--console' : '--role admin'}, or --app`,
+      hint: `remove either ${console ? '--console' : '--role admin'} or --app`,
     },
   );
 }
@@ -79,9 +79,9 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
     assertUnchanged(current, authorities);
     const known = parseUser(found);
     if (known !== undefined && known.expiresAt > now) {
-      throw new SkepError('ResourceExists', `there is a user ${name} (${known.role})`, {
+      throw new SkepError('ResourceExists', `user ${name} already exists (${known.role})`, {
         field: 'name',
-        hint: `take another name, or first: skep user revoke ${name}`,
+        hint: `choose another name, or revoke the user first: skep user revoke ${name}`,
       });
     }
     const line = putEvent(context, call, { type: 'auth.user', subject: name, message });
@@ -118,8 +118,8 @@ const revokeUser: Handler<'revokeUser'> = async (context, { params: { name } }, 
   const certificates = (await allCertificates(context, call.signal)).filter((one) => isOfUser(one, name));
   const { revision } = await write(context, call, [userKey(name)], ([record]) => {
     if (record === undefined) {
-      throw new SkepError('ResourceNotFound', `there is no user ${name}`, {
-        hint: '`skep user ls` lists them',
+      throw new SkepError('ResourceNotFound', `user ${name} not found`, {
+        hint: 'list users with `skep user ls`',
       });
     }
     const line = putEvent(context, call, {
@@ -145,7 +145,7 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
   const serial = caller?.serial;
   const isHost = caller?.roles.some((role) => role === 'server' || role === 'cell');
   if (caller?.how !== 'certificate' || serial === undefined || isHost === true) {
-    throw new SkepError('Unauthenticated', 'only a user with a certificate can renew it');
+    throw new SkepError('Unauthenticated', 'renewal requires a user certificate');
   }
   const name = caller.name as CellId;
   const keys = [userKey(name), revokedKey(serial), caSetKey];
@@ -166,7 +166,7 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
     addresses: [],
     lifeMs,
   });
-  const message = `${name} renewed the certificate ${serial}: ${record.serial}`;
+  const message = `${name} renewed certificate ${serial}: ${record.serial}`;
   await write(context, call, keys, (found) => {
     const known = checked(found, name);
     assertUnchanged(found[2], authorities);
@@ -193,8 +193,8 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
 function checked([userRecord, revoked]: readonly (StoredRecord | undefined)[], name: string) {
   const user = parseUser(userRecord);
   if (user !== undefined && revoked === undefined) return user;
-  throw new SkepError('Unauthorized', `${name} is not a user of this cluster, or no longer`, {
-    hint: 'an admin lets you in again: `skep user add NAME --role ROLE --file FILE`, then `skep ctx add FILE`',
+  throw new SkepError('Unauthorized', `user ${name} does not exist in this cluster or was revoked`, {
+    hint: 'ask an admin to run `skep user add NAME --role ROLE --file FILE`, then run `skep ctx add FILE`',
   });
 }
 

@@ -79,7 +79,7 @@ test('a request between two looks keeps it awake, and so does a proxy that tells
   report('e1', 1);
   report('e1', 0);
   expect(await after(8)).toBe(1);
-  report('e2', 0, 'HAProxy does not answer');
+  report('e2', 0, 'HAProxy is not responding');
   expect(await after(60)).toBe(1);
 });
 

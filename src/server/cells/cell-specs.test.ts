@@ -56,7 +56,7 @@ describe('cordon', () => {
   test('of an unknown cell is refused, with the name that was meant', async () => {
     const id = 'aa' as CellId;
     const error = await refusal(server.client.call('cordonCell', { params: { id }, body: {} }, limits));
-    expect(error).toMatchObject({ code: 'ResourceNotFound', message: 'there is no cell "aa"' });
+    expect(error).toMatchObject({ code: 'ResourceNotFound', message: 'host "aa" not found' });
   });
 });
 

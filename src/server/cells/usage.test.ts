@@ -100,7 +100,7 @@ test('a cell that does not answer is named, and the others still count', async (
   answerWith({ a: [kept(['web/0', 5])] });
   const { rows, problems } = await ask({ guid: 'web' });
   expect(rows.map(({ name }) => name)).toEqual(['web/0']);
-  expect(problems).toEqual([{ cell: 'b', reason: 'it sent no answer' }]);
+  expect(problems).toEqual([{ cell: 'b', reason: 'it sent no response' }]);
 });
 
 test('a cell with an older release gives the value of this moment', async () => {
@@ -141,10 +141,14 @@ test.each([
   [{}, 'InvalidRequest', 'exactly one of guid, task or cell is required'],
   [{ guid: 'web', cell: 'a' }, 'InvalidRequest', 'exactly one of guid, task or cell is required'],
   [{ cell: 'a', index: 0 }, 'InvalidRequest', 'index requires guid'],
-  [{ guid: 'wep' }, 'ResourceNotFound', 'there is no LRP "wep"'],
-  [{ guid: 'web', index: 7 }, 'ResourceNotFound', 'LRP "web" has no instance 7: the valid index is 0'],
-  [{ task: 'nosuch' }, 'ResourceNotFound', 'there is no task "nosuch"'],
-  [{ cell: 'c' }, 'ResourceNotFound', 'there is no cell "c"'],
+  [{ guid: 'wep' }, 'ResourceNotFound', 'service "wep" not found'],
+  [
+    { guid: 'web', index: 7 },
+    'ResourceNotFound',
+    'service "web" has no instance 7: the only valid index is 0',
+  ],
+  [{ task: 'nosuch' }, 'ResourceNotFound', 'task "nosuch" not found'],
+  [{ cell: 'c' }, 'ResourceNotFound', 'host "c" not found'],
 ])('%j is refused as %s', async (query, code, message) => {
   await seed([running(0, 'a')]);
   await expect(ask(query)).rejects.toMatchObject({ code, message });

@@ -57,8 +57,8 @@ export function commitQueue(bbs: Pick<Bbs, 'commit'>, signal: AbortSignal): Comm
   return {
     commit(mutation) {
       if (waiting.length >= maxWaitingItems) {
-        const message = `${waiting.length} reports of cells are already waiting for the store`;
-        return Promise.reject(new SkepError('Busy', message, { hint: 'send it again in a second' }));
+        const message = `${waiting.length} host reports are already queued for etcd`;
+        return Promise.reject(new SkepError('Busy', message, { hint: 'retry in a second' }));
       }
       return new Promise((resolve, reject) => {
         waiting.push({ mutation, resolve, reject });
@@ -110,7 +110,7 @@ async function commitBatch(
     for (const [index, item] of batch.entries()) {
       const outcome = outcomes[index];
       if (outcome) item.resolve(outcome);
-      else item.reject(new SkepError('Internal', 'the store answered fewer outcomes than mutations'));
+      else item.reject(new SkepError('Internal', 'etcd returned fewer results than there were writes'));
     }
   } catch (error) {
     for (const item of batch) item.reject(error);

@@ -162,12 +162,12 @@ describe('in a store that was restored from an older state', () => {
       await s().clock.advance(replacedMs - 1);
       expect(await confirmed()).toEqual(isKept);
       expect(s().events()).toEqual([
-        expect.stringMatching(/^instance.kept web\/0.*, or until another instance with the same definition/),
+        expect.stringMatching(/^instance.kept web\/0.*, or until a replacement with the same definition/),
       ]);
       await s().clock.advance(1);
       expect(await confirmed()).toEqual(ends);
       expect(s().events()).toContain(
-        'instance.retired web/0: unknown container between on cell-1 is being stopped: another instance has run in its place for 10 minutes',
+        'instance.retired web/0: stopping unknown container between on cell-1: its replacement has been running for 10 minutes',
       );
     });
 
@@ -282,8 +282,8 @@ describe('in a store that was restored from an older state', () => {
         .events()
         .filter((line) => line.startsWith('instance.retired'));
       expect(retired).toEqual([
-        'instance.retired web/0: unknown container one on cell-1 is being stopped: its LRP was removed',
-        'instance.retired web/0: unknown container two on cell-1 is being stopped: its LRP was removed',
+        'instance.retired web/0: stopping unknown container one on cell-1: its service was removed',
+        'instance.retired web/0: stopping unknown container two on cell-1: its service was removed',
       ]);
     });
 

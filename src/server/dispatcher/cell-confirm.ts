@@ -161,9 +161,9 @@ async function keepStrays(
   if (outcome?.committed === true) return kept;
   throw new SkepError(
     'ResourceConflict',
-    `another server has just decided which containers cell ${cellId} keeps`,
+    `the containers on host ${cellId} were just reconciled by another server`,
     {
-      hint: 'ask again',
+      hint: 'try again',
     },
   );
 }
@@ -175,17 +175,17 @@ function whyEnds(
   before: Strays | undefined,
   ordinary: StoredRecord | undefined,
 ): string | undefined {
-  if (context.replica.state.strayEnds.has(ref.guid)) return 'its LRP was removed';
+  if (context.replica.state.strayEnds.has(ref.guid)) return 'its service was removed';
   const slot: Slot<ActualLrp> = slotOf('actual', ordinary);
   const isHere = slot !== 'corrupt' && slot?.value.cellId === context.cellId;
   if (isHere && waitsForStray(context.replica.state, slot.value, ref.definition, context.clock.now()))
-    return 'its replacement waits for its volume';
+    return 'its replacement is waiting for its volume';
   const isEnding = before?.instances.some((one) => one.isEnding && one.instanceGuid === ref.instanceGuid);
   if (isEnding !== true && !isSurplus(context, ref, ordinary)) return undefined;
-  return `another instance has run in its place for ${replacedMs / 60_000} minutes`;
+  return `its replacement has been running for ${replacedMs / 60_000} minutes`;
 }
 
-const orUntilReplaced = `, or until another instance with the same definition has run in its place for ${replacedMs / 60_000} minutes`;
+const orUntilReplaced = `, or until a replacement with the same definition has been running for ${replacedMs / 60_000} minutes`;
 
 /** One line for each container, however often the cell asks. */
 function keptLines(
@@ -198,7 +198,7 @@ function keptLines(
     ...(before?.tasks ?? []).map(({ attempt }) => attempt),
   ]);
   const line = (subject: string, orUntil: string): CellLine => {
-    const message = `the restored state is older and does not know this container. It keeps running until ${new Date(keepUntil).toISOString()}${orUntil}`;
+    const message = `this container is newer than the restored cluster state. It will keep running until ${new Date(keepUntil).toISOString()}${orUntil}`;
     return { type: 'instance.kept', subject, message };
   };
   return [
@@ -207,7 +207,7 @@ function keptLines(
       .map(({ guid, index, definition }) =>
         line(
           instanceName(guid, index),
-          `, until skep rm ${guid}${definition === undefined ? '' : orUntilReplaced}`,
+          `, until you run skep rm ${guid}${definition === undefined ? '' : orUntilReplaced}`,
         ),
       ),
     ...tasks.filter(({ attempt }) => !told.has(attempt)).map(({ guid }) => line(guid, '')),
@@ -224,7 +224,7 @@ function endedLines(
   );
   return [...endings].flatMap(([{ guid, index, instanceGuid }, why]) => {
     if (why === undefined || told.has(instanceGuid)) return [];
-    const message = `unknown container ${instanceGuid} on ${cellId} is being stopped: ${why}`;
+    const message = `stopping unknown container ${instanceGuid} on ${cellId}: ${why}`;
     return [{ type: 'instance.retired', subject: instanceName(guid, index), message }];
   });
 }

@@ -42,7 +42,7 @@ export function endingDecision(
   const subject = instanceName(guid, index);
   const earlierAt = crashCause?.isEarlier === true ? crashCause.endedAt : undefined;
   const message =
-    earlierAt === undefined ? `completed on ${cellId}` : 'has completed earlier, and did not run again';
+    earlierAt === undefined ? `completed on ${cellId}` : 'already completed, so it was not run again';
   const [next, line] =
     ending === 'completed'
       ? ([
@@ -54,7 +54,7 @@ export function endingDecision(
           {
             type: 'instance.crashed',
             subject,
-            message: `${reason}; it is not repeated without asking`,
+            message: `${reason}; it will not be retried automatically`,
             cause: briefCause(crashCause, record.value, { isFinal: true }),
           },
         ] as const);

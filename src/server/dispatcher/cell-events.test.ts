@@ -40,7 +40,7 @@ test('of a mass start the first 500 have a line, and one tells how many more the
   await clock.advance(5_000);
   expect(lines()).toHaveLength(1);
   expect(lines()[0]).toMatchObject({ type: 'instance.running', subject: 's-1' });
-  expect(lines()[0]?.message).toMatch('1500 more on 3 cells within 5 s');
+  expect(lines()[0]?.message).toMatch('1500 more events omitted from 3 hosts within 5 s');
   expect(runs(0)).toHaveLength(1);
 });
 

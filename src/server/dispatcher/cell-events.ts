@@ -56,7 +56,7 @@ export function createCellEvents({ commits, clock, rng, log, server }: CellEvent
     tallies = new Map();
     for (const [type, { more, cells }] of ended) {
       if (more === 0) continue;
-      const message = `${more} more on ${cells.size} cells within ${windowMs / 1_000} s: too many to list each one`;
+      const message = `${more} more events omitted from ${cells.size} hosts within ${windowMs / 1_000} s`;
       const summary = put({ v: 1, at: clock.now(), type, subject: server, message });
       try {
         await commits.commit({ compare: [], puts: [summary] });

@@ -233,7 +233,7 @@ describe('stopped', () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('stopped', { ...stopped(), killedAfterMs: 10_000 })).toBe('');
     expect(s().events()).toEqual([
-      'instance.retired web/0: was killed: it had not ended 10 s after its stop signal',
+      'instance.retired web/0: was killed: it did not exit within 10 s of the stop signal',
     ]);
   });
 

@@ -59,7 +59,7 @@ export function reportStarted(context: CellContext, params: CellRequestParams<'s
     if (!isMine && slots.evacuating === 'corrupt') return corruptRefusal(name);
     const decision =
       slots.ordinary === undefined
-        ? cannotStart(name, 'there is no record of it')
+        ? cannotStart(name, 'instance record not found')
         : decideStarted(context, params, slots.ordinary, slots.suspect);
     const isRefused = decision.kind === 'refuse' && !isMine;
     return isRefused && mayBeStray(context, params.instanceGuid) ? inDoubt(name) : decision;
@@ -79,7 +79,7 @@ const inDoubt = (name: string): Decision =>
   refuse(
     new SkepError(
       'Unavailable',
-      `the restored state is older than this report, so nobody knows yet whether ${name} should run`,
+      `cannot determine yet whether ${name} should run, because the restored state is older than this report`,
     ),
   );
 
@@ -87,7 +87,7 @@ const inDoubt = (name: string): Decision =>
 function decideSuspectStarted(name: string, slots: Slots, suspect: ActualLrp): Decision {
   const { ordinary } = slots;
   if (ordinary === undefined || ordinary === 'corrupt' || !takesOver(ordinary.value, suspect)) return nothing;
-  return cannotStart(name, `its replacement runs on ${ordinary.value.cellId}`);
+  return cannotStart(name, `its replacement is running on ${ordinary.value.cellId}`);
 }
 
 /** It serves until its replacement runs, so changes of its state still count. */
@@ -132,11 +132,11 @@ function decideStarted(
     const isUnready = !params.routable && hasReadinessEvents(context);
     puts.push(...eventPuts(context, isUnready ? { ...line, cause: { code: 'unready' } } : line));
   } else if (move.next.crashCount !== before.crashCount) {
-    const message = `its cell restarted it: ${move.next.crashReason ?? 'it ended'}`;
+    const message = `restarted by its host: ${move.next.crashReason ?? 'it exited'}`;
     const cause = briefCause(params.crashCause ?? move.next.crashCause, move.next, { isRestarted: true });
     puts.push(...eventPuts(context, { type: 'instance.crashed', subject: name, message, cause }));
   } else if (changesReadiness(before, move.next) && hasReadinessEvents(context)) {
-    const { routable, checkOutput = 'its readiness check fails' } = move.next;
+    const { routable, checkOutput = 'its readiness check is failing' } = move.next;
     const line = routable
       ? ({ type: 'instance.ready', message: 'is ready' } as const)
       : ({
@@ -148,12 +148,12 @@ function decideStarted(
   }
   const endedSidecars = move.next.endedSidecars?.filter((one) => !before.endedSidecars?.includes(one));
   if (endedSidecars?.length) {
-    const message = `${endedSidecarsText({ endedSidecars })}; the other containers continue`;
+    const message = `${endedSidecarsText({ endedSidecars })}; the other containers keep running`;
     puts.push(...eventPuts(context, { type: 'instance.running', subject: name, message }));
   }
   const compare = [{ key: ordinary.key, revision: ordinary.revision }];
   if (suspect === undefined) return { kind: 'write', mutation: { compare, puts } };
-  const message = `replaced: the one on ${suspect.value.cellId} is not needed any more`;
+  const message = `replaced: the instance on ${suspect.value.cellId} is no longer needed`;
   puts.push(...eventPuts(context, { type: 'instance.retired', subject: name, message }));
   compare.push({ key: suspect.key, revision: suspect.revision });
   return { kind: 'write', mutation: { compare, puts, deletes: [suspect.key] } };
@@ -174,8 +174,8 @@ function runsWhere(lrp: ActualLrp): string {
 }
 
 function describe(lrp: ActualLrp): string {
-  if (lrp.instanceGuid === undefined) return `the index is ${lrp.state}`;
-  return `the index is ${lrp.state} as ${lrp.instanceGuid} on ${lrp.cellId}`;
+  if (lrp.instanceGuid === undefined) return `the instance is ${lrp.state}`;
+  return `the instance is ${lrp.state} as ${lrp.instanceGuid} on ${lrp.cellId}`;
 }
 
 /**
@@ -191,27 +191,30 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
     const ending = last && endingDecision(context, params, last, old);
     if (ending !== undefined) return ending;
     if (suspect !== undefined)
-      return removal(context, name, suspect, crashLine(params, suspect.value, 'ended while suspect'));
+      return removal(
+        context,
+        name,
+        suspect,
+        crashLine(params, suspect.value, 'exited while its host was unresponsive'),
+      );
     const evacuating = claimOf(context, params, slots.evacuating);
     if (evacuating !== undefined) {
       const { retire } = evacuating.value;
       const told =
-        retire === undefined
-          ? crashLine(params, evacuating.value, 'ended while it was being replaced')
-          : undefined;
+        retire === undefined ? crashLine(params, evacuating.value, 'exited while being replaced') : undefined;
       return removal(context, name, evacuating, told);
     }
     const ordinary = slots.ordinary;
     const isMine = claimOf(context, params, ordinary) !== undefined;
     if (ordinary === 'corrupt' || (!isMine && slots.evacuating === 'corrupt')) return corruptRefusal(name);
     if (ordinary === undefined) {
-      return refuse(new SkepError('ResourceNotFound', `there is no record of ${name}`));
+      return refuse(new SkepError('ResourceNotFound', `no record found for ${name}`));
     }
     const key = { instanceGuid: params.instanceGuid, cellId: context.cellId };
     const policy = lrpOf(context.replica.state, ordinary.value)?.restart;
     const move = crash(ordinary.value, key, params.reason, context.clock.now(), params.crashCause, policy);
     if (!move.ok) {
-      const message = `${name} cannot be crashed: ${describe(ordinary.value)}`;
+      const message = `cannot mark ${name} as crashed: ${describe(ordinary.value)}`;
       return refuse(new SkepError('ActualLRPCannotBeCrashed', message));
     }
     if (ordinary.value.retire !== undefined) return removal(context, name, ordinary);
@@ -251,7 +254,7 @@ function crashLine({ reason, crashCause }: CellRequestParams<'crashed'>, old: Ac
 /** Every stop of this instance takes as long, so the user should know why. */
 function killedLine({ killedAfterMs: afterMs }: CellRequestParams<'stopped'>): Told | undefined {
   if (afterMs === undefined) return undefined;
-  const message = `was killed: it had not ended ${spanOf(afterMs)} after its stop signal`;
+  const message = `was killed: it did not exit within ${spanOf(afterMs)} of the stop signal`;
   return { type: 'instance.retired', message, cause: { code: 'killed', afterMs } };
 }
 

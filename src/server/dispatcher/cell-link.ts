@@ -136,7 +136,7 @@ export class CellLink {
 
   async #sendText(text: string): Promise<void> {
     const { clock, cellId } = this.#context;
-    const late = (): Error => new SkepError('Unavailable', `cell ${cellId} takes no messages`);
+    const late = (): Error => new SkepError('Unavailable', `host ${cellId} is not accepting messages`);
     await within(clock, sendDeadlineMs, late, this.#socket.send(text));
   }
 
@@ -200,7 +200,7 @@ export class CellLink {
   #failed(error: unknown): void {
     const { log, signal } = this.#context;
     if (!signal.aborted) log.warn('cell.send_failed', { reason: messageOf(error) });
-    this.close(linkCodes.unready, 'the cell takes no messages');
+    this.close(linkCodes.unready, 'the host is not accepting messages');
   }
 
   readonly #measure = (order: MeasureOrder): void => {
@@ -316,12 +316,12 @@ const schemas = {
 function parseMessage(
   data: string | Uint8Array,
 ): CellMessage | MetricsMessage | RoutingMessage | TrafficMessage | SinkReport | string {
-  if (typeof data !== 'string') return 'a cell speaks text messages';
+  if (typeof data !== 'string') return 'expected a text message';
   let json: unknown;
   try {
     json = JSON.parse(data);
   } catch {
-    return 'a message is not JSON';
+    return 'message is not valid JSON';
   }
   const type = typeof json === 'object' && json !== null && 'type' in json ? json.type : undefined;
   const schema =
@@ -331,5 +331,5 @@ function parseMessage(
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0];
-  return `a message is malformed: ${issue?.path.join('.')}: ${issue?.message}`.slice(0, 120);
+  return `malformed message: ${issue?.path.join('.')}: ${issue?.message}`.slice(0, 120);
 }

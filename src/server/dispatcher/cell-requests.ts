@@ -40,9 +40,13 @@ export async function recordConsole(
   const { type, session, subject, message, by } = params;
   const { cellId } = context;
   if (cellOfConsole(session) !== cellId) {
-    throw new SkepError('Unauthorized', `this link speaks for cell ${cellId}, not for console ${session}`, {
-      field: 'session',
-    });
+    throw new SkepError(
+      'Unauthorized',
+      `this connection belongs to host ${cellId}, which does not own console ${session}`,
+      {
+        field: 'session',
+      },
+    );
   }
   // If the clock of the cell is ahead, its lines must not lie in the future: they would stay the newest.
   const at = Math.min(params.at, context.clock.now());
@@ -139,7 +143,7 @@ function inTime(
   waitedMs: number,
 ): Promise<unknown> {
   const { clock } = context;
-  const late = (ms: number) => (): Error => new SkepError('Timeout', `${method} took longer than ${ms} ms`);
+  const late = (ms: number) => (): Error => new SkepError('Timeout', `${method} timed out after ${ms} ms`);
   const { cellReportDeadlineMs: reportMs, cellRequestDeadlineMs: requestMs } = defaults;
   if (isInstanceReport(method)) {
     // By now the cell has stopped waiting, and will send the report again.
@@ -169,7 +173,7 @@ async function handle<N extends CellRequestName>(context: CellContext, method: N
 async function register(context: CellContext, params: CellRequestParams<'register'>) {
   const { presence } = params;
   if (presence.cellId !== context.cellId) {
-    const message = `this link speaks for cell ${context.cellId}, not for ${presence.cellId}`;
+    const message = `this connection belongs to host ${context.cellId}, not ${presence.cellId}`;
     throw new SkepError('Unauthorized', message, { field: 'presence.cellId' });
   }
   context.onPresence?.(presence);
@@ -185,15 +189,15 @@ async function register(context: CellContext, params: CellRequestParams<'registe
   };
   // It is written alone: if the lease has ended, the write fails, and so would all others with it.
   const [outcome] = await context.bbs.commit([{ compare: [], puts: [put] }], options);
-  if (!outcome?.committed) throw new SkepError('Internal', 'the store refused a write without a condition');
+  if (!outcome?.committed) throw new SkepError('Internal', 'etcd rejected an unconditional write');
   return { leaseId, ttlMs, revision: outcome.revision };
 }
 
 async function heartbeat(context: CellContext, params: CellRequestParams<'heartbeat'>) {
   const lives = await extendLease(context, params.leaseId);
   if (lives && isPresentAs(context, params.revision)) return {};
-  const what = lives ? 'presence was written by another request or an older server' : 'lease has run out';
-  throw new SkepError('ResourceNotFound', `the ${what}: cell ${context.cellId} must register again`);
+  const what = lives ? 'registration was written by another request or an older server' : 'lease has expired';
+  throw new SkepError('ResourceNotFound', `the ${what}: host ${context.cellId} must register again`);
 }
 
 /**

@@ -47,7 +47,7 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
     let count = 0;
     for (const stream of waiting.values()) if (stream.cellId === cellId) count += 1;
     if (count < maxWaitingPerCell) return;
-    throw new SkepError('Busy', `cell ${cellId} has ${count} streams to open already`, { hint: 'try again' });
+    throw new SkepError('Busy', `host ${cellId} already has ${count} pending streams`, { hint: 'try again' });
   }
 
   return {
@@ -57,9 +57,9 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
       const late = (): Error =>
         new SkepError(
           'Unavailable',
-          `cell ${cellId} did not open the stream within ${defaults.apiDeadlineMs} ms`,
+          `host ${cellId} did not open the stream within ${defaults.apiDeadlineMs} ms`,
           {
-            hint: `see the state of the cell: skep host show ${cellId}`,
+            hint: `check the host: skep host show ${cellId}`,
           },
         );
       try {
@@ -78,7 +78,7 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
       const found = waiting.get(streamId);
       const stream = dialler === undefined || found?.cellId === dialler ? found : undefined;
       if (stream !== undefined) waiting.delete(streamId);
-      if (stream === undefined) socket.close(noSuchStreamCode, 'nobody waits for this stream');
+      if (stream === undefined) socket.close(noSuchStreamCode, 'no client is waiting for this stream');
       else stream.join(socket);
     },
     abandon(cellId) {
@@ -86,8 +86,8 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
         if (stream.cellId !== cellId) continue;
         waiting.delete(id);
         stream.refuse(
-          new SkepError('Unavailable', `the link of cell ${cellId} ended before it opened the stream`, {
-            hint: 'try again once the cell is back: skep hosts',
+          new SkepError('Unavailable', `host ${cellId} disconnected before opening the stream`, {
+            hint: 'try again once the host has reconnected: skep hosts',
           }),
         );
       }

@@ -106,7 +106,7 @@ function decide(
 ): Decision {
   if (slot === 'corrupt') return corruptRefusal(`task ${guid}`);
   if (slot === undefined) {
-    return { kind: 'refuse', error: new SkepError('ResourceNotFound', `there is no task ${guid}`) };
+    return { kind: 'refuse', error: new SkepError('ResourceNotFound', `task ${guid} not found`) };
   }
   const { move, event, message } = step(slot.value, context.clock.now());
   if (!move.ok) return { kind: 'refuse', error: new SkepError(move.refusal, move.message) };

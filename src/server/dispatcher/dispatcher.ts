@@ -166,7 +166,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
   /** Aborts when the connection or the dispatcher ends. */
   #untilEnd(cellId: CellId, socket: Socket): AbortSignal {
     const ended = new AbortController();
-    const error = new SkepError('Unavailable', `the link of cell ${cellId} ended`);
+    const error = new SkepError('Unavailable', `host ${cellId} disconnected`);
     void socket.closed.then(() => ended.abort(error));
     return AbortSignal.any([ended.signal, this.#lifetime.signal]);
   }
@@ -174,7 +174,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
   #replaceOlder(cellId: CellId): void {
     const older = this.#links.get(cellId);
     if (older === undefined) return;
-    older.close(linkCodes.replaced, 'a newer link of this cell replaced this one');
+    older.close(linkCodes.replaced, 'replaced by a newer connection from this host');
     this.#streams.abandon(cellId);
   }
 
@@ -185,7 +185,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
       return true;
     } catch (error) {
       log.warn('cell.link_refused', { reason: messageOf(error) });
-      socket.close(linkCodes.unready, 'this server has not read the store yet');
+      socket.close(linkCodes.unready, 'this server has not loaded the cluster state yet');
       return false;
     }
   }
@@ -232,8 +232,8 @@ class CellDispatcher implements Dispatcher, CellContacts {
   ): Promise<Socket> {
     const link = this.#links.get(cellId);
     if (link === undefined) {
-      const message = `cell ${cellId} is not connected to server ${this.#options.server}`;
-      throw new SkepError('Unavailable', message, { hint: 'see whether the cell is present: skep hosts' });
+      const message = `host ${cellId} is not connected to server ${this.#options.server}`;
+      throw new SkepError('Unavailable', message, { hint: 'check whether the host is up: skep hosts' });
     }
     const either = AbortSignal.any([signal, this.#lifetime.signal]);
     return await this.#streams.open(cellId, request, (message) => link.send(message), either);

@@ -30,10 +30,10 @@ export const getHostHealth: Handler<'getHostHealth'> = async (context, { params:
   const presence = state.cells.get(id)?.value;
   const voter = (await votersOf(context, state, call)).find(({ server }) => server === id);
   const lacks = [
-    presence === undefined && 'its agent does not answer',
-    presence?.engine.ok === false && `its container engine: ${presence.engine.reason ?? 'no answer'}`,
-    voter?.isReachable === false && 'its etcd does not answer, or has not caught up',
-    state.leader === undefined && 'no server leads',
+    presence === undefined && 'its agent is not responding',
+    presence?.engine.ok === false && `container engine error: ${presence.engine.reason ?? 'no response'}`,
+    voter?.isReachable === false && 'its etcd is not responding or has not caught up',
+    state.leader === undefined && 'the cluster has no leader',
     state.cellSpecs.get(id)?.value.drain?.upkeep?.kind === 'reboot' && 'it is still drained',
     ...(presence === undefined ? [] : clientLacks(context, state, id)),
   ];
@@ -47,7 +47,7 @@ export const getHostHealth: Handler<'getHostHealth'> = async (context, { params:
 
 function clientLacks(context: ApiContext, state: ClusterState, host: CellId): string[] {
   const off = state.cells.get(host)?.value.troubles?.some(({ code }) => code === 'network.off');
-  if (off === true) return ['services have no names and addresses there'];
+  if (off === true) return ['service networking is unavailable on it'];
   if (!edgeFactsOf(state, host).isEdge) return [];
   const edge = hostState(state, host, context.dispatcher.edge?.reports().get(host));
   const isDrained = state.cellSpecs.get(host)?.value.drain !== undefined;
@@ -58,8 +58,8 @@ function clientLacks(context: ApiContext, state: ClusterState, host: CellId): st
   return [
     ...(edge.state === 'current'
       ? []
-      : [`it does not serve the routes${edge.problem ? `: ${edge.problem}` : ''}`]),
-    ...unready.map(({ address }) => `it is not ready to take the public address ${address}`),
+      : [`it is not serving routes${edge.problem ? `: ${edge.problem}` : ''}`]),
+    ...unready.map(({ address }) => `it is not ready to take over floating IP ${address}`),
   ];
 }
 

@@ -56,15 +56,17 @@ function progressOf(
   record: ActualLrp,
 ): { staysFor?: string; doing: string } {
   if (record.retire !== undefined) return { doing: 'is stopping' };
-  if (state.everyCellLrps.has(guid)) return { staysFor: 'it belongs to its cell', doing: 'stops last' };
-  if (runsOnce(state, record)) return { doing: 'runs to its end' };
+  if (state.everyCellLrps.has(guid)) return { staysFor: 'it is tied to its host', doing: 'will stop last' };
+  if (runsOnce(state, record)) return { doing: 'is running to completion' };
   const ordinary = slot === 'ordinary' ? undefined : state.actual.get(guid)?.get(index)?.ordinary?.value;
-  if (ordinary === undefined) return { doing: 'has not begun to move' };
+  if (ordinary === undefined) return { doing: 'has not started moving' };
   const [trouble, refusal] = [instanceProblemOf({ ordinary }), ordinary.placementError?.message];
   if (trouble === 'unplaced' && refusal !== undefined)
-    return { staysFor: refusal, doing: `finds no other place (${refusal})` };
-  if (trouble === 'crashed') return { doing: `has a replacement that crashes (${crashWords(ordinary)})` };
-  return { doing: ordinary.cellId === undefined ? 'waits for a place' : `moves to ${ordinary.cellId}` };
+    return { staysFor: refusal, doing: `cannot be scheduled elsewhere (${refusal})` };
+  if (trouble === 'crashed') return { doing: `has a crashing replacement (${crashWords(ordinary)})` };
+  return {
+    doing: ordinary.cellId === undefined ? 'is waiting to be scheduled' : `is moving to ${ordinary.cellId}`,
+  };
 }
 
 /** An instance that is not ready serves nobody, so nobody misses it. */
@@ -110,11 +112,13 @@ export function edgeFactsOf(state: ClusterState, host: CellId): EdgeFacts {
 
 /** Work that nobody may cut short: tasks, and jobs of volumes. A standby copy is simply made again. */
 export function workWaits(state: ClusterState, host: CellId): string[] {
-  const tasks = [...(state.tasksByCell.get(host) ?? [])].map((guid) => `task ${guid} runs to its end`);
+  const tasks = [...(state.tasksByCell.get(host) ?? [])].map(
+    (guid) => `task ${guid} is running to completion`,
+  );
   const jobs = volumesOn(state, host).flatMap((volume) =>
     volume.job === undefined || volume.job.kind === 'copy'
       ? []
-      : `the ${volume.job.kind} of volume ${volumeText(volume)} has not ended`,
+      : `the ${volume.job.kind} of volume ${volumeText(volume)} is still in progress`,
   );
   return [...tasks, ...jobs];
 }
@@ -124,10 +128,11 @@ export async function clientWaits(context: ApiContext, host: CellId, { signal }:
   const { state } = context.replica;
   const { isEdge, held } = edgeFactsOf(state, host);
   const moving = held.filter(({ hasHeir }) => hasHeir);
-  if (moving.length > 0) return moving.map(({ address }) => `the public address ${address} moves away`);
+  if (moving.length > 0)
+    return moving.map(({ address }) => `floating IP ${address} is moving to another host`);
   const drain = state.cellSpecs.get(host)?.value.drain;
   const emptyMs = context.clock.now() - (drain?.doneAt ?? drain?.at ?? 0);
   if (!isEdge || !state.cells.has(host) || emptyMs >= requestWaitMsOf(state.settings?.value)) return [];
   const answer = await askCell(context, host, 'requests', {}, signal).catch(() => undefined);
-  return answer?.open.length === 0 ? [] : ['its routes have open requests'];
+  return answer?.open.length === 0 ? [] : ['its routes have requests in flight'];
 }

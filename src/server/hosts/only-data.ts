@@ -52,11 +52,11 @@ function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obst
     const mayBeHere = place.cellId === undefined && possibleCells(state, lrp).includes(host);
     if (!isHere && !mayBeHere) return [];
     return {
-      text: `it ${isHere ? 'has' : 'may have'} the data of ${lrp.guid} in ${placeText(place)}`,
+      text: `it ${isHere ? 'has' : 'may have'} data for ${lrp.guid} in ${placeText(place)}`,
       hint:
         place.kind === 'host'
           ? directoryAdvice(state, lrp.guid, host)
-          : `to make a volume of it: skep stop ${lrp.guid}, then skep volume kept`,
+          : `to convert it to a named volume: skep stop ${lrp.guid}, then skep volume kept`,
     };
   });
 }
@@ -64,8 +64,8 @@ function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obst
 function keptData(state: ClusterState, host: CellId): Obstacle[] {
   const kept = state.cells.get(host)?.value.keptData;
   if (kept === undefined) return [];
-  const text = `it keeps data of earlier containers: ${kept.newest}${andMore(kept.count - 1)}`;
-  return [{ text, hint: 'make a volume of it, or delete it: skep volume kept' }];
+  const text = `it has data from previous containers: ${kept.newest}${andMore(kept.count - 1)}`;
+  return [{ text, hint: 'convert it to a named volume, or delete it: skep volume kept' }];
 }
 
 const backups = (state: ClusterState, host: CellId): Obstacle[] =>
@@ -74,6 +74,6 @@ const backups = (state: ClusterState, host: CellId): Obstacle[] =>
     if (backup?.localTo !== host || backup.isNew === true) return [];
     return {
       text: `it has the only backups of volume ${volumeText(volume)}, in ${backup.target}`,
-      hint: `back the volume up elsewhere: skep volume backup ${volumeText(volume)} --to TARGET`,
+      hint: `back up the volume elsewhere: skep volume backup ${volumeText(volume)} --to TARGET`,
     };
   });

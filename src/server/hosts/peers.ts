@@ -13,7 +13,8 @@ const listPeers: Handler<'listPeers'> = async (context, _input, { signal }) => {
   const { records } = await context.bbs.list(memberPrefix, { signal });
   const state = await currentState(context, signal);
   const { staleReason } = context.replica;
-  if (staleReason !== '') throw new SkepError('Unavailable', staleReason ?? 'the state is not read yet');
+  if (staleReason !== '')
+    throw new SkepError('Unavailable', staleReason ?? 'the cluster state has not been loaded yet');
   const inMesh = meshHostsOf(state).map(({ name, endpoint }) => [name, hostOf(endpoint)] as const);
   const plain = [
     ...records.map(({ key }) => [key.slice(memberPrefix.length), ''] as const),

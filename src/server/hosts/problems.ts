@@ -19,20 +19,20 @@ export function upkeepProblems({ cellSpecs, cells }: ClusterState): FoundProblem
 
 function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
   if (upkeep?.kind === 'reboot' && !isPresent) {
-    const text = `${host} is not back from its reboot`;
-    return { short: `${host} reboots`, text, hint: 'if that takes too long, look at its console' };
+    const text = `${host} has not finished rebooting`;
+    return { short: `${host} is rebooting`, text, hint: 'if this takes too long, check its console' };
   }
   const [noun, verb] = upkeep?.kind === 'reboot' ? ['reboot', 'reboot'] : ['removal', 'rm'];
   return {
-    short: `${host} is drained for its ${noun}`,
-    text: `${by} has drained ${host} for its ${noun}`,
+    short: `${host} is drained for ${noun}`,
+    text: `${by} drained ${host} for ${noun}`,
     ...advice(
       {
-        text: 'if that command has ended, finish it',
+        text: 'if the command was interrupted, resume it',
         command: ['host', verb, host],
         ...(verb === 'rm' && { loses: 'that host' }),
       },
-      { text: 'give up', command: ['host', 'undrain', host] },
+      { text: 'cancel the drain', command: ['host', 'undrain', host] },
     ),
   };
 }

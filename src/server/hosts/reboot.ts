@@ -47,7 +47,7 @@ async function planOf(
   const isOthers = drain !== undefined && drain.upkeep?.kind !== 'reboot';
   const busy: Obstacle = {
     text: `${drain?.by} is ${drain?.upkeep === undefined ? 'draining' : 'removing'} it`,
-    hint: `wait for that, or end the drain: skep host undrain ${host}`,
+    hint: `wait for that to finish, or cancel the drain: skep host undrain ${host}`,
   };
   const isBusy = isOthers && (drain.upkeep !== undefined || held.length > 0);
   const leaving = held.filter(({ staysFor }) => staysFor === undefined).map(({ record }) => record);
@@ -63,10 +63,10 @@ async function planOf(
     moves: leaving.length,
     tasks: state.tasksByCell.get(host)?.size ?? 0,
     notes: [
-      ...[...updates].map((update) => `the reboot waits for ${update}`),
+      ...[...updates].map((update) => `the reboot will wait for ${update}`),
       ...notes,
       ...leavingNotes(state, leaving),
-      ...(isOthers ? [`it stays drained, as ${drain.by} wants`] : []),
+      ...(isOthers ? [`it will remain drained, as requested by ${drain.by}`] : []),
     ],
   };
 }
@@ -90,7 +90,7 @@ async function askHost(
 ): Promise<Pick<RebootPlan, 'hostBoot' | 'uptimeMs' | 'neededFor' | 'refusal'>> {
   const presence = state.cells.get(host)?.value;
   if (presence === undefined)
-    return { refusal: { text: 'it is away', hint: 'start it, or mend its network' } };
+    return { refusal: { text: 'it is down', hint: 'power it on, or check its network' } };
   if (!cellKnows(presence, capabilities.reboots))
     return { refusal: { text: 'it runs an older release', hint: 'upgrade it first: skep upgrade' } };
   try {
@@ -102,10 +102,10 @@ async function askHost(
   }
 }
 
-const undrained: Obstacle = { text: 'somebody has ended its drain', hint: 'see who: skep audit' };
+const undrained: Obstacle = { text: 'its drain was cancelled', hint: 'to see who cancelled it: skep audit' };
 
 const refusalOf = (host: CellId, { text, hint }: Obstacle): SkepError =>
-  new SkepError('InvalidStateTransition', `${host} is not rebooted: ${text}`, { hint });
+  new SkepError('InvalidStateTransition', `cannot reboot ${host}: ${text}`, { hint });
 
 const rebootHost: Handler<'rebootHost'> = async (context, { params: { id }, body }, call) => {
   const state = await upkeepState(context, call);
@@ -114,12 +114,12 @@ const rebootHost: Handler<'rebootHost'> = async (context, { params: { id }, body
   if (hostBoot !== undefined && hostBoot !== body.hostBoot) return { waitsFor: [] };
   if (body.step === 'begin') {
     await begin(context, state, id, body, call);
-    return { waitsFor: ['the drain begins'] };
+    return { waitsFor: ['starting the drain'] };
   }
   const drain = state.cellSpecs.get(id)?.value.drain;
   if (drain === undefined) throw refusalOf(id, undrained);
   if (!state.cells.has(id))
-    return { waitsFor: drain.upkeep?.orderedAt === undefined ? ['its agent does not answer'] : [] };
+    return { waitsFor: drain.upkeep?.orderedAt === undefined ? ['its agent is not responding'] : [] };
   const waitsFor = await empty(context, state, id, body.anyway, call);
   if (waitsFor.length === 0 && body.step === 'reboot') await order(context, id, body.hostBoot, call);
   return { waitsFor };
@@ -142,8 +142,8 @@ function otherReboot({ cellSpecs }: ClusterState, host: CellId): Obstacle | unde
   for (const { value } of cellSpecs.values()) {
     if (value.cellId === host || value.drain?.upkeep?.kind !== 'reboot') continue;
     return {
-      text: `the reboot of ${value.cellId} by ${value.drain.by} has not ended`,
-      hint: `finish it with skep host reboot ${value.cellId}, or give it up with skep host undrain ${value.cellId}`,
+      text: `the reboot of ${value.cellId} started by ${value.drain.by} is still in progress`,
+      hint: `finish it with skep host reboot ${value.cellId}, or cancel it with skep host undrain ${value.cellId}`,
     };
   }
   return undefined;
@@ -156,8 +156,8 @@ function otherReboot({ cellSpecs }: ClusterState, host: CellId): Obstacle | unde
 export async function drainFor(context: ApiContext, host: CellId, upkeep: Upkeep, call: Call): Promise<void> {
   const [update] = updatesBeforeDrain(context.replica.state, host);
   if (update !== undefined)
-    throw new SkepError('ResourceConflict', `its ${upkeep.kind} waits for ${update}`, {
-      hint: 'ask again later',
+    throw new SkepError('ResourceConflict', `the ${upkeep.kind} is waiting for ${update}`, {
+      hint: 'try again later',
     });
   await changeSpec(context, call, host, (spec) => {
     if (spec.drain !== undefined && (upkeep.kind === 'reboot' || spec.drain.upkeep?.kind === upkeep.kind))
@@ -174,7 +174,7 @@ export async function drainFor(context: ApiContext, host: CellId, upkeep: Upkeep
     return {
       spec: { ...spec, drain },
       type: 'cell.draining',
-      message: `is being drained for its ${upkeep.kind}`,
+      message: `is being drained for ${upkeep.kind}`,
     };
   });
 }
@@ -201,12 +201,12 @@ async function empty(
         state,
         held.map(({ record }) => record),
       );
-  if (updates.length > 0) return updates.map((update) => `its reboot waits for ${update}`);
+  if (updates.length > 0) return updates.map((update) => `the reboot is waiting for ${update}`);
   await note(
     context,
     host,
     { isStopping: true },
-    ['cell.draining', 'stops what cannot move, for its reboot'],
+    ['cell.draining', 'is stopping its remaining instances before the reboot'],
     call,
   );
   return held.map(({ record }) => `${record.guid}/${record.index} is stopping`);

@@ -55,10 +55,10 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
       ...volumeObstacles(state, id, volumes),
       ...(query.force ? [] : bound.map(({ obstacle }) => obstacle)),
       ...stuck.map(({ record, staysFor }) => ({
-        text: `${instanceName(record.guid, record.index)} finds no other place (${staysFor})`,
+        text: `${instanceName(record.guid, record.index)} cannot be scheduled elsewhere (${staysFor})`,
         hint: hasDirectoryOn(state, record.guid, id)
           ? directoryAdvice(state, record.guid, id)
-          : `make room on another host, or stop it: skep stop ${record.guid}`,
+          : `free up capacity on another host, or stop the service: skep stop ${record.guid}`,
       })),
       ...(cell === 'present' ? await imageObstacles(context, id, held, call) : []),
       ...edge.obstacles,
@@ -69,7 +69,9 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
     volumes,
     edgeHosts: edge.hosts,
     notes: [
-      ...leavesData.map(({ text }) => `${text}. That stays on the host, where the cluster cannot reach it`),
+      ...leavesData.map(
+        ({ text }) => `${text}. This data will remain on the host, unavailable to the cluster`,
+      ),
       ...(query.force ? bound.map(({ note }) => note) : []),
       ...edge.notes,
       ...copyNotes(state, id),
@@ -99,7 +101,7 @@ const keyObstacles = (context: ApiContext, host: CellId, call: Call): Promise<Ob
     () => [],
     (error: unknown) => {
       if (!(error instanceof SkepError) || error.code !== 'InsufficientResources') throw error;
-      return [{ text: error.message, hint: 'skep doctor says why the other servers lack it' }];
+      return [{ text: error.message, hint: 'to see why it is missing on the other servers: skep doctor' }];
     },
   );
 
@@ -126,12 +128,12 @@ function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['
     const text = `it has the only ${hasStandby ? 'current ' : ''}copy of volume ${name}`;
     return state.cells.has(host)
       ? {
-          text: `${text}, and no other cell fits for that`,
-          hint: `skep host drain --plan ${host} says why. Move it with skep volume move ${name} CELL, or delete it with skep volume rm ${name}`,
+          text: `${text}, which no other host can take`,
+          hint: `for details: skep host drain --plan ${host}. Move the volume with skep volume move ${name} HOST, or delete it with skep volume rm ${name}`,
         }
       : {
-          text: `${text}, and is away`,
-          hint: `start ${host}, or see what else you can do: skep volume show ${name}`,
+          text: `${text}, and is down`,
+          hint: `start ${host}, or see your other options: skep volume show ${name}`,
         };
   });
 }
@@ -142,10 +144,10 @@ function boundVolumes(state: ClusterState, host: CellId): { obstacle: Obstacle; 
     const [name, user] = [volumeText(volume), everyCellUser(state, volume)];
     if (user === undefined) return [];
     const obstacle = {
-      text: `it has the only copy of volume ${name}, which cannot move because ${user} runs on every cell`,
-      hint: `to keep its data elsewhere: skep volume backup ${name}. To leave it on the host, add --anyway`,
+      text: `it has the only copy of volume ${name}, which cannot be moved because ${user} runs on every host`,
+      hint: `to back up its data: skep volume backup ${name}. To leave it on the host, add --anyway`,
     };
-    return { obstacle, note: `volume ${name} stays on the host, where the cluster cannot reach it` };
+    return { obstacle, note: `volume ${name} will remain on the host, unavailable to the cluster` };
   });
 }
 
@@ -162,12 +164,12 @@ async function imageObstacles(
     const images = (await imagesOnlyOn(context, host, signal)).filter((image) => !carried.has(image));
     return [...new Set(images.map((image) => image.replace(/@.*/, '')))].map((image) => ({
       text: `it has the only copy of image ${image}, which is in use`,
-      hint: `where the image is, type: skep image push ${shellWord(image)} --all`,
+      hint: `on a machine that has the image, run: skep image push ${shellWord(image)} --all`,
     }));
   } catch (error) {
     signal.throwIfAborted();
-    const text = `nobody knows whether it has the only copy of an image: ${messageOf(error)}`;
-    return [{ text, hint: `see skep host show ${host}. If the host is broken, switch it off first` }];
+    const text = `could not check whether it has the only copy of an image: ${messageOf(error)}`;
+    return [{ text, hint: `see skep host show ${host}. If the host is broken, power it off first` }];
   }
 }
 
@@ -181,7 +183,7 @@ function edgeOf(state: ClusterState, host: CellId) {
     hosts,
     obstacles: hosts?.length === 0 ? [last] : edgeRisks(host, facts),
     notes: facts.isEdge
-      ? [`it is an edge host: first take ${address} out of your DNS and load balancers`]
+      ? [`it is an edge host: remove ${address} from your DNS records and load balancers first`]
       : [],
   };
 }
@@ -190,18 +192,21 @@ function copyNotes(state: ClusterState, host: CellId): string[] {
   return volumesOn(state, host)
     .filter(({ sets }) => sets.some(({ kind, cellId }) => kind === 'standby' && cellId === host))
     .map(volumeText)
-    .map((name) => `volume ${name} loses its standby copy there. See afterwards: skep volume show ${name}`);
+    .map(
+      (name) =>
+        `volume ${name} will lose its standby copy on this host. Check it afterwards: skep volume show ${name}`,
+    );
 }
 
 const drainForRemoval: Handler<'drainForRemoval'> = async (context, { params: { id }, body }, call) => {
   const state = await upkeepState(context, call);
   if (body.step === 'begin') {
     await drainFor(context, id, { kind: 'removal' }, call);
-    return { waitsFor: ['the drain begins'] };
+    return { waitsFor: ['starting the drain'] };
   }
   if (state.cellSpecs.get(id)?.value.drain === undefined) {
-    const message = `${id} is not removed: somebody has ended its drain`;
-    throw new SkepError('InvalidStateTransition', message, { hint: 'see who: skep audit' });
+    const message = `cannot remove ${id}: its drain was cancelled`;
+    throw new SkepError('InvalidStateTransition', message, { hint: 'to see who cancelled it: skep audit' });
   }
   // What belongs to a lost cell ends only when the cell is forgotten.
   const held = heldOn(state, id).filter(

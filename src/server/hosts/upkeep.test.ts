@@ -95,7 +95,9 @@ test('a reboot drains, stands in the status and once in the audit, and never hit
 test('no host is told to reboot while a task runs there', async () => {
   await seed({ tasks: [buildTask({ state: 'RUNNING', cellId: 'a' })] });
   await step('begin');
-  expect((await step('reboot')).waitsFor).toEqual([expect.stringMatching(/^task .* runs to its end/)]);
+  expect((await step('reboot')).waitsFor).toEqual([
+    expect.stringMatching(/^task .* is running to completion/),
+  ]);
   expect([orders, drain()?.deadlineAt]).toEqual([[], undefined]);
 });
 
@@ -107,7 +109,7 @@ test('only one host is rebooted at a time', async () => {
 test('a reboot ends when somebody ends its drain', async () => {
   await step('begin');
   await server.client.call('undrainCell', { params }, { signal: server.signal });
-  expect((await refusal(step('reboot'))).message).toContain('somebody has ended its drain');
+  expect((await refusal(step('reboot'))).message).toContain('its drain was cancelled');
   expect(orders).toEqual([]);
 });
 
@@ -178,7 +180,7 @@ test('a command on the host itself ends when that host goes down', async () => {
 
 test.each([
   ['a: task', [buildTask({ state: 'RUNNING', cellId: 'a' })], 'To continue: skep host reboot a b --anyway'],
-  ['a: rebooting', [], 'When a is well, continue with: skep host reboot b --anyway'],
+  ['a: rebooting', [], 'Once a is healthy, continue with: skep host reboot b --anyway'],
 ])('Ctrl-C at "%s" names the hosts that are left', async (words, tasks, advice) => {
   await seed({ tasks });
   const { code, err, signal } = await startSkep('host reboot --all --yes --anyway');
@@ -191,7 +193,7 @@ test('no other host is rebooted after one that does not come back', async () => 
   let skippedMs = 0;
   const clock = { ...systemClock, monotonic: () => systemClock.monotonic() + skippedMs };
   const { code, err } = await startSkep('host reboot --all --yes --anyway', clock);
-  await eventually('it waits for a', async () => expect(err.text).toContain('has not gone down'));
+  await eventually('it waits for a', async () => expect(err.text).toContain('has not shut down'));
   skippedMs = 15 * 60_000;
   expect([await code, orders], err.text).toEqual([6, ['a']]);
   expect(err.text).toContain('a has not come back');
@@ -215,6 +217,8 @@ test('the volume of an LRP on every cell stays behind only with --force', async 
     buildDesired({ everyCell: true, cells: [params.id], mounts: [mountOf('data', { each: true })] }),
   ];
   await seed({ desired, raw: volumeTexts(buildVolume('data.a', 'a')) });
-  expect(await removal()).toEqual([expect.stringContaining('cannot move because web runs on every cell')]);
+  expect(await removal()).toEqual([
+    expect.stringContaining('cannot be moved because web runs on every host'),
+  ]);
   expect(await removal(true)).toEqual([]);
 });

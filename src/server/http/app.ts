@@ -1,5 +1,5 @@
 /**
- * The HTTP server of the API: all routes and WebSockets. It is created without a port, so tests can call it directly.
+ * The API server, with all HTTP routes and WebSockets. It does not listen on a port, so tests can call it directly.
  * `listenApi` opens the ports.
  */
 
@@ -38,37 +38,39 @@ import { serveUpgrades } from './upgrade.ts';
 
 export interface Api {
   readonly app: FastifyInstance;
-  /** The log of refused requests. The listeners use it too. */
+  /** Logs rejected requests. Shared with the listeners. */
   readonly refusals: RefusalLog;
-  /** Takes over the connection of a request for a WebSocket. */
+  /** Handles a WebSocket upgrade request. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
-  /** Ends all WebSockets and refuses new ones. Connections of cells end with the dispatcher. */
+  /** Closes client WebSockets and rejects new ones. The dispatcher closes the connections from cells. */
   close(): Promise<void>;
 }
 
 const bodyMaxBytes = 1024 * 1024;
-/** An application comes with its files. */
-const largeBodies: readonly RouteName[] = ['planApplication', 'applyApplication'];
+/** These requests include the application's files. */
+const largeBodyRoutes: readonly RouteName[] = ['planApplication', 'applyApplication'];
 const largeBodyMaxBytes = 8 * bodyMaxBytes;
-/** Long enough that the rule of the name itself refuses it, which gives a reason. */
+/** Generous, so that an overlong name reaches validation and gets a useful error. */
 const paramMaxChars = 4_096;
 
-/** Creates the application without opening a port. Call `close` at the end. */
-export function createApi(composed: ApiOptions): Api {
-  const views = new ViewHub(composed);
-  const options: ApiOptions = { ...composed, views, images: new CellImageLookup(composed) };
+/** Creates the application without opening a port. The caller must call `close`. */
+export function createApi(baseOptions: ApiOptions): Api {
+  const views = new ViewHub(baseOptions);
+  const options: ApiOptions = { ...baseOptions, views, images: new CellImageLookup(baseOptions) };
   const refusals = refusalLog(options.log, options.clock);
-  const answers = errorAnswers(options, refusals);
+  const errors = errorAnswers(options, refusals);
+
   const app = fastify({
     bodyLimit: bodyMaxBytes,
     routerOptions: { maxParamLength: paramMaxChars },
     logger: false,
-    frameworkErrors: (error, request, reply) => void answers.refuse(request, reply, translate(error)),
-    // By now the listeners take no new connections.
+    frameworkErrors: (error, request, reply) => void errors.refuse(request, reply, translate(error)),
+    // The listeners have already stopped accepting connections when the app closes.
     forceCloseConnections: true,
     return503OnClosing: false,
   });
-  // The caller is checked before the body is read.
+
+  // Authorize the caller before reading the body.
   app.addHook('onRequest', async (request, reply) => {
     reply.header(requestIdHeader, assignRequestId(request.raw));
     refuseBrowsers(request.raw);
@@ -77,11 +79,13 @@ export function createApi(composed: ApiOptions): Api {
   });
   logRequests(app, options);
   parseBodies(app);
-  answers.install(app);
+  errors.install(app);
+
   for (const name of Object.keys(routes) as RouteName[]) addRoute(app, options, name);
   serveBackup(app, options);
   serveOpenApi(app);
   const upgrades = serveUpgrades(options, views, refusals);
+
   return {
     app,
     refusals,
@@ -94,53 +98,64 @@ export function createApi(composed: ApiOptions): Api {
   };
 }
 
-/** Routes that need no state of the cluster. */
-const alwaysAnswered: readonly RouteName[] = ['version', 'challenge', 'whoAmI'];
+/** Routes that work before the cluster state is loaded. */
+const statelessRoutes: readonly RouteName[] = ['version', 'challenge', 'whoAmI'];
 
-/** The parts of a route that can have input. */
-interface RouteShape {
+/** A route's input schemas. */
+interface RouteSchemas {
   readonly params?: Parameters<typeof validate>[0];
   readonly query?: Parameters<typeof validate>[0];
   readonly body?: Parameters<typeof validate>[0];
 }
 
 function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): void {
-  const route = routes[name] as RouteShape;
-  // The compiler cannot see that each name has its own handler here.
+  const route = routes[name] as RouteSchemas;
+  // TypeScript cannot correlate the route name with its handler type.
   const handler = operations[name] as Handler<RouteName>;
+
   app.route({
     method: routes[name].method,
     url: routes[name].path,
     config: { right: routes[name].right, limit: limitOf(name) },
-    bodyLimit: largeBodies.includes(name) ? largeBodyMaxBytes : bodyMaxBytes,
+    bodyLimit: largeBodyRoutes.includes(name) ? largeBodyMaxBytes : bodyMaxBytes,
     handler: async (request, reply) => {
-      if (!alwaysAnswered.includes(name)) {
+      if (!statelessRoutes.includes(name)) {
         const notReady = options.ready();
         if (notReady !== undefined) throw starting(options.server, notReady);
         await options.replica.untilCurrent();
       }
       refuseInDrill(options.clusterId, name);
-      const input = inputOf(route, request) as Parameters<typeof handler>[1];
-      const gone = new AbortController();
-      reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client went away')));
+
+      const input = parseInput(route, request) as Parameters<typeof handler>[1];
+      const disconnected = new AbortController();
+      reply.raw.once('close', () =>
+        disconnected.abort(new SkepError('Cancelled', 'the client disconnected')),
+      );
       const caller = options.identify(request.raw);
-      const call = { actor: caller.actor, caller, requestId: requestIdOf(request.raw), signal: gone.signal };
-      const answer = await limitedCall(name, handler, options, input, call);
-      // `status` says itself that its answer may be old.
+      const call = {
+        actor: caller.actor,
+        caller,
+        requestId: requestIdOf(request.raw),
+        signal: disconnected.signal,
+      };
+      const response = await limitedCall(name, handler, options, input, call);
+
+      // `status` reports staleness in its response body.
       const stale = name === 'status' ? undefined : options.replica.staleReason;
       const trust = options.replica.state.trust?.value.epoch;
       if (trust !== undefined) reply.header(trustHeader, String(trust));
       if (stale) reply.header(staleHeader, encodeURIComponent(stale));
       const isUser = caller.how === 'certificate' && !hasHostRole(caller.roles);
-      // A server that is cut off may name servers that are gone.
+      // A partitioned server may have an outdated server list, so only advertise a current one.
       if (isUser && options.replica.staleReason === '')
         reply.header(serversHeader, outerServers(options.replica.state).join());
-      return seesValues(caller) ? answer : withoutValues(answer);
+
+      return seesValues(caller) ? response : withoutValues(response);
     },
   });
 }
 
-function inputOf(route: RouteShape, request: FastifyRequest): Record<string, unknown> {
+function parseInput(route: RouteSchemas, request: FastifyRequest): Record<string, unknown> {
   const input: Record<string, unknown> = {};
   if (route.params !== undefined) input['params'] = validate(route.params, request.params, 'path');
   if (route.query !== undefined)

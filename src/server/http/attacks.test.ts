@@ -48,7 +48,7 @@ test("[diego 357] another authority's certificate counts for nothing, and its be
   const tls = { current: () => ({ ca: server.authorities.cluster.certificate, certificate, key }) };
   expect(await refusal(server.client(tls).call('status', {}, limits))).toMatchObject({
     code: 'Unauthenticated',
-    message: expect.stringContaining('not signed by the CA of this cluster'),
+    message: expect.stringContaining("not signed by this cluster's CA"),
   });
 });
 
@@ -262,7 +262,7 @@ test('plain HTTP is told that this port speaks TLS, TLS 1.2 gets its alert, and 
     request.on('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? 'error'));
     request.end();
   });
-  expect(await plain).toMatch(/^400 .*InvalidRequest.*this port speaks TLS 1\.3/);
+  expect(await plain).toMatch(/^400 .*InvalidRequest.*this port requires TLS 1\.3/);
   const old = new Promise<string>((resolve) => {
     const socket = connect({
       host: '127.0.0.1',

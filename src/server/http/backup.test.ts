@@ -114,7 +114,7 @@ test('only so many are sent at once; not while the server is not ready; not to a
   for (const each of open) await each.next();
   await expect(download(join(folder, 'a'))).rejects.toMatchObject({ code: 'Busy' });
   for (const each of open) await each.return?.();
-  api.notReady = 'the state is being read';
+  api.notReady = 'loading the cluster state';
   await expect(download(join(folder, 'a'))).rejects.toMatchObject({ code: 'Unavailable' });
   api.notReady = undefined;
   const answer = await fetch(`http://${api.listening.address}${backupPath}`, {

@@ -16,7 +16,7 @@ export function serveBackup(app: FastifyInstance, options: ApiOptions): void {
     const notReady = options.ready();
     if (notReady !== undefined) throw starting(options.server, notReady);
     const gone = new AbortController();
-    reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client went away')));
+    reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client disconnected')));
     const bytes = backupsOf(options).stream({ signal: gone.signal })[Symbol.asyncIterator]();
     // The first part is read before anything is sent, so that a refusal has its own status.
     const first = await bytes.next();

@@ -71,7 +71,7 @@ test.each([
     const { rows } = await server.client.call('listEvents', { query: { subject: 'web/0' } }, limits);
     return rows.filter(({ type }) => type === 'console.entered').map(({ message }) => message);
   };
-  const message = `asked to run ${JSON.stringify(arg).slice(0, 300)} in it`;
+  const message = `requested to run ${JSON.stringify(arg).slice(0, 300)} in the container`;
   await expect.poll(entered).toEqual([message]);
   socket.close();
 });

@@ -28,17 +28,17 @@ export function parseBodies(app: FastifyInstance): void {
 /** Throws `InvalidRequest`. Text that is not UTF-8 is refused, because guessing would change names. */
 function parseJson(bytes: Buffer): unknown {
   if (!isUtf8(bytes)) {
-    throw new SkepError('InvalidRequest', 'the body is not UTF-8', {
+    throw new SkepError('InvalidRequest', 'the request body is not valid UTF-8', {
       field: 'body',
-      hint: 'send one JSON object in UTF-8, not compressed',
+      hint: 'send a single uncompressed JSON object in UTF-8',
     });
   }
   try {
     return JSON.parse(bytes.toString('utf8')) as unknown;
   } catch (error) {
-    throw new SkepError('InvalidRequest', `the body is not JSON: ${messageOf(error)}`, {
+    throw new SkepError('InvalidRequest', `the request body is not valid JSON: ${messageOf(error)}`, {
       field: 'body',
-      hint: 'send one JSON object',
+      hint: 'send a single JSON object',
       cause: error,
     });
   }
@@ -91,16 +91,16 @@ function notFound(
   const [path = ''] = request.url.split('?');
   const methods = methodsOf(path);
   if ((Object.values(socketPaths) as string[]).includes(path)) {
-    const message = `${path} speaks WebSocket only`;
-    const hint = 'ask for an upgrade to websocket';
+    const message = `${path} only accepts WebSocket connections`;
+    const hint = 'send a WebSocket upgrade request';
     return refuse(request, reply, new SkepError('InvalidRequest', message, { hint }));
   }
   if (methods.length === 0) {
     const message = `there is nothing at ${request.method} ${path}`;
-    const hint = 'paths begin with /v1/';
+    const hint = 'API paths start with /v1/';
     return refuse(request, reply, new SkepError('ResourceNotFound', message, { hint }));
   }
-  const message = `${request.method} is not possible on ${path}, only ${methods.join(' and ')}`;
+  const message = `method ${request.method} is not allowed on ${path} (allowed: ${methods.join(' and ')})`;
   const allowing = reply.header('allow', methods.join(', '));
   return refuse(request, allowing, new SkepError('InvalidRequest', message), 405);
 }
@@ -125,16 +125,16 @@ export function translate(thrown: unknown): SkepError {
   if (thrown instanceof SkepError) return thrown;
   const { code, statusCode } = (thrown ?? {}) as { code?: unknown; statusCode?: unknown };
   if (code === 'FST_ERR_CTP_BODY_TOO_LARGE') {
-    return new SkepError('TooLarge', 'the body is larger than 1 MiB', {
+    return new SkepError('TooLarge', 'the request body is larger than 1 MiB', {
       field: 'body',
-      hint: 'send less: long values belong into files in the image',
+      hint: 'move large values into files in the image',
     });
   }
   if (typeof statusCode === 'number' && statusCode >= 400 && statusCode < 500) {
     return new SkepError('InvalidRequest', messageOf(thrown), { cause: thrown });
   }
   return new SkepError('Internal', `an unexpected error occurred: ${messageOf(thrown)}`, {
-    hint: 'see the log of the agent: journalctl -u skep',
+    hint: 'check the agent log: journalctl -u skep',
     cause: thrown,
   });
 }

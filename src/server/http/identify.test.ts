@@ -68,7 +68,7 @@ test.each([undefined, 5])(
     const { nameOf, signedBy } = await recoveredServer();
     await expect(nameOf(await signedBy(recoveredAt, 'host-b', 'cell'))).rejects.toThrow('host-b is not one');
     await expect(nameOf(await signedBy(recoveredAt, 'eve', 'admin'))).rejects.toThrow(
-      'the old cluster has made the certificate of eve',
+      'the certificate for eve was issued by the old cluster',
     );
   },
 );

@@ -21,8 +21,8 @@ import type { Tickets } from '../context.ts';
 export function refuseBrowsers(request: IncomingMessage): void {
   const { origin, 'sec-fetch-site': fetchSite } = request.headers;
   if (origin === undefined && fetchSite === undefined) return;
-  throw new SkepError('Unauthorized', 'browsers may not speak to this API', {
-    hint: 'use the skep command, or a program that sends no Origin header',
+  throw new SkepError('Unauthorized', 'this API does not accept requests from browsers', {
+    hint: 'use the skep CLI, or a client that does not send an Origin header',
   });
 }
 
@@ -82,8 +82,8 @@ function localCaller({ tickets, isOpen, socketRoles }: IdentifyOptions, request:
   }
   if (isOpen)
     return { name: 'unix socket', roles: [], how: 'open', address: undefined, actor: 'unix socket' };
-  const why = ticket === undefined ? 'no ticket was shown' : 'the ticket is no longer valid';
-  return nobody(undefined, `the local socket needs proof of the user: ${why}`);
+  const why = ticket === undefined ? 'no ticket was provided' : 'the ticket is no longer valid';
+  return nobody(undefined, `the local socket requires authentication: ${why}`);
 }
 
 /** The certificate of the other end, valid or not. */
@@ -100,16 +100,16 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
   const refusal = refusalOf(options, socket, certificate);
   if (refusal !== undefined) return nobody(address, refusal);
   const identity = identityOfNames(certificate.subjectAltName);
-  if (identity === undefined) return nobody(address, 'the certificate does not name a member of a cluster');
+  if (identity === undefined) return nobody(address, 'the certificate does not identify a cluster member');
   if (identity.clusterId !== options.clusterId) {
     return nobody(
       address,
-      `the certificate is for cluster ${identity.clusterId}, and this is cluster ${options.clusterId}`,
+      `the certificate is for cluster ${identity.clusterId}, but this is cluster ${options.clusterId}`,
     );
   }
   const { name, application } = identity;
   if (isLostInRestore(options.replica.state, identity.roles, certificate)) {
-    const why = `the certificate of ${name} is newer than the backup from which the cluster was restored`;
+    const why = `the certificate for ${name} is newer than the backup that the cluster was restored from`;
     return nobody(address, `${why}. An admin must add the user again`);
   }
   const old = whyOfOldCluster(options.replica.state, identity, certificate);
@@ -145,7 +145,7 @@ function expiredCaller({ subjectAltName, publicKey, validToDate }: X509Certifica
   const { name, roles } = identity;
   const keyHash = hash('sha256', publicKey.export({ type: 'spki', format: 'der' }));
   const expired = { name, isHost: hasHostRole(roles), keyHash };
-  return { ...nobody(address, `the certificate of ${name} ${ended}`), expired };
+  return { ...nobody(address, `the certificate for ${name} ${ended}`), expired };
 }
 
 /** The old cluster has the same CA, and may still run. Of its certificates, only those of users from before count. */
@@ -158,12 +158,12 @@ function whyOfOldCluster(
   if (hasHostRole(roles))
     return `the cluster was restored on other hosts, and ${name} is not one of them. To add it: skep host add USER@${name}`;
   if (madeBy(validFromDate.getTime()) < recovery.value.at) return undefined;
-  return `the old cluster has made the certificate of ${name} after the restore. An admin must add the user again`;
+  return `the certificate for ${name} was issued by the old cluster after the restore. An admin must add the user again`;
 }
 
 /** The server certificate of a removed server is still valid for a cell. */
 const whyNoServer = ({ name, at, by }: Revocation): string =>
-  `${name} was removed from the servers at ${new Date(at).toISOString()} (${by}): its certificate is now valid only for a cell`;
+  `${name} was removed as a server at ${new Date(at).toISOString()} (${by}): its certificate is now only valid for a regular host`;
 
 /** Why a certificate is not valid. Undefined: it is valid. */
 function refusalOf(
@@ -183,12 +183,12 @@ function refusalOf(
 
 const reasons: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired',
-  CERT_NOT_YET_VALID: 'it is not valid yet: compare the clocks of both hosts',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'it was not signed by the CA of this cluster',
-  UNABLE_TO_GET_ISSUER_CERT: 'it was not signed by the CA of this cluster',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'it was not signed by the CA of this cluster',
-  SELF_SIGNED_CERT_IN_CHAIN: 'it was not signed by the CA of this cluster',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'it is signed only by itself',
+  CERT_NOT_YET_VALID: 'it is not valid yet: check the clocks on both hosts',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: "it was not signed by this cluster's CA",
+  UNABLE_TO_GET_ISSUER_CERT: "it was not signed by this cluster's CA",
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: "it was not signed by this cluster's CA",
+  SELF_SIGNED_CERT_IN_CHAIN: "it was not signed by this cluster's CA",
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'it is self-signed',
 };
 
 /** Whether the certificate of a connection was revoked or has expired. */

@@ -126,7 +126,10 @@ function guardConnections(
   const look = (): void => {
     for (const connection of connections) {
       if (!hasLapsed(replica.state, connection, clock.now()) && !isOfDropped(connection, trusted)) continue;
-      log.warn('api.connection_ended', { from: connection.remoteAddress, reason: 'its certificate lapsed' });
+      log.warn('api.connection_ended', {
+        from: connection.remoteAddress,
+        reason: 'its certificate is no longer valid',
+      });
       connection.destroy();
     }
   };
@@ -160,15 +163,15 @@ async function listenTcp(server: Server, { host, port }: ListenOptions): Promise
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'EADDRINUSE') {
-      throw new SkepError('ResourceConflict', `port ${port} on ${host} is in use by another program`, {
+      throw new SkepError('ResourceConflict', `port ${port} on ${host} is in use by another process`, {
         field: 'port',
-        hint: `\`ss -ltnp 'sport = :${port}'\` shows which; stop it, or give this agent another port`,
+        hint: `find it with \`ss -ltnp 'sport = :${port}'\` and stop it, or configure another port for this agent`,
         cause: error,
       });
     }
     throw new SkepError('InvalidConfig', `cannot listen on ${withPort(host, port)}: ${messageOf(error)}`, {
       field: 'host',
-      hint: 'give an address that this host has: `ip address` lists them',
+      hint: "use one of this host's addresses, as listed by `ip address`",
       cause: error,
     });
   }

@@ -78,7 +78,7 @@ export function localTickets(options: TicketsOptions): Tickets {
     challenge() {
       sweep(clock.monotonic());
       if (waiting.size >= maxWaiting) {
-        throw new SkepError('Busy', 'too many commands start at the same time', { hint: 'try again' });
+        throw new SkepError('Busy', 'too many commands are starting at once', { hint: 'try again' });
       }
       const ticket = randomName(rng, ticketLength);
       const file = join(folder, randomName(rng));
@@ -103,7 +103,7 @@ function prepare(folder: string, groupId: number | undefined): void {
   } catch (error) {
     throw new SkepError('InvalidConfig', `cannot prepare ${folder}: ${messageOf(error)}`, {
       field: 'socket',
-      hint: 'the directory of the socket must be writable for the agent, which runs as root',
+      hint: 'the socket directory must be writable by the agent, which runs as root',
       cause: error,
     });
   }

@@ -38,7 +38,7 @@ test('requests are counted by pattern and status, never by what was asked for', 
 });
 
 test('answers while the server is not ready for anything else', async () => {
-  api.notReady = 'the state is being read';
+  api.notReady = 'loading the cluster state';
   try {
     expect((await scrape()).status).toBe(200);
     expect((await fetch(`http://${api.listening.address}/v1/lrps`)).status).toBe(503);

@@ -18,6 +18,6 @@ export interface ApiOptions extends ApiContext {
 /** The refusal of all requests while the server is not ready. */
 export function starting(server: string, reason: string): SkepError {
   return new SkepError('Unavailable', `server ${server} is not ready: ${reason}`, {
-    hint: 'try again in a few seconds; the log of the agent says more: journalctl -u skep',
+    hint: 'try again in a few seconds. For details, check the agent log: journalctl -u skep',
   });
 }

@@ -43,7 +43,7 @@ export function createOutbox(socket: Socket, maxPending: number, log: Log): Outb
         ended = true;
         queue.length = 0;
         log.warn('api.client_too_slow', { maxPending });
-        socket.close(tooSlowCode, `too slow: more than ${maxPending} messages behind; connect again`);
+        socket.close(tooSlowCode, `client too slow: more than ${maxPending} messages behind; reconnect`);
         return;
       }
       queue.push(message);

@@ -145,7 +145,7 @@ export async function prepareSocket(
     }
   }
   if (url.pathname.startsWith(cellStreamPath)) return prepareCellStream(options, url, caller);
-  throw new SkepError('ResourceNotFound', `there is no WebSocket at ${url.pathname}`);
+  throw new SkepError('ResourceNotFound', `no WebSocket endpoint at ${url.pathname}`);
 }
 
 function prepareCellStream(options: Pick<ApiOptions, 'dispatcher'>, url: URL, caller: Caller): Prepared {
@@ -168,7 +168,7 @@ function refuseNoWebSocket({ method, headers }: IncomingMessage): void {
   const version = headers['sec-websocket-version'];
   const isKey = /^[+/0-9A-Za-z]{22}==$/.test(headers['sec-websocket-key'] ?? '');
   if (method === 'GET' && headers.upgrade?.toLowerCase() === 'websocket' && version === '13' && isKey) return;
-  throw new SkepError('InvalidRequest', 'the upgrade is not one to WebSocket version 13', {
+  throw new SkepError('InvalidRequest', 'invalid upgrade request: expected WebSocket version 13', {
     hint: 'send GET with "upgrade: websocket", "sec-websocket-version: 13" and a "sec-websocket-key"',
   });
 }
@@ -245,16 +245,16 @@ async function prepareStream(
       // Who followed a task to its end has seen how it ended, which its cell reports a moment later.
       if (checked.follow) options.clock.after(endReportedMs, () => void seen());
     },
-    abandon: () => cellSocket.close(1001, 'the client went away'),
+    abandon: () => cellSocket.close(1001, 'the client disconnected'),
     maxMessageBytes: streamRights[checked.kind] === 'read' ? questionMaxBytes : inputMaxBytes,
   };
 }
 
 /** The text for the event log. Undefined: this action changes nothing. */
 const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
-  install: 'installs another release',
-  rollback: 'rolls back to the release before',
-  check: 'checks whether it could install another release',
+  install: 'is installing another release',
+  rollback: 'is rolling back to the previous release',
+  check: 'is checking whether it can install another release',
   last: undefined,
 };
 
@@ -275,11 +275,11 @@ async function noteUpgrade(
 function linkingCell(query: Query): CellId {
   const { cell, protocol } = validate(cellLinkQuerySchema, query, 'query');
   if (protocol === cellProtocolVersion) return cell;
-  const message = `cell ${cell} speaks protocol ${protocol}, this server protocol ${cellProtocolVersion}`;
-  const older = protocol < cellProtocolVersion ? 'cell' : 'server';
+  const message = `host ${cell} uses protocol version ${protocol}, but this server uses ${cellProtocolVersion}`;
+  const older = protocol < cellProtocolVersion ? 'host' : 'server';
   throw new SkepError('InvalidRequest', message, {
     field: 'protocol',
-    hint: `install the same version of Skep on both; the ${older} has the older one`,
+    hint: `install the same version of Skep on both; the ${older} is older`,
   });
 }
 

@@ -109,8 +109,8 @@ export function strangers(ended: (from: string) => void, max: number = strangers
   };
 }
 
-const notTls = new SkepError('InvalidRequest', 'this port speaks TLS 1.3 and nothing else', {
-  hint: 'add --context NAME, so that skep shows your certificate there; `skep ctx ls` lists the names. Other programs need https:// or wss:// and a certificate',
+const notTls = new SkepError('InvalidRequest', 'this port requires TLS 1.3', {
+  hint: 'add --context NAME to connect with your client certificate (see `skep ctx ls`). Other clients must use https:// or wss:// with a certificate',
 });
 
 function note(refusals: RefusalLog, code: ErrorCode, from: string | undefined, reason: string): void {
@@ -152,12 +152,12 @@ export function refuseBadHttp(server: Server, refusals: RefusalLog): void {
 /** Translates an error of Node. */
 function badHttp({ code, message }: NodeJS.ErrnoException): SkepError {
   if (code === 'HPE_HEADER_OVERFLOW') {
-    return new SkepError('TooLarge', 'the headers of the request are larger than 16 KiB');
+    return new SkepError('TooLarge', 'the request headers are larger than 16 KiB');
   }
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
-    return new SkepError('Timeout', 'the request was not complete in time');
+    return new SkepError('Timeout', 'timed out reading the request');
   }
-  return new SkepError('InvalidRequest', `the request is not HTTP: ${message}`);
+  return new SkepError('InvalidRequest', `invalid HTTP request: ${message}`);
 }
 
 /** Refuses clients that do not speak TLS, and logs failed handshakes. */
@@ -175,7 +175,7 @@ export function refuseBadTls(server: TlsServer, refusals: RefusalLog): void {
 /** A client counts until it has shown a valid certificate. Without TLS it counts until its first request. */
 export function boundStrangers(server: Server, refusals: RefusalLog): void {
   const known = strangers((from) =>
-    note(refusals, 'Busy', from, 'too many connections that have proved nothing: the oldest was ended'),
+    note(refusals, 'Busy', from, 'too many unauthenticated connections: closed the oldest'),
   );
   server.on('connection', (connection: Socket) => known.add(connection));
   if (server instanceof TlsServer) {

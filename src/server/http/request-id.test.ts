@@ -58,7 +58,7 @@ test.each(['a b', '-a', 'a"b', 'ä', 'x'.repeat(65)])(
 
 test('a command names its request when nobody knows whether the change was made, and only then', async () => {
   expect((await as('mine', 'scale nope 2')).err).not.toContain('mine');
-  fixture.api.notReady = 'the state is being read';
+  fixture.api.notReady = 'loading the cluster state';
   const [read, change] = [await as('mine', 'task show job'), await as('mine', 'task run job app -d')];
   fixture.api.notReady = undefined;
   expect(read).toMatchObject({ code: 7, err: expect.not.stringContaining('mine') });

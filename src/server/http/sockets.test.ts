@@ -172,7 +172,7 @@ describe('streams', () => {
     await seed(crashed(0));
     const error = await refusal(open({}));
     expect(error.code).toBe('NotRunning');
-    expect(error.message).toContain('web/0 does not run now: it crashed');
+    expect(error.message).toContain('web/0 is not running: it crashed');
     expect(error.message).toContain('exited with status 7');
     // Its cell is away.
     expect(error.hint).toContain('skep logs -f web/0');
@@ -222,11 +222,11 @@ describe('streams', () => {
   });
 
   test.each([
-    ['[diego 235] an unknown LRP', { target: 'nope/0' }, 'ResourceNotFound', 'there is no LRP "nope"'],
+    ['[diego 235] an unknown LRP', { target: 'nope/0' }, 'ResourceNotFound', 'service "nope" not found'],
     ['[diego 235] an index out of range', { target: 'web/3' }, 'ResourceNotFound', 'valid indexes: 0 to 2'],
-    ['a target without index', { target: 'web' }, 'InvalidRequest', 'does not name an instance'],
-    ['an unknown task', { target: 'job', task: true }, 'ResourceNotFound', 'there is no task "job"'],
-    ['exec without a command', { arg: [] }, 'InvalidRequest', 'exec needs a command'],
+    ['a target without index', { target: 'web' }, 'InvalidRequest', 'invalid instance name'],
+    ['an unknown task', { target: 'job', task: true }, 'ResourceNotFound', 'task "job" not found'],
+    ['exec without a command', { arg: [] }, 'InvalidRequest', 'exec requires a command'],
     ['a terminal of no width', { columns: 0 }, 'InvalidRequest', 'columns: must be at least 1'],
   ])('%s is refused', async (_name, query, code, message) => {
     const error = await refusal(open(query));

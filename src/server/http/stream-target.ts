@@ -79,39 +79,51 @@ function checkQuery(query: StreamQuery): void {
     throw new SkepError('InvalidRequest', message, { field, hint });
   };
   if (argsFollow && (kind !== 'exec' || arg.length > 0)) {
-    refuse('only the arguments of exec may follow, and then all of them', 'argsFollow', 'send them as arg');
+    refuse(
+      'argsFollow is only valid for exec and cannot be combined with arg',
+      'argsFollow',
+      'pass the arguments in the arg parameter',
+    );
   }
   if (query.sidecar !== undefined && (query.task || !['logs', 'exec', 'copyIn', 'copyOut'].includes(kind))) {
     refuse(
-      'only logs, exec and copies reach a sidecar, and a task has none',
+      'sidecars only support logs, exec and file copies, and tasks have no sidecars',
       'sidecar',
       'for a shell: skep exec -it web/0:NAME',
     );
   }
   if (kind === 'exec' && arg.length === 0 && !argsFollow) {
-    refuse('exec needs a command', 'arg', 'name the command after "--": skep exec web/0 -- sh');
+    refuse('exec requires a command', 'arg', 'specify the command after "--": skep exec web/0 -- sh');
   }
   if (kind === 'console' && watch && session === undefined) {
-    refuse('only a session that exists can be watched', 'session', 'name it: `skep console ls` lists them');
+    refuse('watching requires an existing session', 'session', 'specify a session from `skep console ls`');
   }
   if (kind === 'upgrade' && !upgradeActionSchema.safeParse(arg[0]).success) {
-    refuse('an upgrade has one action', 'arg', `one of ${upgradeActionSchema.options.join(', ')}`);
+    refuse(
+      'an upgrade requires exactly one action',
+      'arg',
+      `one of ${upgradeActionSchema.options.join(', ')}`,
+    );
   }
   if (kind === 'upgrade' && cell === undefined) {
-    refuse('an upgrade is about a cell', 'cell', 'name the cell: skep hosts lists them');
+    refuse('an upgrade requires a host', 'cell', 'specify a host listed by skep hosts');
   }
   if (kind === 'doctor' && cell === undefined) {
-    refuse('doctor is about a cell, not about an instance', 'cell', 'name the cell: cell=host-a');
+    refuse('doctor requires a host, not an instance', 'cell', 'specify the host: cell=host-a');
   }
   if (cell === undefined) return;
   if (kind === 'console' && (arg.length > 0 || user !== undefined)) {
-    refuse("a shell on a host is its login shell, as the agent's user", 'arg', 'type the command in it');
+    refuse(
+      "a host shell always runs the login shell as the agent's user",
+      'arg',
+      'run your command inside the shell',
+    );
   }
   if (!wholeCell.has(kind)) {
-    refuse(`${kind} is about one instance, not about a cell`, 'cell', 'write NAME/INDEX, such as web/0');
+    refuse(`${kind} requires an instance, not a host`, 'cell', 'use NAME/INDEX, such as web/0');
   }
   if (target !== '') {
-    refuse('a cell and an instance are asked for at once', 'target', 'leave one of the two out');
+    refuse('cannot specify both a host and an instance', 'target', 'remove one of them');
   }
 }
 
@@ -127,7 +139,7 @@ function checkHostShell(state: ClusterState, cell: string, { mayEnterHost }: Str
 export function requireExecOptions(state: ClusterState, cellId: CellId): void {
   const { execOptions } = capabilities;
   if (cellKnows(state.cells.get(cellId)?.value, execOptions)) return;
-  const message = `cell ${cellId} runs an older release, which does not know ${execOptions.what}`;
+  const message = `host ${cellId} runs an older release that does not support ${execOptions.what}`;
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: `skep upgrade`' });
 }
 
@@ -177,9 +189,9 @@ export function withChosenInstance(state: ClusterState, query: StreamQuery): Str
 function parseInstance(target: string): { guid: ProcessGuid; index: number } {
   const match = /^([a-zA-Z0-9_-]+)\/(0|[1-9]\d{0,8})$/.exec(target);
   if (match === null) {
-    throw new SkepError('InvalidRequest', `target: "${target.slice(0, 200)}" does not name an instance`, {
+    throw new SkepError('InvalidRequest', `target: invalid instance name "${target.slice(0, 200)}"`, {
       field: 'target',
-      hint: 'write NAME/INDEX, such as web/0',
+      hint: 'use NAME/INDEX, such as web/0',
     });
   }
   return { guid: match[1] as ProcessGuid, index: Number(match[2]) };
@@ -225,8 +237,8 @@ function lastCell(state: ClusterState, guid: ProcessGuid, index: number): CellId
 function notRunning(state: ClusterState, lrp: ActualLrp, now: Millis): SkepError {
   const name = instanceName(lrp.guid, lrp.index);
   const { summary, hint } = explainInstance(state, lrp, undefined, now);
-  return new SkepError('NotRunning', `${name} does not run now: it ${withSpans(summary, now)}`, {
-    hint: hint ?? `wait until it runs: skep ps ${lrp.guid}`,
+  return new SkepError('NotRunning', `${name} is not running: it ${withSpans(summary, now)}`, {
+    hint: hint ?? `wait for it to start: skep ps ${lrp.guid}`,
   });
 }
 
@@ -235,8 +247,8 @@ function taskTarget(state: ClusterState, call: Call): StreamTarget {
   const task = state.tasks.get(query.target as TaskGuid)?.value;
   if (task === undefined) throw noSuchTask(state, query.target);
   if (task.interactive === true && query.kind === 'logs') {
-    throw new SkepError('InvalidRequest', `task "${task.guid}" has no log, because it ran with -i`, {
-      hint: 'only the terminal that started it got its output',
+    throw new SkepError('InvalidRequest', `task "${task.guid}" has no logs because it was run with -i`, {
+      hint: 'its output was only sent to the terminal that started it',
     });
   }
   const { cellId, attempt } = task;
@@ -250,8 +262,10 @@ function taskTarget(state: ClusterState, call: Call): StreamTarget {
 function taskNotRunning(state: ClusterState, task: Task, now: Millis): SkepError {
   const { summary, hint } = explainTask(state, task);
   const advice =
-    task.state === 'PENDING' ? 'wait until it runs: skep task ls' : 'a task runs once: start a new one';
-  return new SkepError('NotRunning', `task "${task.guid}" does not run now: it ${withSpans(summary, now)}`, {
+    task.state === 'PENDING'
+      ? 'wait for it to start: skep task ls'
+      : 'tasks run only once, so start a new one';
+  return new SkepError('NotRunning', `task "${task.guid}" is not running: it ${withSpans(summary, now)}`, {
     hint: hint ?? advice,
   });
 }

@@ -45,7 +45,7 @@ export async function listenUnix(server: Server, path: string, options: UnixList
   } catch (error) {
     throw new SkepError('InvalidConfig', `cannot open the socket ${path}: ${messageOf(error)}`, {
       field: 'socketPath',
-      hint: 'its directory must exist and be writable for the agent, which runs as root',
+      hint: 'its directory must exist and be writable by the agent, which runs as root',
       cause: error,
     });
   }
@@ -58,13 +58,13 @@ async function removeStaleSocket(path: string, log: Log): Promise<void> {
   if (!stat.isSocket()) {
     throw new SkepError('InvalidConfig', `${path} exists and is not a socket`, {
       field: 'socketPath',
-      hint: 'move it away, or choose another path for the socket',
+      hint: 'move it aside, or choose another socket path',
     });
   }
   if (await answers(path)) {
-    throw new SkepError('ResourceConflict', `another agent answers on ${path}`, {
+    throw new SkepError('ResourceConflict', `another agent is listening on ${path}`, {
       field: 'socketPath',
-      hint: 'stop it first (`systemctl stop skep`), or give this agent another socket and data directory',
+      hint: 'stop it first (`systemctl stop skep`), or use a separate socket and data directory',
     });
   }
   unlinkSync(path);

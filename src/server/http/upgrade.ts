@@ -28,7 +28,7 @@ export function clientSockets({ all, one }: typeof limits = limits): ClientSocke
     enter(name) {
       const own = byName.get(name) ?? 0;
       if (own >= one) throw full(`${name} has ${own} WebSockets open on this server`);
-      if (count >= all) throw full(`this server has ${count} WebSockets of clients open`);
+      if (count >= all) throw full(`this server has ${count} client WebSockets open`);
       byName.set(name, own + 1);
       count += 1;
       let isIn = true;
@@ -45,8 +45,8 @@ export function clientSockets({ all, one }: typeof limits = limits): ClientSocke
 }
 
 const full = (what: string): SkepError =>
-  new SkepError('Busy', `${what}, more are refused`, {
-    hint: 'close some, or ask another server of the cluster',
+  new SkepError('Busy', `connection limit reached: ${what}`, {
+    hint: 'close some connections, or use another server',
   });
 
 const goingAwayCode = 1001;
@@ -77,7 +77,7 @@ export function serveUpgrades(options: ApiOptions, views: ViewHub, refusals: Ref
 
   async function upgrade(request: IncomingMessage, connection: Duplex, head: Buffer): Promise<void> {
     const gone = new AbortController();
-    connection.once('close', () => gone.abort(new SkepError('Cancelled', 'the client went away')));
+    connection.once('close', () => gone.abort(new SkepError('Cancelled', 'the client disconnected')));
     const signal = AbortSignal.any([gone.signal, lifetime.signal]);
     let opened: { readonly prepared: Prepared; readonly socket: Socket; readonly caller: Caller };
     let leave = (): void => undefined;
@@ -101,7 +101,7 @@ export function serveUpgrades(options: ApiOptions, views: ViewHub, refusals: Ref
         path: pathOf(request),
         reason: messageOf(error),
       });
-      socket.close(1011, 'an unexpected error occurred: see the log of the agent');
+      socket.close(1011, 'an unexpected error occurred: check the agent log');
     }
     const end = await socket.closed;
     open.delete(socket);

@@ -46,9 +46,9 @@ const changeGrants: Handler<'changeGrants'> = async (
     const grants = validate(grantListsSchema, Object.fromEntries(lists), 'add');
     const changes = [
       ...textsOf(add).map((text) => `granted ${text}`),
-      ...textsOf(remove).map((text) => `took back ${text}`),
+      ...textsOf(remove).map((text) => `revoked ${text}`),
     ];
-    const message = clipReason(`for the users of ${name}: ${changes.join(', ') || 'no change'}`);
+    const message = clipReason(`for users of ${name}: ${changes.join(', ') || 'no change'}`);
     const revokedFolders = [...new Set([...(stored?.revokedFolders ?? []), ...remove.hostFolders])].slice(
       -revokedMax,
     );

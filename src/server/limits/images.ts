@@ -51,7 +51,7 @@ async function needsOf(
   const held = await images?.held(cells, exact, signal, firstAnswerMs);
   if (held !== undefined && isOnlyOnHosts(held)) return granted;
   if (cells.length > 0 && held?.size === 0)
-    throw new SkepError('Unavailable', `no cell has said whose image ${named.image} is`, {
+    throw new SkepError('Unavailable', `could not verify who owns image ${named.image}: no host responded`, {
       hint: 'try again',
     });
   // A plan names what is not built yet.

@@ -169,7 +169,7 @@ describe('grants', () => {
 
   it.each(['nonsense', 'capability', 'capability=net_admin', 'network=bridge', 'tag=', 'x*'])(
     'refuse the right %s, which nothing asks for',
-    (right) => expect(grant({ add: { rights: [right] } })).rejects.toThrow(`there is no right ${right}`),
+    (right) => expect(grant({ add: { rights: [right] } })).rejects.toThrow(`unknown privilege ${right}`),
   );
 
   it('take each right that a refusal names, and patterns', async () => {
@@ -218,14 +218,14 @@ describe('a secret that a person has set', () => {
     ['shop_offsite', 'a schedule of another application uses it', schedule],
     [
       'shop_idle',
-      'an application has used it that does not run',
+      'an application has used it that failed to run',
       (name: string) => world.up('root', using(name), 'idle'),
     ],
     ['shop_eu_PW', 'a longer name has a user', () => world.addUser('eu', 'shop_eu')],
   ])('%s is not its own when %s', async (name, _why, claim) => {
     await set(name);
     await claim(name);
-    await expect(world.up('ci', using(name))).rejects.toThrow(`no grant for the secret or file ${name}`);
+    await expect(world.up('ci', using(name))).rejects.toThrow(`no grant for secret or file ${name}`);
   });
 
   it('stays with the application that has used it first, also with a new value', async () => {
@@ -254,7 +254,7 @@ describe('an import', () => {
     const params = { name: 'shop' };
     const { basis } = await world.must('root', 'planApplication', { params, body: { spec } });
     await world.must('root', 'applyApplication', { params, body: { spec, basis } });
-    expect(await refusalOf('orders')).toContain('may not replace the data of volume shop/orders');
+    expect(await refusalOf('orders')).toContain('not allowed to replace the data in volume shop/orders');
     for (const name of ['fresh', 'conf']) expect(await refusalOf(name)).toMatch(/cell.*none/);
   });
 });

@@ -37,8 +37,8 @@ export async function prepareFor(
   if (caller.application !== name || (request.spec?.name ?? name) !== name) throw closedTo(caller);
   // The snapshot is how an operator undoes what this user deploys.
   if (request.noSnapshot === true)
-    throw new SkepError('Unauthorized', `a user for ${name} may not update without a snapshot`, {
-      hint: 'leave --no-snapshot out, or ask an operator',
+    throw new SkepError('Unauthorized', `users of ${name} are not allowed to update without a snapshot`, {
+      hint: 'remove --no-snapshot, or ask an operator',
     });
   // A grant that was taken back a moment ago must not count.
   const state = await latestState(context, signal);
@@ -71,7 +71,7 @@ export async function prepareFor(
 const taken = (what: string, field?: string): SkepError =>
   new SkepError('ResourceExists', what, {
     field,
-    hint: 'choose another one, or ask an operator: their `skep up --plan` says who has it',
+    hint: 'choose another one, or ask an operator to run `skep up --plan` to see what is using it',
   });
 
 /** A refusal may name others. So the caller gets the one that a cluster without them gives, or else only the fact. */
@@ -86,7 +86,7 @@ async function ownReason(
   return await prepare(narrowed(context, name), name, request, signal).then(
     () =>
       taken(
-        `a name, a port, a route or a volume of ${name} clashes with something outside of it`,
+        `a name, port, route or volume in ${name} conflicts with a resource outside the application`,
         error.field,
       ),
     (own: unknown) => own,
@@ -101,7 +101,9 @@ function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
   const isOwn = (guid: string): boolean =>
     spec.services.some(({ lrp }) => lrp.guid === guid) || isOwnLrp(state, application, guid);
   const refusal = (text: string) =>
-    new SkepError('Unauthorized', `a user for ${application} may not ${text}`, { hint: 'leave it out' });
+    new SkepError('Unauthorized', `users of ${application} are not allowed to ${text}`, {
+      hint: 'remove it',
+    });
   const resolve = ({ kind, name }: Asked): Need[] => {
     if (kind === 'unknown') throw refusal(`set the field ${name}`);
     if (kind === 'secret' || kind === 'file')
@@ -111,7 +113,7 @@ function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
     const domain = state.desired.get(name as ProcessGuid)?.value.domain;
     if (isOwn(name) || (domain !== undefined && isGranted(grants, { kind: 'reach', name: domain })))
       return [];
-    throw refusal(`name the LRP ${name}, which is neither its own nor of an application that it may reach`);
+    throw refusal(`reference service ${name}, which is outside the applications they can access`);
   };
   const volumes = [...state.volumes.all.values()].flatMap(({ value }) =>
     value.domain === application && value.isNew !== true ? value.name : [],
@@ -136,5 +138,5 @@ function refuseTakenRoutes(state: ClusterState, { name, routes }: ApplicationSpe
         (route.host !== undefined && value.host === route.host && !grants?.hosts.includes(route.host)),
     ),
   );
-  if (clash !== undefined) throw taken(`the route ${routeName(clash)} clashes with one outside of ${name}`);
+  if (clash !== undefined) throw taken(`route ${routeName(clash)} conflicts with a route outside ${name}`);
 }

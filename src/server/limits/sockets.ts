@@ -70,9 +70,9 @@ async function limitedImport(context: ApiContext, query: Query, signal: AbortSig
   if (filled.get(id.name) || (await entryReader(context, signal)(id))?.fill) return query;
   throw new SkepError(
     'Unauthorized',
-    `a user for ${id.domain} may not replace the data of volume ${volumeText(id)}`,
+    `users of ${id.domain} are not allowed to replace the data in volume ${volumeText(id)}`,
     {
-      hint: 'ask an operator of the cluster, or fill a new volume',
+      hint: 'ask a cluster operator, or import into a new volume',
     },
   );
 }

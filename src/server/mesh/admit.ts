@@ -22,9 +22,9 @@ export function placeInMesh(
     throw noMesh();
   }
   if (wish === undefined) {
-    throw new SkepError('InvalidRequest', `this cluster has a mesh, and ${name} is not set up for it`, {
+    throw new SkepError('InvalidRequest', `this cluster uses a mesh, but ${name} is not configured for it`, {
       field: 'mesh',
-      hint: 'run install.sh with --mesh, and with --endpoint ADDRESS if other hosts can reach this one',
+      hint: 'run install.sh with --mesh, and add --endpoint ADDRESS if other hosts can reach this one',
     });
   }
   // The founder writes its record a moment after its start. Until then, its address looks free.

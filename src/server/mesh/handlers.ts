@@ -17,7 +17,7 @@ function deskOf({ mesh }: ApiContext): MeshReports {
 
 function hostOf({ caller }: Call): CellId {
   if (caller?.how === 'certificate') return caller.name as CellId;
-  throw new SkepError('Unauthenticated', 'only a host with a certificate is part of the mesh');
+  throw new SkepError('Unauthenticated', 'joining the mesh requires a host certificate');
 }
 
 const listMeshHosts: Handler<'listMeshHosts'> = async (context, _input, call) => ({
@@ -35,7 +35,7 @@ const setMeshHost: Handler<'setMeshHost'> = async (context, { body }, call) => {
   await write(context, call, [key, revokedKey(call.caller?.serial ?? ''), meshTurn], ([record, revoked]) => {
     const revocation = decodeRecord('revoked', revoked);
     if (revocation !== undefined && remainingAccess(revocation, context.clock.now()) === 'nothing')
-      throw new SkepError('Unauthorized', `the certificates of ${name} were revoked`);
+      throw new SkepError('Unauthorized', `the certificates for ${name} were revoked`);
     const before = decodeRecord('meshHost', record);
     const isStillAsked = before?.needsNewKey === true && before.publicKey === body.publicKey;
     const host: MeshHost = { v: 1, name, range, ...body, ...(isStillAsked && { needsNewKey: true }) };
@@ -50,10 +50,10 @@ const setMeshHost: Handler<'setMeshHost'> = async (context, { body }, call) => {
 };
 
 function changesOf(before: MeshHost | undefined, { address, publicKey, endpoint }: MeshHost): string[] {
-  const where = endpoint === undefined ? 'has no endpoint' : `has the endpoint ${endpoint}`;
+  const where = endpoint === undefined ? 'has no endpoint' : `has endpoint ${endpoint}`;
   return [
-    ...(before?.address === address ? [] : [`is ${address} in the mesh`]),
-    ...(before?.publicKey === publicKey ? [] : [`has the WireGuard key ${publicKey}`]),
+    ...(before?.address === address ? [] : [`has mesh address ${address}`]),
+    ...(before?.publicKey === publicKey ? [] : [`has WireGuard key ${publicKey}`]),
     ...(before?.endpoint === endpoint ? [] : [where]),
   ];
 }
@@ -64,11 +64,11 @@ const rekeyMeshHost: Handler<'rekeyMeshHost'> = async (context, { params: { name
   const { revision } = await write(context, call, [key], ([record]) => {
     const host = decodeRecord('meshHost', record);
     if (host === undefined) {
-      const hint = '`skep hosts` and `skep server ls` list the hosts';
-      throw new SkepError('ResourceNotFound', `the mesh has no host ${name}`, { hint });
+      const hint = 'list hosts with `skep hosts` and `skep server ls`';
+      throw new SkepError('ResourceNotFound', `host ${name} not found in the mesh`, { hint });
     }
     if (host.needsNewKey === true) return { result: undefined };
-    const message = `asked ${name} for a new WireGuard key`;
+    const message = `requested a new WireGuard key for ${name}`;
     const line = putEvent(context, call, { type: 'auth.certificate', subject: name, message });
     return { puts: [put(key, { ...host, needsNewKey: true }), line], result: undefined };
   });

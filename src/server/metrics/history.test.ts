@@ -96,7 +96,7 @@ test('the answer names each cell that is away, older, silent, wrong in time or h
   expect(series).toHaveLength(1);
   expect(missing.map(({ code, text }) => `${code}: ${text}`)).toEqual([
     'away: gone has been down since 2026-11-02T08:05:00.000Z, so its metrics are unavailable',
-    'silent: metrics from mute are missing: it did not answer within 4 s',
+    'silent: metrics from mute are missing: it did not respond within 4 s',
     expect.stringMatching(/^clock: the clock on ahead is .* ahead, which shifts its metrics$/),
     'gap: ahead: it cannot write',
     'older: first is running an older release that does not store metrics: skep upgrade',
@@ -107,7 +107,7 @@ test('the answer names each cell that is away, older, silent, wrong in time or h
 test('only the named host is asked, and wrong questions are refused', async () => {
   const answers = { a: has('a'), b: has('b') };
   expect((await ask(answers, { kind: 'host', name: 'b' })).asked.map(([cell]) => cell)).toEqual(['b']);
-  await expect(ask(answers, { kind: 'host', name: 'c' })).rejects.toThrow('there is no cell "c"');
+  await expect(ask(answers, { kind: 'host', name: 'c' })).rejects.toThrow('host "c" not found');
   await expect(ask(answers, { since: now + 3_600_000 })).rejects.toThrow('since is in the future');
   await expect(ask(answers, { since: 0, stepMinutes: 1 })).rejects.toThrow('the maximum is 1440');
   await expect(ask(answers, { until: hourAgo - 1 })).rejects.toThrow('since is after until');

@@ -50,7 +50,7 @@ async function tryOnce(asking: Asking, needed: readonly NeededPort[], signal: Ab
   }));
   const senders = await askCells(asking, 'tryPorts', questions, signal, deadlineMs);
   const sent = senders.answers.flatMap(({ ports, answer }) =>
-    ports.map((port, place): TriedPort => ({ ...port, problem: answer[place] ?? 'it was not tried' })),
+    ports.map((port, place): TriedPort => ({ ...port, problem: answer[place] ?? 'not tested' })),
   );
 
   const noting = new Set(sent.filter(isNoted).map(({ to }) => to as CellId));
@@ -72,7 +72,7 @@ function withArrival(tried: TriedPort, arrived: readonly ArrivedTry[] | undefine
     ({ address, port, protocol }) =>
       address === tried.from.address && port === tried.port && protocol === tried.protocol,
   );
-  return [{ ...tried, problem: hasArrived ? '' : `no packet to port ${tried.port} has arrived` }];
+  return [{ ...tried, problem: hasArrived ? '' : `no packets arrived on port ${tried.port}` }];
 }
 
 /** For `skep why URL`. Empty when no other host can try. */
@@ -98,7 +98,7 @@ const tryPorts: Handler<'tryPorts'> = async (context, _input, { signal }) => {
   const port = splitPort(state.servers.get(context.server)?.value.apiAddress ?? '')?.port ?? 7_400;
   const checks = portChecks(await tryTwice(context, needed, signal), { name: context.server, port });
   if (cells.length === hostsMax && state.cells.size > hostsMax)
-    checks.push(check('ports.more', 'unknown', `only ${hostsMax} of ${state.cells.size} hosts were tried`));
+    checks.push(check('ports.more', 'unknown', `only ${hostsMax} of ${state.cells.size} hosts were tested`));
   return { checks };
 };
 

@@ -9,10 +9,10 @@ export function storeFullProblems(statuses: ServerHealth['statuses']): FoundProb
   if (![...(statuses?.values() ?? [])].some(({ isFull }) => isFull === true)) return [];
   return [
     problem('store.full', {
-      short: 'the store is full',
-      text: 'the store has used up its quota. Containers continue, but nothing is changed or replaced',
+      short: 'etcd is full',
+      text: 'etcd has reached its storage quota. Containers keep running, but the cluster cannot apply changes or replace instances',
       ...advice({
-        text: 'remove what you do not need, wait five minutes, then',
+        text: 'remove unused resources, wait five minutes, then defragment',
         command: ['server', 'defrag'],
       }),
     }),
@@ -26,9 +26,9 @@ export function storeBackupProblems({ lastBackups, servers }: ClusterState): Fou
       problem('store.backup', {
         subject,
         since: at,
-        short: `backup of the store failed on ${subject}`,
-        text: `server ${subject} made ${message}`,
-        hint: 'fix that, then run on that host: skep backup save',
+        short: `cluster state backup failed on ${subject}`,
+        text: `server ${subject}: ${message}`,
+        hint: 'fix the cause, then run on that host: skep backup save',
       }),
     );
 }

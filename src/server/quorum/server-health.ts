@@ -52,7 +52,7 @@ export async function serverHealth(
 /** Empty when this server's etcd does not answer, and with an etcd of your own. */
 async function membersOf({ members, clock }: ApiContext, signal: AbortSignal): Promise<readonly Member[]> {
   if (members === undefined) return [];
-  const late = () => new SkepError('Timeout', 'etcd does not list its members');
+  const late = () => new SkepError('Timeout', 'timed out listing etcd members');
   return await withDeadline(clock, agentDeadlineMs, signal, late, (inner) =>
     members.list({ signal: inner }),
   ).catch(() => []);
@@ -68,7 +68,7 @@ interface Asked {
 async function statusesOf(context: ApiContext, signal: AbortSignal): Promise<Asked> {
   const ask = context.memberStatuses;
   if (ask === undefined) return { statuses: undefined, reason: '' };
-  const late = () => new SkepError('Timeout', 'the members of the store do not answer');
+  const late = () => new SkepError('Timeout', 'the etcd members are not responding');
   try {
     const statuses = await withDeadline(context.clock, memberDeadlineMs, signal, late, (inner) =>
       ask({ signal: inner, checksVotes: true }),
@@ -89,7 +89,7 @@ async function agentProblems(
   const { reach, clock, server } = context;
   if (reach === undefined) return new Map();
   const others = [...state.servers.values()].filter(({ value }) => value.server !== server);
-  const late = () => new SkepError('Timeout', `no answer within ${agentDeadlineMs / 1_000} s`);
+  const late = () => new SkepError('Timeout', `no response within ${agentDeadlineMs / 1_000} s`);
   const asked = await Promise.all(
     others.map(async ({ value }) => {
       const reached = withDeadline(clock, agentDeadlineMs, signal, late, () => reach(value.apiAddress));

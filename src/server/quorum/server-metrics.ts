@@ -107,7 +107,7 @@ function recordCounts(state: ClusterState): Readonly<Record<string, number>> {
 async function databaseSizes({ memberStatuses, clock }: ServerMetricsOptions) {
   if (memberStatuses === undefined) return undefined;
   const late = new AbortController();
-  const timer = clock.after(storeDeadlineMs, () => late.abort(new Error('etcd does not answer')));
+  const timer = clock.after(storeDeadlineMs, () => late.abort(new Error('etcd is not responding')));
   try {
     const statuses = await memberStatuses({ signal: late.signal });
     return [...statuses].map(([member, { dbSizeBytes }]) => ({ labels: { member }, value: dbSizeBytes }));

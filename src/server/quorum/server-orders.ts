@@ -65,7 +65,7 @@ async function order(
   signal: AbortSignal,
 ): Promise<void> {
   const socket = await dispatcher.openStream(cellIdSchema.parse(host), request, { signal });
-  const stop = (): void => socket.close(1000, 'nobody waits any more');
+  const stop = (): void => socket.close(1000, 'request cancelled');
   signal.addEventListener('abort', stop, { once: true });
   try {
     await untilAnswered(socket, host);
@@ -83,5 +83,5 @@ async function untilAnswered(socket: Socket, host: string): Promise<void> {
     if (control.kind === 'exit') return;
     if (control.kind === 'error') throw errorFromBody(control);
   }
-  throw new SkepError('Unavailable', `host ${host} did not answer the order to become a server`);
+  throw new SkepError('Unavailable', `host ${host} did not respond to the promotion request`);
 }

@@ -91,7 +91,10 @@ test('what would break the quorum is refused, and nothing is written', async () 
   await expect(remove('h9')).rejects.toMatchObject({ code: 'ResourceNotFound' });
   expect(recorded()).toBeUndefined();
   await remove('h3');
-  expect(recorded()?.change).toMatchObject({ server: 'h3', reason: 'asked for; it does not answer' });
+  expect(recorded()?.change).toMatchObject({
+    server: 'h3',
+    reason: 'requested manually; it is not responding',
+  });
 });
 
 test('a server that answers but is cut off from the others is not counted', async () => {
@@ -157,5 +160,7 @@ test('the automatic quorum is switched and told of in the journal, the rest of t
     wantedServers: 5,
   });
   const { rows } = await server.client.call('listEvents', { query: {} }, call());
-  expect(rows.at(-1)?.message).toBe('keeps 5 servers by itself, replaces one that is silent for 1 min');
+  expect(rows.at(-1)?.message).toBe(
+    'automatically maintains 5 servers and replaces any that are unresponsive for 1 min',
+  );
 });

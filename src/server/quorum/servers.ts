@@ -28,14 +28,14 @@ import { withUnreachablePeers } from './unreachable-peers.ts';
 const joinServer: Handler<'joinServer'> = async (context, { body }, call) => {
   const members = membersOf(context);
   const initialCluster = await members.add(body.server, body.peerUrl, { signal: call.signal });
-  await tell(context, call, body.server, `joins as a learner at ${body.peerUrl}`);
+  await tell(context, call, body.server, `is joining as a non-voting member at ${body.peerUrl}`);
   return { clusterId: context.clusterId, initialCluster };
 };
 
 const promoteServer: Handler<'promoteServer'> = async (context, { params }, call) => {
   const members = membersOf(context);
   await members.promote(params.server, { signal: call.signal });
-  await tell(context, call, params.server, 'caught up and votes from now on');
+  await tell(context, call, params.server, 'caught up and is now a voting member');
   return {};
 };
 
@@ -66,13 +66,13 @@ const addServer: Handler<'addServer'> = async (context, { params: { server } }, 
   const isThere = isServer || presence !== undefined;
   refuseAdding(server, isThere ? { isServer, serving: presence?.serving } : undefined, rows.length);
   const even =
-    rows.length % 2 === 1 ? `; ${rows.length + 1} servers survive no more losses than ${rows.length}` : '';
-  return await ask(context, call, { kind: 'add', server, reason: `asked for${even}` });
+    rows.length % 2 === 1 ? `; ${rows.length + 1} servers tolerate no more failures than ${rows.length}` : '';
+  return await ask(context, call, { kind: 'add', server, reason: `requested manually${even}` });
 };
 
 export const removeServer: Handler<'removeServer'> = async (context, { params: { server }, body }, call) => {
   const row = await removableServer(context, server, body.force, call);
-  const reason = row.isReachable ? 'asked for' : 'asked for; it does not answer';
+  const reason = row.isReachable ? 'requested manually' : 'requested manually; it is not responding';
   return await ask(context, call, { kind: 'remove', server, reason });
 };
 
@@ -99,7 +99,7 @@ const defragServer: Handler<'defragServer'> = async (context, { params: { server
   const { rows, voters } = await seenServers(context, state, call);
   const row = rowNamed(server, rows);
   if (!row.isReachable)
-    throw new SkepError('Unavailable', `the store of ${server} does not answer`, { hint: 'skep server ls' });
+    throw new SkepError('Unavailable', `etcd on ${server} is not responding`, { hint: 'skep server ls' });
   const members = membersOf(context);
   const heir = voters.find((other) => other.server !== server && other.isReachable);
   if (row.isLeader && heir !== undefined) await members.handOver(server, heir.server, call);
@@ -122,8 +122,8 @@ const setAutoServers: Handler<'setAutoServers'> = async (context, { body }, call
     const { autoServers, wantedServers, serverReplaceAfterMs } = next;
     const minutes = serverReplaceAfterMs / 60_000;
     const message = autoServers
-      ? `keeps ${wantedServers} servers by itself, replaces one that is silent for ${minutes} min`
-      : 'adds and replaces no server by itself';
+      ? `automatically maintains ${wantedServers} servers and replaces any that are unresponsive for ${minutes} min`
+      : 'does not add or replace servers automatically';
     const line = putEvent(context, call, { type: 'server.auto', subject: 'brain', message });
     return { puts: [put(settingsKey, next), line], result: next };
   });
@@ -137,8 +137,8 @@ const setAutoServers: Handler<'setAutoServers'> = async (context, { body }, call
 function rowNamed(server: string, rows: readonly ServerRow[]): ServerRow {
   const row = rows.find((one) => one.server === server);
   if (row !== undefined) return row;
-  throw new SkepError('ResourceNotFound', `there is no server ${server}`, {
-    hint: `there are: ${rows.map((one) => one.server).join(', ')}`,
+  throw new SkepError('ResourceNotFound', `server ${server} not found`, {
+    hint: `current servers: ${rows.map((one) => one.server).join(', ')}`,
   });
 }
 
@@ -221,7 +221,7 @@ function standbyOf(
   const whyFar = (host: string): string | undefined => {
     const far =
       links && rows.find((row) => row.isReachable && links.directMs(host, row.server) === undefined);
-    return far && `it has no good direct path to ${far.server}: skep mesh paths ${host}`;
+    return far && `it has no healthy direct connection to ${far.server}: skep mesh paths ${host}`;
   };
   const servers = new Set(rows.map(({ server }) => server));
   const hosts = [...state.cells.values()].filter(({ value }) => !servers.has(value.cellId));
@@ -241,8 +241,8 @@ function whyNot(
   host: CellId,
   serving: { readonly can: boolean; readonly reason?: string | undefined } | undefined,
 ): string | undefined {
-  if (serving === undefined) return 'its agent is older';
-  if (!serving.can) return serving.reason ?? 'it cannot';
+  if (serving === undefined) return 'its agent is too old';
+  if (!serving.can) return serving.reason ?? 'it is not eligible';
   const spec = state.cellSpecs.get(host)?.value;
   if (spec?.cordon !== undefined || spec?.drain !== undefined) return 'it is cordoned';
   return state.quorum?.value.passedOver[host]?.why;
@@ -267,8 +267,8 @@ async function ask(
     if (kind === 'add') delete passedOver[server];
     const [type, message] =
       kind === 'add'
-        ? (['server.adding', `becomes a server: ${reason}`] as const)
-        : (['server.removing', `is being removed from the servers: ${reason}`] as const);
+        ? (['server.adding', `is being promoted to server: ${reason}`] as const)
+        : (['server.removing', `is being removed as a server: ${reason}`] as const);
     const line = putEvent(context, call, { type, subject: server, message });
     return { puts: [put(quorumKey, { ...kept, passedOver, change }), line], result: undefined };
   });
@@ -279,7 +279,7 @@ function membersOf(context: ApiContext): Members {
   if (context.members !== undefined) return context.members;
   throw new SkepError(
     'InvalidRequest',
-    'this cluster uses an etcd of your own, and Skep does not change its members',
+    'this cluster uses an external etcd, whose members Skep does not manage',
     {
       hint: 'start the new agent with the same --etcd-endpoints instead of joining',
     },

@@ -73,10 +73,10 @@ test('the own member in figures, and how large each member is', async () => {
 test('a member that hangs, and an outside etcd, hold up nobody', async () => {
   expect(await answerOf({ etcdFigures: hangs, memberStatuses: hangs })).toEqual({
     server: 'a',
-    problem: 'its etcd did not answer within 3 s',
+    problem: 'its etcd did not respond within 3 s',
     members: [],
   });
   expect(await answerOf({})).toMatchObject({
-    problem: expect.stringContaining('Skep does not run this etcd'),
+    problem: expect.stringContaining('Skep failed to run this etcd'),
   });
 });

@@ -9,8 +9,8 @@ import { readKeyring } from '../secrets/keyring.ts';
 
 const doctor: Handler<'doctor'> = async (context, _input, { signal }) => {
   if (context.doctor !== undefined) return await context.doctor({ signal });
-  throw new SkepError('Unavailable', `server ${context.server} has no doctor`, {
-    hint: 'ask another server: --server HOST:PORT',
+  throw new SkepError('Unavailable', `diagnostics are not available on server ${context.server}`, {
+    hint: 'use another server: --server HOST:PORT',
   });
 };
 
@@ -39,8 +39,8 @@ function viewOf({ name, path, bytes, header, trailer, problem }: StoredBackup): 
 /** Throws `Unavailable` on a server without backups. */
 export function backupsOf({ backups, server }: ApiContext): Backups {
   if (backups !== undefined) return backups;
-  throw new SkepError('Unavailable', `server ${server} makes no backups`, {
-    hint: 'ask another server: --server HOST:PORT',
+  throw new SkepError('Unavailable', `backups are not available on server ${server}`, {
+    hint: 'use another server: --server HOST:PORT',
   });
 }
 
@@ -58,10 +58,9 @@ async function ownMetrics(
   { etcdFigures, clock }: ApiContext,
   signal: AbortSignal,
 ): Promise<Pick<StoreMetrics, 'own' | 'problem'>> {
-  if (etcdFigures === undefined)
-    return { problem: 'Skep does not run this etcd, so it has no metrics about it' };
+  if (etcdFigures === undefined) return { problem: 'metrics are not available for an external etcd' };
   const late = (): SkepError =>
-    new SkepError('Timeout', `its etcd did not answer within ${deadlineMs / 1_000} s`);
+    new SkepError('Timeout', `its etcd did not respond within ${deadlineMs / 1_000} s`);
   try {
     const metrics = await withDeadline(clock, deadlineMs, signal, late, (inner) =>
       etcdFigures({ signal: inner }),
@@ -83,7 +82,7 @@ async function ownMetrics(
 async function sizes(context: ApiContext, signal: AbortSignal): Promise<StoreMetrics['members']> {
   const ask = context.memberStatuses;
   if (ask === undefined) return [];
-  const late = (): SkepError => new SkepError('Timeout', 'the members of the store do not answer');
+  const late = (): SkepError => new SkepError('Timeout', 'the etcd members are not responding');
   const [state, statuses] = await Promise.all([
     currentState(context, signal),
     withDeadline(context.clock, deadlineMs, signal, late, (inner) => ask({ signal: inner })).catch(

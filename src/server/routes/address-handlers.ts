@@ -24,7 +24,7 @@ const listAddresses: Handler<'listAddresses'> = async (context, _input, call) =>
 
 const addAddress: Handler<'addAddress'> = async (context, { params: { address }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'public addresses');
+  refuseOlderHosts(state, capabilities.definitions, 'floating IPs');
   refuseTaken(state, address);
   const wanted = { address, interface: body.interface };
   const isKnown = state.edge.addresses?.value.all.some((one) => one.address === address);
@@ -36,15 +36,15 @@ const addAddress: Handler<'addAddress'> = async (context, { params: { address },
       if (same.interface === wanted.interface) return { result: undefined };
       throw new SkepError(
         'ResourceConflict',
-        `the cluster has ${address} already, with another choice of the interface`,
+        `floating IP ${address} already exists with a different interface setting`,
         {
-          hint: `to change that, first type: skep address rm ${address}`,
+          hint: `to change it, first run: skep address rm ${address}`,
         },
       );
     }
     if (all.length >= publicAddressesMax) {
-      const hint = 'one address serves all routes; remove one with skep address rm';
-      throw new SkepError('InvalidRequest', `a cluster has at most ${publicAddressesMax} public addresses`, {
+      const hint = 'a single floating IP can serve all routes. Remove one with skep address rm';
+      throw new SkepError('InvalidRequest', `a cluster can have at most ${publicAddressesMax} floating IPs`, {
         hint,
       });
     }
@@ -65,8 +65,8 @@ const removeAddress: Handler<'removeAddress'> = async (context, { params: { addr
     const before = decodeRecord('publicAddresses', record)?.all ?? [];
     const all = before.filter((one) => one.address !== address);
     if (all.length === before.length) {
-      const hint = '`skep address ls` lists them';
-      throw new SkepError('ResourceNotFound', `the cluster has no public address ${address}`, { hint });
+      const hint = 'list floating IPs with `skep address ls`';
+      throw new SkepError('ResourceNotFound', `floating IP ${address} not found`, { hint });
     }
     const line = putEvent(context, call, { type: 'address.changed', subject: address, message: 'removed' });
     if (all.length === 0) return { puts: [line], deletes: [publicAddressesKey], result: undefined };
@@ -80,7 +80,7 @@ function refuseTaken({ cells, servers, settings }: ClusterState, address: string
   for (const [name, { value }] of servers) owners.set(value.apiAddress.replace(/:\d+$/, ''), name);
   for (const [name, { value }] of cells) owners.set(value.address, name).set(outerOf(value), name);
   const refusal = addressRefusal(address, settings?.value.serviceRange ?? defaultServiceRange, owners);
-  const hint = 'choose a free address in the network of the edge hosts';
+  const hint = "choose an unused address on the edge hosts' network";
   if (refusal !== undefined) throw new SkepError('InvalidRequest', refusal, { hint });
 }
 
@@ -93,8 +93,8 @@ async function askEdgeHosts(
 ): Promise<void> {
   const hosts = edgeHosts(state).filter((host) => state.cells.has(host));
   if (hosts.length === 0) {
-    throw new SkepError('InvalidStateTransition', `no edge host is there to hold ${wanted.address}`, {
-      hint: 'an edge host needs service addresses: skep doctor',
+    throw new SkepError('InvalidStateTransition', `no edge host is available for ${wanted.address}`, {
+      hint: 'edge hosts require service networking: skep doctor',
     });
   }
   const { answers, silent } = await askCells(
@@ -106,11 +106,12 @@ async function askEdgeHosts(
   );
   const [refusal] = [
     ...answers.flatMap(({ cellId, answer: { obstacle } }) =>
-      obstacle ? `${cellId} cannot take ${wanted.address}: ${obstacle}` : [],
+      obstacle ? `cannot assign ${wanted.address} to ${cellId}: ${obstacle}` : [],
     ),
     ...silent.map(({ cellId, why }) => `${cellId} cannot check ${wanted.address}: ${why}`),
   ];
-  const hint = 'nothing was changed. If you are sure that the address is free, --anyway skips this check';
+  const hint =
+    'nothing was changed. If you are sure that the address is unused, skip this check with --anyway';
   if (refusal !== undefined) throw new SkepError('InvalidRequest', refusal, { hint });
 }
 

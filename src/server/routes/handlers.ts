@@ -85,15 +85,15 @@ export async function admitRoute(
   refuseOlderHosts(state, capabilities.definitions, 'routes');
   const { listen = 0, host } = place;
   const isWeb = listen === 80 || (listen === 443 && host === undefined);
-  const why = isWeb ? 'HTTP routes use it' : whyReserved(listen);
+  const why = isWeb ? 'it is reserved for HTTP routes' : whyReserved(listen);
   if (why === undefined) {
     const notes = await refuseTaken(context, newPorts(routedPorts(state), place), edgeHosts(state), signal);
     return isEphemeral(listen) ? [...notes, ephemeralNote(listen)] : notes;
   }
   const hint = isWeb
-    ? 'for HTTP, name a host without a port. To pass TLS on: HOST:443'
+    ? 'for HTTP, specify a hostname without a port. For TLS passthrough, use HOST:443'
     : 'choose another port';
-  throw new SkepError('InvalidRequest', `a TCP route cannot have port ${listen}: ${why}`, {
+  throw new SkepError('InvalidRequest', `a TCP route cannot use port ${listen}: ${why}`, {
     field: 'name',
     hint,
   });
@@ -103,16 +103,16 @@ export async function admitRoute(
 const isEphemeral = (port: number): boolean => port >= 32_768 && port <= 60_999;
 
 const ephemeralNote = (port: number): string =>
-  `Linux may give port ${port} to an outgoing connection, also after a reboot. The route is closed while that lasts. To prevent it, add the port to the sysctl net.ipv4.ip_local_reserved_ports on the edge hosts.`;
+  `Port ${port} is in the ephemeral range, so Linux may assign it to an outgoing connection, including after a reboot. The route is unavailable while that connection is open. To prevent this, add the port to the net.ipv4.ip_local_reserved_ports sysctl on the edge hosts.`;
 
 function refuseOwned(route: Route, named: readonly { readonly guid: string }[]): void {
   const owners: string[] = route.targets.map(({ guid }) => guid);
   const other = named.find(({ guid }) => !owners.includes(guid))?.guid;
   if (other === undefined) return;
   const set = `skep route set ${routeName(route)}`;
-  throw new SkepError('ResourceExists', `${routeName(route)} is taken: it routes to ${targetsText(route)}`, {
+  throw new SkepError('ResourceExists', `${routeName(route)} already routes to ${targetsText(route)}`, {
     field: 'name',
-    hint: `to move it: \`${set} ${other}\`. To share it: \`${set} ${owners[0]}=90 ${other}=10\``,
+    hint: `to switch its target: \`${set} ${other}\`. To split traffic: \`${set} ${owners[0]}=90 ${other}=10\``,
   });
 }
 
@@ -145,14 +145,12 @@ function notesOf(state: ClusterState, route: Route): string[] {
   const isOrdered = needsCertificate(route) && state.edge.certificates.get(host)?.value.held === undefined;
   const needsDns = isOrdered && host.startsWith('*.') && sourceFor(host, settings) !== 'internal';
   return [
-    users !== undefined &&
-      https !== 'redirect' &&
-      'Over plain HTTP, everybody on the way can read the passwords.',
+    users !== undefined && https !== 'redirect' && 'Passwords sent over plain HTTP can be intercepted.',
     trustedProxies?.some((range) => range.endsWith('/0')) &&
-      'Every client counts as a trusted proxy, and may claim any address. So address lists and rate limits keep nobody out. Name only your proxies.',
+      'Every client is treated as a trusted proxy and can spoof its address, bypassing allowlists and rate limits. List only your own proxies.',
     needsDns &&
       settings.dnsProvider === undefined &&
-      'The certificate of a wildcard needs a proof over DNS. Unless the servers have acme.dnsCommand, an admin names the DNS provider: skep https dns PROVIDER < FILE',
+      'Wildcard certificates require a DNS challenge. Unless acme.dnsCommand is set on the servers, an admin must configure a DNS provider: skep https dns PROVIDER < FILE',
   ].filter((note) => typeof note === 'string');
 }
 
@@ -177,10 +175,14 @@ const setEdge: Handler<'setEdge'> = async (context, { body }, call) => {
   for (const cellId of body.hosts === null ? [] : next.filter((one) => !edgeHosts(state).includes(one))) {
     if (!state.cells.has(cellId)) throw noSuchCell(state, cellId);
     if (!canBeEdge(state, cellId))
-      throw new SkepError('InvalidRequest', `${cellId} cannot be an edge host: it has no service addresses`, {
-        field: 'hosts',
-        hint: edgeNeeds,
-      });
+      throw new SkepError(
+        'InvalidRequest',
+        `${cellId} cannot be an edge host: service networking is unavailable`,
+        {
+          field: 'hosts',
+          hint: edgeNeeds,
+        },
+      );
   }
   const frontAfter = (before: EdgeSettings | undefined) =>
     body.front === undefined ? before?.front : (body.front ?? undefined);
@@ -193,7 +195,7 @@ const setEdge: Handler<'setEdge'> = async (context, { body }, call) => {
     const proxyFrom = body.proxyFrom ?? before?.proxyFrom ?? [];
     const behind = proxyFrom.length === 0 ? '' : `, behind ${proxyFrom.join(', ')}`;
     const front = frontAfter(before);
-    const message = `the edge hosts are ${hosts?.join(', ') ?? 'the servers'}${behind}${front ? ', in front of an old proxy' : ''}`;
+    const message = `edge hosts set to ${hosts?.join(', ') ?? 'the servers'}${behind}${front ? ', in front of an existing proxy' : ''}`;
     const line = putEvent(context, call, { type: 'route.edge', subject: 'edge', message });
     return { puts: [put(edgeSettingsKey, { v: 1, hosts, proxyFrom, front }), line], result: undefined };
   });

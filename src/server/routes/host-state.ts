@@ -13,14 +13,14 @@ import type { EdgeReport } from './feed.ts';
 type HostState = Pick<EdgeView['hosts'][number], 'state' | 'problem' | 'gaps'>;
 
 export function hostState(state: ClusterState, cellId: CellId, report: EdgeReport | undefined): HostState {
-  if (!state.cells.has(cellId)) return { state: 'away', problem: 'its agent is away' };
-  if (!canBeEdge(state, cellId)) return { state: 'unable', problem: 'it has no service addresses' };
+  if (!state.cells.has(cellId)) return { state: 'away', problem: 'its agent is down' };
+  if (!canBeEdge(state, cellId)) return { state: 'unable', problem: 'service networking is unavailable' };
   if (report?.isCurrent === false)
-    return { state: 'behind', problem: 'it does not have the newest routes yet' };
+    return { state: 'behind', problem: 'it has not loaded the latest routes yet' };
   // Without routes, a host reports only when its list changes.
   if (state.edge.routes.size === 0 && state.edge.settings?.value.front === undefined)
     return { state: 'current' };
-  if (report === undefined) return { state: 'behind', problem: 'it does not report to this server' };
+  if (report === undefined) return { state: 'behind', problem: 'it is not reporting to this server' };
   const gaps = [...(report.gaps ?? gapsOfOlderHost(state, cellId)), ...unknownRoutes(state, cellId)];
   const whole = gaps.find(({ route, port, certificate }) => (route ?? port ?? certificate) === undefined);
   if (whole !== undefined) return { state: whole.isUnderWay ? 'behind' : 'failed', problem: whole.reason };
@@ -29,7 +29,7 @@ export function hostState(state: ClusterState, cellId: CellId, report: EdgeRepor
 }
 
 export const tooOld =
-  'its release is too old for the options of a route, which is closed there. Run: skep upgrade';
+  'a route is disabled on this host because its options require a newer release. Run: skep upgrade';
 
 /** The host closes them without knowing why: see `closedForOlder`. */
 function unknownRoutes({ cells, edge }: ClusterState, cellId: CellId): EdgeGap[] {
@@ -53,6 +53,6 @@ export function awayEdgeWarnings(state: ClusterState, guid: ProcessGuid): string
   const away = state.edge.routesTo.has(guid) ? edgeHosts(state).filter((one) => !state.cells.has(one)) : [];
   return away.map(
     (cellId) =>
-      `the agent of edge host ${cellId} is away. If that host still takes clients, their open requests are cut, and they get 503 until the agent is back. Start it first, or keep clients from that host`,
+      `the agent on edge host ${cellId} is down. If that host still receives traffic, requests in flight will be interrupted and clients will get 503 errors until the agent is back. Start the agent first, or direct traffic away from that host`,
   );
 }

@@ -35,19 +35,21 @@ export function refuseForeignLogins(state: ClusterState, spec: ApplicationSpec):
     if (placeOf(state.edge.routes.get(name)?.value.forwardAuth) === placeOf(login)) continue;
     const { guid, port } = login;
     const refusal = (why: string, hint: string): SkepError =>
-      new SkepError('InvalidRequest', `the route ${name} asks the login service ${guid}, ${why}`, { hint });
+      new SkepError('InvalidRequest', `route ${name} uses the forward auth service ${guid}, ${why}`, {
+        hint,
+      });
     const lrp = state.desired.get(guid)?.value;
     if (lrp === undefined || !isLiving(state, guid))
-      throw refusal('which does not run', 'start it first. `skep ps` shows the names of the LRPs');
+      throw refusal('which is not running', 'start it first, or check its name with `skep ps`');
     if (!containerPortsOf(state, lrp).all.includes(port))
       throw refusal(
         `which does not expose port ${port}`,
-        `name another port, or open this one in the file of ${guid}: expose: [${port}]`,
+        `use another port, or add this one to the Compose file for ${guid}: expose: [${port}]`,
       );
     if (lrp.networks?.some((one) => networks.includes(one.name)) || isPublic(state, login)) continue;
     throw refusal(
-      `which is closed to ${spec.name}`,
-      `join one of its shared networks, or give it a route for its login page: skep route add HOST ${withPort(guid, port)}`,
+      `which is not accessible from ${spec.name}`,
+      `join one of its shared networks, or add a route for its login page: skep route add HOST ${withPort(guid, port)}`,
     );
   }
 }

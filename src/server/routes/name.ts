@@ -7,7 +7,7 @@ import { anyHost, coversPath, pathKey, type Route, routeHostSchema, routeShape }
 import type { ClusterState } from '../../store/core/state.ts';
 
 const forms =
-  'write shop.example.com, *.example.com or shop.example.com/api. For TCP: :5432 or db.example.com:443';
+  'use shop.example.com, *.example.com or shop.example.com/api. For TCP: :5432 or db.example.com:443';
 const parts = /^(?:(https?):\/\/)?([^:/?#\\%]*)(?::(\d{1,5}))?(\/[^?#]*)?(?:[?#].*)?$/i;
 
 const wrong = (text: string, why: string, hint = forms): SkepError =>
@@ -19,21 +19,22 @@ const wrong = (text: string, why: string, hint = forms): SkepError =>
 /** What a client asks for. Its path may be any. */
 export function parseVisit(text: string): RoutePlace {
   const [, scheme, typed, port, path = ''] = parts.exec(text.trim()) ?? [];
-  if (typed === undefined) throw wrong(text, 'is not the name of a route');
+  if (typed === undefined) throw wrong(text, 'is not a valid route name');
   const host = domainToASCII(typed).replace(/\.$/, '');
   const isTcp = port !== undefined && scheme === undefined && path === '';
   // A bare number would become an IP address.
   if (/^\d+$/.test(typed) || (!routeHostSchema.safeParse(host).success && typed !== (isTcp ? '' : anyHost)))
-    throw wrong(text, 'does not begin with a host name');
+    throw wrong(text, 'does not start with a valid hostname');
   if (isTcp) {
-    if (!routeShape.listen.safeParse(Number(port)).success) throw wrong(text, 'needs a port from 1 to 65535');
+    if (!routeShape.listen.safeParse(Number(port)).success)
+      throw wrong(text, 'requires a port between 1 and 65535');
     return { protocol: 'tcp', ...(host !== '' && { host }), path, listen: Number(port) };
   }
   if (port !== undefined && port !== '80' && port !== '443')
     throw wrong(
       text,
-      'has a port, but HTTP routes answer on 80 and 443',
-      'leave it out. --port names the port of the container',
+      'includes a port, but HTTP routes always use 80 and 443',
+      'remove the port. To select the container port, use --port',
     );
   return { protocol: 'http', host, path: path.replace(/\/+/g, '/').replace(/\/\*?$/, '') };
 }
@@ -43,8 +44,8 @@ export function parseRouteName(text: string): RoutePlace {
   if (routeShape.path.safeParse(place.path).success && !/\/\.\.?(\/|\$?$)/.test(place.path)) return place;
   throw wrong(
     text,
-    'has a path that no route can have',
-    'use letters, digits and . _ ~ @ + - between the slashes, and 256 characters at most',
+    'has an invalid path',
+    'a path can have up to 256 characters: letters, digits and . _ ~ @ + - separated by slashes',
   );
 }
 
@@ -63,6 +64,6 @@ export function routeFor({ edge }: ClusterState, { host = '', path, listen }: Ro
 }
 
 export function noSuchRoute({ edge }: ClusterState, name: string): SkepError {
-  const hint = didYouMean(name, edge.routes.keys()) ?? '`skep routes` lists the routes';
-  return new SkepError('ResourceNotFound', `there is no route ${name}`, { field: 'name', hint });
+  const hint = didYouMean(name, edge.routes.keys()) ?? 'list routes with `skep routes`';
+  return new SkepError('ResourceNotFound', `route ${name} not found`, { field: 'name', hint });
 }

@@ -63,9 +63,9 @@ export function refuseLrpPorts(
       ({ cellId }) => cellId !== undefined && hosts.includes(cellId),
     )?.cellId;
     if (published === undefined && host === undefined) continue;
-    const [how, flag] = published ? ['publishes it', '--no-port'] : [`has it on ${host}`, '--no-host-port'];
+    const [how, flag] = published ? ['publishes it', '--no-port'] : [`uses it on ${host}`, '--no-host-port'];
     throw new SkepError('ResourceExists', `the edge hosts need port ${port.hostPort}, but ${guid} ${how}`, {
-      hint: `free it, and give ${guid} a route too: skep update ${guid} ${flag} --expose ${port.containerPort}`,
+      hint: `free the port, then add a route for ${guid} instead: skep update ${guid} ${flag} --expose ${port.containerPort}`,
     });
   }
 }
@@ -92,7 +92,7 @@ export function refuseTaken(
     .filter((port) => !isInFront || !isWebPort(port))
     .map((hostPort) => ({ hostPort, protocol: 'tcp' as const }));
   const hintFor = (port: number): string =>
-    `stop that program, or choose other edge hosts: skep route edge HOST…${isWebPort(port) ? ' If it is a proxy that other sites still need: skep route front' : ''}`;
+    `stop that process, or choose other edge hosts: skep route edge HOST…${isWebPort(port) ? ' If it is a proxy that other sites still need: skep route front' : ''}`;
   return refuseListeners(
     context,
     hosts.filter((host) => canBeEdge(state, host)),
@@ -101,7 +101,7 @@ export function refuseTaken(
     {
       except: mayLinger(context) ? 'haproxy' : undefined,
       refusal: (port, who) =>
-        new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, {
+        new SkepError('ResourceExists', `the edge hosts need port ${port}, but it is in use by ${who}`, {
           hint: hintFor(port),
         }),
     },
@@ -122,14 +122,14 @@ export function refuseRoutedPorts(
   const hosts = edgeHosts(state);
   if (!published.some(isRouted) && [...state.cells.keys()].some((cellId) => !hosts.includes(cellId)))
     return [
-      `routes have port ${port.hostPort} on the edge hosts, so ${guid} cannot start there. Keep it away with --tag`,
+      `port ${port.hostPort} is used by routes on the edge hosts, so ${guid} cannot start there. Use --tag to schedule it elsewhere`,
     ];
   throw new SkepError(
     'ResourceExists',
-    `port ${port.hostPort} is taken: the route ${routed.get(port.hostPort)} needs it`,
+    `port ${port.hostPort} is already in use by route ${routed.get(port.hostPort)}`,
     {
       field: 'service.publish',
-      hint: `choose another port, or give ${guid} a route too: --expose ${port.containerPort} --route NAME`,
+      hint: `choose another port, or add a route for ${guid} instead: --expose ${port.containerPort} --route NAME`,
     },
   );
 }
@@ -148,9 +148,9 @@ export function refuseLostPort(
     if (login?.guid !== next.guid || except.includes(name) || !isLost(login.port)) continue;
     throw new SkepError(
       'InvalidRequest',
-      `${next.guid} would lose port ${login.port}, and the route ${name} asks for logins there`,
+      `${next.guid} would no longer expose port ${login.port}, which route ${name} uses for forward auth`,
       {
-        hint: `keep it with --expose ${login.port} until the route has another port: skep route set ${name} --forward-auth ${next.guid}:PORT/PATH`,
+        hint: `keep it with --expose ${login.port} until you change the route's port: skep route set ${name} --forward-auth ${next.guid}:PORT/PATH`,
       },
     );
   }
@@ -161,9 +161,9 @@ export function refuseLostPort(
     if (route === undefined || !isLost(port)) continue;
     throw new SkepError(
       'InvalidRequest',
-      `${next.guid} would lose port ${port}, and the route ${routeName(route)} leads there`,
+      `${next.guid} would no longer expose port ${port}, which route ${routeName(route)} uses`,
       {
-        hint: `keep it with --expose ${port} until the route has another port: skep route set ${name} --port PORT`,
+        hint: `keep it with --expose ${port} until you change the route's port: skep route set ${name} --port PORT`,
       },
     );
   }

@@ -23,21 +23,21 @@ export function addressProblems(state: ClusterState): FoundProblem[] {
 
 function addressState({ address, holders, away }: AddressView) {
   if (holders.length > 1)
-    return { severity: 'error', short: `${holders.length} hosts hold ${address}` } as const;
+    return { severity: 'error', short: `${address} is active on ${holders.length} hosts` } as const;
   if (holders.length + away.length === 0)
-    return { severity: 'error', short: `no host holds ${address}` } as const;
-  return { severity: 'warning', short: `${address} needs a look` } as const;
+    return { severity: 'error', short: `${address} is unassigned` } as const;
+  return { severity: 'warning', short: `${address} needs attention` } as const;
 }
 
 export function loginProblems(state: ClusterState): FoundProblem[] {
   const all = [...state.edge.routes].flatMap(([name, { value }]) => {
     const why = loginProblem(state, value);
     if (why === undefined) return [];
-    const said = { short: `${name} has no login service`, text: `route ${name}: ${why}` };
+    const said = { short: `forward auth is down for ${name}`, text: `route ${name}: ${why}` };
     return problem('route.login', { subject: name, ...said, ...lookAt('why', name) });
   });
   if (all.length <= 3) return all;
-  return withFewLines(all, 2, (count) => `${count} more routes have no login service: skep routes`);
+  return withFewLines(all, 2, (count) => `forward auth is down for ${count} more routes: skep routes`);
 }
 
 export function certificateProblems(state: ClusterState, now: Millis): FoundProblem[] {
@@ -54,12 +54,12 @@ export function certificateProblems(state: ClusterState, now: Millis): FoundProb
       subject: view.name,
       severity: view.state === 'expired' ? 'error' : 'warning',
       since: own && warnsAt(own),
-      short: `certificate of ${view.name} ${certificateText({ ...view, reason: undefined }, now)}`,
-      text: `the certificate of ${view.name} ${certificateText(view, now)}`,
+      short: `certificate for ${view.name} ${certificateText({ ...view, reason: undefined }, now)}`,
+      text: `the certificate for ${view.name} ${certificateText(view, now)}`,
       ...lookAt('https', 'ls'),
       tail: '',
     });
   });
   if (all.length <= 3) return all;
-  return withFewLines(all, 2, (count) => `${count} more certificates need a look: skep https ls`);
+  return withFewLines(all, 2, (count) => `${count} more certificates need attention: skep https ls`);
 }

@@ -47,13 +47,13 @@ export class RouteErrors {
       return problem('route.errors', {
         subject: name,
         since,
-        short: `${name} answers with errors`,
+        short: `${name} is returning errors`,
         text: `route ${name}: ${errors} of ${requests} requests (${percent}%) failed within ${spanOf(spanMs)}`,
         ...lookAt('why', name),
         concerns: { lrp: state.edge.routes.get(name)?.value.targets[0]?.guid },
       });
     });
-    return withFewLines(all, 3, (count) => `${count} more routes answer with errors: skep routes`);
+    return withFewLines(all, 3, (count) => `${count} more routes are returning errors: skep routes`);
   }
 
   #judge(state: ClusterState, now: Millis): void {

@@ -93,9 +93,13 @@ class Draft {
     refuseSameServerName(this.#routes, route);
     const chars = this.#chars - charsOf(this.#routes.get(name)?.value) + charsOf(route);
     if (chars > routesMaxChars)
-      throw new SkepError('InvalidRequest', `all routes together would be over ${routesMaxChars / 1e6} MB`, {
-        hint: 'remove routes that nobody needs, or use a wildcard such as *.example.com',
-      });
+      throw new SkepError(
+        'InvalidRequest',
+        `the total route configuration would exceed ${routesMaxChars / 1e6} MB`,
+        {
+          hint: 'remove unused routes, or use a wildcard such as *.example.com',
+        },
+      );
     const line = { type: 'route.set', subject: name, message: changeText(spec, before) } as const;
     this.puts.push(put(routeKey(name), route), putEvent(this.#context, this.#call, line));
     this.#routes.set(name, { value: route });
@@ -108,7 +112,7 @@ class Draft {
     const line = {
       type: 'route.removed',
       subject: name,
-      message: `it routed to ${targetsText(route)}`,
+      message: `previously routed to ${targetsText(route)}`,
     } as const;
     this.puts.push(putEvent(this.#context, this.#call, line));
     this.deletes.push(routeKey(name));
@@ -137,10 +141,10 @@ export function refuseSameServerName(
     if (other.host !== route.host || other.protocol === route.protocol || !hasTls(other)) continue;
     throw new SkepError(
       'ResourceExists',
-      `port 443 of ${route.host} is taken by the route ${routeName(other)}`,
+      `port 443 of ${route.host} is already in use by route ${routeName(other)}`,
       {
         field: 'name',
-        hint: 'remove that route, or give the HTTP route --https off',
+        hint: 'remove that route, or set --https off on the HTTP route',
       },
     );
   }

@@ -43,7 +43,7 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   return { route, steps: [...steps.flat(), ...errors] };
 };
 
-const onlyDns = 'The server asks the DNS, as a CA does. A line in your /etc/hosts works only for you';
+const onlyDns = 'Like a CA, the server uses DNS and does not see entries in your /etc/hosts';
 
 async function nameSteps(
   { addressesOf, replica: { state } }: ApiContext,
@@ -54,7 +54,7 @@ async function nameSteps(
   if (host === undefined || addressesOf === undefined || hosts.length === 0) return [];
   const moving = state.edge.addresses?.value.all.map(({ address }) => address) ?? [];
   const own = hosts.flatMap(({ address }) => address ?? []);
-  const hint = `let it point to ${(moving.length > 0 ? moving : own).join(', ') || 'an edge host'}`;
+  const hint = `point it to ${(moving.length > 0 ? moving : own).join(', ') || 'an edge host'}`;
   let found: string[];
   try {
     found = ipAddress(host) === undefined ? await addressesOf(host) : [host];
@@ -62,20 +62,20 @@ async function nameSteps(
     return [{ ok: false, text: messageOf(error), hint: onlyDns }];
   }
   if (found.length === 0)
-    return [{ ok: false, text: `the DNS has no address for ${host}`, hint: `${hint}. ${onlyDns}` }];
+    return [{ ok: false, text: `no DNS record found for ${host}`, hint: `${hint}. ${onlyDns}` }];
   const known = [...moving, ...own, ...httpsSettingsOf(state).natAddresses];
   const other = found.find((address) => !known.includes(address));
   if (other === undefined) return [{ ok: true, text: `${host} points to ${found.join(', ')}` }];
   if (trustedProxies !== undefined)
-    return [{ ok: true, text: `${host} points to ${other}, which must be your proxy or CDN` }];
+    return [{ ok: true, text: `${host} points to ${other}, assumed to be your proxy or CDN` }];
   if (proxyFrom.length > 0)
-    return [{ ok: true, text: `${host} points to ${other}, which must be your load balancer` }];
-  const text = `${host} points to ${other}, which Skep does not know as an edge host`;
+    return [{ ok: true, text: `${host} points to ${other}, assumed to be your load balancer` }];
+  const text = `${host} points to ${other}, which is not a known edge host`;
   return [
     {
       ok: false,
       text,
-      hint: `${hint}. If that address does lead there: skep https set --nat-address ${other}`,
+      hint: `${hint}. If that address forwards to an edge host: skep https set --nat-address ${other}`,
     },
   ];
 }
@@ -83,7 +83,7 @@ async function nameSteps(
 function certificateSteps({ certificate }: RouteView, now: number): TraceStep[] {
   if (certificate === undefined) return [];
   const ok = certificate.state === 'valid' || certificate.state === 'expiring';
-  const signer = certificate.source === 'internal' ? " from Skep's own CA" : '';
+  const signer = certificate.source === 'internal' ? " from Skep's internal CA" : '';
   return [{ ok, text: `the certificate${signer} ${certificateText(certificate, now)}` }];
 }
 
@@ -91,7 +91,7 @@ function edgeSteps({ hosts, problem }: EdgeView): TraceStep[] {
   if (problem !== undefined) return [{ ok: false, text: problem }];
   return hosts.map((host) =>
     host.problem === undefined
-      ? { ok: true, text: `edge host ${hostsText([host])} has the route` }
+      ? { ok: true, text: `edge host ${hostsText([host])} has loaded the route` }
       : {
           ok: false,
           text: `edge host ${host.cellId}: ${host.problem}`,
@@ -108,11 +108,11 @@ async function loginSteps(context: ApiContext, route: Route, { signal }: Call): 
   if (lrp === undefined || problem !== undefined) {
     const hint = isLiving(state, guid)
       ? `skep why ${guid}`
-      : `run it, or: skep route set ${routeName(route)} --forward-auth LRP/PATH`;
+      : `start it, or run: skep route set ${routeName(route)} --forward-auth SERVICE/PATH`;
     return [{ ok: false, text: problem ?? '', hint }];
   }
   const steps = await traceInstances(context, lrp, port, signal);
-  return steps.map((step) => ({ ...step, text: `login service ${guid}: ${step.text}` }));
+  return steps.map((step) => ({ ...step, text: `forward auth service ${guid}: ${step.text}` }));
 }
 
 async function targetSteps(
@@ -126,8 +126,8 @@ async function targetSteps(
   const lrp = state.desired.get(guid)?.value;
   if (lrp === undefined || !isLiving(state, guid)) {
     const ok = !served(state, route).targets.includes(target);
-    const text = `${guid} was removed${ok ? ', so the others get its share' : ''}`;
-    return [{ ok, text, hint: `run it again, or: skep route set ${routeName(route)} LRP` }];
+    const text = `${guid} was removed${ok ? ', so its traffic goes to the other services' : ''}`;
+    return [{ ok, text, hint: `recreate it, or run: skep route set ${routeName(route)} SERVICE` }];
   }
   if (isAsleep(lrp)) return [{ ok: true, text: `${guid}: ${asleepWords}` }];
   if (lrp.instances === 0 && lrp.everyCell !== true)
@@ -143,11 +143,11 @@ const errorSteps = ({ targets, http2, protocol }: RouteView): TraceStep[] =>
     if (!traffic?.errorRate) return [];
     const percent = Math.min(100, Math.ceil((100 * traffic.errorRate) / traffic.rate));
     const otherVersion = http2
-      ? 'If it speaks only HTTP/1.1, the route needs --no-http2'
-      : 'If it speaks only HTTP/2, as gRPC does, the route needs --http2';
+      ? 'If it only supports HTTP/1.1, set --no-http2 on the route'
+      : 'If it only supports HTTP/2, as with gRPC, set --http2 on the route';
     return {
       ok: false,
-      text: `${percent}% of the last requests to ${guid} failed`,
+      text: `${percent}% of recent requests to ${guid} failed`,
       hint: protocol === 'http' ? `skep logs ${guid}. ${otherVersion}` : `skep logs ${guid}`,
     };
   });

@@ -22,7 +22,7 @@ import { instancesOf } from './ports.ts';
 type Reports = ReadonlyMap<CellId, EdgeReport>;
 
 export const edgeNeeds =
-  'An edge host needs Docker and an IPv4 address other than 127.0.0.1. To see what a host lacks, run there: skep doctor';
+  'An edge host requires Docker and an IPv4 address other than 127.0.0.1. For details, run on the host: skep doctor';
 
 export function edgeView(state: ClusterState, reports: Reports = new Map()): EdgeView {
   const { hosts: named, proxyFrom = [], front } = state.edge.settings?.value ?? {};
@@ -46,8 +46,8 @@ export function edgeView(state: ClusterState, reports: Reports = new Map()): Edg
 function whyNoEdge(state: ClusterState): string | undefined {
   if (edgeHosts(state).length > 0) return undefined;
   const able = [...state.cells.keys()].find((cellId) => canBeEdge(state, cellId));
-  if (able === undefined) return `no host can be an edge host, so no route answers. ${edgeNeeds}`;
-  return `no route answers, because ${chosenEdgeHosts(state).join(', ')} cannot take clients. Choose other edge hosts: skep route edge ${able}`;
+  if (able === undefined) return `all routes are down because no host can act as an edge host. ${edgeNeeds}`;
+  return `all routes are down because ${chosenEdgeHosts(state).join(', ')} cannot accept traffic. Choose other edge hosts: skep route edge ${able}`;
 }
 
 /** @param gaps of each edge host */
@@ -57,14 +57,15 @@ function whyClosed(
   gaps: readonly (readonly [CellId, readonly EdgeGap[]])[],
 ): string | undefined {
   if (route.host === anyHost && state.edge.settings?.value.front !== undefined)
-    return 'the old proxy gets all host names without a route of their own, until: skep route front --off';
+    return 'hostnames without their own route go to the existing proxy until you run: skep route front --off';
   for (const [cellId, own] of gaps) {
     const gap = own.find((one) => closes(one, route));
     if (gap === undefined) continue;
-    if (gap.reason === tooOld) return `it is closed on ${cellId}, whose release is too old for its options`;
+    if (gap.reason === tooOld)
+      return `it is disabled on ${cellId} because its options require a newer release`;
     return gap.port === undefined
-      ? `HAProxy on ${cellId} refuses its settings`
-      : `port ${gap.port} is taken on ${cellId}`;
+      ? `HAProxy on ${cellId} rejected its configuration`
+      : `port ${gap.port} is already in use on ${cellId}`;
   }
   return undefined;
 }
@@ -88,7 +89,8 @@ export function routeViewer(
     (row) => row.route,
   );
   const known = (rows: readonly Traffic[]) => (working.length === 0 ? undefined : total(rows));
-  const noEdge = edgeHosts(state).length === 0 ? 'there is no edge host' : 'no edge host says that it works';
+  const noEdge =
+    edgeHosts(state).length === 0 ? 'no edge host is available' : 'no edge host has reported it as working';
   const gaps = edgeHosts(state).map((cellId) => {
     const { gaps: all = [] } = hostState(state, cellId, reports.get(cellId));
     return [cellId, all.filter(({ certificate }) => certificate === undefined)] as const;
@@ -152,7 +154,7 @@ export function loginProblem(state: ClusterState, { forwardAuth: login }: Route)
   const { ready, wanted } = countsOf(state, login);
   if (ready > 0) return undefined;
   const why = wanted === undefined ? 'does not exist' : `has no ready instance on port ${login.port}`;
-  return `nobody gets in: the login service ${login.guid} ${why}`;
+  return `all requests are denied: forward auth service ${login.guid} ${why}`;
 }
 
 /** The targets that get requests and cannot answer them. */

@@ -117,9 +117,9 @@ test.each<[string, Answer, RegExp]>([
 });
 
 test.each<[string, Answer | undefined, string]>([
-  ['is silent', 'silence', 'could not get details from host a: it did not answer within 1.5 s'],
+  ['is silent', 'silence', 'could not get details from host a: it did not respond within 1.5 s'],
   ['has no link', undefined, 'could not get details from host a: cell a has no link here'],
-  ['ends the stream', 'end', 'could not get details from host a: it sent no answer'],
+  ['ends the stream', 'end', 'could not get details from host a: it sent no response'],
   [
     'refuses',
     {
@@ -131,12 +131,12 @@ test.each<[string, Answer | undefined, string]>([
   [
     'is newer',
     says({ ...pulling, phase: 'dreaming' }),
-    'could not get details from host a: this release does not know its answer',
+    'could not get details from host a: its response is not supported by this release',
   ],
   [
     'sends no JSON',
     { channel: 'stdout', text: '{' },
-    'could not get details from host a: this release does not know its answer',
+    'could not get details from host a: its response is not supported by this release',
   ],
 ])('a cell that %s takes nothing from the answer, and that is said', async (_name, answer, silence) => {
   const { why } = await ask([starting(0, 'a')], undefined, answer === undefined ? {} : { a: answer });

@@ -219,8 +219,8 @@ const cases: readonly Case[] = [
       },
     },
     {},
-    'x a.test has no login service',
-    'route a.test: nobody gets in: the login service sso does not exist',
+    'x forward auth is down for a.test',
+    'route a.test: all requests are denied: forward auth service sso does not exist',
   ],
   ['disk.usage a', {}, metrics({ a: 98.2 }), 'x a disk 98%', 'a: a disk is 98% full'],
 ];

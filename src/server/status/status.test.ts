@@ -155,7 +155,7 @@ test('an agent that is gone is told of although its etcd votes on; a connection 
     expect.stringContaining('the agent of b (connection refused), c (connection refused) does not answer'),
   );
   const hanging = await answerOf(all, () => new Promise<string>(() => undefined));
-  expect(hanging.problems[0]).toContain('b (no answer within 1 s)');
+  expect(hanging.problems[0]).toContain('b (no response within 1 s)');
   expect((await answerOf(all, async () => '')).problems).toEqual([
     'no hosts are connected, so nothing can run',
   ]);

@@ -59,7 +59,7 @@ const jobs: readonly Job[] = [
     done: ({ model }) => [model.stack.at(-1)?.page.kind, 'logs'],
   },
   {
-    job: 'why it does not run',
+    job: 'why it failed to run',
     from: instanceAt('UNPLACED'),
     keys: 'W',
     k9s: 2,

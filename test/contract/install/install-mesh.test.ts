@@ -29,14 +29,14 @@ function check(words: string): { readonly status: number | null; readonly stderr
 rootTest.each([
   ['--mesh --endpoint 203.0.113.5', 0, ''],
   ['--mesh --endpoint [2001:db8::5]:7403 --mesh-range 10.24.0.0/16', 0, ''],
-  ['--mesh', 4, 'needs an endpoint'],
+  ['--mesh', 4, 'requires an endpoint'],
   ['--endpoint 203.0.113.5', 4, 'add --mesh'],
-  ['--mesh --endpoint example.com', 2, 'needs an IP address'],
+  ['--mesh --endpoint example.com', 2, 'requires an IP address'],
   ['--mesh --endpoint 127.0.0.1', 2, 'that other hosts can reach'],
   ['--mesh --advertise-addr 10.0.0.1', 2, 'use --endpoint'],
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.0.0.0/30', 2, 'from /8 to /24'],
-  ['--mesh --endpoint 203.0.113.5 --mesh-range 10.21.0.0/16', 4, 'already has the route 10.20.0.0/14'],
-  ['--mesh --endpoint 203.0.113.5 --mesh-range 10.0.0.0/8', 4, 'already has the route 10.20.0.0/14'],
+  ['--mesh --endpoint 203.0.113.5 --mesh-range 10.21.0.0/16', 4, 'existing route 10.20.0.0/14'],
+  ['--mesh --endpoint 203.0.113.5 --mesh-range 10.0.0.0/8', 4, 'existing route 10.20.0.0/14'],
 ])('%s ends with %i', (words, status, said) => {
   expect(check(words)).toMatchObject({ status, stderr: expect.stringContaining(said) });
 });
@@ -46,7 +46,7 @@ rootTest('a running cluster cannot get a mesh, and is told how to move', () => {
   writeFileSync(join(root, 'var/lib/skep/pki/host.json'), '{}');
   const { status, stderr } = check('--mesh --endpoint 203.0.113.5');
   expect(status).toBe(4);
-  expect(stderr).toMatch(/cannot get one later\n.*found a new cluster/);
+  expect(stderr).toMatch(/cannot be added later\n.*create a new cluster/);
 });
 
 rootTest.each([

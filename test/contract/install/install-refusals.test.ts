@@ -38,14 +38,9 @@ test.skipIf(because(noRoot)).each([
   ['SELinux if the user insists', enforcing, ['--allow-selinux'], undefined],
   ['SELinux for the command alone', enforcing, ['cli'], undefined],
   ['SELinux that only logs', { ...usual, 'sys/fs/selinux/enforce': '0' }, [], undefined],
-  ['a snap', snap, [], /Docker is from a snap.*\n.*snap remove docker/],
-  ['a snap with its data elsewhere', docker('/mnt/docker Ubuntu Core 24'), [], /from a snap/],
-  [
-    'a snap that is not on the PATH',
-    { 'bin/docker': 'exit 1', 'snap/docker/current': '' },
-    [],
-    /from a snap/,
-  ],
+  ['a snap', snap, [], /Docker is installed as a snap.*\n.*snap remove docker/],
+  ['a snap with its data elsewhere', docker('/mnt/docker Ubuntu Core 24'), [], /as a snap/],
+  ['a snap that is not on the PATH', { 'bin/docker': 'exit 1', 'snap/docker/current': '' }, [], /as a snap/],
   ['a snap on a host without a cell', snap, ['server'], undefined],
 ])('the check of %s', (_, files, words, refusal) => {
   put(files);

@@ -112,7 +112,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     const failedUpgrade = async (): Promise<string> => {
       put(calls, '');
       const result = await here.install(['server'], releases.make('0.1.2', 'exit 1'));
-      expect(result.stdout + result.stderr).toMatch(/Undone: 0\.1\.1\S* is in use/);
+      expect(result.stdout + result.stderr).toMatch(/Rolled back: 0\.1\.1\S* is active/);
       return readFileSync(calls, 'utf8');
     };
     expect(await failedUpgrade()).not.toContain('delete');
@@ -146,7 +146,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     for (const version of ['0.1.0', '0.2.0']) await install(releases.make(version), 0);
     put(at('newer'), 'exit 7');
     const result = await here.install(['--rollback']);
-    expect(result).toMatchObject({ code: 0, stdout: expect.stringContaining('could not ask') });
+    expect(result).toMatchObject({ code: 0, stdout: expect.stringContaining('could not check') });
   });
 
   it('does not take a warning of the server for such a record', async () => {
@@ -202,9 +202,9 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     joins();
     beSlow('var/lib/skep/pki/host.json');
     const said = await install(releases.make('0.1.1', writes('pki/host.json')), 9);
-    expect(said).toContain('after 90 s: the agent does not answer "skep status" within 15 s');
+    expect(said).toContain('within 90 s: the agent did not respond to "skep status" within 15 s');
     expect(said).toContain(
-      'Nothing was undone, because h3 has joined the cluster.\n  Its agent keeps trying.',
+      'Nothing was rolled back, because h3 has joined the cluster.\n  Its agent will keep retrying.',
     );
     expect(said).toMatch(/skep server rm .*\n +skep cert revoke h3/);
     expect(text('var/lib/skep/pki/host.json')).toBe('key\n');
@@ -218,7 +218,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     const down = { level: 50, reason: 'no server answers at "a"', hint: 'open port 7402', msg: 'etcd.down' };
     const agent = `for _ in 1 2 3; do echo '${JSON.stringify(down)}'; done; ${writes('pki/host.json')}`;
     const said = await install(releases.make('0.1.1', agent), 9);
-    expect(said).toContain('failed: etcd does not run after 90 s: no server answers at "a"\n');
+    expect(said).toContain('failed: etcd did not start within 90 s: no server answers at "a"\n');
     expect(said).toContain('What to do: open port 7402');
     expect(said).not.toContain('etcd.down');
   });
@@ -226,7 +226,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
   it('keeps only the keys of a join that got no answer, with which its token works again', async () => {
     joins();
     beSlow('var/lib/skep/pki/joining.json');
-    expect(await install(releases.make('0.1.1', writes('pki/joining.json')), 9)).toContain('Undone');
+    expect(await install(releases.make('0.1.1', writes('pki/joining.json')), 9)).toContain('Rolled back');
     expect(readdirSync(at('var/lib/skep'), { recursive: true })).toEqual(['pki', 'pki/joining.json']);
     expect(here.processes()).toEqual([]);
   });
@@ -257,7 +257,9 @@ it.skipIf(because(noRoot))(
       `usr/local/share/${completionScripts.bash.file}`,
     ];
     put(at(script), 'mine\n');
-    expect(await install(releases.make('1.0.0'), 0)).toContain('is not from Skep, so it stays');
+    expect(await install(releases.make('1.0.0'), 0)).toContain(
+      'was not installed by Skep, so it was not overwritten',
+    );
     const file = releases.make('1.0.1');
     await install(file, 0);
     expect([text(page), readdirSync(dirname(at(page)))]).toEqual([

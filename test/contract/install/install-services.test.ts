@@ -94,7 +94,7 @@ describe('the packages for services', () => {
       { COMMANDS: 'nft ip conntrack iptables apt-get', OFFLINE: '1' },
       [
         ...installs('dnsmasq-base'),
-        'note: services have no names and addresses here before you install dnsmasq-base',
+        'note: service networking will not work on this host until you install dnsmasq-base',
       ],
     ],
     [
@@ -102,7 +102,7 @@ describe('the packages for services', () => {
       { COMMANDS: 'ip conntrack iptables dnsmasq' },
       [
         'change: apt-get install nftables',
-        'note: services have no names and addresses here before you install nftables',
+        'note: service networking will not work on this host until you install nftables',
       ],
     ],
     ['are not for a host alone', { COMMANDS: '', ADDRESS: '127.0.0.1' }, []],
@@ -129,7 +129,7 @@ describe('the packages for services', () => {
   ])('are judged by their version: %s', (version, old) => {
     const said = run(`haproxy() { echo '${version}'; }; service_packages`);
     expect(said).toEqual(
-      old ? [expect.stringContaining(`HAProxy is ${old}, and Skep needs 2.6 or later`)] : [],
+      old ? [expect.stringContaining(`found HAProxy ${old}, but Skep requires 2.6 or later`)] : [],
     );
   });
 
@@ -183,7 +183,7 @@ describe('the package for actions', () => {
 
   it('says what a host without a network lacks', () => {
     const said = run(`${dynamic}; action_packages`, { COMMANDS: 'busybox apt-get', OFFLINE: '1' });
-    expect(said.at(-1)).toMatch('callbacks do not work here before you install busybox-static');
+    expect(said.at(-1)).toMatch('callbacks will not work on this host until you install busybox-static');
   });
 });
 

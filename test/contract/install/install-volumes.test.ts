@@ -86,7 +86,7 @@ test.each([
 
 test.each([
   ['a server', 'cluster.json'],
-  ['a host that is only a cell', 'pki/host.json'],
+  ['a host that is not a server', 'pki/host.json'],
 ])('the removal finds the containers of %s, which may write to its volumes', (_name, file) => {
   const data = mkdtempSync(join(tmpdir(), 'skep-purge-'));
   onTestFinished(() => rmSync(data, { recursive: true }));

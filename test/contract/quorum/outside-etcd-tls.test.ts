@@ -108,7 +108,7 @@ test('files are read again when they change, and a file that is missing is named
   const etcdTls = { caFile: file('changing.pem'), ...client() };
   expect(() => outsideCredentials({ etcdTls }, { clock, log })).toThrow(/changing.pem cannot be read/);
   writeFileSync(etcdTls.caFile, 'nonsense');
-  expect(() => outsideCredentials({ etcdTls }, { clock, log })).toThrow(/holds no certificate/);
+  expect(() => outsideCredentials({ etcdTls }, { clock, log })).toThrow(/no certificate found/);
   await issue(await x509Maker.authority('x', { notBefore: 0, notAfter: 1 }), 'changing', []);
   const credentials = outsideCredentials({ etcdTls }, { clock, log });
   const before = credentials?.();

@@ -129,8 +129,8 @@ test('it issues, renews on request, and the next leader renews in time', async (
 
 test('refusals are explained, and the next leader keeps the wait', async () => {
   for (const host of ['blocked.test', 'closed.test']) await route(host);
-  expect(await reason('blocked.test')).toContain('the CA does not sign this name');
-  expect(await reason('closed.test')).toContain('Open it in the firewall');
+  expect(await reason('blocked.test')).toContain('the CA does not issue certificates for this hostname');
+  expect(await reason('closed.test')).toContain('Open the port in your firewall');
   const before = record('blocked.test');
   lead();
   await route('other.test');
@@ -166,9 +166,9 @@ test('a command proves a wildcard, and cleans up', async () => {
 
 test.each(
   [
-    [`--directory https://${nobody}/dir`, 'does not answer (connection refused)'],
-    [`--directory https://${pebble}/typo`, 'is no ACME directory'],
-    ['--no-ca', 'does not trust the CA'],
+    [`--directory https://${nobody}/dir`, 'is not responding (connection refused)'],
+    [`--directory https://${pebble}/typo`, 'is not an ACME directory'],
+    ['--no-ca', 'does not trust the ACME server'],
   ].map(([flags, words]) => ({ flags, words })),
 )('the old certificate serves on: $words', async ({ flags, words }) => {
   await route('shop.test');
@@ -191,12 +191,12 @@ test('a slow authority holds up no other name, and a rate limit is kept', async 
   await route('wiki.internal');
   await issued('wiki.internal');
   await time.advance(30_000);
-  expect(await reason('shop.test')).toContain('silent for 30 s');
+  expect(await reason('shop.test')).toContain('timed out after 30 s');
   lead({ aheadMs: 60_000 });
   (await until(() => waiting[1]))
     .writeHead(429, { 'retry-after': '172800' })
     .end('{"type":"urn:ietf:params:acme:error:rateLimited"}');
-  await until(() => record('shop.test')?.attempt?.reason?.includes('asked too often'));
+  await until(() => record('shop.test')?.attempt?.reason?.includes('rate limiting'));
   expect(record('shop.test')?.attempt?.retryAt).toBeGreaterThan(Date.now() + dayMs);
 });
 
@@ -255,7 +255,9 @@ test('it renews early only when the CA asks for that, as after a revocation', as
   days = [-2, -1];
   lead({ aheadMs: dayMs });
   await issued('shop.test', first);
-  expect(journal('certificate.changed')).toContainEqual(expect.stringMatching(/its CA asks .*incident$/));
+  expect(journal('certificate.changed')).toContainEqual(
+    expect.stringMatching(/the CA requested early renewal.*incident$/),
+  );
 });
 
 async function setDns(words: string, input: string) {
@@ -285,7 +287,9 @@ test('lego proves a wildcard, and the next leader renews it when the CA asks', a
   expect(deeds).toEqual(['/present _acme-challenge.lego.test.', '/cleanup _acme-challenge.lego.test.']);
   lead({ aheadMs: dayMs / 2 });
   await issued('*.lego.test', first);
-  expect(journal('certificate.changed')).toContainEqual(expect.stringContaining('its CA asks'));
+  expect(journal('certificate.changed')).toContainEqual(
+    expect.stringContaining('the CA requested early renewal'),
+  );
   expect(readdirSync(join(folder, 'lego'))).toEqual([]);
   expect((await skep('https set')).out).toMatch(/^dns +httpreq$/m);
   expect((await skep('secret ls')).out).toBe('');
@@ -297,13 +301,13 @@ test('lego proves a wildcard, and the next leader renews it when the CA asks', a
 test('a wrong token, a lost one and a refusal of the CA are explained, and the token stays hidden', async () => {
   await setProvider('WRONG/x7+q');
   await route('*.wrong.test');
-  expect(await reason('*.wrong.test')).toMatch(/lego failed with the provider httpreq: .*401.*no user/);
+  expect(await reason('*.wrong.test')).toMatch(/lego failed with provider httpreq: .*401.*no user/);
   expect(await stored()).not.toMatch(new RegExp(`WRONG|x7\\+q|${btoa('ann:WRONG')}`));
   await route('*.blocked.test');
-  expect(await reason('*.blocked.test')).toContain('the CA does not sign this name');
+  expect(await reason('*.blocked.test')).toContain('the CA does not issue certificates for this hostname');
   await scene.api.seed({ puts: [{ key: dnsProviderKey, value: 'lost' }] });
   for (const host of ['*.lost.test', 'plain.test']) await route(host);
-  expect(await reason('*.lost.test')).toContain('If it is lost: skep https dns httpreq');
+  expect(await reason('*.lost.test')).toContain('If they are lost: skep https dns httpreq');
   await issued('plain.test');
 });
 
@@ -330,7 +334,7 @@ test('lego 5 gets its own flags, and its new name of rfc2136 is named', async ()
   file('five/lego', `#!/bin/sh\n${script}\n`);
   vi.stubEnv('PATH', join(folder, 'five'));
   onTestFinished(() => void vi.unstubAllEnvs());
-  expect((await setDns('rfc2136', 'A_TOKEN=x')).said).toContain('lego 5 calls it dnsupdate');
+  expect((await setDns('rfc2136', 'A_TOKEN=x')).said).toContain('lego 5 renamed it to dnsupdate');
   await setDns('dnsupdate --no-dns-check', 'A_TOKEN=x');
   expect(readFileSync(join(folder, 'flags'), 'utf8')).toMatch(
     / run .*disable-ans --dns.propagation.disable-rns/,
@@ -342,7 +346,7 @@ test('a server without lego says how to install it', async () => {
   vi.stubEnv('PATH', join(folder, 'empty'));
   onTestFinished(() => void vi.unstubAllEnvs());
   const words =
-    'server host-a has no lego. On every server, put a release from github.com/go-acme/lego into /usr/local/bin';
+    'lego is not installed on server host-a. Install a release from github.com/go-acme/lego in /usr/local/bin on every server';
   expect((await setProvider()).said).toContain(words);
   await route('*.none.test');
   expect(await reason('*.none.test')).toBe(words);
@@ -350,14 +354,14 @@ test('a server without lego says how to install it', async () => {
 });
 
 test.each([
-  ['exec', 'EXEC_MODE=SECRET', 'runs a program'],
-  ['nobody', 'A_B=SECRET', 'lego has no provider nobody'],
+  ['exec', 'EXEC_MODE=SECRET', 'the exec provider is not supported'],
+  ['nobody', 'A_B=SECRET', 'unknown lego provider nobody'],
   ['httpreq', 'HTTPREQ_PASSWORD=SECRET', 'missing: HTTPREQ_ENDPOINT'],
-  ['httpreq', 'HTTPREQ_PASWORD=SECRET', 'HTTPREQ_PASWORD is not among those'],
-  ['httpreq', 'SECRET==', 'variable 1 is not among those'],
-  ['httpreq', '\nSECRET', 'line 2 of the input is not NAME=VALUE'],
-  ['httpreq', '', 'the input has no variables'],
-  ['httpreq HTTPREQ_PASSWORD=SECRET', '', 'come from standard input'],
+  ['httpreq', 'HTTPREQ_PASWORD=SECRET', 'HTTPREQ_PASWORD is not listed'],
+  ['httpreq', 'SECRET==', 'variable 1 is not listed'],
+  ['httpreq', '\nSECRET', 'invalid input on line 2: expected NAME=VALUE'],
+  ['httpreq', '', 'no variables found in the input'],
+  ['httpreq HTTPREQ_PASSWORD=SECRET', '', 'must be passed on standard input'],
 ])('skep https dns %s refuses %j', async (words, input, why) => {
   const { code, said } = await setDns(words, input);
   expect([code, said]).toEqual([2, expect.stringContaining(why)]);

@@ -90,7 +90,7 @@ it('lets a bad one hold up none that came with it', async () => {
   await take(routes, { certificates: certificates.map((one) => ({ ...one, serial: `${one.serial}x` })) });
   await eventually(async () =>
     expect((await ask('state')).gaps).toEqual([
-      { certificate: 'two.test', reason: expect.stringContaining('HAProxy refuses it'), isUnderWay: false },
+      { certificate: 'two.test', reason: expect.stringContaining('HAProxy rejected it'), isUnderWay: false },
     ]),
   );
   expect(await met('one', 'two', 'three')).toEqual(['a6 308', 'none 200', 'c6 308']);

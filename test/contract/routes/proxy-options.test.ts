@@ -170,7 +170,7 @@ describe('a rewrite', () => {
     const { pid } = await ask('state');
     const long = 'a'.repeat(4_000);
     for (const host of ['nested', 'many'])
-      expect(await curl(`https://${host}.shop.test/${long}b`)).toContain('needs too long');
+      expect(await curl(`https://${host}.shop.test/${long}b`)).toContain('too complex');
     expect((await seen('https://nested.shop.test/aaa')).url).toBe('/b');
     expect((await seen(`https://public.shop.test/x/${long}.txt`)).url).toBe(`/public/x/${long}`);
     expect((await seen(`https://public.shop.test/x/${long}`)).url).toBe(`/x/${long}`);
@@ -271,13 +271,13 @@ describe('a login service', () => {
   });
 
   it.each([
-    ['is slow', 'silent slowHead slowBody slowRest', /did not answer in time\.\s+504$/],
+    ['is slow', 'silent slowHead slowBody slowRest', /did not respond in time\.\s+504$/],
     [
       'answers nonsense',
       'nonsense nothing status999 switches halfHead halfBody halfChunks',
-      /is closed.*502$/s,
+      /is unavailable.*502$/s,
     ],
-    ['answers without end', 'endlessHead endlessBody endlessRest endlessHints', /is closed.*50[24]$/s],
+    ['answers without end', 'endlessHead endlessBody endlessRest endlessHints', /is unavailable.*50[24]$/s],
   ])('lets nobody in when it %s', async (_what, cookies, refusal) => {
     const visit = async (cookie: string) =>
       expect(await curl(`-w '%{http_code}' ${as(cookie, 'quick.shop.test')}`), cookie).toMatch(refusal);
@@ -287,7 +287,7 @@ describe('a login service', () => {
 
   it('lets nobody in when it is away', async () => {
     expect(await curl(`-w '%{http_code}' ${as('ann', 'away.shop.test')}`)).toMatch(
-      /its login service gone does not answer\.\s+503$/,
+      /its authentication service gone is not responding\.\s+503$/,
     );
   });
 

@@ -138,7 +138,7 @@ describe('in front of an old proxy', () => {
     await eventually(async () => expect(await who('bare.test')).toBe('a'));
     await Promise.all([ask('close', 'old'), ask('close', 'old-tls')]);
     expect(await visit('blog.test')).toBe(
-      'No route has this host name and path, and the old proxy does not answer.',
+      'No route matches this hostname and path, and the fallback proxy is not responding.',
     );
     await ask('load', 'bare.test', '10.9.0.1', false);
     await take(routes);

@@ -112,14 +112,14 @@ it.for(versions)('answers 502 to a read that its instance has dropped, too (%s)'
   expect(await ask('deaths')).toBe(before + 9 * schemes.length);
   const visit = (paths: string) => curl(`${version} -w '%header{x-name}' 'https://shop.test/{${paths}}'`);
   const [first = ''] = (await visit('die')).split('\n');
-  expect(first).toContain('an instance of a gave no valid answer');
+  expect(first).toContain('an instance of a returned an invalid response');
   expect(await visit('a,die')).toContain(`${first}\nedge`);
 });
 
 it.for(versions)('answers 504 to a later read whose instance is too slow (%s)', async (version) => {
   await takeSecured('slow', [route('shop.test', 'a', { timeoutMs: 1_000 })]);
   const answers = await curl(`${version} -w ' %{http_code}' 'https://shop.test/{a,silent}'`);
-  expect(answers).toMatch(/did not answer in time.\n 504$/);
+  expect(answers).toMatch(/did not respond in time.\n 504$/);
 });
 
 // HAProxy 2.6 keeps such a request until its instance answers.

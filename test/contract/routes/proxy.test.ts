@@ -195,7 +195,7 @@ it('limits bodies, rates and time', async () => {
   }
   expect(await status("'rate.test/[1-30]'")).toMatch(/^200 200 .*429/);
   expect(await curl('slow.test/silent')).toBe(
-    'slow.test is too slow: an instance of a did not answer in time.',
+    'slow.test timed out: an instance of a did not respond in time.',
   );
 });
 
@@ -270,7 +270,7 @@ it('shares requests by weight, and counts them', async () => {
   const [first, second] = await ask('traffic');
   expect([first, second]).toMatchObject([{ route: 'mix.test', guid: 'a', errorRate: 0 }, { guid: 'b' }]);
   expect((first?.rate ?? 0) / (second?.rate ?? 0)).toBeCloseTo(a.length / b.length);
-  expect(await curl('none.test')).toBe('none.test is down: all its targets have the weight 0.');
+  expect(await curl('none.test')).toBe('none.test is down: all of its targets have weight 0.');
 });
 
 it('shares a busy connection to an instance, but not for long', async () => {
@@ -297,7 +297,7 @@ it('fails no request and keeps a WebSocket while routes and certificates change,
     expect((await ask('state')).troubles[0]?.reason).toMatch(/^the certificate shop is not in use/),
   );
   expect((await ask('state')).gaps).toEqual([
-    { certificate: 'shop', reason: expect.stringContaining('HAProxy refuses it'), isUnderWay: false },
+    { certificate: 'shop', reason: expect.stringContaining('HAProxy rejected it'), isUnderWay: false },
   ]);
   const users = [{ name: 'ann', hash: '$unknown$method$of$hashing' }];
   await take([...routes, route('bad.test', 'a', { users }), route('good.test', 'b')], broken);
@@ -351,7 +351,9 @@ it.for([false, true])(
 it('says what is down when no instance comes', async () => {
   await ask('agent', 500);
   await take([route('gone.test', 'gone')]);
-  expect(await curl('gone.test')).toBe('gone.test is down: no instance of gone answers. Try again later.');
+  expect(await curl('gone.test')).toBe(
+    'gone.test is down: no instance of gone is responding. Try again later.',
+  );
   expect((await ask('traffic'))[0]?.errorRate).toBeGreaterThan(0);
 });
 

@@ -121,7 +121,7 @@ test.skipIf(because(noNamespaces()))(
     one.agent.kill('SIGUSR2');
     await lan.until('two', []);
     expect(addressView(record, lan.hosts).problems).toEqual([
-      expect.stringMatching(/one: HAProxy does not answer/),
+      expect.stringMatching(/one: HAProxy is not responding/),
     ]);
 
     killKeepalived(two.folder);

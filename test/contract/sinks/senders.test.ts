@@ -138,8 +138,8 @@ test.each([
     [huge, huge, huge],
     'the receiver did not read the lines within 60 s',
   ],
-  ['syslog-tls', 'a line', ['a'], 'no answer within 10 s'],
-  ['http', 'a line', ['a'], 'no answer within 30 s'],
+  ['syslog-tls', 'a line', ['a'], 'no response within 10 s'],
+  ['http', 'a line', ['a'], 'no response within 30 s'],
 ])('%s that accepts and never reads fails with %s', async (scheme, _what, texts, reason) => {
   const { host, sockets } = await listening(createServer({ pauseOnConnect: true }));
   expect(await failureLater({ url: `${scheme}://${host}` }, linesOf(...texts), () => sockets.size > 0)).toBe(
@@ -248,7 +248,7 @@ test('a redirect is not followed', async () => {
 test('an answer that never ends fails at the deadline, and its connection is closed', async () => {
   const { host, calls, sockets } = await httpReceiver((response) => response.writeHead(500).write('slow'));
   expect(await failureLater({ url: `http://${host}` }, linesOf('a'), () => calls.length > 0)).toBe(
-    'no answer within 30 s',
+    'no response within 30 s',
   );
   await until(() => sockets.size === 0);
 });

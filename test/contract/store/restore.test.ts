@@ -125,10 +125,10 @@ test('refusals change nothing: an agent that runs, another cluster, damage, reco
   await new Promise<void>((resolve) => lock.close(() => resolve()));
 
   writeClusterId(dataDir, 'skep-other');
-  await expect(run()).rejects.toThrow('is of cluster skep-abc, and this host was in skep-other');
+  await expect(run()).rejects.toThrow('is a backup of cluster skep-abc, but this host belongs to skep-other');
 
   const cellOnly = { ...config, server: false };
-  await expect(run({ force: true, settings: cellOnly })).rejects.toThrow('host-a is only a cell');
+  await expect(run({ force: true, settings: cellOnly })).rejects.toThrow('host-a is not a server');
 
   const whole = readFileSync(file);
   writeFileSync(file, whole.subarray(0, whole.length - 10));
@@ -208,7 +208,7 @@ test('recover: on a host that never was a server it refuses; on a lone one it ke
 
 test('a cluster with TLS is restored onto a host that never was in it, which signs for itself', async () => {
   const settings = { ...config, insecure: false };
-  await expect(run({ settings })).rejects.toThrow('is of a cluster without TLS');
+  await expect(run({ settings })).rejects.toThrow('is a backup of a cluster without TLS');
   const authorities = await testCaSet('skep-abc', systemClock.now());
   await write([{ key: caSetKey, value: JSON.stringify(authorities) }]);
   await run({ settings });
@@ -238,7 +238,7 @@ test('a restore that fails after its first change says so, and can be repeated',
   await write([{ key: caSetKey, value: JSON.stringify(await testCaSet('skep-abc', systemClock.now())) }]);
   const obstacle = join(dataDir, 'pki/store.pem');
   mkdirSync(obstacle, { recursive: true });
-  await expect(run({ settings })).rejects.toThrow('this host is only partly restored');
+  await expect(run({ settings })).rejects.toThrow('this host was only partially restored');
   rmSync(obstacle, { recursive: true });
   await run({ settings });
   expect(readClusterId(dataDir)).toBe('skep-abc');

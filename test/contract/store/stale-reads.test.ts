@@ -83,7 +83,7 @@ function serverOn(name: string, etcd: TestEtcd, peers: TcpProxy): Server {
     dispatcher: noCells,
     version: '0.0.0-test',
     identify: identifier({ ...common, isOpen: true, socketRoles: ['admin'] }),
-    ready: () => (replica.staleReason === undefined ? 'the state is being read' : undefined),
+    ready: () => (replica.staleReason === undefined ? 'loading the cluster state' : undefined),
     accept: wsAccept,
   });
   return { name, etcd, peers, bbs, api, last: { warning: '' } };

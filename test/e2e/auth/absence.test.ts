@@ -53,16 +53,16 @@ test('servers, a cell and a former server return by themselves, and a revoked ce
   cluster.start('cell', '127.0.0.4', flagsOf('cell'));
   cluster.start('a', '127.0.0.1');
   cluster.start('b', '127.0.0.2', flagsOf('server'));
-  await until(['status'], (out) => out.includes('3 present') && out.includes('former is away'));
+  await until(['status'], (out) => out.includes('3 present') && out.includes('former is down'));
   const { stdout } = await cluster.skep(['status']);
-  expect(stdout).toContain('former is away, and its certificate has expired. It may return by itself');
-  expect(stdout).not.toMatch(/certificate of/);
+  expect(stdout).toContain('former is down, and its certificate has expired. It can rejoin automatically');
+  expect(stdout).not.toMatch(/certificate for/);
 
   cluster.start('former', '127.0.0.3', flagsOf('server'));
   const revoked = cluster.start('revoked', '127.0.0.4', flagsOf('cell'));
-  await until(['events'], (out) => out.includes('former returned as a cell'));
+  await until(['events'], (out) => out.includes('former rejoined as a regular host'));
   await eventually('the revoked cell is refused', async () =>
-    expect(cluster.log(revoked)).toContain('revoked cannot return by itself'),
+    expect(cluster.log(revoked)).toContain('revoked cannot rejoin automatically'),
   );
   await until(['cells', '-o', 'json'], (out) => {
     const rows = JSON.parse(out) as { presence?: { cellId: string } }[];

@@ -120,11 +120,11 @@ function knockPlainly(port: number): Promise<string> {
 }
 
 test('plain HTTP is refused on every port: the API and both of etcd', async () => {
-  expect(await knockPlainly(ports.api)).toMatch(/^HTTP\/1.1 400[^]*this port speaks TLS 1\.3/);
+  expect(await knockPlainly(ports.api)).toMatch(/^HTTP\/1.1 400[^]*this port requires TLS 1\.3/);
   expect(await knockPlainly(ports.etcdClient)).not.toContain('"health"');
   expect(await knockPlainly(ports.etcdPeer)).not.toContain('"health"');
   expect(await skep(['status'])).toMatchObject({ code: 0 });
-  expect(readFileSync(join(folder, 'a/agent.log'), 'utf8')).toMatch(/speaks TLS.*"msg":"api.refused"/);
+  expect(readFileSync(join(folder, 'a/agent.log'), 'utf8')).toMatch(/requires TLS.*"msg":"api.refused"/);
 });
 
 test('etcd opens to servers only, on both ports', async () => {
@@ -212,9 +212,7 @@ test('the authorities are changed: nobody in order is refused, no container rest
   expect(await freshListOf('olga')).toMatchObject({ code: 0, stderr: '' });
   expect((await asPerson('vera', ['ps', 'web'])).code).not.toBe(0);
   const held = { cert: oldCell.cluster.certificate, key: oldCell.cluster.key };
-  expect(await knock(ports.api, held, { path: '/v1/status' })).toContain(
-    'not signed by the CA of this cluster',
-  );
+  expect(await knock(ports.api, held, { path: '/v1/status' })).toContain("not signed by this cluster's CA");
   for (const port of [ports.etcdClient, ports.etcdPeer]) {
     expect(await knock(port, { cert: oldStore, key: oldStore })).toMatch(/UNKNOWN_CA|BAD_CERTIFICATE/);
   }
@@ -260,11 +258,11 @@ longTest(
     expect(cluster.host(agent).store).toBeUndefined();
     const events = (await skep(['events', '--limit', '100'])).stdout;
     expect(events).toMatch(/server\.added +f:/);
-    expect(events).toMatch(/f joined as a server with token/);
+    expect(events).toMatch(/f joined with role server and token/);
     expect(events).toMatch(/auth\.certificate +f: .*revoked for server use/);
     // What it held as a server: the API takes it for a cell's and says since when, etcd for nobody's.
     const told = await knock(ports.api, { cert: certificate, key }, { path: '/v1/status' });
-    expect(told).toMatch(/^HTTP\/1.1 403[^]*f was removed from the servers at [^]*skep server add f/);
+    expect(told).toMatch(/^HTTP\/1.1 403[^]*f was removed as a server at [^]*skep server add f/);
     await untilRefused(held, ['a', 'b']);
   },
 );

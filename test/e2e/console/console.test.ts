@@ -166,7 +166,7 @@ describe('exec without a terminal', () => {
 
 describe('exec refuses', () => {
   it.each([
-    ['an unknown LRP', 'nothing/0', 3, /there is no LRP "nothing"/],
+    ['an unknown LRP', 'nothing/0', 3, /service "nothing" not found/],
     [
       '[diego 235] an index that is out of range',
       'web/7',
@@ -191,7 +191,7 @@ describe('exec refuses', () => {
     for (const verb of ['exec', 'attach']) {
       const result = await cluster.skep([verb, 'fails', ...(verb === 'exec' ? ['--', 'true'] : [])]);
       expect(result.code, result.stderr).toBe(4);
-      expect(result.stderr).toMatch(/fails\/0 does not run now: it crashed[\s\S]* 7\b/);
+      expect(result.stderr).toMatch(/fails\/0 is not running: it crashed[\s\S]* 7\b/);
     }
     expect((await cluster.skep(['rm', 'fails', '--yes'])).code).toBe(0);
   });

@@ -54,11 +54,13 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
       'member',
       'foreign',
     );
-    expect(stderr).toMatch(/^locked: it refuses your key\n {2}hint: .*ssh-add/m);
-    expect(stderr).toMatch(/^changed: its host key has changed\n {2}hint: .*ssh-keygen -f .* -R .changed/m);
-    expect(stderr).toMatch(/^unknown: ssh does not know its host key\n {2}hint: .*ssh unknown true/m);
-    expect(stderr).toMatch(/^asking: .* asks for a password\n {2}hint: .*ssh-copy-id asking/m);
-    expect(stderr).toMatch(/^foreign: it is in another cluster, theirs\n {2}hint: .*--purge/m);
+    expect(stderr).toMatch(/^locked: the host rejected your SSH key\n {2}hint: .*ssh-add/m);
+    expect(stderr).toMatch(
+      /^changed: the SSH host key has changed\n {2}hint: .*ssh-keygen -f .* -R .changed/m,
+    );
+    expect(stderr).toMatch(/^unknown: unknown SSH host key\n {2}hint: .*ssh unknown true/m);
+    expect(stderr).toMatch(/^asking: .* requires a password\n {2}hint: .*ssh-copy-id asking/m);
+    expect(stderr).toMatch(/^foreign: it already belongs to cluster theirs\n {2}hint: .*--purge/m);
     expect(stderr).toContain('5 hosts cannot be added, so nothing was changed');
     expect([code, readdirSync(good)]).toEqual([8, []]);
   });
@@ -68,7 +70,9 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     hosts.add('alien', { before: without(...noDocker, 'apt-get') });
     const { code, stderr } = await add('--yes', '--anyway', 'full', 'alien');
     expect(stderr).toMatch(/^full: .*\n.* has 50 MB free/m);
-    expect(stderr).toMatch(/^alien: .*\n.*neither Docker nor Podman answers, and there is no apt-get/m);
+    expect(stderr).toMatch(
+      /^alien: .*\n.*neither Docker nor Podman is responding, and apt-get is not available/m,
+    );
     expect(code).toBe(4);
   });
 
@@ -99,10 +103,10 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     hosts.add('far', { address: '10.6.0.5', isOnSwitch: true });
     const { code, stderr } = await add('--yes', 'far', 'fenced', 'shut');
     expect(stderr.split('\n').filter((line) => line.includes('cannot reach'))).toEqual([
-      'far, shut cannot reach 7454/tcp of fenced (10.6.0.3): nothing arrives',
-      'far, fenced cannot reach 7402/tcp of shut (10.6.0.4): packets arrive, but a firewall on shut does not let them in',
+      'far, shut cannot reach 7454/tcp on fenced (10.6.0.3): no packets arrive',
+      'far, fenced cannot reach 7402/tcp on shut (10.6.0.4): packets arrive, but are blocked by a firewall on shut',
     ]);
-    expect(stderr).toMatch(/^ {2}7454\/tcp +far, fenced, shut +the hosts/m);
+    expect(stderr).toMatch(/^ {2}7454\/tcp +far, fenced, shut +cluster hosts/m);
     expect([code, readdirSync(root)]).toEqual([4, []]);
   });
 
@@ -126,7 +130,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     hosts.add('rocky', { sshd: sshd('/run/bin'), before: `${docker}\n${without('etcd', 'apt-get')}` });
     hosts.add('debian');
     const { code, stdout, stderr } = await add('--plan', '--anyway', 'jammy', 'rocky', 'debian');
-    expect(stdout, stderr).toMatch(/^The release has etcd 3\.[4-9]\.\d+, from debian\.$/m);
+    expect(stdout, stderr).toMatch(/^The release includes etcd 3\.[4-9]\.\d+ from debian\.$/m);
     expect(code).toBe(0);
   });
 
@@ -157,11 +161,11 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     await upload(cli, remote, release, tell);
     const notes = await install(cli, remote, { release, words: ['both'], token: 'secret' }, tell);
     remote.close();
-    const broke = 'the connection broke; trying again';
+    const broke = 'connection lost; retrying';
     expect(steps).toEqual([
-      'receiving the release',
+      'uploading the release',
       broke,
-      'receiving the rest of the release',
+      'resuming the upload',
       'step 2/8 Container engine',
       broke,
     ]);

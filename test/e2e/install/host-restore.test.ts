@@ -181,7 +181,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
       { manifest: { storeFormat: 99, release: '9.0.0' } },
       'this backup was created by a newer release of Skep: 9.0.0',
     ],
-    ['a store of another cluster', { clusterId: 'skep-other' }, 'parts from different clusters'],
+    ['a store in another cluster', { clusterId: 'skep-other' }, 'parts from different clusters'],
     ['more data than the disk takes', { bytes: 2 ** 50 }, 'no host has enough free space'],
   ])('refuses a backup with %s', async (what, change, words) => {
     const name = what.replaceAll(' ', '').slice(0, 8);
@@ -199,7 +199,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     });
     expect((await restore('file', ['--restore', path, '--plan'])).text).toMatch(/volume data .* file\d+\n/);
     expect((await restore('file', ['--restore', path], 'guess')).text).toContain(
-      'not the passphrase of the backup',
+      'incorrect backup passphrase',
     );
     truncateSync(path, 300);
     expect((await restore('file', ['--restore', path])).text).toContain('is damaged or truncated');

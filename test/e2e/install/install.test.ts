@@ -65,7 +65,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
   it('refuses an option that it does not have', async () => {
     const result = await here.install(['--demmo']);
     expect(result).toMatchObject({ code: 2, stdout: '' });
-    expect(result.stderr).toContain("there is no option '--demmo'");
+    expect(result.stderr).toContain("unknown option '--demmo'");
     expect(readdirSync(here.root)).toEqual([]);
   });
 
@@ -74,7 +74,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     const result = await here.install([]);
     await holder.release();
     expect(result.code).toBe(4);
-    expect(result.stderr).toContain(`another process uses port ${here.portBase + 1}: `);
+    expect(result.stderr).toContain(`port ${here.portBase + 1} is already in use: `);
     expect(result.stderr).toContain(`(pid ${process.pid})`);
     expect(result.stderr).toContain('ports: { api: N');
     expect(readdirSync(here.root)).toEqual([]);
@@ -89,7 +89,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     here.env['PATH'] = path;
     rmSync(folder, { recursive: true });
     expect(result.code).toBe(4);
-    expect(result.stderr).toContain('etcd 3.3.25 is installed, and Skep needs 3.4 or later');
+    expect(result.stderr).toContain('etcd 3.3.25 is installed, but Skep requires 3.4 or later');
     expect(readdirSync(here.root)).toEqual([]);
   });
 
@@ -114,7 +114,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     breakProgram(broken, "process.argv.includes('agent')");
     const result = await here.install([], join(broken, 'install.sh'));
     expect(result.code).toBe(9);
-    expect(result.stderr).toMatch(/step 8\/8 "Waiting until the cluster answers" failed: the agent ended/);
+    expect(result.stderr).toMatch(/step 8\/8 "Waiting for the cluster" failed: the agent exited/);
     expect(result.stderr).toContain('broken on purpose');
     expect(readdirSync(here.root, { recursive: true })).toEqual([]);
     expect(here.processes()).toEqual([]);
@@ -134,7 +134,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(here.release()).not.toBe('');
     const result = await here.install(['--demo']);
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    expect(result.stdout).toContain('an earlier run was interrupted');
+    expect(result.stdout).toContain('resuming an interrupted installation');
     expect(result.stdout).toMatch(/hello +3\/3 +running/);
     expect(await pages()).toEqual(['Hello from hello/0', 'Hello from hello/1', 'Hello from hello/2']);
   });
@@ -153,7 +153,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     const before = { pid: here.agentPid(), release: here.release() };
     const result = await here.install([], join(broken, 'install.sh'));
     expect(result.code).toBe(7);
-    expect(result.stderr).toMatch(/step 4\/8 "The program, with its own Node" failed/);
+    expect(result.stderr).toMatch(/step 4\/8 "Installing Skep and Node\.js" failed/);
     expect(result.stderr).toContain('broken on purpose');
     expect({ pid: here.agentPid(), release: here.release() }).toEqual(before);
   });
@@ -164,8 +164,8 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     const before = { containers: await here.containers(), release: here.release() };
     const result = await here.install([], join(broken, 'install.sh'));
     expect(result.code).toBe(9);
-    expect(result.stderr).toContain('the agent ended');
-    expect(result.stderr).toContain(`${before.release} is in use as before`);
+    expect(result.stderr).toContain('the agent exited');
+    expect(result.stderr).toContain(`${before.release} is active again`);
     // What ended was told of its restart, and ended only when its cell was known to stay, or nobody answered.
     const log = readFileSync(join(here.root, 'var/log/skep/agent.log'), 'utf8');
     const told =
@@ -188,7 +188,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(here.agentPid()).not.toBe(before);
     expect(readFileSync(settings, 'utf8')).toContain('logLevel: warn');
     expect(readFileSync(`${settings}.new`, 'utf8')).toContain('# another template');
-    expect(result.stdout).toContain(`${settings} was edited, so it stays as it is`);
+    expect(result.stdout).toContain(`${settings} was edited, so it was not overwritten`);
     expect(await here.containers()).toEqual(containers);
     expect((await here.install([], join(next, 'install.sh'))).stdout).toContain('Nothing to do');
   });
@@ -210,7 +210,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(unasked.stderr).toContain('--yes');
     const result = await here.install(['--uninstall', '--purge', '--yes']);
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    expect(result.stdout).toContain('3 containers of this cluster');
+    expect(result.stdout).toContain('3 containers belonging to this cluster');
     expect(readdirSync(here.root, { recursive: true })).toEqual([]);
     expect(await here.containers()).toEqual([]);
     expect(here.processes()).toEqual([]);

@@ -360,7 +360,7 @@ describe.skipIf(because(noRoot))('what install.sh tells people to type', () => {
     const flags = ['cell', '--join', '10.0.0.11:7400', '--name', 'b4'];
     const { code, said } = await install(files.old, undefined, flags);
     expect(code, said).toBe(0);
-    expect(said).toContain('This host is the cell b4 of a cluster');
+    expect(said).toContain('This host is in the cluster as b4');
     expect(said).toContain('on a server, such as 10.0.0.11:');
     expect(said).not.toMatch(/\$ \S*skep status/);
     const gone = await install(files.old, undefined, ['--uninstall', '--purge', '--yes']);

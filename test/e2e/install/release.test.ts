@@ -69,12 +69,12 @@ describe.skipIf(because(noRoot))('a release file', () => {
     };
     expect(await refusal(join(releases.folder, 'missing.run'))).toContain('missing.run cannot be read');
     expect(await refusal('/etc/hostname')).toContain('is not a release file');
-    expect(await refusal(releases.tiny('d.run', { damage: flip }))).toContain('is damaged');
+    expect(await refusal(releases.tiny('d.run', { damage: flip }))).toContain('is corrupt');
     expect(await refusal(releases.tiny('t.run', { damage: (all) => all.subarray(0, -5) }))).toContain(
-      'is damaged',
+      'is corrupt',
     );
     expect(await refusal(releases.tiny('k.run', { key: other }))).toContain(
-      'was not made with the expected key',
+      'does not match the expected key',
     );
     expect(await refusal(releases.tiny('u.run', { key: null }))).toContain('is not signed');
   });
@@ -84,7 +84,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     const file = releases.tiny('both.run', { arch: 'mips', key: other });
     const said = await refusal(file, '--allow-unsigned');
     expect(said).toContain('is for linux-mips');
-    expect(said).toContain('was not made with the expected key');
+    expect(said).toContain('does not match the expected key');
     expect(await refusal(releases.tiny('a.run', { arch: 'mips', key: null }))).toContain('is not signed');
   });
 
@@ -93,7 +93,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     mkdirSync(empty);
     const none = await here.install(['--offline', empty]);
     expect(none.code).toBe(5);
-    expect(none.stderr).toContain('there is no release file for linux-');
+    expect(none.stderr).toContain('no release file for linux-');
     const plan = await here.install(['--offline', releases.folder, '--dry-run']);
     expect(plan.stdout).toContain('would put 0.1.2-');
     expect(left()).toEqual([]);
@@ -103,7 +103,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect((await here.install(['cell', '--join', '127.0.0.1:1', '--token', 'SKEP1-a-b'])).code).toBe(2);
     const bad = await here.install(['cell', '--join', '127.0.0.1:1', '--token-file', '/etc/hostname']);
     expect(bad.code).toBe(4);
-    expect(bad.stderr).toContain('begins with SKEP1-');
+    expect(bad.stderr).toContain('start with SKEP1-');
     expect((await here.install(['cell'])).stderr).toContain('--join HOST:7400');
   });
 
@@ -152,7 +152,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect((await here.skep('--version')).stdout).toContain('0.1.2');
     const result = await here.install([], second);
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    expect(result.stdout).toContain('an earlier run was interrupted');
+    expect(result.stdout).toContain('resuming an interrupted installation');
     expect((await here.skep('version')).stdout).toContain('server  0.1.2');
   });
 

@@ -52,7 +52,7 @@ async function containers(count: number): Promise<string[]> {
 
 /** What the command says of each host: all of what ran there ran on. */
 function expectAllRanOn({ stderr }: CliResult, hostCount: number): void {
-  const told = [...stderr.matchAll(/ is well; (\d+) of (\d+) instances? ran on/g)];
+  const told = [...stderr.matchAll(/ is healthy; (\d+) of (\d+) instances? kept running/g)];
   expect(told, stderr).toHaveLength(hostCount);
   for (const [, ranOn, instances] of told) expect(ranOn).toBe(instances);
 }
@@ -110,16 +110,9 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     const to = ['--join', `127.0.0.1:${server.portBase}`];
     const cases: [string, ...string[]][] = [
       ['does not belong to the cluster that issued this token', 'cell', ...to, '--token-file', other],
-      ['needs a token', '--role', 'server', ...to],
+      ['a token is required', '--role', 'server', ...to],
       ['Connection refused', 'cell', '--join', `127.0.0.1:${stranger.portBase + 1}`, '--token-file', token],
-      [
-        'it is not a server of Skep',
-        'cell',
-        '--join',
-        `127.0.0.1:${stranger.portBase}`,
-        '--token-file',
-        token,
-      ],
+      ['it is not a Skep server', 'cell', '--join', `127.0.0.1:${stranger.portBase}`, '--token-file', token],
       ['no network interface', 'server', ...to, '--token-file', token, '--advertise-addr', '192.0.2.1'],
     ];
     for (const [reason, ...flags] of isLongRun ? cases : cases.slice(0, 1)) {
@@ -147,7 +140,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
   longTest('looks first: --check changes nothing', async () => {
     const result = await server.skep('upgrade', second, '--check');
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    expect(result.stdout).toBe('Could be upgraded: 3 hosts.\n');
+    expect(result.stdout).toBe('Ready to upgrade: 3 hosts.\n');
     expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
   });
 
@@ -156,8 +149,8 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     const result = await server.skep('upgrade', forged, '--yes');
     expect(result.code).toBe(4);
     expect(result.stderr).toMatch(/install\.sh on (one|two|three) exited with status 5/);
-    expect(result.stderr).toContain('was not made with the expected key');
-    expect(result.stderr).toContain('the other hosts stay as they are');
+    expect(result.stderr).toContain('does not match the expected key');
+    expect(result.stderr).toContain('the remaining hosts are unchanged');
     expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
   });
 
@@ -171,7 +164,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     const last = await leader();
     const result = await server.skep('upgrade', second, '--yes');
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    expect(result.stderr).toContain('1 host runs 0.1.2 already');
+    expect(result.stderr).toContain('skipping 1 host already running 0.1.2');
     if (last !== 'two') expect(result.stderr).toMatch(new RegExp(`^step 2: ${last}$`, 'm'));
     expectAllRanOn(result, 2);
     expect(members.map(released)).toEqual(['0.1.2', '0.1.2', '0.1.2']);

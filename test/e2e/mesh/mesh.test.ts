@@ -113,7 +113,7 @@ hostTest('a host changes its key, and no private key is in a backup', async () =
 hostTest('a host that routes the range already is refused', async () => {
   await rig.must('h3', 'ip route add 198.18.7.0/24 dev eth0');
   await net.join('h3');
-  await net.untilLogged('h3', 'h3 already routes 198.18.7.0/24, and the mesh needs 198.18.0.0/16');
+  await net.untilLogged('h3', 'route 198.18.7.0/24 on h3 conflicts with the mesh range 198.18.0.0/16');
   await rig.must('h3', 'ip route del 198.18.7.0/24');
 });
 
@@ -131,7 +131,7 @@ hostTest('a host says so when nobody answers at the endpoint, and gets in when t
   await restartAgent('h1');
   await eventually('h1 has moved', async () => expect((await listed())[0]?.endpoint).toMatch(/:7499/));
   await net.join('h3', { meshEndpoints: ['h1'] });
-  await net.untilLogged('h3', 'WireGuard gets no answer from h1 at 10.77.0.11:7499');
+  await net.untilLogged('h3', 'no WireGuard response from h1 at 10.77.0.11:7499');
   await untilServed();
   await edit('h1', 's/:7499//');
   await restartAgent('h1');

@@ -101,7 +101,7 @@ it('the leader is removed by hand: what breaks the quorum is refused, and it is 
   await cluster.skep(['server', 'auto', 'off'], { agent: other });
   const refused = await cluster.skep(['server', 'remove', gone, '--yes'], { agent: other });
   expect(refused.stderr).toMatch(
-    /with 2 servers instead of 3 the cluster could lose 0 of them, and now it can lose 1/,
+    /from 3 servers to 2 would reduce the number of tolerated failures from 1 to 0/,
   );
   const removed = await cluster.skep(['server', 'remove', gone, '--yes', '--force'], { agent: other });
   expect(removed, removed.stderr).toMatchObject({ code: 0 });
@@ -113,9 +113,9 @@ it('the leader is removed by hand: what breaks the quorum is refused, and it is 
   });
   const { socket, configPath } = cluster.agentNamed(gone);
   const asked = await cluster.skep(['status', '--server', socket]);
-  expect(asked).toMatchObject({ code: 7, stderr: expect.stringContaining(`${gone} is only a cell`) });
+  expect(asked).toMatchObject({ code: 7, stderr: expect.stringContaining(`${gone} is not a server`) });
   const examined = await cluster.skep(['doctor', '--server', socket, '--config', configPath]);
-  expect(examined.stdout).toMatch(new RegExp(`^ +ok +agent +${gone} is only a cell`, 'm'));
+  expect(examined.stdout).toMatch(new RegExp(`^ +ok +agent +${gone} is not a server`, 'm'));
   expect(await started()).toEqual(before);
   const { rows } = await cluster.client(other).call('listLrps', { query: {} }, call());
   expect(rows.map(({ desired }) => desired.guid)).toEqual(expect.arrayContaining(written));

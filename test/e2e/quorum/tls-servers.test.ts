@@ -205,7 +205,7 @@ test('a server that is removed while it is dead comes back as a cell: the store 
     expect(cluster.roles(gone)).toBe('cell');
     expect(cluster.host(gone).store).toBeUndefined();
   });
-  expect(cluster.log(gone)).toMatch(/was removed from the servers at .*server\.stands_down/);
+  expect(cluster.log(gone)).toMatch(/was removed as a server at .*server\.stands_down/);
   await untilPresent(4);
   expect((await servers()).rows.map(({ server }) => server).sort()).toEqual(
     others.map(({ name }) => name).sort(),

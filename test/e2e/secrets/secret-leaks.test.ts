@@ -281,7 +281,7 @@ test('a server that joins gets the key, and deletes it when it is removed', asyn
   const token = await cluster.token('server', 'token');
   cluster.start('b', '127.0.0.2', ['--join', `127.0.0.1:${cluster.ports.api}`, '--token-file', token]);
   await eventually('b has the key', async () => expect(existsSync(at(keyFile('b/data')))).toBe(true));
-  await until('doctor', 'every server has the key');
+  await until('doctor', 'every server has the secrets encryption key');
   await until('removeServer', 'revision', { params: { server: 'b' }, body: { force: true } });
   await eventually('b is only a cell', async () =>
     expect(cluster.log(cluster.agent('b'))).toContain('server.stood_down'),

@@ -234,7 +234,7 @@ hostTest('the doctor and `why URL` name a port at which no packet arrives', asyn
     await net.insist(['route', 'rm', 'web.test', '--yes']);
   });
   expect(await portChecks()).toEqual(Array(4).fill(expect.stringMatching(/^ok packets arrive/)));
-  expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 reaches TCP port 80 of h1');
+  expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 can reach TCP port 80 on h1');
 
   // In front of Skep's rules, as a provider's firewall is. A reset looks like a port without a listener.
   const block = (host: string, ...rules: string[]) =>

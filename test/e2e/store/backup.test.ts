@@ -65,7 +65,7 @@ test('a restore restarts no container, not even one that the backup does not kno
   const flags = ['--config', first.configPath, '--yes'];
   const refused = await cluster.skep(['backup', 'restore', file, ...flags]);
   expect(refused.code).toBe(4);
-  expect(refused.stderr).toContain('the agent of this host runs');
+  expect(refused.stderr).toContain('the agent is still running on this host');
 
   await cluster.kill(first, 'SIGKILL');
   const restored = await cluster.skep(['backup', 'restore', file, ...flags]);

@@ -49,6 +49,6 @@ export class FakeSender implements AlertSender {
     if (behaviour.does === 'accept' || behaviour.takes) this.delivered.push(delivery);
     const waitMs = behaviour.does === 'hang' ? sendDeadlineMs : (behaviour.afterMs ?? 0);
     if (waitMs > 0) await this.#clock.sleep(Math.min(waitMs, sendDeadlineMs), signal);
-    if (waitMs >= sendDeadlineMs) throw new SendError(`no answer within ${sendDeadlineMs / 1_000} s`);
+    if (waitMs >= sendDeadlineMs) throw new SendError(`no response within ${sendDeadlineMs / 1_000} s`);
   }
 }

@@ -25,13 +25,13 @@ export const attempts = [
   row('image', `image: "zebra-ci:1@${pushedId('zebra-ci:1')}"`, 'the image zebra-ci:1@'),
   row('image', `image: "zebra-ci:skep-${pushedId('zebra-ci:1').slice(7)}"`, 'the image zebra-ci:skep-'),
   row('image', `image: "${pushedId('zebra-ci:1').slice(7, 19)}"`, 'no grant for the image'),
-  row('image', 'image: "zebra.test/private:1"', 'the login for zebra.test/private'),
+  row('image', 'image: "zebra.test/private:1"', 'credentials for zebra.test/private'),
   row('runtime', 'runtime: other', 'runtime=other'),
-  row('labels', `labels: ${rule('Host(`zebra.example.com`)')}`, 'clashes with one outside'),
+  row('labels', `labels: ${rule('Host(`zebra.example.com`)')}`, 'conflicts with a route outside'),
   row(
     'labels',
     `labels: ${rule('Host(`zebra.example.com`) && PathPrefix(`/admin`)')}`,
-    'clashes with one outside',
+    'conflicts with a route outside',
   ),
   row(
     'deploy.labels',
@@ -92,7 +92,7 @@ export const attempts = [
     'the Docker volume zebra_data',
     'volumes: {v: {name: zebra_data, external: true}}',
   ),
-  row('/volumes.*.driver', 'volumes: ["v:/a"]', 'the volume driver other', 'volumes: {v: {driver: other}}'),
+  row('/volumes.*.driver', 'volumes: ["v:/a"]', 'volume driver other', 'volumes: {v: {driver: other}}'),
   row(
     '/volumes.*.driver_opts',
     'volumes: ["v:/a"]',
@@ -102,7 +102,7 @@ export const attempts = [
   row(
     '/networks.*.name /networks.*.external networks.*.aliases',
     'networks: {n: {aliases: [pg]}}',
-    'the shared network zebra',
+    'shared network zebra',
     'networks: {n: {name: zebra, external: true}}',
   ),
   ...['secrets', 'configs'].flatMap((kind) =>
@@ -110,7 +110,7 @@ export const attempts = [
       row(
         `${kind}.source /${kind}.*.name /${kind}.*.external`,
         `${kind}: [s]`,
-        `the secret or file ${name}`,
+        `secret or file ${name}`,
         `${kind}: {s: {name: ${name}, external: true}}`,
       ),
     ),
@@ -118,10 +118,10 @@ export const attempts = [
   row(
     '/configs.*.content',
     'configs: [db_key]',
-    'the secret or file shop_db_key',
+    'secret or file shop_db_key',
     'configs: {db_key: {content: zzz}}',
   ),
-  row('command', 'command: x}, db_pg: {image: "web:1"', 'clashes with something outside'),
+  row('command', 'command: x}, db_pg: {image: "web:1"', 'conflicts with a resource outside'),
 ];
 
 const ownGroups =

@@ -72,9 +72,9 @@ async function addOverBadLine(notes: Notes): Promise<void> {
   const first = type(notes, 'echo $$ >/run/add.pid; exec skep host add far --yes', 130);
   first.catch(() => undefined);
   await cut('find /var/cache/skep-host-add -size +5M | grep -q .');
-  await cut("grep -q 'Container engine' /var/cache/skep-host-add/log");
+  await cut("grep -q 'container engine' /var/cache/skep-host-add/log");
   await rig.must(laptop, 'kill -s INT $(cat /run/add.pid)');
-  notes.holds('a cut upload continues', (await first).includes('receiving the rest of the release'));
+  notes.holds('a cut upload continues', (await first).includes('resuming the upload'));
   await rig.run(['rate', 'h2', 'none']);
   await type(notes, 'skep host add far --yes');
   notes.holds('the fourth host is a cell', (await type(notes, 'skep cells -o name')).includes('h4'));

@@ -178,7 +178,7 @@ const rootless: readonly Probe[] = [
     what: 'skep doctor of its user needs no settings',
     host: 'h3',
     script: `${hostScript} as ${user} skep doctor | grep -E '^ *(bad|warn)|agent|etcd|rootless' | cut -c1-110`,
-    shows: /^(?!.*(etcd|127\.0\.0\.1)).*ok +agent +h3 is only a cell.*the agent is not running as root/s,
+    shows: /^(?!.*(etcd|127\.0\.0\.1)).*ok +agent +h3 is not a server.*the agent is not running as root/s,
   },
   {
     what: 'a task with a secret and a file',

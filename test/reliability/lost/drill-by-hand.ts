@@ -74,7 +74,7 @@ export const drillByHand: Playable = {
 
 async function backUpNotes(notes: Notes): Promise<void> {
   const added = await addHosts(notes, [living]);
-  notes.holds('the context goes over ssh', added.includes('goes through your ssh'));
+  notes.holds('the context goes over ssh', added.includes('will connect over SSH'));
   await loadTestImage([living]);
   writeFileSync(fileOn(laptop, 'root/compose.yaml'), composeFile);
   await type(

@@ -199,7 +199,7 @@ async function badLines(notes: Notes): Promise<void> {
   const cell = await plainCell();
   await rig.run(['mtu', cell, '1300']);
   const narrow = await problemOf('mesh.mtu', new RegExp(cell), 'h1');
-  notes.holds('a line of 1300 bytes is a problem', narrow.includes('1232 bytes pass'), narrow);
+  notes.holds('a line of 1300 bytes is a problem', narrow.includes('1232 bytes get through'), narrow);
   await rig.run(['mtu', cell, '1500']);
   await rig.run(['block', 'h2', '7403']);
   const blocked = await problemOf('mesh.port', /^h2$/, 'h1');

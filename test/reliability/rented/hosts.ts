@@ -60,7 +60,7 @@ export function atTerminal(notes: Notes, line: string, status = 0): Promise<stri
     `if [ ! -e ${text} ] && grep -q '${question}' typed; then touch ${text}; sleep 1; echo ${text}; fi`;
   const user = `until [ -e ended ]; do ${answer('for sudo', password)}; ${answer('y/N', 'y')}; sleep 0.3; done`;
   const terminal = `TERM=dumb NO_COLOR=1 script -qefc "$1" /dev/null >typed; echo $? >ended`;
-  const end = `tr -d '\\r' <typed | grep -vE 'h[0-9]  (receiving|waiting|step|in the)'; exit $(cat ended)`;
+  const end = `tr -d '\\r' <typed | grep -vE 'h[0-9]  (uploading|resuming|waiting|step|in the)'; exit $(cat ended)`;
   const script = `rm -f ended y ${password}; : >typed; ${user} | { ${terminal}; }; ${end}`;
   writeFileSync(fileOn(laptop, 'root/at-terminal'), script);
   return type(notes, `sh ../at-terminal '${line}'`, status);

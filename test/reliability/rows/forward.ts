@@ -117,10 +117,10 @@ export const forward: RowDefinition = {
         if (code !== 0) throw new Error(stdout);
       });
       await throughFaults(row, here, db);
-      const audit = await here.types(`skep audit | grep 'asked to'`);
+      const audit = await here.types(`skep audit | grep 'requested '`);
       row.holds(
         'the audit log has the forward and both copies',
-        ['forward connections', 'copy files to', 'from it'].every((words) => audit.includes(words)),
+        ['port forwarding', 'copy files to', 'from it'].every((words) => audit.includes(words)),
       );
     } finally {
       child.kill();

@@ -227,7 +227,7 @@ export const memberReplaced: RowDefinition = {
     });
     // Ended before it has heard of its removal, it joins by itself: its own file still says server.
     const added = await shell(leader, `skep server add ${gone} --yes`);
-    const isAdded = added.code === 0 || /is a server already/.test(added.stderr);
+    const isAdded = added.code === 0 || /is already a server/.test(added.stderr);
     row.holds('it is made a server again', isAdded, added.stderr);
     await must(leader, 'skep server auto on --yes');
     const whole = await row.took('three voters again', startedAt, 120_000, () => row.lab.cluster.whole());

@@ -55,7 +55,9 @@ async function returnByItself(notes: Notes): Promise<void> {
   writeFileSync(fileOn('h2', hostFile), await rig.must('h1', '/opt/skep/current/node /root/age.mjs'));
   await type(notes, 'skep mesh rekey h1 --yes');
   await rig.must('h2', 'systemctl start skep');
-  await eventually('h2 returns', () => rig.must(laptop, "skep events | grep 'h2 returned as a cell'"));
+  await eventually('h2 returns', () =>
+    rig.must(laptop, "skep events | grep 'h2 rejoined as a regular host'"),
+  );
   await hasData(notes, 'after the return');
 }
 
@@ -73,8 +75,8 @@ async function addLockedOut(notes: Notes): Promise<void> {
   await hasData(notes, 'after skep host add');
   notes.holds('its container has run on', before !== '' && before === (await containers()));
   const log = await rig.must('h2', 'journalctl -u skep -o cat');
-  notes.holds('it has one link to its server', !log.includes('a newer link of this cell'));
+  notes.holds('it has one link to its server', !log.includes('a newer connection from this host'));
   const again = await type(notes, 'skep host add root@h2 --yes');
-  notes.holds('a second run changes nothing', again.includes('nothing: it is in the cluster'), again);
+  notes.holds('a second run changes nothing', again.includes('nothing (already in the cluster)'), again);
   await type(notes, 'skep status');
 }

@@ -112,7 +112,7 @@ async function rebootAll(notes: Notes): Promise<void> {
 async function rebootOwnHost(notes: Notes): Promise<void> {
   const before = await boots();
   const output = await type(notes, 'skep host reboot h1 --yes', 'h1');
-  notes.holds('on the host itself it says that it ends', output.includes('this command ends here'));
+  notes.holds('on the host itself it says that it ends', output.includes('this command will exit'));
   await untilBack(before);
   notes.count('hosts that stay drained after a command on the host itself', await drainedHosts(), 0);
 }
@@ -120,7 +120,7 @@ async function rebootOwnHost(notes: Notes): Promise<void> {
 async function removeServer(notes: Notes): Promise<void> {
   const { home } = await json<{ home: string }>('skep volume show shop/data');
   const remove = `skep host rm ${home} --yes`;
-  await refuses(notes, 'to leave two servers', remove, 4, /2 servers instead of 3/);
+  await refuses(notes, 'to leave two servers', remove, 4, /from 3 servers to 2/);
   await addHosts(notes, ['h4']);
   await refuses(notes, 'a viewer', `${remove} --context viewer`, 8, /admin/);
   await type(notes, `skep cell label ${home} disk=fast`);
@@ -135,7 +135,7 @@ async function removeServer(notes: Notes): Promise<void> {
   notes.count('hosts that a refusal has drained', await drainedHosts(), 0);
   await type(notes, 'skep image push skep-test/own:1 --all', home);
   await underLoad(notes, async () => {
-    const output = await interrupted(notes, remove, 'the drain begins');
+    const output = await interrupted(notes, remove, 'starting the drain');
     notes.holds('an interrupted command says how to continue', output.includes('To continue: skep host rm'));
     notes.holds(
       'skep status names the removal',

@@ -30,7 +30,7 @@ test.each([
     { seen: ['b'], certificates: [] },
     'keep',
   ],
-  ['a cell with a good certificate is away', valid, {}, 'reconnect'],
+  ['a host with a good certificate is down', valid, {}, 'reconnect'],
   ['a server with a good certificate is away', valid, { servers: ['b'] }, 'keep'],
   ['its certificate has expired', expired, { certificates: row({ notAfter: 50 }) }, 'rejoin'],
   ['it was revoked', valid, { certificates: row({ revokedAt: 1 }) }, 'rejoin'],
@@ -51,7 +51,9 @@ test.each([
 });
 
 test('it never takes the name of a host that runs', () => {
-  expect(() => mendingOf(host, expired, cluster({ seen: ['b'] }))).toThrow('another host runs as b');
+  expect(() => mendingOf(host, expired, cluster({ seen: ['b'] }))).toThrow(
+    'the name b is in use by another host',
+  );
 });
 
 test.each([

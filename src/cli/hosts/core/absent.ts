@@ -39,9 +39,13 @@ export function mendingOf(
     listed?.authorityName === 'previous';
   if (seen.includes(name)) {
     if (!isRefused) return host;
-    throw new SkepError('ResourceExists', `${destination} is locked out, and another host runs as ${name}`, {
-      hint: `if it has returned at this moment, type the command again. Otherwise remove the other one first: skep host rm ${name}`,
-    });
+    throw new SkepError(
+      'ResourceExists',
+      `${destination} is locked out, and the name ${name} is in use by another host`,
+      {
+        hint: `if it has just reconnected, run the command again. Otherwise, remove the other host first: skep host rm ${name}`,
+      },
+    );
   }
   const isServer = servers.includes(name);
   if (!isRefused && listed !== undefined && (isServer || !facts.isOnlyServer))

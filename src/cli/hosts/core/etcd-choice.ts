@@ -18,11 +18,11 @@ export interface EtcdFacts {
 
 /** Undefined: it fits. */
 export function whyUnfit({ version, libc }: EtcdFacts, needs: EtcdNeeds): string | undefined {
-  if (!isGoodEtcd(version)) return `etcd ${version || 'of an unknown version'}, and Skep needs 3.4 or later`;
+  if (!isGoodEtcd(version)) return `etcd ${version || '(unknown version)'}, but Skep requires 3.4 or later`;
   if (needs.minor !== undefined && minorOf(version) !== needs.minor)
-    return `etcd ${version}, but the cluster needs ${needs.minor}`;
+    return `etcd ${version}, but the cluster requires ${needs.minor}`;
   if (needs.libc > 0 && libc > needs.libc)
-    return `etcd ${version} needs glibc 2.${libc}, and a host has 2.${needs.libc}`;
+    return `etcd ${version} requires glibc 2.${libc}, but one host has 2.${needs.libc}`;
   return undefined;
 }
 

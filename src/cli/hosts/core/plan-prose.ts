@@ -21,9 +21,9 @@ export interface PlanFacts {
 function columnsOf({ hosts, hasMesh }: AddPlan, version: string): Column<HostPlan>[] {
   const installs = (host: HostPlan): string => {
     if (host.action === 'rejoin') return `Skep ${version}, new certificates`;
-    if (host.action === 'reconnect') return 'the address of a server';
+    if (host.action === 'reconnect') return 'updated server address';
     if (!isNew(host))
-      return host.action === 'keep' ? 'nothing: it is in the cluster' : 'the rest of its installation';
+      return host.action === 'keep' ? 'nothing (already in the cluster)' : 'remaining installation steps';
     return `Skep ${version}${host.facts.hasEngine ? '' : ', Docker'}`;
   };
   return [
@@ -57,42 +57,42 @@ export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
     ({ address = '', outer }) => ![outer, ''].includes(address) && !isPublicIp(address),
   );
   const withoutIpv4 = fresh.filter(({ address = '' }) => isIpv6(address));
-  const outerHint = 'If a host has an outer address, as in a cloud, name it: --address HOST=IP.';
+  const outerHint = 'If a host has a public IP, as most cloud VMs do, specify it with --address HOST=IP.';
   const total = facts.hostCount + fresh.length;
   const notes = [
     ...hosts.filter(({ action }) => action === 'rejoin').map(rejoinText),
     fresh.length > 0 &&
-      'New hosts also get the Debian packages that Skep uses, such as nftables, HAProxy and restic.',
-    ...(facts.etcds ?? []).map(({ version, from }) => `The release has etcd ${version}, from ${from}.`),
+      'Required Debian packages, such as nftables, HAProxy and restic, will also be installed on new hosts.',
+    ...(facts.etcds ?? []).map(({ version, from }) => `The release includes etcd ${version} from ${from}.`),
     (facts.etcds ?? []).some(({ version }) => isEndOfLife(version)) &&
       `Warning: this etcd no longer receives security updates. ${facts.cluster === undefined ? 'To use a newer one, add --etcd FILE.' : 'To upgrade it, see `skep doctor`.'}`,
-    fresh.length > 0 && facts.allowsReboot && 'Their settings let `skep host reboot` restart them.',
+    fresh.length > 0 && facts.allowsReboot && 'New hosts will allow reboots with `skep host reboot`.',
     keepers.length > 0 &&
-      `The key that signs upgrades goes to ${names(keepers)}, where only root can read it.`,
+      `The upgrade signing key will be stored on ${names(keepers)}, readable only by root.`,
     repinned.length > 0 &&
-      `Warning: ${names(repinned)} had pinned another key for upgrades. The cluster's key replaces it.`,
+      `Warning: a different upgrade signing key is pinned on ${names(repinned)}. It will be replaced with the cluster's key.`,
     hasMesh && fresh.length > 0 && 'All traffic between the hosts goes through a WireGuard mesh.',
     !hasMesh &&
       withoutIpv4.length > 0 &&
-      `Warning: without the mesh, services and routes need IPv4, so they do not work on ${names(withoutIpv4)}.`,
-    behindNat.length > 0 && `Skep found no public address on ${names(behindNat)}. ${outerHint}`,
+      `Warning: without the mesh, service networking and routes require IPv4 and will not work on ${names(withoutIpv4)}.`,
+    behindNat.length > 0 && `No public IP found on ${names(behindNat)}. ${outerHint}`,
     hasMesh &&
       inside.length > 0 &&
-      `Only hosts of the same network reach the endpoints of ${names(inside)}. ${outerHint}`,
-    lacksServers && 'The cluster makes servers of its cells by itself, where they need no relay.',
+      `The endpoints of ${names(inside)} are only reachable from the same network. ${outerHint}`,
+    lacksServers && 'Hosts that are reachable without a relay will be promoted to servers automatically.',
     hasMesh &&
       facts.cluster === undefined &&
       open.length > 0 &&
-      'If the hosts have a private network or a VPN, you can name it with --address and use no mesh. You cannot change that later.',
+      'If the hosts share a private network or VPN, you can select it with --address instead of using a mesh. This cannot be changed later.',
     !hasMesh &&
       open.length > 0 &&
-      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.${facts.cluster === undefined ? ' Otherwise leave out --no-mesh.' : ''}`,
+      `Warning: service traffic will be sent unencrypted to the public IPs of ${names(open)}. If the hosts share a private network or VPN, select it with --address.${facts.cluster === undefined ? ' Otherwise, remove --no-mesh.' : ''}`,
     fresh.length > 0 &&
       total < 3 &&
-      `With ${plural(total, 'host')} the cluster has one server, and does not survive its loss.`,
+      `With ${plural(total, 'host')}, the cluster has only one server, which is a single point of failure.`,
   ];
   return [
-    facts.cluster === undefined ? 'A new cluster:' : `Cluster ${facts.cluster}:`,
+    facts.cluster === undefined ? 'New cluster:' : `Cluster ${facts.cluster}:`,
     ...renderTable(columnsOf(plan, facts.version), hosts, { headers: true, wide: false }).map(
       (line) => `  ${line}`,
     ),
@@ -108,10 +108,10 @@ const otherAddress = (hasMesh: boolean): Column<HostPlan> =>
 
 function rejoinText({ name, revokes }: HostPlan): string {
   const first = {
-    certificates: ` First Skep revokes the certificates that the cluster lists for ${name}.`,
-    servers: ` First Skep removes ${name} from the servers.`,
+    certificates: ` The existing certificates for ${name} will be revoked first.`,
+    servers: ` ${name} will be removed as a server first.`,
   };
-  return `${name} is locked out, and joins again. Its volumes and containers stay.${revokes ? first[revokes] : ''}`;
+  return `${name} is locked out and will rejoin the cluster. Its volumes and containers are preserved.${revokes ? first[revokes] : ''}`;
 }
 
 export function endText(done: readonly { readonly name: string }[]): string {

@@ -90,7 +90,7 @@ test('hosts of one image get the names that were typed, and a name in use is ref
     facts: { ...facts, hostname: 'debian' },
   }));
   expect(planHosts(twins, undefined, usual).hosts.map(({ name }) => name)).toEqual(['n0', 'n1']);
-  expect(() => planHosts(some(1), clusterOf(['a'], ['n0']), usual)).toThrow('has a host n0 already');
+  expect(() => planHosts(some(1), clusterOf(['a'], ['n0']), usual)).toThrow('host n0 already exists');
 });
 
 const spread = [bare('office', '192.168.1.5'), bare('rented', '93.184.216.1'), bare('other', '94.130.0.1')];
@@ -129,7 +129,7 @@ test('a public host founds a mesh', () => {
     'both --name office --install-docker --mesh --join rented:7400 --token -',
   ]);
   expect(planLines(plan, told).join('\n')).toContain('goes through a WireGuard mesh');
-  expect(planLines(plan, told).join('\n')).toContain('use no mesh');
+  expect(planLines(plan, told).join('\n')).toContain('instead of using a mesh');
 });
 
 test('before the cluster exists, each host is checked as a founder, which needs an endpoint', () =>
@@ -154,7 +154,9 @@ test('the user can say that a host is behind NAT, but only in a mesh', () => {
     'n2 93.184.216.3',
     'n0 undefined',
   ]);
-  expect(() => planHosts(inCloud, undefined, { ...options, mesh: false })).toThrow('must reach each host');
+  expect(() => planHosts(inCloud, undefined, { ...options, mesh: false })).toThrow(
+    'must be directly reachable',
+  );
 });
 
 test('a context gets the outer address of a server that knows only its inner one', () => {
@@ -204,13 +206,15 @@ test.each([
   (_, hosts, cluster, roles) => {
     const plan = planHosts(hosts, cluster, usual);
     expect(plan.hosts.map(({ role }) => role).join(' ')).toBe(roles);
-    expect(planLines(plan, told).join('\n').includes('by itself')).toBe(!roles.startsWith('both both both'));
+    expect(planLines(plan, told).join('\n').includes('promoted to servers automatically')).toBe(
+      !roles.startsWith('both both both'),
+    );
   },
 );
 
 test.each([
-  [spread, 'Skep found no public address on office'],
-  [offices, 'Only hosts of the same network reach the endpoints of home, shop'],
+  [spread, 'No public IP found on office'],
+  [offices, 'The endpoints of home, shop are only reachable from the same network'],
 ])('the plan of a mesh says what private addresses mean: %#', (hosts, said) => {
   const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: true }), told).join('\n');
   expect(text).toContain('ENDPOINT');
@@ -222,7 +226,7 @@ test('only the founder gets the range, and only a run that was cut may name it a
   const words = wordsOf(planHosts(spread, undefined, options), 'rented:7400');
   expect(words.map((one) => one.includes('--mesh-range 10.213.0.0/16'))).toEqual([true, false, false]);
   const cluster = meshOf(['a'], []);
-  expect(() => planHosts(offices, cluster, options)).toThrow('the range of a mesh cannot change');
+  expect(() => planHosts(offices, cluster, options)).toThrow('the mesh range cannot be changed');
   const founder = bare('a', '', { cluster: 'c1', name: 'a' });
   expect(planHosts([founder, ...offices], cluster, options).hosts).toHaveLength(3);
 });
@@ -230,8 +234,8 @@ test('only the founder gets the range, and only a run that was cut may name it a
 test('without the mesh, the plan warns of public addresses and of a key that it replaces', () => {
   const hosts = [...spread, bare('used', '10.0.0.1', { pinned: 'old' })];
   const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: false }), told).join('\n');
-  expect(text).toContain('unencrypted to the public addresses of rented, other');
-  expect(text).toContain('used had pinned another key');
+  expect(text).toContain('unencrypted to the public IPs of rented, other');
+  expect(text).toContain('a different upgrade signing key is pinned on used');
 });
 
 test.each([
@@ -246,7 +250,7 @@ test.each([
 test.each([
   [{ boot: 'n0', hostname: 'n0' }, 'the same machine as root@n0'],
   [{ arch: undefined, machine: 'FreeBSD amd64' }, 'it is FreeBSD amd64'],
-  [{ cluster: 'c1' }, 'its data of cluster c1 stayed'],
+  [{ cluster: 'c1' }, 'still has data from cluster c1'],
   [{ cluster: 'c2', release: 'r' }, 'another cluster, c2'],
   [{ addresses: [] }, 'no IP address'],
 ])('refuses %j', (facts, reason) => {
@@ -256,7 +260,7 @@ test.each([
 
 test('the plan does not say that only the new hosts have the key', () => {
   const text = planLines(planHosts(some(2), clusterOf(['a']), usual), told).join('\n');
-  expect(text).toContain('The key that signs upgrades goes to n0, n1,');
+  expect(text).toContain('The upgrade signing key will be stored on n0, n1,');
 });
 
 test('the last line names the hosts, because their number is not that of the cluster', () => {

@@ -101,27 +101,28 @@ function refusalOf(
   const twin = all.find(
     (other) => other.facts.boot === facts.boot && other.facts.hostname === facts.hostname,
   );
-  if (twin !== host) return refuse(`it is the same machine as ${twin?.destination}`, 'name each host once');
+  if (twin !== host)
+    return refuse(`it is the same machine as ${twin?.destination}`, 'specify each host only once');
   if (facts.arch === undefined)
-    return refuse(`it is ${facts.machine}`, 'Skep needs Linux on x86_64 or aarch64');
+    return refuse(`unsupported platform ${facts.machine}`, 'Skep requires Linux on x86_64 or aarch64');
   const purge = (folder: string): string =>
-    `delete its data of Skep (volumes stay): ssh -t ${shellWord(destination)} sh ${folder}/install.sh --uninstall --purge`;
+    `delete its Skep data (volumes are kept): ssh -t ${shellWord(destination)} sh ${folder}/install.sh --uninstall --purge`;
   if (facts.cluster !== '' && facts.release === '')
     return refuse(
-      `Skep was removed from it, but its data of cluster ${facts.cluster} stayed`,
+      `Skep was uninstalled, but the host still has data from cluster ${facts.cluster}`,
       purge('/var/lib/skep-install'),
     );
   if (facts.cluster !== '' && facts.cluster !== clusterId) {
-    const hint = `leave it out, or choose that cluster with --context or --new. To move the host, ${purge('/opt/skep/current')}`;
-    return refuse(`it is in another cluster, ${facts.cluster}`, hint);
+    const hint = `omit this host, or select that cluster with --context or --new. To move the host, ${purge('/opt/skep/current')}`;
+    return refuse(`it already belongs to cluster ${facts.cluster}`, hint);
   }
   const requested = options.addresses.get(destination);
   if (facts.cluster === '' && (requested ?? facts.addresses[0]) === undefined)
-    return refuse('it has no IP address', 'give it one, or set it up with install.sh');
+    return refuse('it has no IP address', 'assign one, or set up the host with install.sh');
   if (requested !== undefined && isLoopback(requested) && (all.length > 1 || clusterId !== undefined))
     return refuse(
       `other hosts cannot reach it at ${requested}`,
-      'give --address one of its network, or leave it out',
+      'set --address to an IP on its network, or omit the flag',
     );
   return undefined;
 }
@@ -155,13 +156,17 @@ function addressesOf(
 function refuseMisfits({ mesh, addresses }: HostPlanOptions, hasMesh: boolean): void {
   if (mesh === !hasMesh) {
     const [has, flag] = hasMesh ? ['a', '--no-mesh'] : ['no', '--mesh'];
-    throw new SkepError('InvalidRequest', `this cluster has ${has} mesh, and a host cannot differ`, {
-      hint: `leave out ${flag}, or make another cluster with --new`,
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `this cluster has ${has} mesh, and all hosts must use the same setting`,
+      {
+        hint: `remove ${flag}, or create another cluster with --new`,
+      },
+    );
   }
   if (!hasMesh && [...addresses.values()].includes(behindNat)) {
-    throw new SkepError('InvalidRequest', 'without a mesh, the others must reach each host', {
-      hint: 'name its address with --address HOST=IP',
+    throw new SkepError('InvalidRequest', 'without a mesh, every host must be directly reachable', {
+      hint: 'specify its address with --address HOST=IP',
     });
   }
 }
@@ -183,8 +188,8 @@ export function planHosts(
   const { meshRange } = options;
   // A run that was cut names the range again, and with it the founder.
   if (meshRange !== undefined && cluster !== undefined && fresh.length === all.length) {
-    throw new SkepError('InvalidRequest', 'the range of a mesh cannot change', {
-      hint: 'leave out --mesh-range, or make another cluster with --new',
+    throw new SkepError('InvalidRequest', 'the mesh range cannot be changed', {
+      hint: 'remove --mesh-range, or create another cluster with --new',
     });
   }
   const first = fresh.find(isPublic) ?? fresh.find(addressOf);
@@ -247,8 +252,8 @@ function nameOf(host: Seen, fresh: readonly Seen[], taken: ReadonlySet<string>):
   const typed = plainName(host.destination.replace(/^ssh:\/\//, '').replace(/.*@/, ''));
   const name = [...(isShared ? [] : [own]), typed].find((one) => !taken.has(one));
   if (name !== undefined) return name;
-  throw new SkepError('ResourceExists', `${host.destination}: the cluster has a host ${typed} already`, {
-    hint: `if this machine replaces it, first type: skep host rm ${typed}. Otherwise give it another host name`,
+  throw new SkepError('ResourceExists', `${host.destination}: host ${typed} already exists in the cluster`, {
+    hint: `if this machine replaces it, first run: skep host rm ${typed}. Otherwise, change its hostname`,
   });
 }
 

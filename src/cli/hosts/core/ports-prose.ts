@@ -46,9 +46,9 @@ export function closedLines(closed: readonly Tried[]): string[] {
     const { to, address, result, loss } = one;
     const why =
       result === 'blocked'
-        ? 'nothing arrives'
-        : `packets arrive, but ${to.facts.firewall ?? 'a firewall'} on ${to.name} does not let them in`;
-    const what = `${listOf(group.map((port) => portOf(port.one)))} of ${to.name} (${address})`;
+        ? 'no packets arrive'
+        : `packets arrive, but are blocked by ${to.facts.firewall ?? 'a firewall'} on ${to.name}`;
+    const what = `${listOf(group.map((port) => portOf(port.one)))} on ${to.name} (${address})`;
     return `${senders} cannot reach ${what}: ${why}${loss === undefined ? '' : `, so ${loss}`}`;
   });
 }
@@ -80,20 +80,20 @@ function ruleLines({ peers, range }: Network): string[] {
         group[0].ports,
         listOf(group.map(({ from }) => from)),
       ]);
-      const routes = host.isArriving ? [['the ports of its routes, such as 80 and 443', 'anywhere']] : [];
+      const routes = host.isArriving ? [['route ports, such as 80 and 443', 'anywhere']] : [];
       return [...own, ...routes].map((row) => [host.name, host.facts.firewall ?? '', ...row]);
     });
   if (rows.length === 0) return [];
   const way = peers.some((host) => host.getsRules && host.facts.cluster === '')
-    ? ' (not with --no-firewall)'
+    ? ' (skip with --no-firewall)'
     : '';
   return [
-    `Skep adds these rules${way}, and keeps them as hosts and routes come and go:`,
+    `Skep will add these firewall rules${way} and update them as hosts and routes change:`,
     ...table(['HOST', 'FIREWALL', 'ALLOWS', 'FROM'], rows),
   ];
 }
 
-const ofCluster = 'the hosts';
+const ofCluster = 'cluster hosts';
 
 /** What a firewall that Skep does not change must let in. */
 export function providerLines({ peers, range, absent }: Network): string[] {
@@ -110,8 +110,8 @@ export function providerLines({ peers, range, absent }: Network): string[] {
     const own = portRanges([ports.api, ports.etcdClient, ports.etcdPeer]).map((some) => `${some}/tcp`);
     return [
       [listOf(own), from, 'the API and etcd'],
-      [`${copyPort}/tcp`, from, 'copies of volumes'],
-      [`${alivePort}/tcp`, from, 'noticing a lost host'],
+      [`${copyPort}/tcp`, from, 'volume transfers'],
+      [`${alivePort}/tcp`, from, 'failure detection'],
       [`${chosen}/tcp, ${chosen}/udp`, from, 'services'],
     ];
   };
@@ -125,9 +125,9 @@ export function providerLines({ peers, range, absent }: Network): string[] {
     return [ports, isAll ? 'all hosts' : listOf(group.map(({ host }) => host.name)), ...rest];
   });
   const more = absent.length === 0 ? '' : `, and ${absent.length} more: see skep hosts`;
-  const hosts = `The hosts are ${listOf(addresses.flatMap((one) => one ?? []))}${more}.`;
+  const hosts = `Cluster hosts: ${listOf(addresses.flatMap((one) => one ?? []))}${more}.`;
   return [
-    "A provider's firewall must let in your ssh, and:",
+    "Your provider's firewall must allow SSH and these ports:",
     ...table(['PORTS', 'ON', 'FROM', 'FOR'], rows),
     ...(rows.some((row) => row.includes(ofCluster)) ? [`  ${hosts}`] : []),
   ];
@@ -139,7 +139,7 @@ function triedLine({ tried }: Network): string[] {
   const hosts = plural(new Set(made.flatMap(({ from, to }) => [from, to])).size, 'host');
   const waiting = made.filter(({ to }) => to.getsRules).map(({ to }) => to);
   const again =
-    waiting.length === 0 ? '' : ` Those of ${namesOf(waiting)} are tried again with the new rules.`;
+    waiting.length === 0 ? '' : ` Ports on ${namesOf(waiting)} will be retested after the rules are added.`;
   return [`Ports between ${hosts}: ok, packets arrived at ${listOf(made.map(portOf))}.${again}`];
 }
 
@@ -152,12 +152,12 @@ function hereLines({ closedHere }: Network): string[] {
     }));
     return groups(hosts, ({ ports }) => ports).map(
       (group) =>
-        `This machine does not reach ${group[0].ports} of ${namesOf(group.map(({ host }) => host))}. ${loss}`,
+        `This machine cannot reach ${group[0].ports} on ${namesOf(group.map(({ host }) => host))}. ${loss}`,
     );
   };
   return [
-    ...lineOf(true, 'Commands can go through your ssh.'),
-    ...lineOf(false, 'The clients of routes must.'),
+    ...lineOf(true, 'Commands can be tunnelled over SSH instead.'),
+    ...lineOf(false, 'Clients need these ports to reach your routes.'),
   ];
 }
 
@@ -171,11 +171,11 @@ export function networkLines(network: Network): string[] {
   const notes = [
     ...triedLine(network),
     untried.length > 0 &&
-      `Warning: some ports of ${namesOf(untried.map(({ to }) => to))} were not tried. Both ends need perl, and root must be able to watch the network.`,
-    absent.length > 0 && `Not tried: the ports of ${someOf(absent, 5)}. Afterwards, type skep doctor.`,
+      `Warning: some ports on ${namesOf(untried.map(({ to }) => to))} were not tested. The test requires perl on both hosts and permission for root to capture packets.`,
+    absent.length > 0 && `Ports not tested on: ${someOf(absent, 5)}. Run skep doctor afterwards.`,
     ...here,
     alone.length > 0 &&
-      `Skep leaves the firewall of ${namesOf(alone)} alone. Open the ports of the next table there.`,
+      `Skep will not modify the firewall on ${namesOf(alone)}. Open the ports listed below manually.`,
   ];
   const isRented = range !== undefined || peers.some(({ outer }) => outer !== undefined);
   const hasDoubt = closed.length + untried.length + alone.length + here.length > 0;

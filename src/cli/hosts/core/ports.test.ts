@@ -103,20 +103,20 @@ test('the plan lists the new rules of each firewall, and warns of a port that ma
   }));
   const network: Network = { peers, range: undefined, tried, absent: ['away'], closedHere: [] };
   expect(networkLines(network).join('\n')).toMatchInlineSnapshot(`
-    "Skep adds these rules (not with --no-firewall), and keeps them as hosts and routes come and go:
+    "Skep will add these firewall rules (skip with --no-firewall) and update them as hosts and routes change:
       HOST    FIREWALL   ALLOWS                                       FROM
       member  firewalld  7400-7402/tcp, 7404/tcp                      10.0.0.2
       b       ufw        7400-7402/tcp, 7404/tcp                      10.0.0.3, 10.0.0.1
-      b       ufw        the ports of its routes, such as 80 and 443  anywhere
-    Warning: member, a cannot reach 7404/tcp of b (10.0.0.2): nothing arrives, so copies of volumes take a slower way.
-    Not tried: the ports of away. Afterwards, type skep doctor.
-    A provider's firewall must let in your ssh, and:
+      b       ufw        route ports, such as 80 and 443  anywhere
+    Warning: member, a cannot reach 7404/tcp of b (10.0.0.2): nothing arrives, so volume transfers will be slower.
+    Ports not tested on: away. Run skep doctor afterwards.
+    Your provider's firewall must allow SSH and these ports:
       PORTS                             ON            FROM       FOR
       7400-7402/tcp                     member, a, b  the hosts  the API and etcd
-      7404/tcp                          member, a, b  the hosts  copies of volumes
-      7454/tcp                          member, a, b  the hosts  noticing a lost host
+      7404/tcp                          member, a, b  the hosts  volume transfers
+      7454/tcp                          member, a, b  the hosts  failure detection
       20000-32767/tcp, 20000-32767/udp  member, a, b  the hosts  services
       80/tcp, 443/tcp                   member, a, b  anywhere   routes
-      The hosts are 10.0.0.3, 10.0.0.1, 10.0.0.2, and 1 more: see skep hosts."
+      Cluster hosts: 10.0.0.3, 10.0.0.1, 10.0.0.2, and 1 more: see skep hosts."
   `);
 });

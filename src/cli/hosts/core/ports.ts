@@ -92,7 +92,7 @@ function plainPorts(from: Peer, to: Peer): Port[] {
   const forwarded = [{ protocol: 'tcp', port: alivePort } as const, ...triedPorts];
   return [
     ...ofServers,
-    { protocol: 'tcp', port: copyPort, loss: 'copies of volumes take a slower way' },
+    { protocol: 'tcp', port: copyPort, loss: 'volume transfers will be slower' },
     ...forwarded.map((port) => ({ ...port, isForwarded: true })),
   ];
 }

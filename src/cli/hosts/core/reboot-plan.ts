@@ -23,21 +23,19 @@ export function rebootOrder<T extends string>(
 }
 
 export const pauseText = ({ guid, volumes }: RebootPlan['pauses'][number]): string =>
-  `${guid} pauses until the host is back, because ${volumes.length === 1 ? 'its volume' : 'its volumes'} ${volumes.join(', ')} ${volumes.length === 1 ? 'is' : 'are'} there`;
+  `${guid} will be down until the host is back, because ${volumes.length === 1 ? 'its volume' : 'its volumes'} ${volumes.join(', ')} ${volumes.length === 1 ? 'is' : 'are'} stored there`;
 
 export function rebootLines(plans: readonly RebootPlan[], own: string | undefined): string[] {
   return plans.flatMap(
     ({ host, uptimeMs, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
-      `${place + 1}. ${host}${uptimeMs === undefined ? '' : `, up for ${formatDuration(uptimeMs)}`}${neededFor === undefined ? '' : ` (needed for ${neededFor})`}`,
+      `${place + 1}. ${host}${uptimeMs === undefined ? '' : `, up for ${formatDuration(uptimeMs)}`}${neededFor === undefined ? '' : ` (required by ${neededFor})`}`,
       ...[
-        ...(moves === 0
-          ? []
-          : [`${plural(moves, 'instance')} ${moves === 1 ? 'moves' : 'move'} to other hosts`]),
-        ...(tasks === 0 ? [] : [`the reboot waits for ${plural(tasks, 'task')}`]),
+        ...(moves === 0 ? [] : [`${plural(moves, 'instance')} will move to other hosts`]),
+        ...(tasks === 0 ? [] : [`the reboot will wait for ${plural(tasks, 'task')}`]),
         ...pauses.map(pauseText),
         ...notes,
         ...(host === own
-          ? ['this command runs there, so it cannot check that the host comes back well']
+          ? ['this command is running on that host, so it cannot check its health after the reboot']
           : []),
         ...risks.map(({ text }) => `WARNING: ${text}`),
         ...(refusal === undefined ? [] : [`REFUSED: ${refusal.text}`]),

@@ -93,7 +93,7 @@ export const programScript = script(
 /** Fresh lists of packages go into a directory of their own, so the host stays as it is. */
 const fromPackage = (
   ways: string,
-): string => `command -v apt-get >/dev/null || { echo 'there is no apt-get' >&2; exit 1; }
+): string => `command -v apt-get >/dev/null || { echo 'apt-get is not available' >&2; exit 1; }
 get() { apt-get -q -o APT::Sandbox::User=root "$@" >&2; }
 cached() { cp /var/cache/apt/archives/etcd-server_*.deb . 2>/dev/null; }
 fresh() {
@@ -130,9 +130,9 @@ touch ${sha256}.run && wc -c <${sha256}.run`);
 /** The input is the file from `offset` on. A late writer of a broken connection writes the same bytes to the same place. */
 export const receiveScript = (sha256: string, offset: number, bytes: number): string =>
   script(`cd "$work" && dd of=${sha256}.run bs=64K seek=${offset} oflag=seek_bytes conv=notrunc status=none || exit
-[ "$(wc -c <${sha256}.run)" -ge ${bytes} ] || { echo 'only a part of the release file has arrived' >&2; exit 1; }
+[ "$(wc -c <${sha256}.run)" -ge ${bytes} ] || { echo 'the release upload is incomplete' >&2; exit 1; }
 [ "$(sha256sum <${sha256}.run | cut -c 1-64)" = ${sha256} ] && exit
-rm -f ${sha256}.run; echo 'the release file was damaged on its way' >&2; exit 1`);
+rm -f ${sha256}.run; echo 'the release file was corrupted in transit' >&2; exit 1`);
 
 /**
  * Starts install.sh in a session of its own, so that it survives the connection. The input is the token. `run` names
@@ -142,7 +142,7 @@ rm -f ${sha256}.run; echo 'the release file was damaged on its way' >&2; exit 1`
 export const startScript = (run: string, sha256: string | undefined, words: readonly string[]): string =>
   script(`mkdir -p "$work" && cd "$work" && token=$(cat) && exec 7>lock || exit
 [ "$(cat run 2>/dev/null)" != ${shellWord(run)} ] || exit 0
-flock -w 5 7 || { echo 'another skep host add is at work here' >&2; exit 3; }
+flock -w 5 7 || { echo 'another skep host add is running on this host' >&2; exit 3; }
 rm -f status; : >log; echo ${shellWord(run)} >run
 echo "$token" | setsid sh -c 'sh "$@" 7>&- >log 2>&1; status=$?
   if [ $status = 0 ]; then rm -f ./*.run; fi; echo $status >status' sh \\
@@ -151,7 +151,7 @@ echo "$token" | setsid sh -c 'sh "$@" 7>&- >log 2>&1; status=$?
 /** Prints the step of install.sh every second until it has ended. Then exits as it did, with its last lines. */
 export const followScript =
   script(`while is_running; do grep '^==> ' "$work/log" | tail -n 1 || exit; flock -w 1 "$work/lock" true; done
-[ -e "$work/status" ] || { echo 'install.sh was killed, or the host has restarted' >&2; exit 1; }
+[ -e "$work/status" ] || { echo 'install.sh was killed, or the host rebooted' >&2; exit 1; }
 grep -E 'Other hosts need|warning' "$work/log" | sed 's/^ */note: /'
 sed -n '/^install.sh: /,$p' "$work/log" | grep . >&2 || tail -n 12 "$work/log" >&2
 exit "$(cat "$work/status")"`);

@@ -13,8 +13,8 @@ test.each([
 const rs = '[sudo: skep-sudo-asks] Password: ';
 
 test.each([
-  ['sudo: a password is required', 1, false, 'sudoPassword', /^sudo asks for a password/],
-  ['sudo: interactive authentication is required', 1, false, 'sudoPassword', /^sudo asks for a password/],
+  ['sudo: a password is required', 1, false, 'sudoPassword', /^sudo requires a password/],
+  ['sudo: interactive authentication is required', 1, false, 'sudoPassword', /^sudo requires a password/],
   ['sh: 1: exec: sudo: not found', 127, false, 'noSudo', /root: .*not found$/],
   [
     'skep-sudo-asksSorry, try again.\nskep-sudo-asks\nsudo: no password',

@@ -15,9 +15,9 @@ const statusOfNoCommand = 127;
 export function checkDestination(text: string): string {
   if (/^[\w[][\w.@:/%[\]+-]*$/.test(text) && !/@-|[@:]$/.test(text) && !/^[^:/]+:\d+$/.test(text))
     return text;
-  throw new SkepError('InvalidRequest', `${JSON.stringify(text)} is not a host that ssh can log in to`, {
+  throw new SkepError('InvalidRequest', `invalid SSH destination ${JSON.stringify(text)}`, {
     field: 'HOST',
-    hint: 'write USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config',
+    hint: 'use USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config',
   });
 }
 
@@ -93,49 +93,53 @@ export function scriptFailure(destination: string, failed: FailedScript): SshErr
   const last = lastLine(afterMarks) || `sudo exited with status ${code}`;
   const ways = 'log in as root, or give the user NOPASSWD in sudoers';
   if (isAskedAgain(said))
-    return refuse('sudoPassword', 'sudo refuses the password', `type that of the user on this host, ${ways}`);
+    return refuse(
+      'sudoPassword',
+      'incorrect sudo password',
+      `enter the user's password on this host, ${ways}`,
+    );
   if (hasPassword || code === statusOfNoCommand)
     return refuse(
       'noSudo',
       `the user cannot become root: ${last}`,
-      'log in as root, or let the user run sudo',
+      'log in as root, or give the user sudo access',
     );
   return refuse(
     'sudoPassword',
-    `sudo asks for a password, or refuses this user: ${last}`,
-    `run this at a terminal and type the password, ${ways}`,
+    `sudo requires a password or does not allow this user: ${last}`,
+    `run this in a terminal and enter the password, ${ways}`,
   );
 }
 
 /** Why ssh could not log in, or lost the connection. The message does not name the host. */
 export function sshFailure(destination: string, said: string, hasBegun: boolean): SshError {
   const host = shellWord(destination);
-  const last = lastLine(said) || 'ssh gave no reason';
+  const last = lastLine(said) || 'no error output from ssh';
   if (hasBegun) {
     const hint = 'run the same command again';
-    return new SshError('broken', 'Unavailable', `the connection broke: ${last}`, hint);
+    return new SshError('broken', 'Unavailable', `connection lost: ${last}`, hint);
   }
   if (/HOST IDENTIFICATION HAS CHANGED|REVOKED HOST KEY/.test(said)) {
     const remove = /ssh-keygen -f .* -R \S+/.exec(said)?.[0] ?? 'ssh-keygen -R NAME';
-    const hint = `somebody may be intercepting the connection. If you have reinstalled the host: ${remove}`;
-    return refuse('changedKey', 'its host key has changed', hint);
+    const hint = `someone may be intercepting the connection. If you reinstalled the host, run: ${remove}`;
+    return refuse('changedKey', 'the SSH host key has changed', hint);
   }
   if (said.includes('Host key verification failed')) {
     return refuse(
       'unknownKey',
-      'ssh does not know its host key',
-      `compare and accept it once: ssh ${host} true`,
+      'unknown SSH host key',
+      `connect once to verify and accept it: ssh ${host} true`,
     );
   }
   if (/Permission denied \(.*(password|keyboard-interactive)/.test(said)) {
-    const hint = `give it your key: ssh-copy-id ${host}`;
-    return refuse('password', 'it takes none of your keys, and asks for a password', hint);
+    const hint = `copy your key to the host: ssh-copy-id ${host}`;
+    return refuse('password', 'the host rejected your SSH keys and requires a password', hint);
   }
   if (/Permission denied \(|Too many authentication failures/.test(said)) {
-    const hint = `check the user, and load the key with ssh-add; to see which keys ssh tries: ssh -v ${host} true`;
-    return refuse('refusedKey', 'it refuses your key', hint);
+    const hint = `check the username and load your key with ssh-add. To see which keys are tried: ssh -v ${host} true`;
+    return refuse('refusedKey', 'the host rejected your SSH key', hint);
   }
   // When a jump host fails, its own reason comes before the lines about the closed connection.
   const reason = /^(ssh: |channel \d+: open failed).*/m.exec(said)?.[0] ?? last;
-  return new SshError('unreachable', 'Unavailable', reason, `check that this works: ssh ${host} true`);
+  return new SshError('unreachable', 'Unavailable', reason, `check that you can connect: ssh ${host} true`);
 }

@@ -48,7 +48,7 @@ export const sharingWords = (socket: string | undefined): string[] => [
 export function relayCommand(address: string): string {
   const { host = '', port } = splitPort(address) ?? {};
   if (!/^[\w.:-]+$/.test(host))
-    throw new SkepError('InvalidRequest', `${JSON.stringify(address)} is not the address of a server`);
+    throw new SkepError('InvalidRequest', `invalid server address ${JSON.stringify(address)}`);
   const pass = 'cat <&3 & cat <&0 >&3 & wait -n; kill $(jobs -p)';
   return `bash -c 'exec 3<>/dev/tcp/${host}/${port} || exit; echo ${beginMark}; ${pass}'`;
 }
@@ -56,18 +56,18 @@ export function relayCommand(address: string): string {
 /** @param said by the relay, after the forwarding has failed too */
 export function noWayThrough(login: string, address: string, said: string): SkepError {
   const refuse = (why: string, hint: string): SkepError =>
-    new SkepError('Unavailable', `${login} does not reach ${address}: ${why}`, { hint });
+    new SkepError('Unavailable', `${login} cannot reach ${address}: ${why}`, { hint });
   if (said.includes('Session open refused'))
     return refuse(
-      'its sshd allows no more sessions',
-      'set AllowTcpForwarding local there, or raise MaxSessions',
+      'sshd has reached its session limit',
+      'set AllowTcpForwarding local on that host, or increase MaxSessions',
     );
   const reason = /connect: (.*)/.exec(said)?.[1];
   if (reason !== undefined)
-    return refuse(reason, 'check that the agent of that server runs: systemctl status skep');
+    return refuse(reason, 'check that the agent is running on that server: systemctl status skep');
   return refuse(
-    lastLine(said) || 'the connection ended',
-    `check that the agent of that server runs, and that this login may forward TCP or run bash: ssh ${shellWord(login)} bash --version`,
+    lastLine(said) || 'connection closed',
+    `check that the agent is running on that server, and that this SSH user can forward TCP or run bash: ssh ${shellWord(login)} bash --version`,
   );
 }
 
@@ -75,8 +75,12 @@ export function noWayThrough(login: string, address: string, said: string): Skep
 export function noLogin(failures: ReadonlyMap<string, SkepError>): SkepError {
   const reasons = [...failures].map(([login, { message }]) => `${login}: ${message}`);
   const first = [...failures.values()][0]?.hint;
-  const other = 'To name other hosts: skep ctx set --ssh USER@HOST';
-  return new SkepError('Unavailable', `this context needs ssh, which cannot log in: ${reasons.join('; ')}`, {
-    hint: first === undefined ? other : `${first}. ${other}`,
-  });
+  const other = 'To use other hosts: skep ctx set --ssh USER@HOST';
+  return new SkepError(
+    'Unavailable',
+    `this context requires SSH, but the login failed: ${reasons.join('; ')}`,
+    {
+      hint: first === undefined ? other : `${first}. ${other}`,
+    },
+  );
 }

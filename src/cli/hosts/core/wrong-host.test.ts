@@ -8,8 +8,8 @@ test.each([
   ['the host by a login', { name: 'a', serial: '02' }, 'root@x', undefined],
   ['a host whose removal has revoked it', { name: 'b', serial: '01' }, 'root@x', undefined],
   ['another host', { name: 'a', serial: '02' }, 'b', 'a, and not b'],
-  ['a bare host', { name: '', cluster: '' }, 'a', 'a host that is in no cluster'],
-  ['another cluster', { name: 'a', cluster: 'theirs' }, 'a', 'a of another cluster'],
+  ['a bare host', { name: '', cluster: '' }, 'a', 'a host that is not in any cluster'],
+  ['another cluster', { name: 'a', cluster: 'theirs' }, 'a', 'a in another cluster'],
   [
     'an earlier host of that name',
     { name: 'a', serial: '01' },

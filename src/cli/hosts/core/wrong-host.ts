@@ -22,11 +22,11 @@ export function wrongHost(
   given: string,
   known: ExpectedHost,
 ): string | undefined {
-  if (name === '' || cluster === '') return 'a host that is in no cluster';
-  if (cluster !== known.clusterId) return `${name} of another cluster`;
-  if (known.names.includes(given) && name !== given) return `${name}, and not ${given}`;
+  if (name === '' || cluster === '') return 'a host that is not in any cluster';
+  if (cluster !== known.clusterId) return `${name} in another cluster`;
+  if (known.names.includes(given) && name !== given) return `${name} instead of ${given}`;
   // A host that has left keeps its settings, and another one may have its name by now.
   const current = known.trusted.filter((one) => one.name === name);
   const isEarlier = current.length > 0 && !current.some((one) => one.serial === serial);
-  return isEarlier ? `an earlier ${name}, and not the host that has this name now` : undefined;
+  return isEarlier ? `a former host named ${name}, not the current one` : undefined;
 }

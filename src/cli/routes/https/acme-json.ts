@@ -22,14 +22,14 @@ export async function readAcmeJson(path: string, signal: AbortSignal): Promise<S
     throw refusal(`cannot read ${path}: ${messageOf(error)}`);
   });
   if (bytes.length > end) throw refusal(`${path} is larger than ${maxMb} MiB`);
-  const where = 'give the file that Traefik names as its `storage`, from the host where it runs';
+  const where = "use the file from Traefik's `storage` setting, on the host where Traefik runs";
   const text = decodeText(bytes, path);
   if (text.trim() === '') throw refusal(`${path} is empty`, where);
   const data = parsed(text, path);
   // Version 1 has one list. Later versions have one for each resolver.
   const resolvers = Object.entries(data ?? {});
   const all = [...storedIn(data, ''), ...resolvers.flatMap(([name, one]) => storedIn(one, ` (${name})`))];
-  if (all.length === 0) throw refusal(`${path} holds no certificate of Traefik`, where);
+  if (all.length === 0) throw refusal(`no Traefik certificates found in ${path}`, where);
   return all;
 }
 
@@ -37,7 +37,7 @@ function parsed(text: string, path: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw refusal(`${path} is cut short, or is not JSON`, 'copy the whole file again');
+    throw refusal(`${path} is truncated or is not valid JSON`, 'copy the whole file again');
   }
 }
 

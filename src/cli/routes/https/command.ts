@@ -100,14 +100,14 @@ async function list(cli: Cli): Promise<undefined> {
     ],
     rows,
     nameOf: (row) => row.name,
-    none: 'No certificates. Skep gets one for each route: skep route add HOST LRP',
+    none: 'No certificates. Skep obtains one when you add a route: skep route add HOST SERVICE',
   });
   const told = isData(cli) ? [] : rows.filter(({ reason }) => reason !== undefined);
   // Hundreds may be on their way to the edge hosts at once.
   const untold = new Set(told.filter(({ state }) => state === 'pending').slice(pendingToldMax));
   for (const row of told)
-    if (!untold.has(row)) cli.warn(`The certificate of ${row.name} ${certificateText(row, now)}`);
-  if (untold.size > 0) cli.warn(`And ${untold.size} more. For the reason of each: skep https ls -o json`);
+    if (!untold.has(row)) cli.warn(`The certificate for ${row.name} ${certificateText(row, now)}`);
+  if (untold.size > 0) cli.warn(`And ${untold.size} more. For details: skep https ls -o json`);
 }
 
 async function save(cli: Cli, paths: readonly string[], force: boolean): Promise<number> {
@@ -118,8 +118,8 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
   if (certificate === '' || key === undefined || second !== undefined) {
     const what =
       certificate === '' ? 'no certificate' : key === undefined ? 'no private key' : 'more than one key';
-    throw new SkepError('InvalidRequest', `there is ${what} in ${paths.join(', ')}`, {
-      hint: 'give one certificate with its key: skep https add fullchain.pem privkey.pem',
+    throw new SkepError('InvalidRequest', `found ${what} in ${paths.join(', ')}`, {
+      hint: 'specify one certificate and its key: skep https add fullchain.pem privkey.pem',
     });
   }
   const saved = await client.call('addRouteCertificate', { body: { certificate, key, force } }, { signal });
@@ -127,10 +127,10 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
   cli.note(`Saved ${saved.name}. It is valid for ${saved.hosts.join(', ')} until ${dateOf(saved.notAfter)}.`);
   if (saved.lacksIssuer)
     cli.warn(
-      'The certificate of its issuer is missing, so clients may refuse it. If you have a chain file, add all files again.',
+      "The issuer's certificate is missing, so clients may reject this one. If you have a chain file, run the command again with all files.",
     );
   const row = (await rowsOf(cli)).find(({ name }) => name === saved.name);
-  if (row?.state === 'unused') cli.note('No route uses it now: skep https ls -o wide');
+  if (row?.state === 'unused') cli.note('It is not currently used by any route: skep https ls -o wide');
   // An edge host knows a certificate by the hosts of the routes that it serves.
   return await edgeInForce(cli, { certificates: row?.hosts ?? [] });
 }
@@ -138,7 +138,7 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
 async function askAgain(cli: Cli, name: string): Promise<undefined> {
   const answer = await cli.client.call('renewRouteCertificate', { params: { name } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, answer);
-  cli.note(`Skep now asks for a new certificate for ${name}. See the result: skep https ls`);
+  cli.note(`Requesting a new certificate for ${name}. To check the result: skep https ls`);
 }
 
 async function remove(cli: Cli, name: string): Promise<number> {
@@ -147,7 +147,7 @@ async function remove(cli: Cli, name: string): Promise<number> {
     const loss =
       row.hosts.length === 0
         ? ''
-        : `HTTPS fails for ${row.hosts.join(', ')} until Skep has another certificate. `;
+        : `HTTPS will fail for ${row.hosts.join(', ')} until Skep obtains a new certificate. `;
     await confirm(cli, `${loss}Delete ${name} and its key?`);
   }
   const answer = await cli.client.call(
@@ -156,6 +156,6 @@ async function remove(cli: Cli, name: string): Promise<number> {
     { signal: cli.signal },
   );
   if (isData(cli)) await printData(cli, answer);
-  cli.note(`The certificate ${name} is deleted.`);
+  cli.note(`Deleted certificate ${name}.`);
   return await edgeInForce(cli, { revokes: row?.notAfter !== undefined && row.hosts.length > 0 });
 }

@@ -18,7 +18,7 @@ Examples:
   $ skep https dns hetzner < hetzner.env     # HETZNER_API_TOKEN=…
   $ skep https dns --off`;
 
-const usage = 'skep https dns PROVIDER < FILE, with a line NAME=VALUE for each variable';
+const usage = 'skep https dns PROVIDER < FILE, with one NAME=VALUE per line';
 /** The server lets lego try the provider first. */
 const deadlineMs = 60_000;
 
@@ -49,11 +49,11 @@ export function dnsCommand(host: Host): Command {
         if (command.args.length > 1 || name?.includes('='))
           throw new SkepError(
             'InvalidRequest',
-            'the variables come from standard input, and are no arguments',
+            'variables must be passed on standard input, not as arguments',
             { hint: usage },
           );
         if ((name === undefined) !== (flags.off === true))
-          throw new SkepError('InvalidRequest', 'name a provider, or add --off', { hint: usage });
+          throw new SkepError('InvalidRequest', 'specify a provider or --off', { hint: usage });
         if (name === undefined) return await remove(cli);
         return await save(cli, { name, variables: variablesIn(await readLines(cli)), waits: flags.dnsCheck });
       }),
@@ -65,7 +65,7 @@ async function readLines(cli: Cli): Promise<string[]> {
   if (cli.io.stdin.isTTY !== true) return (await readPassword(cli)).split('\n');
   const lines: string[] = [];
   while (mayAsk(cli) && lines.at(-1) !== '')
-    lines.push(await readPassword(cli, 'NAME=VALUE, or nothing to end'));
+    lines.push(await readPassword(cli, 'NAME=VALUE (leave empty to finish)'));
   return lines;
 }
 
@@ -75,7 +75,9 @@ function variablesIn(lines: readonly string[]): DnsProvider['variables'] {
     if (text === '' || text.startsWith('#')) return [];
     const [, name, written] = /^(?:export )?([A-Za-z_]\w*)\s*=\s*(.+)$/.exec(text) ?? [];
     if (name === undefined || written === undefined)
-      throw new SkepError('InvalidRequest', `line ${at + 1} of the input is not NAME=VALUE`, { hint: usage });
+      throw new SkepError('InvalidRequest', `invalid input on line ${at + 1}: expected NAME=VALUE`, {
+        hint: usage,
+      });
     // As in .env: quotes keep a value as it is, and a comment may follow.
     return {
       name,
@@ -83,7 +85,9 @@ function variablesIn(lines: readonly string[]): DnsProvider['variables'] {
     };
   });
   if (variables.length > 0) return variables;
-  throw new SkepError('InvalidRequest', 'the input has no variables: nothing was changed', { hint: usage });
+  throw new SkepError('InvalidRequest', 'no variables found in the input, so nothing was changed', {
+    hint: usage,
+  });
 }
 
 async function save(cli: Cli, dns: DnsProvider): Promise<undefined> {
@@ -93,14 +97,18 @@ async function save(cli: Cli, dns: DnsProvider): Promise<undefined> {
     { signal: cli.signal, deadlineMs },
   );
   if (isData(cli)) await printData(cli, settings);
-  cli.note(`Saved. Skep now proves wildcards through ${dns.name}, and other names where HTTP fails.`);
-  cli.note('Every server needs lego. The first order shows whether the token works: skep https ls');
+  cli.note(
+    `Saved. Skep will use DNS challenges via ${dns.name} for wildcards, and for other hostnames if the HTTP challenge fails.`,
+  );
+  cli.note(
+    'lego must be installed on every server. The credentials are not tested until the first certificate request: skep https ls',
+  );
 }
 
 async function remove(cli: Cli): Promise<undefined> {
   await confirm(
     cli,
-    'Skep cannot renew wildcards without a provider or acme.dnsCommand. Delete the provider?',
+    'Skep cannot renew wildcard certificates without a DNS provider or acme.dnsCommand. Delete the provider?',
   );
   const { settings } = await cli.client.call(
     'setHttpsSettings',
@@ -108,5 +116,5 @@ async function remove(cli: Cli): Promise<undefined> {
     { signal: cli.signal },
   );
   if (isData(cli)) await printData(cli, settings);
-  cli.note('The DNS provider and its variables are deleted.');
+  cli.note('Deleted the DNS provider and its variables.');
 }

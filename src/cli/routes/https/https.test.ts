@@ -46,7 +46,7 @@ test('an internal name gets a certificate and the next one in time, and only edg
   const first = await issued('wiki.internal');
   expect(await isSignedByRoot('wiki.internal')).toBe(true);
   expect((await skep('https ls')).out).toMatch(/wiki.internal +valid .* in 59d +internal/);
-  await expect(pem('wiki.internal', 'inner')).rejects.toThrow('is no edge host');
+  await expect(pem('wiki.internal', 'inner')).rejects.toThrow('is not an edge host');
   expect(JSON.stringify(await scene.api.bbs.list(root, scene.api))).not.toContain('PRIVATE KEY');
   lead({ aheadMs: 61 * dayMs });
   await issued('wiki.internal', first);
@@ -72,7 +72,7 @@ test('edge hosts answer the challenges only of names that Skep orders by ACME', 
 });
 
 test('an own certificate serves the hosts that it names, until it is deleted', async () => {
-  expect((await add(key, authority.certificate, leaf)).err).toContain('No route uses it');
+  expect((await add(key, authority.certificate, leaf)).err).toContain('not currently used by any route');
   await expect(pem('shop.test')).rejects.toThrow('has no key');
   expect(edgeCertificates(state()).certificates).toEqual([]);
   for (const host of ['www.shop.test', 'a.b.shop.test']) await route(host);
@@ -84,7 +84,7 @@ test('an own certificate serves the hosts that it names, until it is deleted', a
   ]);
   expect((await add(key, await signed(['shop.test']))).err).toContain('not valid for www.shop.test');
   expect((await skep('https renew shop.test')).err).toContain('your own certificate');
-  expect((await skep('https rm shop.test')).err).toContain('HTTPS fails for www.shop.test');
+  expect((await skep('https rm shop.test')).err).toContain('HTTPS will fail for www.shop.test');
   await skep('https rm Shop.Test. --yes');
   await issued('www.shop.test');
   expect(await isSignedByRoot('www.shop.test')).toBe(true);
@@ -112,7 +112,7 @@ test.each([
   ['DER', [new X509Certificate(leaf).raw, createPrivateKey(key).export({ type: 'sec1', format: 'der' })]],
   ['text from a mail', [`Grüße\n${(leaf.trim() + key).replaceAll('\n', ' \n\n  ')}`]],
 ])('it reads %s', async (_, contents) => {
-  expect((await add(...contents)).err).toContain('The certificate of its issuer is missing');
+  expect((await add(...contents)).err).toContain('The certificate for its issuer is missing');
   await route('shop.test');
   expect(await pem('shop.test')).toBe(leaf + key);
 });
@@ -124,15 +124,15 @@ const locked = createPrivateKey(key).export({
   passphrase: 'x',
 });
 test.each([
-  ['the key does not belong to the certificate', [leaf, authority.key]],
-  ['the key has a passphrase', [leaf, locked]],
+  ['the key does not match the certificate', [leaf, authority.key]],
+  ['the key is protected by a passphrase', [leaf, locked]],
   ['no private key', [leaf]],
   ['but a certificate request', [request, key]],
-  ['is cut short', [leaf + authority.certificate.slice(0, 200), key]],
+  ['is truncated', [leaf + authority.certificate.slice(0, 200), key]],
   ['is damaged', [leaf.replace(/\n.{64}/, ''), key]],
   ['expired on', [await signed(['shop.test'], days(-9, -1)), key]],
   ['not valid before', [await signed(['shop.test'], days(1, 9)), key]],
-  ['names no host', [authority.certificate, authority.key]],
+  ['has no hostname', [authority.certificate, authority.key]],
   ['openssl pkcs12', [Buffer.from('3082040c020103308203c206092a864886f70d010701a08203b3', 'hex')]],
   ['openssl pkcs7', [Buffer.from('308201b006092a864886f70d010702a08201a1', 'hex')]],
 ])('it refuses: %s', async (words, contents) => {
@@ -141,9 +141,9 @@ test.each([
 });
 
 test.each([
-  ['--directory http://127.0.0.1/dir', 'begins with https://'],
-  ['--email ann', 'e-mail address'],
-  ['--acme-for test', 'signs no names below test'],
+  ['--directory http://127.0.0.1/dir', 'starting with https://'],
+  ['--email ann', 'email address'],
+  ['--acme-for test', 'does not issue certificates for names under test'],
   ['--nat-address router', 'IPv4 or IPv6'],
 ])('it refuses the setting %s', async (flags, words) => {
   expect((await skep(`https set ${flags}`)).err).toContain(words);

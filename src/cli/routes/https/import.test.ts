@@ -111,23 +111,23 @@ test('a newer certificate and an own one stay, whatever the order of the resolve
 test.each([
   ['it is a staging certificate', entry(await signed(['skep.org'], days(-1, 89), staging))],
   ['the certificate expired on', entry(await signed(['skep.org'], days(-91, -1)))],
-  ['the key does not belong', entry(leaf, staging.key)],
-  ['the key is damaged', entry(leaf, key.slice(0, 90))],
+  ['the key does not match', entry(leaf, staging.key)],
+  ['the key is corrupt', entry(leaf, key.slice(0, 90))],
   ['the certificate is damaged', { ...entry(leaf), certificate: null }],
 ])('it names a certificate and does not use it: %s', async (words, bad) => {
   const { err } = await importing(fileOf(bad));
   expect(err).toContain(`skep.org (le) is not used: ${words}`);
-  expect(err).toContain('no certificate that Skep can use');
+  expect(err).toContain('no usable certificates');
   await importing(fileOf(bad, entry(await signed(['good.org']))));
   expect([...state().edge.certificates.keys()]).toEqual(['good.org']);
 });
 
 test.each([
   ['is empty', '\n'],
-  ['is cut short', fileOf(entry(leaf)).slice(0, -90)],
+  ['is truncated', fileOf(entry(leaf)).slice(0, -90)],
   ['is not JSON', key.slice(40)],
-  ['holds no certificate of Traefik', fileOf()],
-  ['holds no certificate of Traefik', 'null'],
+  ['no Traefik certificates', fileOf()],
+  ['no Traefik certificates', 'null'],
 ])('it refuses a file that %s', async (words, content) => {
   expect((await importing(content)).err).toContain(words);
   expect(state().edge.certificates.size).toBe(0);

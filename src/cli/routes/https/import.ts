@@ -33,10 +33,12 @@ async function importFile(cli: Cli, path: string): Promise<number> {
   for (const stored of await readAcmeJson(path, cli.signal)) rows.push(await importOne(cli, stored));
   if (isData(cli)) await printData(cli, { rows });
   if (rows.every(({ reason }) => reason !== undefined))
-    throw new SkepError('InvalidRequest', `${path} holds no certificate that Skep can use`, {
-      hint: 'Skep gets a certificate for each route as soon as its name points to an edge host',
+    throw new SkepError('InvalidRequest', `no usable certificates found in ${path}`, {
+      hint: 'Skep obtains a certificate for each route once its hostname points to an edge host',
     });
-  cli.note('Routes for these hosts use them, and Skep renews them: skep https ls');
+  cli.note(
+    'Matching routes will use these certificates, and Skep will renew them automatically: skep https ls',
+  );
   return await edgeInForce(cli, { certificates: rows.flatMap(({ imported }) => imported) });
 }
 
@@ -49,11 +51,13 @@ async function importOne(cli: Cli, { label: entry, ...pair }: StoredCertificate)
     const until = new Date(notAfter).toISOString().slice(0, 10);
     if (imported.length > 0) cli.note(`Imported ${imported.join(', ')}: valid until ${until}.`);
     if (kept.length > 0)
-      cli.note(`Kept ${kept.join(', ')}: Skep has one that lasts at least as long, or your own.`);
+      cli.note(
+        `Skipped ${kept.join(', ')}: the existing certificate is custom or valid for at least as long.`,
+      );
     return { entry, imported, kept };
   } catch (error) {
     if (!(error instanceof SkepError && error.code === 'InvalidRequest')) throw error;
-    cli.warn(`${entry} is not used: ${error.message}`);
+    cli.warn(`Skipped ${entry}: ${error.message}`);
     return { entry, imported: [], kept: [], reason: error.message };
   }
 }

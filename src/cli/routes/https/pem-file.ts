@@ -20,7 +20,7 @@ export async function readPemFile(path: string, signal: AbortSignal): Promise<Pe
   const bytes = await buffer(createReadStream(path, { end: maxBytes, signal })).catch((error: unknown) => {
     throw refusal(`cannot read ${path}: ${messageOf(error)}`);
   });
-  if (bytes.length > maxBytes) throw refusal(`${path} is too large for a certificate or a key`);
+  if (bytes.length > maxBytes) throw refusal(`${path} is too large to be a certificate or key`);
   // PEM is ASCII. Without the other bytes, UTF-16 and byte-order marks are gone, also in files that were joined.
   const ascii = bytes.toString('latin1').replace(/[^ -~\r\n]/g, '');
   const text = (ascii.includes('-----BEGIN ') ? ascii : fromDer(bytes, path)).replace(/\s+/g, (gap) =>
@@ -29,13 +29,13 @@ export async function readPemFile(path: string, signal: AbortSignal): Promise<Pe
   if (text.includes('-----BEGIN PKCS7')) throw pkcs7Refusal(path, '');
   const blocks = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----/gs)];
   if (blocks.length < text.split('-----BEGIN ').length - 1)
-    throw refusal(`${path} is cut short: a line -----END …----- is missing`, 'copy the whole file again');
+    throw refusal(`${path} is truncated: missing -----END …----- line`, 'copy the whole file again');
   const named = (end: string) =>
     blocks.flatMap(([block, label]) => (label?.endsWith(end) ? `${block}\n` : []));
   const found = { certificates: named('CERTIFICATE'), keys: named('PRIVATE KEY') };
   if (found.certificates.length + found.keys.length > 0) return found;
-  const what = blocks[0] === undefined ? '' : `, but a ${blocks[0][1]?.toLowerCase()}`;
-  throw refusal(`${path} holds no certificate and no private key${what}`, 'give files in PEM or DER');
+  const what = blocks[0] === undefined ? '' : ` (it contains a ${blocks[0][1]?.toLowerCase()})`;
+  throw refusal(`no certificate or private key found in ${path}${what}`, 'use files in PEM or DER format');
 }
 
 const pkcs7Refusal = (path: string, form: string): SkepError =>
@@ -50,7 +50,7 @@ function fromDer(key: Buffer, path: string): string {
   if (start.includes(`${pkcs7}01`))
     throw refusal(
       `${path} is a PFX file (PKCS #12)`,
-      'convert it, and add site.pem: openssl pkcs12 -legacy -nodes -in FILE -out site.pem',
+      'convert it, then add site.pem: openssl pkcs12 -legacy -nodes -in FILE -out site.pem',
     );
   for (const type of ['x509', 'pkcs8', 'pkcs1', 'sec1'] as const) {
     try {

@@ -75,7 +75,7 @@ const settingLines = ({
 }: HttpsSettings): string[] =>
   Object.entries({
     directory,
-    ca: ca && 'a private one',
+    ca: ca && 'a private CA',
     email,
     'acme-for': acmeFor.join(', '),
     'internal-for': internalFor.join(', '),
@@ -96,8 +96,8 @@ export function rootCommand(host: Host): Command {
 async function printRoot(cli: Cli): Promise<undefined> {
   const { root } = await cli.client.call('getHttpsSettings', {}, { signal: cli.signal });
   if (root === undefined) {
-    throw new SkepError('ResourceNotFound', 'the cluster has no CA for internal names yet', {
-      hint: 'Skep makes it for the first such route: skep route add wiki.internal LRP',
+    throw new SkepError('ResourceNotFound', 'the cluster has no CA for internal hostnames yet', {
+      hint: 'it is created when you add the first internal route: skep route add wiki.internal SERVICE',
     });
   }
   if (isData(cli)) await printData(cli, { root });
@@ -105,7 +105,12 @@ async function printRoot(cli: Cli): Promise<undefined> {
 }
 
 async function replaceRoot(cli: Cli): Promise<undefined> {
-  await confirm(cli, 'Clients will refuse all internal names until they trust the new root. Replace it?');
+  await confirm(
+    cli,
+    'Clients will reject all internal certificates until they trust the new root certificate. Replace it?',
+  );
   await cli.client.call('setHttpsSettings', { body: { root: null } }, { signal: cli.signal });
-  cli.note('Skep now signs all internal names again. Then give your clients the new root: skep https root');
+  cli.note(
+    'Reissuing all internal certificates. Afterwards, install the new root certificate on your clients: skep https root',
+  );
 }

@@ -27,8 +27,8 @@ export const meshSettingsSchema = z.strictObject({
   port: z
     .number()
     .int()
-    .min(1, 'must be 1 to 65535')
-    .max(65_535, 'must be 1 to 65535')
+    .min(1, 'must be between 1 and 65535')
+    .max(65_535, 'must be between 1 and 65535')
     .default(defaultMeshPort),
   /** IP range for the mesh. Used only by the host that creates the cluster. */
   range: z
@@ -36,7 +36,7 @@ export const meshSettingsSchema = z.strictObject({
     .refine(isUsable, { message: 'must be a range from /8 to /24, such as 10.213.0.0/16', abort: true })
     .refine(
       (text) => !reserved.some((one) => ipv4Overlaps(ipv4Range(one), ipv4Range(text))),
-      `must not overlap the addresses of services (${defaultServiceRange}), or those for loopback, links and multicast`,
+      `must not overlap the service range (${defaultServiceRange}) or the loopback, link-local or multicast ranges`,
     )
     .default(defaultMeshRange),
 });
@@ -52,11 +52,11 @@ interface Settings {
 export function meshProblems({ mesh, address, insecure, etcdEndpoints }: Settings) {
   if (mesh === undefined) return [];
   const all = [
-    [address !== '127.0.0.1', 'address', 'the host gets its address from the cluster'],
-    [insecure, 'insecure', 'hosts prove with their certificates whose key they register'],
-    [etcdEndpoints.length > 0, 'etcdEndpoints', 'hosts get their addresses when they join a server'],
+    [address !== '127.0.0.1', 'address', "the cluster assigns the host's address"],
+    [insecure, 'insecure', 'hosts need certificates to register their WireGuard keys'],
+    [etcdEndpoints.length > 0, 'etcdEndpoints', 'addresses are assigned when hosts join through a server'],
   ] as const;
   return all
     .filter(([isSet]) => isSet)
-    .map(([, name, why]) => ({ path: [name], reason: `does not go with "mesh": ${why}` }));
+    .map(([, name, why]) => ({ path: [name], reason: `cannot be used with "mesh": ${why}` }));
 }

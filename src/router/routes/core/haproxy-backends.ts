@@ -90,13 +90,13 @@ function guards(route: RouteSpec, certificates: CertificateFiles): Line[] {
   const id = routeId(route);
   return [
     allowFrom !== undefined &&
-      `http-request deny status 403 ${page('Your address may not visit this page.')} unless guest`,
+      `http-request deny status 403 ${page('Access from your IP address is not allowed.')} unless guest`,
     host !== anyHost &&
       https === 'redirect' &&
       `http-request redirect prefix https://%[req.fhdr(host),host_only] code 308 if !{ req.hdr(x-forwarded-proto) -m str https } ${isSecured(`str(${host})`, certificates)}`,
     rateLimit !== undefined && `http-request track-sc0 src table ${id}:rate`,
     rateLimit !== undefined &&
-      `http-request deny status 429 hdr retry-after 1 ${page('You send too many requests.')} if { sc0_http_req_rate gt ${rateLimit} }`,
+      `http-request deny status 429 hdr retry-after 1 ${page('Too many requests.')} if { sc0_http_req_rate gt ${rateLimit} }`,
     ...passwordRules(route),
   ];
 }
@@ -113,10 +113,10 @@ function bodyLimit({ maxBodyBytes: most }: RouteSpec): Line[] {
   if (most === undefined) return [];
   return [
     'acl sized req.hdr(content-length) -m found',
-    `http-request deny status 413 ${page(`A request may have at most ${most} bytes.`)} if { req.hdr_val(content-length) gt ${most} }`,
+    `http-request deny status 413 ${page(`The request body must not exceed ${most} bytes.`)} if { req.hdr_val(content-length) gt ${most} }`,
     // A WebSocket over HTTP/2 looks like a body that never begins.
     'http-request wait-for-body time 30s at-least 1 unless sized or { fc_http_major 2 } { req.hdr(upgrade) -m found }',
-    `http-request deny status 411 ${page('A request with a body needs the header Content-Length.')} if !sized { req.body_size gt 0 }`,
+    `http-request deny status 411 ${page('A Content-Length header is required for requests with a body.')} if !sized { req.body_size gt 0 }`,
   ];
 }
 
@@ -147,9 +147,9 @@ const headerAction = ({ name, value }: { readonly name: string; readonly value: 
 function errorPages({ route, guid }: Target): Line[] {
   const name = routeName(route);
   const texts = {
-    502: `${name} has failed: an instance of ${guid} gave no valid answer. Its headers may have at most ${headerLimit}.`,
-    503: `${name} is down: no instance of ${guid} answers. Try again later.`,
-    504: `${name} is too slow: an instance of ${guid} did not answer in time.`,
+    502: `${name} failed: an instance of ${guid} returned an invalid response. Response headers are limited to ${headerLimit}.`,
+    503: `${name} is down: no instance of ${guid} is responding. Try again later.`,
+    504: `${name} timed out: an instance of ${guid} did not respond in time.`,
   };
   return [
     ...Object.entries(texts).map(([status, text]) => `http-error status ${status} ${page(text)}`),

@@ -31,7 +31,7 @@ export function oldProxySections({ front }: EdgeList, source: string): string[] 
     `server four 0.0.0.0:${port} source ${source}${options}${told}`,
     `server six [::]:${port} weight 0${options}${told}`,
   ];
-  const gone = `http-error status 503 ${page('No route has this host name and path, and the old proxy does not answer.')}`;
+  const gone = `http-error status 503 ${page('No route matches this hostname and path, and the fallback proxy is not responding.')}`;
   return [
     section(`backend ${oldProxy.http}`, [gone, ...servers(80)]),
     // For the other paths of a host name that has a route. The connection stays on this host.

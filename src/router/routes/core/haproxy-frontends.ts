@@ -94,7 +94,7 @@ export function frontends(entrance: Entrance): string[] {
     ...tlsEnds(entrance),
     ...(isInFront ? oldProxySections(list, entrance.source) : []),
     section('backend no-route', [
-      `http-request return status 404 ${page('No route has this host name and path.')}`,
+      `http-request return status 404 ${page('No route matches this hostname and path.')}`,
     ]),
   ];
 }
@@ -164,7 +164,7 @@ function misdirected(web: readonly RouteSpec[], entrance: Entrance): Line[] {
   ]);
   return [
     ...byHost(hostName, kinds, entrance, 'req.kind').map((action) => `http-request ${action}`),
-    `http-request return status 421 ${page('This host name needs a connection of its own.')} if { var(req.kind) -m str stream }`,
+    `http-request return status 421 ${page('This hostname requires a separate connection.')} if { var(req.kind) -m str stream }`,
   ];
 }
 

@@ -23,7 +23,7 @@ export function bufferSizes(added: number): Line[] {
 }
 
 /** For a frontend, before it adds headers. */
-export const headerRule = `http-request deny status 431 ${page(`The headers of a request may have at most ${headerLimit}.`)} if { req.hdrs,length gt ${headersMaxBytes} }`;
+export const headerRule = `http-request deny status 431 ${page(`Request headers must not exceed ${headerLimit}.`)} if { req.hdrs,length gt ${headersMaxBytes} }`;
 
 const silenceMs = 60_000;
 export const streamSilenceMs = 3_600_000;

@@ -30,17 +30,19 @@ export function loginSection(target: Target | undefined): Line {
   if (target?.loginAt === undefined) return false;
   const { route, loginAt } = target;
   const says = (what: string): string =>
-    page(`${routeName(route)} is closed: its login service ${route.forwardAuth?.guid} ${what}.`);
+    page(
+      `${routeName(route)} is unavailable: its authentication service ${route.forwardAuth?.guid} ${what}.`,
+    );
   return section(`backend ${loginBackend(route)}`, [
     `retries ${Math.ceil(limitMs(route) / 1_000)}`,
     `timeout server ${limitMs(route)}`,
     `http-request del-header ${backendHeader}`,
     `http-response wait-for-body time ${limitMs(route)}`,
     'http-response set-var(res.head) res.hdrs,length',
-    `http-response deny status 502 ${says(`gave an answer of over ${answerMaxBytes} bytes`)} if { res.body_len,add(res.head) gt ${answerMaxBytes} }`,
-    `http-error status 502 ${says('gave no valid answer')}`,
-    `http-error status 503 ${says('does not answer')}`,
-    `http-error status 504 ${says('did not answer in time')}`,
+    `http-response deny status 502 ${says(`returned a response larger than ${answerMaxBytes} bytes`)} if { res.body_len,add(res.head) gt ${answerMaxBytes} }`,
+    `http-error status 502 ${says('returned an invalid response')}`,
+    `http-error status 503 ${says('is not responding')}`,
+    `http-error status 504 ${says('did not respond in time')}`,
     // With a `-` in the name, the address counts for the mark of the configuration. So a new one is a reload.
     `server login-service ${loginAt} ${shortlyShared}`,
   ]);
@@ -57,11 +59,11 @@ export function loginRules(route: RouteSpec): Line[] {
   const words = [loginBackend(route), path, `,${names.join(',')}`, String(3 * limitMs(route))];
   return [
     // The login service decides by host and path, so it must read them as the edge and the instance do.
-    `http-request deny status 400 ${page('This host name can be read in more than one way.')} unless { req.fhdr(host) -m reg '^([\\w.-]+|\\[[\\da-fA-F:]+\\])(:\\d+)?$' }`,
+    `http-request deny status 400 ${page('The hostname is ambiguous.')} unless { req.fhdr(host) -m reg '^([\\w.-]+|\\[[\\da-fA-F:]+\\])(:\\d+)?$' }`,
     refuseDotSegments,
     `http-request lua.login ${words.map(quoted).join(' ')}`,
     // After an error in the script HAProxy continues to the next rule.
-    `http-request deny status 502 ${page(`${routeName(route)} is closed: its login service gave no valid answer.`)} unless { var(req.logged_in) -m found }`,
+    `http-request deny status 502 ${page(`${routeName(route)} is unavailable: its authentication service returned an invalid response.`)} unless { var(req.logged_in) -m found }`,
     ...names.flatMap((name, at) => [
       removal(name),
       `http-request add-header ${name} %[var(req.login${at + 1})] if { var(req.login${at + 1}) -m found }`,

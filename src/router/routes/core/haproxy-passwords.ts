@@ -44,7 +44,7 @@ export function passwordRules(route: RouteSpec): Line[] {
   const beforeSlowCheck = [
     admit(`{ ${login},in_table(${id}:logins) }`),
     `http-request track-sc2 src,ipmask(32,64) table ${id}:checks if !admitted { var(req.user) -m found }`,
-    `http-request deny status 429 hdr retry-after 10 ${page('You have tried too many passwords.')} if { sc2_http_req_rate gt ${checksIn10s} }`,
+    `http-request deny status 429 hdr retry-after 10 ${page('Too many login attempts.')} if { sc2_http_req_rate gt ${checksIn10s} }`,
   ];
   return [
     'acl admitted var(req.admitted) -m found',

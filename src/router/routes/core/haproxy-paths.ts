@@ -27,7 +27,7 @@ const steps = [
   'path-strip-dot',
   'path-strip-dotdot full',
 ];
-const refuse = `http-request deny status 400 ${page('This path can be read in more than one way.')} if`;
+const refuse = `http-request deny status 400 ${page('The request path is ambiguous.')} if`;
 
 /**
  * Replaces the site in `txn.route` with a backend.

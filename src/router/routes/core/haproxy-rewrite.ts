@@ -8,7 +8,7 @@ export const rewrittenMaxBytes = 4_096;
 export const mostSteps = 20_000;
 
 const refuseDotsAfter = (start: string): string =>
-  `http-request deny status 400 ${page('This path can be read in more than one way.')} if { path -m reg -i '${start}(\\.|%2e){1,2}($|[/;\\x5c]|%2f|%5c)' }`;
+  `http-request deny status 400 ${page('The request path is ambiguous.')} if { path -m reg -i '${start}(\\.|%2e){1,2}($|[/;\\x5c]|%2f|%5c)' }`;
 
 /** An instance would read `/public/../secret` as `/secret`, and so leave the path that somebody has checked or chosen. */
 export const refuseDotSegments = refuseDotsAfter('(/|\\x5c|%2f|%5c)');
@@ -16,7 +16,7 @@ export const refuseDotSegments = refuseDotsAfter('(/|\\x5c|%2f|%5c)');
 /** Without its prefix `/pub`, the path `/pub../secret` begins with such a segment. */
 export const refuseLeadingDots = refuseDotsAfter('^/');
 
-const refuseLong = `http-request deny status 414 ${page(`A path may have at most ${rewrittenMaxBytes} bytes here.`)} unless { path,length le ${rewrittenMaxBytes} }`;
+const refuseLong = `http-request deny status 414 ${page(`The request path must not exceed ${rewrittenMaxBytes} bytes.`)} unless { path,length le ${rewrittenMaxBytes} }`;
 
 /** Only PCRE takes the `-` of `[\w-.]` for a range. */
 const forPcre = (expression: string): string =>
@@ -31,7 +31,7 @@ function rules({ from, to }: Rewrite): Line[] {
   // same work, but matches every path unless it reaches the limit.
   const trial = `(*LIMIT_MATCH=${mostSteps})${flags}^(?:${search}|)`;
   return [
-    `http-request deny status 400 ${page('The rule that rewrites this path needs too long for it.')} unless { path -m reg ${quoted(trial)} }`,
+    `http-request deny status 400 ${page('The request path is too complex for the rewrite rule.')} unless { path -m reg ${quoted(trial)} }`,
     'http-request unset-var(req.fits)',
     `http-request set-var(req.fits) int(1) if { path -m reg ${quoted(`${flags}^${search}`)} }`,
     // The new path must begin with a slash at every moment, or it would join the host in the URL of HTTP/2.

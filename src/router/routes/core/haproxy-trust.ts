@@ -34,7 +34,7 @@ export const noteForwarded = (routes: readonly RouteSpec[]): Line[] =>
 const unknownVisitorRules = (): Line[] =>
   [...hops, hops.length + 1].map(
     (hop) =>
-      `http-request deny status 403 ${page('The proxy in front does not tell your address.')} if trusted { var(req.hops) -m int ge ${hop} } !{ var(req.hop${hop}) -m found }`,
+      `http-request deny status 403 ${page('The proxy did not forward your IP address.')} if trusted { var(req.hops) -m int ge ${hop} } !{ var(req.hop${hop}) -m found }`,
   );
 
 /** From here on `src` is the client, for this request only: the last address that is no trusted proxy. */

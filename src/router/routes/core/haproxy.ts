@@ -70,8 +70,8 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
   const logins = list.routes.filter(({ forwardAuth }) => forwardAuth !== undefined);
   const backends = list.routes.flatMap((route) => {
     const own = open.get(route);
-    if (refused.has(routeId(route))) return [closedSection(route, 'the proxy refuses its settings')];
-    if (own === undefined) return [closedSection(route, 'all its targets have the weight 0')];
+    if (refused.has(routeId(route))) return [closedSection(route, 'the proxy rejected its configuration')];
+    if (own === undefined) return [closedSection(route, 'all of its targets have weight 0')];
     const sections = own.map((one) =>
       targetSection(one, slotCount(one, stats?.get(one.backend)), certificates.files, logins),
     );

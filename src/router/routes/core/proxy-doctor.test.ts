@@ -8,9 +8,12 @@ test('the doctor names what this HAProxy cannot do, and the way out', () => {
   expect(built('3.0.11-1+deb13u4')).toEqual({ id: 'network.haproxy', verdict: 'ok', value: '3.0.11' });
   expect(built('2.6.12-1+deb12u4')).toMatchObject({
     verdict: 'warn',
-    value: expect.stringMatching(/2\.6\.12, .*cut looks complete over HTTP\/2/),
+    value: expect.stringMatching(/2\.6\.12, a truncated .*appears complete over HTTP\/2/),
     remedy: expect.stringContaining('install HAProxy 3'),
   });
-  expect(built('3.2.1', '-LUA')).toMatchObject({ verdict: 'warn', value: expect.stringContaining('no Lua') });
+  expect(built('3.2.1', '-LUA')).toMatchObject({
+    verdict: 'warn',
+    value: expect.stringContaining('without Lua'),
+  });
   expect(proxyCheck({ missing: 'haproxy is not installed' }).verdict).toBe('unknown');
 });

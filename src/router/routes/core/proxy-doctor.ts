@@ -9,11 +9,11 @@ export const proxyCheck = (build: Found<string>): Check =>
   asked(id, build, (text) => {
     const version = versionIn(text);
     if (!/\s\+LUA\b/.test(text)) {
-      const what = `HAProxy ${version} has no Lua, so clients may repeat a GET whose instance has failed, and login services do not work`;
-      return check(id, 'warn', what, 'install the HAProxy of Debian');
+      const what = `HAProxy ${version} was built without Lua, so forward auth does not work and clients may repeat a GET when an instance fails`;
+      return check(id, 'warn', what, "install Debian's HAProxy package");
     }
     if (!version.startsWith('2.6.')) return check(id, 'ok', version);
-    const what = `with HAProxy ${version}, an answer without Content-Length that is cut looks complete over HTTP/2`;
-    const remedy = 'install HAProxy 3, as in Debian 13 or from haproxy.debian.net';
+    const what = `with HAProxy ${version}, a truncated response without Content-Length appears complete over HTTP/2`;
+    const remedy = 'install HAProxy 3 from Debian 13 or haproxy.debian.net';
     return check(id, 'warn', what, remedy);
   });

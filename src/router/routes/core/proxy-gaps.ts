@@ -16,7 +16,7 @@ export interface ProxyFaults {
 
 const mostPortProblems = 8;
 
-const refusal = (route: string): string => `HAProxy refuses the settings of ${route}`;
+const refusal = (route: string): string => `HAProxy rejected the configuration of ${route}`;
 
 const portProblems = (ports: ProxyFaults['ports']): HostProblem[] =>
   [...ports].map(([figure, reason]) => ({ code: 'network.route-port', figure, reason }));
@@ -42,7 +42,7 @@ export function gapsOf(
     })),
   ];
   const whole =
-    failure ?? (closed.length > edgeGapsMax ? `over ${edgeGapsMax} routes are closed` : undefined);
+    failure ?? (closed.length > edgeGapsMax ? `more than ${edgeGapsMax} routes are unavailable` : undefined);
   const unshown = missing.map((certificate) => ({
     certificate,
     reason: certificates.get(certificate) ?? notShownYet(certificate),

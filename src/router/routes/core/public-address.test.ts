@@ -16,8 +16,8 @@ test.each([
   ['10.0.0.99', undefined, { interface: 'lan', via: '10.0.0.11', isNeighbour: true }],
   ['203.0.113.10', undefined, { interface: 'wan', via: '192.0.2.5', isNeighbour: false }],
   ['203.0.113.11', 'lan', { interface: 'lan', via: '10.0.0.11', isNeighbour: false }],
-  ['10.0.0.99', 'eth7', 'there is no interface eth7 with an IPv4 address'],
-  ['192.0.2.1', undefined, 'it is the address of the gateway'],
+  ['10.0.0.99', 'eth7', 'no interface eth7 with an IPv4 address was found'],
+  ['192.0.2.1', undefined, 'it is the gateway address'],
   ['192.0.2.5', undefined, "it is the host's own address on wan"],
   ['192.0.2.15', undefined, 'it is the broadcast address of 192.0.2.0/28'],
 ])('the place of %s with interface %s', (address, name, link) => {

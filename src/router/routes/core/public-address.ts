@@ -29,7 +29,7 @@ export function linkFor(
   { own, addresses, defaultRoutes }: HostNetwork,
 ): Link | string {
   const { address } = wanted;
-  if (defaultRoutes.some(({ gateway }) => gateway === address)) return 'it is the address of the gateway';
+  if (defaultRoutes.some(({ gateway }) => gateway === address)) return 'it is the gateway address';
   // keepalived adds it with 32 bits.
   const fixed = addresses.filter(({ local, bits }) => local !== address || bits < 32 || local === own);
   const same = fixed.find(({ local }) => local === address);
@@ -48,7 +48,7 @@ export function linkFor(
     usable.find(({ name }) => name === (wanted.interface ?? defaultRoutes[0]?.dev)) ??
     usable.find(({ local }) => local === own);
   if (chosen === undefined)
-    return `there is no interface ${wanted.interface ?? 'for it'} with an IPv4 address`;
+    return `no interface ${wanted.interface ?? 'for this network'} with an IPv4 address was found`;
   return { interface: chosen.name, via: chosen.local, isNeighbour: near !== undefined };
 }
 

@@ -22,8 +22,7 @@ export async function fetchCertificates(
   { folder, fetch, onNew }: Fetching,
 ): Promise<Map<string, string>> {
   const failures = new Map<string, string>();
-  const fail = (name: string, why: string) =>
-    failures.set(name, `the certificate ${name} is not in use: ${why}`);
+  const fail = (name: string, why: string) => failures.set(name, `certificate ${name} is not in use: ${why}`);
   const missing: EdgeList['certificates'] = [];
   for (const one of listed) if (!(await folder.has(one).catch(() => false))) missing.push(one);
   while (missing.length > 0) {

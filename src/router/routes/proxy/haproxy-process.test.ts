@@ -100,8 +100,8 @@ test('a reload that fails is told as that', async ({ signal }) => {
 });
 
 test.for([
-  ['kill -KILL $$', 'was killed. This host may lack memory: journalctl -k'],
-  ['echo no library >&2; exit 127', 'has ended with status 127: no library'],
+  ['kill -KILL $$', 'was killed. This host may be out of memory: journalctl -k'],
+  ['echo no library >&2; exit 127', 'exited with status 127: no library'],
 ])('a check that ends by `%s` says so', async ([script, told], { signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -111,10 +111,10 @@ test.for([
   vi.stubEnv('PATH', `${folder}:${process.env['PATH']}`);
   onTestFinished(() => void vi.unstubAllEnvs());
   const haproxy = new HaproxyProcess({ folder, unit: undefined, clock: systemClock, signal });
-  await expect(haproxy.check('any.cfg')).rejects.toThrow(`the check by HAProxy ${told}`);
+  await expect(haproxy.check('any.cfg')).rejects.toThrow(`the HAProxy configuration check ${told}`);
 });
 
 test('a time limit is named as the cause', async () => {
   const late = runShortProgram('sleep', ['100'], { deadlineMs: 1 });
-  expect(await late.catch(howItEnded)).toMatch(/^did not end within 20 s/);
+  expect(await late.catch(howItEnded)).toMatch(/^timed out after 20 s/);
 });

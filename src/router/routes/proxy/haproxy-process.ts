@@ -61,7 +61,7 @@ export class HaproxyProcess {
     const info = await this.#ask('worker', 'show info');
     if (info === undefined) return undefined;
     const pid = pidIn(info);
-    if (pid === undefined) throw new Error('HAProxy does not answer');
+    if (pid === undefined) throw new Error('HAProxy is not responding');
     return { pid, mark: /^description: (\S+)/im.exec(info)?.[1] ?? '' };
   }
 
@@ -102,7 +102,7 @@ export class HaproxyProcess {
       if (stats.size > 0 && !isBusy) continue;
       const own = await this.tell(['show info', 'show sess'], workers.size === 1 ? undefined : pid);
       // The question itself is on the list. Otherwise this worker has just ended, or HAProxy has reloaded.
-      if (pidIn(own) !== pid || !own.includes(' age=')) throw new Error('HAProxy does not answer');
+      if (pidIn(own) !== pid || !own.includes(' age=')) throw new Error('HAProxy is not responding');
       said += own;
     }
     return said;
@@ -138,7 +138,7 @@ export class HaproxyProcess {
       if (text) return text;
       if ((await this.worker()) === undefined) return '';
     } while (clock.monotonic() < until && (await pause(clock, pollMs, signal)));
-    throw new Error(`HAProxy did not answer within ${startMs / 1_000} s`);
+    throw new Error(`HAProxy did not respond within ${startMs / 1_000} s`);
   }
 
   async start(): Promise<void> {
@@ -148,7 +148,7 @@ export class HaproxyProcess {
     const config = join(folder, 'haproxy.cfg');
     // packaging/skep-proxy.service says why it has -dMglobal.
     const complaint = await this.#run(['-W', '-D', '-dMglobal', '-f', config, '-S', master]);
-    if (complaint !== undefined) throw new Error(`HAProxy does not start: ${complaint}`);
+    if (complaint !== undefined) throw new Error(`HAProxy failed to start: ${complaint}`);
   }
 
   /**
@@ -166,9 +166,9 @@ export class HaproxyProcess {
     const until = clock.monotonic() + startMs;
     for (let looks = 1; !isRight(await this.worker().catch(() => undefined)); looks++) {
       if (looks % looksPerFailure === 0 && failedReloads(await this.#processes()) > failures)
-        throw new Error('HAProxy could not load the new routes. See why: journalctl -u skep-proxy');
+        throw new Error('HAProxy could not load the new routes. For details: journalctl -u skep-proxy');
       if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
-        throw new Error(`HAProxy has not loaded the new routes within ${startMs / 1_000} s`);
+        throw new Error(`HAProxy did not load the new routes within ${startMs / 1_000} s`);
     }
   }
 
@@ -181,7 +181,7 @@ export class HaproxyProcess {
   async #systemctl(verb: string, unit: string): Promise<void> {
     const limits = { deadlineMs: startMs, signal: this.#options.signal };
     await runShortProgram('systemctl', [verb, unit], limits).catch((cause: unknown) => {
-      throw new Error(outputOfFailure(cause).stderr.split('\n')[0] || `${unit} does not ${verb}`, { cause });
+      throw new Error(outputOfFailure(cause).stderr.split('\n')[0] || `${unit} failed to ${verb}`, { cause });
     });
   }
 
@@ -210,7 +210,7 @@ export class HaproxyProcess {
       // It has not run at all.
       if (typeof code === 'string') throw error;
       throw new Error(
-        `${args.includes('-c') ? 'the check by HAProxy' : 'the start of HAProxy'} ${howItEnded(error)}`,
+        `${args.includes('-c') ? 'the HAProxy configuration check' : 'the HAProxy start command'} ${howItEnded(error)}`,
         { cause: error },
       );
     }
@@ -222,7 +222,7 @@ export class HaproxyProcess {
       let said = '';
       const socket = connect(join(this.#options.folder, `${whom}.sock`));
       socket.setTimeout(answerMs, () =>
-        socket.destroy(new Error(`HAProxy did not answer within ${answerMs / 1_000} s`)),
+        socket.destroy(new Error(`HAProxy did not respond within ${answerMs / 1_000} s`)),
       );
       socket.setEncoding('utf8').on('data', (chunk: string) => {
         said += chunk;
@@ -238,10 +238,10 @@ export class HaproxyProcess {
 
 /** For a HAProxy that has failed without an alert. */
 export function howItEnded({ code, signal, isLate, stderr }: ProgramError): string {
-  if (isLate) return `did not end within ${startMs / 1_000} s. This host may be too busy: uptime`;
-  if (signal === 'SIGKILL') return 'was killed. This host may lack memory: journalctl -k';
+  if (isLate) return `timed out after ${startMs / 1_000} s. This host may be overloaded: uptime`;
+  if (signal === 'SIGKILL') return 'was killed. This host may be out of memory: journalctl -k';
   const last = stderr.split('\n').findLast((line) => line.trim() !== '' && !line.startsWith('[NOTICE]'));
-  return `has ended with ${signal ?? `status ${String(code)}`}${last === undefined ? '' : `: ${last}`}`;
+  return `exited with ${signal ?? `status ${String(code)}`}${last === undefined ? '' : `: ${last}`}`;
 }
 
 function pidIn(info: string): number | undefined {

@@ -151,7 +151,7 @@ export class HostProxy implements Edge, ProxyState {
     const rows = await this.#meter.read().finally(() => {
       if (!this.#isSeenWell()) this.#loops?.proxy.wake();
     });
-    if (rows === undefined) throw new SkepError('Unavailable', this.#failure ?? 'HAProxy does not run');
+    if (rows === undefined) throw new SkepError('Unavailable', this.#failure ?? 'HAProxy is not running');
     // Metrics go first: the routes that work need them to scale. The troubles of the host tell the rest.
     if (rows.length === 0 && this.#failure !== undefined) throw new SkepError('Unavailable', this.#failure);
     return rows;
@@ -398,7 +398,7 @@ export class HostProxy implements Edge, ProxyState {
       if (complaint === undefined) return { config, refused };
       const route = blamedRoute(facts.list.routes, config.text, complaint);
       if (route === undefined || refused.has(routeId(route)))
-        throw new Error(`HAProxy refuses the new routes: ${complaint.replace(/^.*?\] ?: /, '')}`);
+        throw new Error(`HAProxy rejected the new routes: ${complaint.replace(/^.*?\] ?: /, '')}`);
       // Its words may hold a header or the hash of a password, and every viewer reads troubles.
       this.#options.log.warn('proxy.route_refused', { route: routeName(route), reason: complaint });
       refused.set(routeId(route), routeName(route));

@@ -19,16 +19,17 @@ export async function showCertificates(
 ): Promise<boolean> {
   const linesOf = async (file: string): Promise<string[]> => {
     const lines = readAcl(await haproxy.tell([`show acl ${file}`]));
-    if (lines === undefined) throw new Error('HAProxy does not tell which certificates it has');
+    if (lines === undefined) throw new Error('could not list the certificates loaded in HAProxy');
     return lines;
   };
   const has = { secured: await linesOf(wanted.files.secured), stamps: await linesOf(wanted.files.stamps) };
   const commands = certificateCommands(wanted, has);
-  if (commands === undefined) throw new Error('a change was cut short, or a certificate has other hosts');
+  if (commands === undefined)
+    throw new Error("an update was interrupted, or a certificate's hostnames changed");
   for (const { line, payload, success } of commands) {
     const text = payload && ('text' in payload ? payload.text : await folder.read(payload.file));
     const said = await haproxy.tell([text === undefined ? line : withPayload(line, text)]);
-    if (!success.test(said)) throw new Error(`${line}: ${said.trim().split('\n', 1)[0] || 'no answer'}`);
+    if (!success.test(said)) throw new Error(`${line}: ${said.trim().split('\n', 1)[0] || 'no response'}`);
   }
   return commands.length > 0;
 }

@@ -98,7 +98,7 @@ export class ProxyDirectory {
     const complaint = await this.#check(join(this.#folder, 'trial.cfg'));
     if (complaint === undefined) return new Map();
     if (all.length === 1)
-      return new Map([[first.name, `HAProxy refuses it: ${complaint.split(' : ').at(-1)}`]]);
+      return new Map([[first.name, `HAProxy rejected it: ${complaint.split(' : ').at(-1)}`]]);
     const half = all.length >> 1;
     return new Map([
       ...(await this.#refusals(all.slice(0, half))),

@@ -13,7 +13,7 @@ export async function takenPorts(
   const listeners = ports.length === 0 ? [] : await kernel.listeners({ signal });
   for (const port of ports) {
     const listener = listeners.find((one) => one.port === port && one.protocol === 'tcp');
-    if (listener !== undefined) taken.set(port, listener.program || 'another program');
+    if (listener !== undefined) taken.set(port, listener.program || 'another process');
     else if ((await isPortInUse(port, '0.0.0.0')) || (await isPortInUse(port, '::')))
       taken.set(port, outgoingConnection);
   }

@@ -82,11 +82,11 @@ test('given up later, everything is signed by the old ones again before the new 
   const back = abortRotation(reissue.authorities, reissue.trust, 7);
   expect([trusts(back.authorities), signer(back.authorities)]).toEqual([['old', 'new'], 'old']);
   expect(back.authorities.otherIsOlder).toBe(false);
-  expect(() => abortRotation(back.authorities, back.trust, 8)).toThrow(/being cancelled already/);
+  expect(() => abortRotation(back.authorities, back.trust, 8)).toThrow(/already being cancelled/);
   const retire = must(beginRetire(back.authorities, back.trust, 8));
   expect([trusts(retire.authorities), signer(retire.authorities)]).toEqual([['old'], 'old']);
   expect(() => abortRotation(retire.authorities, retire.trust, 9)).toThrow();
-  expect(() => abortRotation(founded, undefined, 9)).toThrow(/CAs are not being changed/);
+  expect(() => abortRotation(founded, undefined, 9)).toThrow(/no CA rotation is in progress/);
 });
 
 const at = (phase: Trust['phase'], epoch = 2): Trust => ({
@@ -103,7 +103,7 @@ test.each([
   ['no change', undefined, [host('a', 0)], 'nothing'],
   ['an old one', at('steady'), [host('a', 0)], 'nothing'],
   ['a cell that lacks it', at('spread'), [host('a', 1), host('b', 2)], 'wait'],
-  ['a cell that is away', at('spread'), [host('a', 1, { isAlive: false }), host('b', 2)], 'reissue'],
+  ['a host that is down', at('spread'), [host('a', 1, { isAlive: false }), host('b', 2)], 'reissue'],
   ['a server that is away', at('spread'), [host('a', 1, { isServer: true, isAlive: false })], 'wait'],
   ['all of them', at('spread'), [host('a', 2), host('b', 3, { isServer: true })], 'reissue'],
   ['all renewed', at('reissue'), [host('a', 2)], 'finish'],

@@ -39,8 +39,8 @@ export function beginRotation(
   { by, now }: Asked,
 ): TrustStep {
   if (trust !== undefined && trust.phase !== 'steady') {
-    throw new SkepError('ResourceConflict', `the CAs are being changed already: ${trust.phase}`, {
-      hint: '`skep cert rotate-ca status` says what it waits for; `finish` or `abort` ends it',
+    throw new SkepError('ResourceConflict', `a CA rotation is already in progress (phase: ${trust.phase})`, {
+      hint: 'check its progress with `skep cert rotate-ca status`, then run `finish` or `cancel`',
     });
   }
   const epoch = epochOf(authorities) + 1;
@@ -71,8 +71,10 @@ export function abortRotation(authorities: CaSet, trust: Trust | undefined, now:
   const { other } = authorities;
   if (trust === undefined || other === undefined || trust.isBack) {
     const why =
-      trust?.isBack === true ? 'the change is being cancelled already' : 'the CAs are not being changed';
-    throw new SkepError('ResourceConflict', why, { hint: '`skep cert rotate-ca status` says how far it is' });
+      trust?.isBack === true ? 'the CA rotation is already being cancelled' : 'no CA rotation is in progress';
+    throw new SkepError('ResourceConflict', why, {
+      hint: 'check the current phase with `skep cert rotate-ca status`',
+    });
   }
   if (trust.phase === 'spread') return dropOther(authorities, { ...trust, isBack: true }, now);
   return swap(authorities, trust, { phase: 'reissue', otherIsOlder: false, isBack: true }, now);

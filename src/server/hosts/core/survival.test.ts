@@ -19,8 +19,8 @@ test.each([
   ['abcdE', /^$/],
   ['a', /the only server/],
   ['ab', /one of only two servers/],
-  ['abC', /no majority without it and c/],
-  ['abcDE', /no majority without it and d, e/],
+  ['abC', /quorum would be lost without it and c/],
+  ['abcDE', /quorum would be lost without it and d, e/],
 ])('the servers %s without a', (names, said) => {
   expect(risks({ voters: voters(names) })).toMatch(said);
 });
@@ -36,20 +36,20 @@ test('an LRP that cannot move runs with fewer instances, pauses for its volume, 
     ],
   });
   expect(found.notes).toEqual([
-    'web runs with 2 of 3 instances meanwhile',
-    'replicas runs with 1 of 2 instances meanwhile',
+    'web will temporarily run with 2 of 3 instances',
+    'replicas will temporarily run with 1 of 2 instances',
   ]);
   expect(found.pauses).toEqual([{ guid: 'db', volumes: ['data'] }]);
   expect(found.risks.map(({ text }) => text)).toEqual([
-    'big would be down, because it finds no other place (no room)',
+    'big would be down because it cannot be scheduled elsewhere (no room)',
   ]);
 });
 
 test.each([
-  [{ isEdge: true }, /no route would answer/],
+  [{ isEdge: true }, /all routes would be down/],
   [{ isEdge: true, others: 1 }, /^$/],
   [{ isEdge: true, others: 1, held: [{ address: '10.0.0.9', hasHeir: true }] }, /^$/],
-  [{ isEdge: true, others: 1, held: [{ address: '10.0.0.9', hasHeir: false }] }, /public address 10.0.0.9/],
+  [{ isEdge: true, others: 1, held: [{ address: '10.0.0.9', hasHeir: false }] }, /floating IP 10.0.0.9/],
 ])('an edge host: %j', (change, said) => {
   expect(risks({ edge: { ...edge, ...change } })).toMatch(said);
 });

@@ -45,10 +45,10 @@ export function survivalOf({
     notes: [
       ...thinner.map(
         ({ guid, here, elsewhere }) =>
-          `${guid} runs with ${elsewhere} of ${plural(here + elsewhere, 'instance')} meanwhile`,
+          `${guid} will temporarily run with ${elsewhere} of ${plural(here + elsewhere, 'instance')}`,
       ),
       ...(edge.isEdge && edge.others > 0 && !edge.hasPublicAddress
-        ? ['it is an edge host: clients that use its address get no answer meanwhile']
+        ? ['it is an edge host: clients that use its address cannot connect while it is down']
         : []),
     ],
   };
@@ -58,8 +58,8 @@ const fateOf = ({ elsewhere, volumes }: UnmovableLrp) =>
   elsewhere > 0 ? 'thinner' : volumes.length > 0 ? 'paused' : 'down';
 
 const downRisk = ({ guid, why }: UnmovableLrp): Obstacle => ({
-  text: `${guid} would be down, because it finds no other place (${why})`,
-  hint: 'make room on another host',
+  text: `${guid} would be down because it cannot be scheduled elsewhere (${why})`,
+  hint: 'free up capacity on another host',
 });
 
 function majorityRisks(host: string, voters: readonly Voter[]): Obstacle[] {
@@ -67,24 +67,24 @@ function majorityRisks(host: string, voters: readonly Voter[]): Obstacle[] {
   const others = voters.filter(({ server }) => server !== host);
   const silent = others.filter(({ isReachable }) => !isReachable).map(({ server }) => server);
   if (others.length - silent.length >= majorityOf(voters.length)) return [];
-  const effect = 'so nothing could be changed or replaced until it is back';
+  const effect = 'so the cluster could not apply changes or replace instances until it is back';
   if (voters.length > 2) {
-    const text = `the servers would have no majority without it and ${someOf(silent, 3)}, ${effect}`;
-    return [{ text, hint: 'bring the silent servers back first: skep server ls' }];
+    const text = `quorum would be lost without it and ${someOf(silent, 3)}, ${effect}`;
+    return [{ text, hint: 'bring the unresponsive servers back first: skep server ls' }];
   }
   const text = `it is ${others.length === 0 ? 'the only server' : 'one of only two servers'}, ${effect}`;
-  return [{ text, hint: 'a cluster with three servers survives a reboot' }];
+  return [{ text, hint: 'use three servers to keep quorum during a reboot' }];
 }
 
 export function edgeRisks(host: string, { isEdge, others, held }: EdgeFacts): Obstacle[] {
   if (isEdge && others === 0) {
-    const text = 'no other edge host is present, so no route would answer';
+    const text = 'no other edge host is up, so all routes would be down';
     return [{ text, hint: `add one: skep route edge ${host} OTHER` }];
   }
   return held
     .filter(({ hasHeir }) => !hasHeir)
     .map(({ address }) => ({
-      text: `no other host is ready to take the public address ${address}`,
-      hint: 'see why: skep address ls',
+      text: `no other host is ready to take over floating IP ${address}`,
+      hint: 'for details: skep address ls',
     }));
 }

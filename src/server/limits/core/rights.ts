@@ -34,8 +34,8 @@ export function refuseUnknownRights(rights: readonly string[]): void {
   if (unknown === undefined) return;
   const kinds = [...whole, ...open].map((name) => name.replace(/^(capability|ulimit)=.*/, '$1='));
   const names = [...new Set(kinds)].map((name) => name.replace(/=$/, '=NAME'));
-  throw new SkepError('InvalidRequest', `there is no right ${unknown}`, {
+  throw new SkepError('InvalidRequest', `unknown privilege ${unknown}`, {
     field: 'add.rights',
-    hint: didYouMean(unknown, whole) ?? `the rights are ${names.join(', ')}`,
+    hint: didYouMean(unknown, whole) ?? `valid privileges: ${names.join(', ')}`,
   });
 }

@@ -35,13 +35,13 @@ export function pathProblems(map: PathMap, servers: ReadonlySet<string>): FoundP
     ),
     ...ofPaths('mesh.mtu', paths.filter(isNarrow), 'MTU too small'),
     ...ofPaths('mesh.servers', betweenServers, 'servers need a relay', ({ hosts: [a, b], via }) => ({
-      text: `the servers ${a} and ${b} reach each other only through ${via}, so its loss separates them`,
+      text: `servers ${a} and ${b} can only reach each other through ${via}, which is a single point of failure`,
       ...advice(
-        { text: 'give one of them an endpoint' },
+        { text: 'configure an endpoint for one of them' },
         {
-          text: 'let another host serve',
+          text: 'make another host a server instead',
           command: ['server', 'rm', b],
-          loses: 'its place among the servers',
+          loses: 'its server role',
         },
       ),
     })),
@@ -68,7 +68,7 @@ function ofHost(map: PathMap, name: string, broken: readonly MeshPath[]): FoundP
         ];
   const isCutOff = broken.some(({ hosts }) => hosts.includes(name));
   return [
-    ...found('mesh.host', trouble, map.downOf(name) !== undefined, 'has a problem with the mesh'),
+    ...found('mesh.host', trouble, map.downOf(name) !== undefined, 'has a mesh network problem'),
     ...found('mesh.port', block, isCutOff, 'UDP blocked'),
   ];
 }

@@ -49,7 +49,7 @@ test.each<[string, MeshFixture, string[]]>([
 
 test('a blocked port is named with what to do', () => {
   expect(pathProblems(pathMap({ paths: cutH2 }), new Set())[0]?.lines.join()).toMatch(
-    /^h2 is not reached at 203.0.113.2:7403 by h1, h3, h4: UDP port 7403 is blocked.*; open UDP port 7403/,
+    /^h2 is unreachable at 203.0.113.2:7403 from h1, h3, h4: UDP port 7403 is blocked.*; open UDP port 7403/,
   );
 });
 

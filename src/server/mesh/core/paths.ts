@@ -104,13 +104,13 @@ export class PathMap {
   troubleOf(name: string): Fault | undefined {
     const problem = this.reportOf(name)?.trouble;
     if (problem === undefined) return undefined;
-    return { text: `${name}: ${problem}`, hint: `see more on ${name}: journalctl -u skep -n 50` };
+    return { text: `${name}: ${problem}`, hint: `for details, run on ${name}: journalctl -u skep -n 50` };
   }
 
   #ofSilence(a: Host, b: Host): Fault | undefined {
     const silent = [a.name, b.name].filter((name) => !this.#reports.has(name)).join(' and ');
     if (silent === '') return undefined;
-    return { text: `no report from ${silent}`, hint: `see whether ${silent} and the agent there are up` };
+    return { text: `no report from ${silent}`, hint: `check that the agent is running on ${silent}` };
   }
 
   #whyBlocked({ name, endpoint }: Host): Fault | undefined {
@@ -121,8 +121,8 @@ export class PathMap {
       if (!isAlone || !missing.some((other) => other.endpoint && !this.#alone.has(other.name)))
         return undefined;
       return {
-        text: `${name} reaches no endpoint, though other hosts do: its network blocks UDP`,
-        hint: `let ${name} send UDP to ${someNames(missing.flatMap((other) => other.endpoint ?? []))}`,
+        text: `${name} cannot reach any endpoint, although other hosts can: its network blocks UDP`,
+        hint: `allow outbound UDP from ${name} to ${someNames(missing.flatMap((other) => other.endpoint ?? []))}`,
       };
     }
     // A host that reaches nobody says nothing about an endpoint that others reach.
@@ -132,8 +132,8 @@ export class PathMap {
     if (askers.length === 0) return undefined;
     const port = splitPort(endpoint)?.port;
     return {
-      text: `${name} is not reached at ${endpoint} by ${someNames(askers.map((other) => other.name))}: UDP port ${port} is blocked, or the address is wrong`,
-      hint: `open UDP port ${port} in the firewalls of ${name} and of its provider, or correct mesh.endpoint in its settings`,
+      text: `${name} is unreachable at ${endpoint} from ${someNames(askers.map((other) => other.name))}: UDP port ${port} is blocked, or the address is wrong`,
+      hint: `open UDP port ${port} in the host and provider firewalls for ${name}, or fix mesh.endpoint in its configuration`,
     };
   }
 }
@@ -147,14 +147,14 @@ function least(
 }
 
 const noAnswer = (a: Host, b: Host): Fault => ({
-  text: `${a.name} and ${b.name} get no answer from each other`,
+  text: `${a.name} and ${b.name} cannot reach each other`,
   hint:
     (a.endpoint ?? b.endpoint)
-      ? 'see whether both hosts are up, and whether their firewalls let UDP through'
-      : 'both are behind NAT, so they need a running host with an endpoint that both reach',
+      ? 'check that both hosts are up and that their firewalls allow UDP'
+      : 'both are behind NAT, so they need a relay: a running host with an endpoint that both can reach',
 });
 
 const tooNarrow = ({ largestPacket }: MeshPath): Fault => ({
-  text: `the MTU is too small: ${largestPacket} bytes pass and ${meshMtu} do not, so large transfers hang`,
-  hint: `the line must carry UDP packets of ${meshMtu + overheadBytes} bytes, or its routers must pass fragments and ICMP`,
+  text: `the MTU is too small: packets of ${largestPacket} bytes get through but ${meshMtu} do not, so large transfers hang`,
+  hint: `the network must carry UDP packets of ${meshMtu + overheadBytes} bytes, or its routers must allow fragments and ICMP`,
 });

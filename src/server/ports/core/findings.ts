@@ -16,10 +16,10 @@ export interface Tries {
 }
 
 const consequences: Readonly<Record<NeededPort['purpose'], string>> = {
-  api: 'Each cell needs each server',
-  alive: 'They take that host for lost, and send no connections to its instances',
+  api: 'Every host must be able to reach every server',
+  alive: 'They consider that host down and send no traffic to its instances',
   services: 'Connections to instances on that host fail',
-  routes: 'Clients get no answer from its routes',
+  routes: 'Clients cannot reach routes on that host',
 };
 
 const namesOf = (hosts: Iterable<string>): string => someOf([...new Set(hosts)].sort(), 4);
@@ -32,12 +32,12 @@ function closedPorts(tried: readonly TriedPort[]): { port: TriedPort; text: stri
     if (port === undefined) return [];
     const { to, label, address, problem, purpose } = port;
     const from = namesOf(same.map((one) => one.from.cellId));
-    const clients = purpose === 'routes' ? 'everybody' : "the cluster's hosts";
-    const open = `open ${label} for ${clients} in the firewalls of ${to} and of its provider`;
+    const clients = purpose === 'routes' ? 'all clients' : "the cluster's hosts";
+    const open = `open ${label} to ${clients} in the host and provider firewalls for ${to}`;
     return {
       port,
-      text: `${from} cannot reach ${label} of ${to} (${address}): ${problem}`,
-      hint: purpose === 'api' ? `see whether the agent of ${to} runs, and ${open}` : open,
+      text: `${from} cannot reach ${label} on ${to} (${address}): ${problem}`,
+      hint: purpose === 'api' ? `check that the agent on ${to} is running, and ${open}` : open,
     };
   });
 }
@@ -51,8 +51,8 @@ export function portChecks({ tried, silent }: Tries, server: { name: string; por
     check(
       'ports.api',
       'unknown',
-      `the ports of ${cellId} were not tried: ${why}`,
-      `see whether ${cellId} reaches TCP port ${server.port} of ${server.name}, and run there: skep doctor`,
+      `could not test ports on ${cellId}: ${why}`,
+      `check that ${cellId} can reach TCP port ${server.port} on ${server.name}, and run on that host: skep doctor`,
     ),
   );
   const open = [...Map.groupBy(tried, ({ purpose }) => purpose)]
@@ -60,7 +60,7 @@ export function portChecks({ tried, silent }: Tries, server: { name: string; por
     .map(([purpose, some]) => {
       const hosts = plural(new Set(some.map(({ to }) => to)).size, 'host');
       const labels = namesOf(some.map(({ label }) => label));
-      return check(`ports.${purpose}`, 'ok', `packets arrive at ${labels} of ${hosts}`);
+      return check(`ports.${purpose}`, 'ok', `${labels} reachable on ${hosts}`);
     });
   return [...open, ...closed, ...unknown];
 }
@@ -70,12 +70,12 @@ export function portSteps({ tried, silent }: Tries): TraceStep[] {
   return [
     ...[...Map.groupBy(open, ({ to }) => to)].map(([to, some]) => ({
       ok: true,
-      text: `${namesOf(some.map(({ from }) => from.cellId))} reaches ${namesOf(some.map(({ label }) => label))} of ${to}`,
+      text: `${namesOf(some.map(({ from }) => from.cellId))} can reach ${namesOf(some.map(({ label }) => label))} on ${to}`,
     })),
     ...closedPorts(tried).map(({ text, hint }) => ({ ok: false, text, hint })),
     ...silent.map(({ cellId, why }) => ({
       ok: false,
-      text: `${cellId} has not tried the ports of the route: ${why}`,
+      text: `could not test the route's ports from ${cellId}: ${why}`,
       hint: 'skep doctor',
     })),
   ];

@@ -8,7 +8,7 @@ const removal = { server: 'h1', isLearner: false, force: false, isCovered: false
 
 it('a mesh drops no server whose vote its own removal needs', () => {
   for (const there of [voters(true, true), voters(true, true, true, false)])
-    expect(() => refuseCuttingOff('h1', there)).toThrow('no majority without its vote');
+    expect(() => refuseCuttingOff('h1', there)).toThrow('would lose quorum');
   for (const there of [voters(true, true, true), voters(false, true, true)])
     expect(() => refuseCuttingOff('h1', there)).not.toThrow();
 });
@@ -18,15 +18,15 @@ describe('removing', () => {
     [
       'one of three',
       voters(true, true, true),
-      /with 2 servers instead of 3 the cluster could lose 0 of them, and now it can lose 1/,
+      /from 3 servers to 2 would reduce the number of tolerated failures from 1 to 0/,
     ],
     ['the only one', voters(true), /only server/],
     [
       'a living one while another is silent',
       voters(true, true, false),
-      /^\S+ is silent or cut off\. .* 1 of 2 servers would keep up, but 2 must/,
+      /^\S+ is unresponsive or disconnected\. .* 1 of 2 servers would be healthy, but quorum requires 2/,
     ],
-    ['one of two that answer', voters(true, false), /0 of 1 servers would keep up, but 1 must/],
+    ['one of two that answer', voters(true, false), /0 of 1 servers would be healthy, but quorum requires 1/],
   ])('refuses %s', (_what, there, message) => {
     expect(() => refuseRemoving({ ...removal, voters: there })).toThrow(message);
   });
@@ -52,11 +52,11 @@ describe('adding', () => {
   const able = { isServer: false, serving: { can: true } };
 
   it.each([
-    ['a server', { ...able, isServer: true }, 3, /a server already/],
-    ['a host that is away', undefined, 3, /host h9 is not present/],
+    ['a server', { ...able, isServer: true }, 3, /already a server/],
+    ['a host that is away', undefined, 3, /host h9 is not connected/],
     ['a host that cannot', { isServer: false, serving: { can: false, reason: 'no etcd' } }, 3, /no etcd/],
     ['a host with an older agent', { isServer: false, serving: undefined }, 3, /older/],
-    ['an eighth one', able, 7, /already 7 servers, and more are not possible/],
+    ['an eighth one', able, 7, /already has the maximum of 7 servers/],
   ])('refuses %s', (_what, candidate, count, message) => {
     expect(() => refuseAdding('h9', candidate, count)).toThrow(message);
   });

@@ -21,36 +21,32 @@ export function refuseWhileChanging(change: QuorumChange | undefined): void {
   const { kind, server, by } = change;
   const what = kind === 'add' ? 'added' : 'removed';
   throw new SkepError('ResourceConflict', `server ${server} is being ${what} (${by})`, {
-    hint: 'servers change one by one: skep server ls shows when it is over',
+    hint: 'servers are added or removed one at a time. To check progress: skep server ls',
   });
 }
 
 /** Throws unless the host can become a server now. */
 export function refuseAdding(host: string, candidate: Candidate | undefined, memberCount: number): void {
   if (candidate?.isServer === true) {
-    throw new SkepError('ResourceExists', `${host} is a server already`, {
-      hint: 'skep server ls shows all',
+    throw new SkepError('ResourceExists', `${host} is already a server`, {
+      hint: 'to list servers: skep server ls',
     });
   }
   if (candidate === undefined) {
-    throw new SkepError('ResourceNotFound', `host ${host} is not present`, {
-      hint: 'it must be a cell that is present: skep hosts lists them',
+    throw new SkepError('ResourceNotFound', `host ${host} is not connected`, {
+      hint: 'choose a connected host: skep hosts',
     });
   }
   if (candidate.serving?.can !== true) {
-    const why = candidate.serving?.reason ?? 'its agent is older and cannot become a server by itself';
+    const why = candidate.serving?.reason ?? 'its agent is too old to be promoted automatically';
     throw new SkepError('InvalidRequest', `${host} cannot be a server: ${why}`, {
-      hint: 'change that on the host ("server: auto" in its settings, restart its agent), then add it again',
+      hint: 'fix this on the host (set "server: auto" and restart its agent), then try again',
     });
   }
   if (memberCount >= defaults.serversMax) {
-    throw new SkepError(
-      'InvalidRequest',
-      `there are already ${memberCount} servers, and more are not possible`,
-      {
-        hint: 'remove one first: skep server rm NAME',
-      },
-    );
+    throw new SkepError('InvalidRequest', `the cluster already has the maximum of ${memberCount} servers`, {
+      hint: 'remove one first: skep server rm NAME',
+    });
   }
 }
 
@@ -71,7 +67,7 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
   if (isLearner) return;
   const { left, reachable, needed, isSafe } = withoutVoter(voters, server);
   if (left === 0) {
-    throw new SkepError('InvalidRequest', `${server} is the only server: without it there is no cluster`, {
+    throw new SkepError('InvalidRequest', `cannot remove ${server} because it is the only server`, {
       hint: 'add another one first: skep server add HOST',
     });
   }
@@ -79,18 +75,18 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
     const silent = voters.flatMap((voter) =>
       voter.isReachable || voter.server === server ? [] : voter.server,
     );
-    const why = `${silent.join(', ')} ${silent.length === 1 ? 'is' : 'are'} silent or cut off`;
-    const message = `${why}. Without ${server}, ${reachable} of ${left} servers would keep up, but ${needed} must`;
+    const why = `${silent.join(', ')} ${silent.length === 1 ? 'is' : 'are'} unresponsive or disconnected`;
+    const message = `${why}. Without ${server}, ${reachable} of ${left} servers would be healthy, but quorum requires ${needed}`;
     throw new SkepError('InsufficientResources', message, {
-      hint: 'start the servers that are silent, reconnect those that are cut off, or remove them first. If most of them are gone for good: skep server recover',
+      hint: 'start, reconnect or remove the unhealthy servers first. If most servers are permanently gone: skep server recover',
     });
   }
   const after = lossesSurvived(left) - (left - reachable);
   const before = lossesNow(voters);
   if (force || isCovered || after >= before) return;
-  const message = `with ${left} servers instead of ${voters.length} the cluster could lose ${after} of them, and now it can lose ${before}`;
+  const message = `going from ${voters.length} servers to ${left} would reduce the number of tolerated failures from ${before} to ${after}`;
   throw new SkepError('InsufficientResources', message, {
-    hint: 'add another one first: skep server add HOST; or remove it anyway: --anyway',
+    hint: 'add another server first with skep server add HOST, or use --anyway',
   });
 }
 
@@ -99,9 +95,9 @@ export function refuseCuttingOff(server: string, voters: readonly Voter[]): void
   const { reachable, isSafe } = withoutVoter(voters, server);
   // `refuseRemoving` has the better reason for a removal that is not safe.
   if (!isSafe || reachable >= majorityOf(voters.length)) return;
-  const message = `nothing was revoked: the mesh would drop ${server} at once, and the servers have no majority without its vote`;
+  const message = `nothing was revoked: ${server} would be disconnected from the mesh immediately, and the cluster would lose quorum`;
   throw new SkepError('InsufficientResources', message, {
-    hint: `first type skep server rm ${server}, and then this command again`,
+    hint: `run skep server rm ${server} first, then try again`,
   });
 }
 

@@ -22,10 +22,10 @@ export async function runDnsCommand(
   });
   const ms = deadlinesMs[args[0]];
   try {
-    const late = () => new Error(`it did not end within ${ms / 1_000} s`);
+    const late = () => new Error(`timed out after ${ms / 1_000} s`);
     const [status, killer] = await withDeadline(clock, ms, signal, late, () => closed);
     if (status !== 0)
-      throw new Error(complaint.trim().split('\n').at(-1) || `it ended with ${killer ?? `status ${status}`}`);
+      throw new Error(complaint.trim().split('\n').at(-1) || `exited with ${killer ?? `status ${status}`}`);
   } catch (cause) {
     if (child.pid !== undefined && (child.exitCode ?? child.signalCode) === null)
       process.kill(-child.pid, 'SIGKILL');

@@ -61,9 +61,9 @@ export const checkWithLego = (provider: DnsProvider, outer: LegoPlace): Promise<
     if (help.status !== 0) {
       const hint =
         provider.name === 'rfc2136'
-          ? 'lego 5 calls it dnsupdate, with DNSUPDATE_ variables'
-          : '"lego dnshelp" lists them';
-      throw new Error(`lego has no provider ${provider.name}. ${hint}`);
+          ? 'lego 5 renamed it to dnsupdate, with DNSUPDATE_ variables'
+          : 'List providers with "lego dnshelp"';
+      throw new Error(`unknown lego provider ${provider.name}. ${hint}`);
     }
     const unknown = unknownVariable(provider, help.output);
     if (unknown !== undefined) throw new Error(unknown);
@@ -92,7 +92,7 @@ export const checkWithLego = (provider: DnsProvider, outer: LegoPlace): Promise<
   });
 
 function within<T>(ms: number, place: LegoPlace, work: (place: LegoPlace) => Promise<T>): Promise<T> {
-  const late = () => new Error(`lego did not end within ${ms / 1_000} s`);
+  const late = () => new Error(`lego timed out after ${ms / 1_000} s`);
   return withDeadline(place.clock, ms, place.signal, late, (signal) => work({ ...place, signal }));
 }
 
@@ -187,7 +187,7 @@ async function lego(
     if (!(error instanceof SkepError && error.code === 'InvalidConfig')) throw error;
     throw new SkepError(
       'InvalidConfig',
-      `server ${server} has no lego. On every server, put a release from github.com/go-acme/lego into /usr/local/bin`,
+      `lego is not installed on server ${server}. Install a release from github.com/go-acme/lego in /usr/local/bin on every server`,
     );
   });
   return { status, output };

@@ -31,9 +31,7 @@ export const nodeAcme = ({ clock, log, nameServers, httpPort, ...lego }: Options
       .flatMap((answer) => (answer.status === 'rejected' ? String(answer.reason.code) : []))
       .find((code) => code !== 'ENODATA' && code !== 'ENOTFOUND');
     if (found.length > 0 || fault === undefined) return found.sort();
-    throw new Error(
-      `the name server ${resolver.getServers().join(', ')} gives no answer for ${host} (${fault})`,
-    );
+    throw new Error(`DNS server ${resolver.getServers().join(', ')} failed to resolve ${host} (${fault})`);
   },
 
   async knock(address, host, thumbprint, outer) {
@@ -54,7 +52,7 @@ export const nodeAcme = ({ clock, log, nameServers, httpPort, ...lego }: Options
         clock,
         knockMs,
         outer,
-        () => new Error(`silent for ${knockMs / 1_000} s`),
+        () => new Error(`timed out after ${knockMs / 1_000} s`),
         ask,
       );
     } catch (error) {
@@ -68,7 +66,7 @@ export const nodeAcme = ({ clock, log, nameServers, httpPort, ...lego }: Options
       clock,
       renewalInfoMs,
       outer,
-      () => new Error(`silent for ${renewalInfoMs / 1_000} s`),
+      () => new Error(`timed out after ${renewalInfoMs / 1_000} s`),
       (signal) => askRenewalWindow(settings, id, clock.now(), signal),
     ),
 

@@ -53,7 +53,7 @@ class Talk {
     const { http } = this.#client as unknown as {
       http: { request: (url: string, method: string, options?: { data?: object }) => Promise<Answer> };
     };
-    const late = () => new Error(`silent for ${requestMs / 1_000} s`);
+    const late = () => new Error(`timed out after ${requestMs / 1_000} s`);
     http.request = (url, method, options) =>
       withDeadline(around.clock, requestMs, around.signal, late, (signal) =>
         askAuthority({ url, method, data: options?.data }, ca, signal),
@@ -114,7 +114,7 @@ class Talk {
     const isDirectory = typeof data === 'object' && data !== null && 'newOrder' in data;
     if (url === this.#order.settings.directory && !isDirectory && status < 429)
       throw new Error(
-        `${url} is no ACME directory (status ${status}). Correct it: skep https set --directory URL`,
+        `${url} is not an ACME directory (status ${status}). To change it: skep https set --directory URL`,
       );
     if (isDirectory) this.#hasRenewalInfo = 'renewalInfo' in data;
     this.#status = status;
@@ -124,7 +124,7 @@ class Talk {
     this.#waitMs = retryAfterMs(headers['retry-after'], this.#around.clock.now()) ?? 0;
     if (status < 500) this.#stage = 'order';
     throw new Error(
-      refusal ? refusalText(refusal, false) : `the CA answers with status ${status}. Skep tries again`,
+      refusal ? refusalText(refusal, false) : `the CA returned status ${status}. Skep will retry`,
     );
   }
 
@@ -134,7 +134,7 @@ class Talk {
     if (proof === undefined || proof.status === 'valid') return;
     const type = dnsCommand === undefined ? 'http-01' : 'dns-01';
     const challenge = proof.challenges.find((each) => each.type === type);
-    if (challenge === undefined) throw new Error(`the CA does not offer the challenge ${type} for ${host}`);
+    if (challenge === undefined) throw new Error(`the CA does not offer the ${type} challenge for ${host}`);
     const complete = async (): Promise<void> => {
       if (challenge.status === 'pending') await this.#client.completeChallenge(challenge);
       await this.#until('ready', order);
@@ -167,7 +167,9 @@ class Talk {
       const error = proof?.challenges.find((each) => each.error !== undefined)?.error ?? order.error;
       throw new Error(refusalText(refusalSchema.safeParse(error).data ?? { type: 'no reason' }, true));
     }
-    throw new Error(`the CA did not decide within ${decisionMs / 1_000} s. Skep tries again`);
+    throw new Error(
+      `the CA did not finish processing the request within ${decisionMs / 1_000} s. Skep will retry`,
+    );
   }
 }
 
@@ -180,7 +182,7 @@ async function askAuthority(
   const request = { method, headers, body: data && JSON.stringify(data), signal };
   const answer = await sendRequest(new URL(url), request, { ca });
   const { text, isCut } = await readBody(answer, answerMaxBytes);
-  if (isCut) throw new Error('its answer is too long');
+  if (isCut) throw new Error('the response is too large');
   return { status: answer.statusCode ?? 0, headers: answer.headers, data: jsonOrText(text) };
 }
 
@@ -197,6 +199,6 @@ function contactText(host: string, error: unknown): string {
   if (error instanceof ProxyError) return `Skep cannot reach the CA at ${host}: ${error.message}`;
   const { code = messageOf(error) } = error as NodeJS.ErrnoException;
   if (/CERT|SIGNATURE/.test(code))
-    return `Skep does not trust the CA at ${host} (${code}). If it has a private CA: skep https set --ca FILE`;
-  return `the CA at ${host} does not answer (${connectionWords(code)}). Check that the servers can reach it`;
+    return `Skep does not trust the ACME server at ${host} (${code}). If it uses a private CA: skep https set --ca FILE`;
+  return `the CA at ${host} is not responding (${connectionWords(code)}). Check that the servers can reach it`;
 }

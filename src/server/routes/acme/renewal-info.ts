@@ -29,7 +29,7 @@ export async function askRenewalWindow(
 async function getJson(url: string, ca: string | undefined, signal: AbortSignal) {
   const response = await sendRequest(new URL(url), { signal }, { ca });
   const { text, isCut } = await readBody(response, answerMaxBytes);
-  if (isCut) throw new Error(`the answer of ${url} is too long`);
-  if (response.statusCode !== 200) throw new Error(`${url} answers with status ${response.statusCode}`);
+  if (isCut) throw new Error(`the response from ${url} is too large`);
+  if (response.statusCode !== 200) throw new Error(`${url} returned status ${response.statusCode}`);
   return { data: JSON.parse(text) as unknown, retryAfter: response.headers['retry-after'] };
 }

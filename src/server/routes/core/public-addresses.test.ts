@@ -33,7 +33,7 @@ test('a drained host is better than none', () => {
   const broken = host('b', { isReady: false });
   expect(mayHold(host('a', holds, drained), broken)[0]).toBe(true);
   expect(mayHold(host('a', {}, drained), broken)[0]).toBe(true);
-  expect(problems(host('a', holds, drained), broken)).toContain('a is drained but keeps the address');
+  expect(problems(host('a', holds, drained), broken)).toContain('a is drained but still holds floating IP');
 });
 
 test('a former edge host keeps its routes until another one holds the address', () => {
@@ -51,7 +51,7 @@ test.each([3, 64, 100])('%i hosts have different priorities', (count) => {
 test('anything but one holder is a problem', () => {
   expect(problems(host('a', holds), host('b'))).toBe('');
   expect(problems(host('a', holds), host('b', holds))).toContain('IP protocol 112');
-  expect(problems(host('a'))).toContain('clients get no answer');
+  expect(problems(host('a'))).toContain('clients cannot connect');
   expect(problems(host('a'), host('b', {}, { reports: undefined }))).toContain('It may be on b');
 });
 

@@ -54,7 +54,7 @@ export function addressView(record: PublicAddress, hosts: readonly AddressHost[]
   const all = standings(hosts, record.address);
   const failing = all.filter(({ problem }) => problem !== undefined);
   const reasons = [...Map.groupBy(failing, ({ problem }) => problem)].map(
-    ([problem, those]) => `the address ${record.address} has a problem on ${namesOf(those)}: ${problem}`,
+    ([problem, those]) => `floating IP ${record.address} has a problem on ${namesOf(those)}: ${problem}`,
   );
   return {
     ...record,
@@ -72,19 +72,22 @@ function holderProblems(address: string, all: readonly HostWithReport[]): string
   const [holder] = holders;
   if (holder === undefined) {
     const away = all.filter(({ reports }) => reports === undefined);
-    if (away.length === 0) return [`no host holds the address ${address}, so clients get no answer there`];
+    if (away.length === 0)
+      return [`floating IP ${address} is not assigned to any host, so clients cannot connect to it`];
     return [
-      `no host says that it holds the address ${address}. It may be on ${namesOf(away)}, where no agent answers`,
+      `no host reports holding floating IP ${address}. It may be on ${namesOf(away)}, where the agent is not responding`,
     ];
   }
   if (holders.length > 1) {
     return [
-      `${holders.length} hosts hold the address ${address} (${namesOf(holders)}), because they do not hear each other. They must share a network, and firewalls must let VRRP (IP protocol 112) through`,
+      `floating IP ${address} is active on ${holders.length} hosts (${namesOf(holders)}) because they cannot reach each other. They must share a network, and firewalls must allow VRRP (IP protocol 112)`,
     ];
   }
   if (stays(holder) || all.some((one) => stays(one) && one.isReady)) return [];
-  const what = holder.isEdge ? 'is drained' : 'is no edge host';
-  return [`${holder.host} ${what} but keeps the address ${address}, because no other edge host can take it`];
+  const what = holder.isEdge ? 'is drained' : 'is not an edge host';
+  return [
+    `${holder.host} ${what} but still holds floating IP ${address}, because no other edge host can take over`,
+  ];
 }
 
 const reserved = {
@@ -105,7 +108,7 @@ export function addressRefusal(
   owners: ReadonlyMap<string, string>,
 ): string | undefined {
   if (owners.has(address)) return `${address} is the address of host ${owners.get(address)}`;
-  const ranges = { ...reserved, [serviceRange]: `is in the range of services, ${serviceRange}` };
+  const ranges = { ...reserved, [serviceRange]: `is in the service range ${serviceRange}` };
   const found = Object.entries(ranges).find(([range]) => ipv4Overlaps(ipv4Range(range), ipv4Range(address)));
   return found && `${address} ${found[1]}`;
 }

@@ -23,21 +23,21 @@ export function readCertificates(text: string, field: string): X509Certificate[]
     return blocks.map((block) => new X509Certificate(block));
   } catch {
     throw refusal(
-      `the ${field} is damaged, or not in PEM`,
-      'it runs from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----',
+      `the ${field} is corrupt or not in PEM format`,
+      'it must start with -----BEGIN CERTIFICATE----- and end with -----END CERTIFICATE-----',
     );
   }
 }
 
 function readKey(text: string): KeyObject {
   if (text.includes('ENCRYPTED'))
-    throw refusal('the key has a passphrase', 'remove it: openssl pkey -in KEY -out NEW-KEY');
+    throw refusal('the key is protected by a passphrase', 'remove it: openssl pkey -in KEY -out NEW-KEY');
   try {
     return createPrivateKey(text);
   } catch {
     throw refusal(
-      'the key is damaged, or not in PEM',
-      'it begins with a line such as -----BEGIN PRIVATE KEY-----',
+      'the key is corrupt or not in PEM format',
+      'it must start with a line such as -----BEGIN PRIVATE KEY-----',
     );
   }
 }
@@ -52,15 +52,16 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   const leaf = all.find((each) => each.checkPrivateKey(key));
   if (leaf === undefined)
     throw refusal(
-      'the key does not belong to the certificate',
-      'give the key with which this certificate was requested',
+      'the key does not match the certificate',
+      'use the key that the certificate was requested with',
     );
   const [notBefore, notAfter] = [+leaf.validFromDate, +leaf.validToDate];
-  if (notAfter <= now) throw refusal(`the certificate expired on ${leaf.validTo}`, 'get a new one');
+  if (notAfter <= now)
+    throw refusal(`the certificate expired on ${leaf.validTo}`, 'obtain a new certificate');
   if (notBefore > now + 300_000)
     throw refusal(
       `the certificate is not valid before ${leaf.validFrom}`,
-      'add it then, or check the clock of the server',
+      "add it once it is valid, or check the server's clock",
     );
   const chain = new Set([leaf]);
   for (const last of chain) for (const each of all) if (last.checkIssued(each)) chain.add(each);
@@ -72,8 +73,8 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
     createSecureContext({ ca: [], cert, key: keyText, ciphers: 'DEFAULT:@SECLEVEL=2' });
   } catch (error) {
     throw refusal(
-      `TLS does not accept the certificate: ${messageOf(error).split('::').at(-1)}`,
-      'get one with SHA-256, and with RSA 2048 or ECDSA',
+      `the certificate cannot be used for TLS: ${messageOf(error).split('::').at(-1)}`,
+      'use a SHA-256 certificate with an RSA 2048 or ECDSA key',
     );
   }
   const fingerprint = createHash('sha256').update(cert).digest('hex');
@@ -92,7 +93,7 @@ function hostsOf({ subjectAltName = '' }: X509Certificate): string[] {
     .filter((name) => routeHostSchema.safeParse(name).success);
   if (hosts.length > 0) return [...new Set(hosts)].sort().sort((a, b) => a.length - b.length);
   throw refusal(
-    'the certificate names no host in its subjectAltName, so browsers refuse it',
+    'the certificate has no hostname in its subjectAltName, so browsers will reject it',
     'with openssl req, add: -addext subjectAltName=DNS:HOST',
   );
 }

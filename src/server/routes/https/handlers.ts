@@ -30,7 +30,7 @@ const changed = (context: ApiContext, call: Call, subject: string, message: stri
   putEvent(context, call, { type: 'certificate.changed', subject, message });
 
 const notFound = (message: string): SkepError =>
-  new SkepError('ResourceNotFound', message, { hint: '`skep https ls` lists the certificates' });
+  new SkepError('ResourceNotFound', message, { hint: 'list certificates with `skep https ls`' });
 
 const listRouteCertificates: Handler<'listRouteCertificates'> = async (context, _input, call) => ({
   rows: certificateViews(
@@ -42,7 +42,7 @@ const listRouteCertificates: Handler<'listRouteCertificates'> = async (context, 
 
 const addRouteCertificate: Handler<'addRouteCertificate'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'the certificates of routes');
+  refuseOlderHosts(state, capabilities.definitions, 'route certificates');
   if (body.imported) {
     refuseOlderHosts(state, capabilities.volumes, 'imported certificates');
     return await importCertificate(context, call, body);
@@ -55,9 +55,9 @@ const addRouteCertificate: Handler<'addRouteCertificate'> = async (context, { bo
   const served = certificateUses(state).get(name)?.hosts ?? [];
   const lost = served.filter((host) => !namesFor(host).some((each) => hosts.includes(each)));
   if (lost.length > 0 && !body.force) {
-    const message = `this would replace the certificate ${name}, but it is not valid for ${lost.join(', ')}`;
+    const message = `the new certificate would replace ${name}, but does not cover ${lost.join(', ')}`;
     throw new SkepError('ResourceConflict', message, {
-      hint: 'to let Skep get certificates for these, add --anyway',
+      hint: 'add --anyway to let Skep obtain certificates for these hostnames',
     });
   }
   const key = routeCertificateKey(name);
@@ -79,16 +79,16 @@ const renewRouteCertificate: Handler<'renewRouteCertificate'> = async (
   call,
 ) => {
   const use = certificateUses(await currentState(context, call.signal)).get(name);
-  if (!use?.hosts.length) throw notFound(`no route uses a certificate with the name ${name}`);
+  if (!use?.hosts.length) throw notFound(`no route uses a certificate named ${name}`);
   const key = routeCertificateKey(name);
   const { revision } = await write(context, call, [key], ([record]) => {
     const before = decodeRecord('routeCertificate', record) ?? { v: 1, name };
     if (before.held?.source === 'own')
-      throw new SkepError('InvalidRequest', `Skep cannot renew ${name}, because it is your own certificate`, {
+      throw new SkepError('InvalidRequest', `Skep cannot renew ${name} because it is a custom certificate`, {
         hint: 'replace it: skep https add FILE KEY',
       });
     const attempt = before.attempt && { ...before.attempt, retryAt: 0, reason: undefined };
-    const line = changed(context, call, name, 'asked for a new certificate');
+    const line = changed(context, call, name, 'requested a new certificate');
     return { puts: [put(key, { ...before, attempt, renew: true }), line], result: undefined };
   });
   return { revision };
@@ -101,7 +101,7 @@ const removeRouteCertificate: Handler<'removeRouteCertificate'> = async (
 ) => {
   const key = routeCertificateKey(name);
   const { revision } = await write(context, call, [key, choiceOfCertificates], ([record]) => {
-    if (record === undefined) throw notFound(`there is no certificate with the name ${name}`);
+    if (record === undefined) throw notFound(`certificate ${name} not found`);
     const puts = [changed(context, call, name, 'deleted the certificate and its key')];
     return { puts, deletes: [key, sealedKey('certificate', name)], result: undefined };
   });
@@ -121,7 +121,7 @@ async function sealedProvider(context: ApiContext, provider: DnsProvider, signal
 const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, input, call) => {
   const { dns, ...body } = input.body;
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'the certificates of routes');
+  refuseOlderHosts(state, capabilities.definitions, 'route certificates');
   if (dns) refuseOlderHosts(state, capabilities.dnsProviders);
   const sealed = dns ? [await sealedProvider(context, dns, call.signal)] : [];
   // Only the certificates, because every viewer can read them, and such files often have a key too.
@@ -129,7 +129,7 @@ const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, input, cal
   const given = Object.entries({ ...body, ca, dnsProvider: dns && dns.name }).filter(
     ([, value]) => value !== undefined,
   );
-  if (given.length === 0) throw new SkepError('InvalidRequest', 'name a setting to change');
+  if (given.length === 0) throw new SkepError('InvalidRequest', 'specify a setting to change');
   const change = Object.fromEntries(given.map(([field, value]) => [field, value ?? undefined]));
   const told = given.map(([field, value]) =>
     value === null ? `reset ${field}` : field === 'ca' ? 'set ca' : `set ${field} to ${String(value)}`,
@@ -141,9 +141,13 @@ const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, input, cal
       (domain) => sourceFor(`a.${domain}`, defaultHttpsSettings) === 'internal',
     );
     if (reserved !== undefined && next.directory === letsEncrypt)
-      throw new SkepError('InvalidRequest', `Let's Encrypt signs no names below ${reserved}`, {
-        hint: 'name your own CA with --directory, or add --no-acme-for',
-      });
+      throw new SkepError(
+        'InvalidRequest',
+        `Let's Encrypt does not issue certificates for names under ${reserved}`,
+        {
+          hint: 'specify your own CA with --directory, or add --no-acme-for',
+        },
+      );
     return {
       puts: [put(httpsSettingsKey, next), ...sealed, changed(context, call, 'https', told.join('; '))],
       deletes: dns === null ? [dnsProviderKey] : [],

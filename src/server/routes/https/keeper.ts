@@ -169,7 +169,7 @@ class Job {
   }
 
   async renewEarly(explanation: string | undefined): Promise<void> {
-    const message = `its CA asks for a new certificate now${explanation === undefined ? '' : `: ${explanation}`}`;
+    const message = `the CA requested early renewal${explanation === undefined ? '' : `: ${explanation}`}`;
     await this.#save({ ...this.certificate, renew: true }, ['certificate.changed', message]);
   }
 
@@ -199,7 +199,7 @@ class Job {
     const outcome = await this.#ask(settings);
     if ('held' in outcome) return [this.#issued(outcome, settings)];
     const attempt = failed(before, outcome, clock.now());
-    const line = ['certificate.failed', `got no certificate: ${attempt.reason}`] as const;
+    const line = ['certificate.failed', `failed to obtain a certificate: ${attempt.reason}`] as const;
     await this.#save({ ...this.certificate, attempt }, attempt.reason === before.reason ? undefined : line);
     return [];
   }
@@ -235,7 +235,7 @@ class Job {
     // With a wrong clock the new one is due at once. The wait then stays, or Skep would order without end.
     const attempt =
       renewsAt(held) <= this.#context.clock.now() ? attemptOf(this.certificate, settings) : undefined;
-    const message = `got a certificate from ${held.issuer}, valid until ${new Date(held.notAfter).toISOString().slice(0, 10)}`;
+    const message = `obtained a certificate from ${held.issuer}, valid until ${new Date(held.notAfter).toISOString().slice(0, 10)}`;
     return {
       name,
       revision: this.#revision,

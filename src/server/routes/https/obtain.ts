@@ -75,7 +75,7 @@ export async function signInternal(
   const rootKey = await openSealed(context, sealedKeys.root, signal);
   if (root === undefined || rootKey === undefined)
     throw new Error(
-      `server ${context.server} cannot decrypt the key of the internal CA: skep doctor. If it is lost: skep https root --replace`,
+      `server ${context.server} cannot decrypt the internal CA key: skep doctor. If the key is lost: skep https root --replace`,
     );
   const name = host.slice(-64);
   const { key, request } = await context.maker.request(name);
@@ -113,7 +113,7 @@ export async function planOrder(
   const { server, clock } = context;
   const accountKey = await openSealed(context, sealedKeys.thumbprint, signal);
   if (accountKey === undefined)
-    throw new Error(`server ${server} cannot decrypt the key of the ACME account: skep doctor`);
+    throw new Error(`server ${server} cannot decrypt the ACME account key: skep doctor`);
   const replaces = held?.source === settings.directory ? await renewalIdOf(context, host, signal) : undefined;
   const order = { host, settings, accountKey, replaces };
   const dns = await dnsProof(context, settings, signal);
@@ -143,8 +143,8 @@ async function dnsProof(
   if (command !== undefined) return { command };
   return new Error(
     dnsProvider === undefined
-      ? 'a wildcard needs a proof over DNS. An admin names the DNS provider: skep https dns PROVIDER < FILE'
-      : `server ${server} cannot decrypt the token of the DNS provider: skep doctor. If it is lost: skep https dns ${dnsProvider} < FILE`,
+      ? 'wildcard certificates require a DNS challenge. An admin must configure a DNS provider: skep https dns PROVIDER < FILE'
+      : `server ${server} cannot decrypt the DNS provider credentials: skep doctor. If they are lost: skep https dns ${dnsProvider} < FILE`,
   );
 }
 
@@ -158,7 +158,7 @@ async function checkName(
 ): Promise<string | undefined> {
   const cells = edgeHosts(state).flatMap((cellId) => state.cells.get(cellId)?.value ?? []);
   const edges = cells.map(({ address }) => address);
-  if (edges.length === 0) return 'no edge host is present to prove the name: skep routes';
+  if (edges.length === 0) return 'no edge host is available for the HTTP challenge: skep routes';
   const addresses = (await acme.addresses(host)).flatMap((address) =>
     natAddresses.includes(address) ? edges : address,
   );

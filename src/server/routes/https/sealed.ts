@@ -31,12 +31,12 @@ export const choiceOfCertificates = { unique: 'certificates' };
 export async function certificateForCell(context: CellContext, { name }: { readonly name: string }) {
   const { bbs, replica, cellId, signal } = context;
   if (!chosenEdgeHosts(replica.state).includes(cellId))
-    throw new SkepError('Unavailable', `cell ${cellId} is no edge host`);
+    throw new SkepError('Unavailable', `host ${cellId} is not an edge host`);
   // The cell would keep an old certificate as the new one.
   const [turn] = (await bbs.read([turnKey(choiceOfCertificates.unique)], { signal })).records;
   await replica.waitFor(turn?.revision ?? 0, replicaDeadlineMs, signal);
   const used = certificateOfHost(replica.state, name);
   const pem = used && (await openSealed(context, sealedKey('certificate', used), signal));
   if (pem !== undefined) return { pem };
-  throw new SkepError('Unavailable', `this server has no key for the certificate of ${name}`);
+  throw new SkepError('Unavailable', `this server has no key for certificate ${name}`);
 }

@@ -54,7 +54,7 @@ export async function storeChanges(
     return { puts: good.flatMap(({ puts }) => puts), deletes, result: stale[0] };
   });
   if (late === undefined) return revision;
-  throw new SkepError('ResourceConflict', `the certificate of ${late.name} changed meanwhile`);
+  throw new SkepError('ResourceConflict', `the certificate for ${late.name} was modified concurrently`);
 }
 
 /** Waits for a store that is away, because CAs sign one name only a few times a week. */

@@ -34,7 +34,7 @@ test('a name whose own order fails says that the wildcard serves it, while that 
     });
   const reasonAt = (now: number) =>
     certificateViews(replica.state, now).find(({ name }) => name === 'y.a.test')?.reason;
-  expect(reasonAt(dayMs)).toBe('clients get that of *.a.test meanwhile; no answer');
+  expect(reasonAt(dayMs)).toBe('serving the certificate for *.a.test in the meantime; no answer');
   expect(reasonAt(91 * dayMs)).toBe('no answer');
 });
 
@@ -63,5 +63,5 @@ test('a certificate is valid only when the edge hosts show it', () => {
   expect(told({ gaps: [{ certificate: host, reason: 'it refuses' }] })).toBe(
     'pending: edge host h1: it refuses',
   );
-  expect(told({ revision: revision - 1 })).toMatch(/^pending: edge host h1: HAProxy does not have/);
+  expect(told({ revision: revision - 1 })).toMatch(/^pending: edge host h1: HAProxy has not loaded/);
 });

@@ -18,7 +18,9 @@ function withWildcard({ edge }: ClusterState, view: RouteCertificateView, now: n
   const [, name = ''] = namesFor(view.name);
   const { held, isKeyLost } = edge.certificates.get(name)?.value ?? {};
   const isShown = held !== undefined && held.notAfter > now && !isKeyLost && edge.routes.has(name);
-  return isShown ? { ...view, reason: `clients get that of ${name} meanwhile; ${view.reason}` } : view;
+  return isShown
+    ? { ...view, reason: `serving the certificate for ${name} in the meantime; ${view.reason}` }
+    : view;
 }
 
 /** Returns why an edge host does not show a certificate yet. A host that does not report says nothing about that. */

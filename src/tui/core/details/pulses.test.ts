@@ -100,7 +100,7 @@ describe('the page', () => {
     expect(driver.screen()).not.toContain('no problems');
   });
   test('a problem that has no line of its own is named', () => {
-    const short = 'web needs a look';
+    const short = 'web needs attention';
     const problem = {
       code: 'lrp.unhealthy',
       subject: 'web',

@@ -121,10 +121,10 @@ describe('scale', () => {
     driver.send({
       kind: 'failed',
       id: 'do1',
-      error: { code: 'ResourceNotFound', message: 'there is no LRP "api"' },
+      error: { code: 'ResourceNotFound', message: 'service "api" not found' },
     });
     expect(driver.screen()).toContain('1 of 2 failed');
-    expect(driver.screen()).toContain('there is no LRP "api"');
+    expect(driver.screen()).toContain('service "api" not found');
     expect(driver.press('enter')).toMatchObject([{ do: 'close' }]);
   });
 
@@ -216,7 +216,7 @@ describe('a plan that was made for another cluster', () => {
 
   test('of an LRP that somebody has removed is no plan', () => {
     const driver = drivePage(scaleDialog([lrp('web', 5)], '6'));
-    const error = { code: 'ResourceNotFound', message: 'there is no LRP "web"' } as const;
+    const error = { code: 'ResourceNotFound', message: 'service "web" not found' } as const;
     driver.send({ kind: 'data', want: 'web', data: { kind: 'broken', error } });
     driver.press('enter');
     expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'service "web" no longer exists' }]);

@@ -25,5 +25,5 @@ test.each<[string, Page, boolean]>([
   const driver = drivePage(page);
   expect(JSON.stringify(page.wants)).toContain('listRoutes');
   driver.send({ kind: 'data', want: 'all routes', data: { kind: 'answer', value: { rows } } });
-  expect(driver.screen().includes('sso_auth is the login service of wiki.test')).toBe(warns);
+  expect(driver.screen().includes('sso_auth provides forward auth for wiki.test')).toBe(warns);
 });

@@ -125,7 +125,7 @@ describe('u', () => {
   });
 
   test('says when there is no such LRP, and is left with Escape', () => {
-    const error = { code: 'ResourceNotFound', message: 'there is no LRP "shop-api"' } as const;
+    const error = { code: 'ResourceNotFound', message: 'service "shop-api" not found' } as const;
     const driver = drivePage(imageDialog(target, stubPages));
     expect(driver.screen()).toContain('querying the cluster');
     expect(driver.send({ kind: 'data', want: 'lrp', data: { kind: 'broken', error } })).toMatchObject([

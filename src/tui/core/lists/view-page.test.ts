@@ -257,9 +257,9 @@ describe('data that is old', () => {
       viewData.cells,
       queryOf(app) ?? { kind: 'cells', window: { start: 0, count: 10 } },
     );
-    const stale = { ...message, stale: 'etcd does not answer' } as typeof message;
+    const stale = { ...message, stale: 'etcd is not responding' } as typeof message;
     app.send({ kind: 'data', page: 'p0', want: 'rows', data: { kind: 'view', message: stale } });
-    expect(place(app)).toBe('as of 12:00: etcd does not answer');
+    expect(place(app)).toBe('as of 12:00: etcd is not responding');
   });
   test('when the list is opened has no known age', () => {
     const app = driveTui({

@@ -36,8 +36,8 @@ test('what is wrong is told in its colour', () => {
 });
 
 test('a member that tells nothing, an outside etcd, and a server that does not know the question', () => {
-  expect(said(storeFacts({ server: 'a', problem: 'it is away', members }))).toEqual([
-    'etcd: a: it is away',
+  expect(said(storeFacts({ server: 'a', problem: 'it is down', members }))).toEqual([
+    'etcd: a: it is down',
     'etcd size: a 40M, b 41M',
   ]);
   expect(said(storeFacts({ server: '', problem: 'no such route', members: [] }))).toEqual([

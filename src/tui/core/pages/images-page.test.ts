@@ -13,9 +13,9 @@ const row = {
 
 test.each([false, true])('a silent cell comes first, and an image goes unless it is used: %s', (isUsed) => {
   const page = drivePage(imagesPage(undefined, {} as never));
-  const value = { rows: [{ ...row, isUsed }], silent: [{ cellId: 'b', reason: 'it is away' }] };
+  const value = { rows: [{ ...row, isUsed }], silent: [{ cellId: 'b', reason: 'it is down' }] };
   page.send({ kind: 'data', want: 'images', data: { kind: 'answer', value } });
-  expect(page.screen()).toMatch(/b +unknown: it is away.*\n.*a +web:1/);
+  expect(page.screen()).toMatch(/b +unknown: it is down.*\n.*a +web:1/);
   expect(page.send({ kind: 'action', action: 'delete' })).toEqual([]);
   page.send({ kind: 'action', action: 'down' });
   const [effect] = page.send({ kind: 'action', action: 'delete' });

@@ -14,8 +14,8 @@ test('a restore keeps its form until the chosen cell has read the backups', () =
   driver.send({ kind: 'answer', id: '{"query":{}}', value: { rows: [] } });
   driver.type('host-x');
   expect(driver.press('enter', 'enter')).toMatchObject([{ input: { body: { cell: 'host-x' } } }]);
-  driver.send({ kind: 'failed', id: 'do0', error: { code: 'Unavailable', message: 'it is away' } });
-  expect(driver.screen()).toMatch(/to host +host-x *\n +it is away/);
+  driver.send({ kind: 'failed', id: 'do0', error: { code: 'Unavailable', message: 'it is down' } });
+  expect(driver.screen()).toMatch(/to host +host-x *\n +it is down/);
   driver.press('enter', 'enter');
   const value = { cell: 'host-x', rows: [{ id: 'b1', volume: 'data', at: 0, writers: [] }], writers: [] };
   const next = driver.send({ kind: 'answer', id: 'do0', value }).find((one) => one.do === 'dialog');
