@@ -179,7 +179,7 @@ test.each<[string, RouteName, object]>([
 });
 
 test.each([
-  ['volumes shop/db|ctrl-d', 'is used by shop_db'],
+  ['volumes shop/db|ctrl-d', 'is in use by shop_db'],
   ['volumes shop/db|G ctrl-d', 'only removed by the retention policy'],
   ['volumes shop/db|t', 'cannot fail over while the home host'],
   ['volumes', 'shop_search; the restore'],

@@ -221,7 +221,7 @@ describe('the service runs on', () => {
     await stage.advance(30_000);
     expect([instanceOf(scenario), volume().job?.progress?.text]).toEqual([
       before,
-      'waiting for the task dump to end',
+      'waiting for task dump to finish',
     ]);
     const copying = vi.spyOn(VolumeLeases.prototype, 'isCopying').mockReturnValue(true);
     onTestFinished(() => copying.mockRestore());

@@ -175,15 +175,15 @@ test('it refuses what does not fit together, and what others own', async () => {
       'network proxy is declared as external, but was not found',
     ],
     [buildShop([buildService('mine')]), 'a service with that name already exists outside shop'],
-    [buildShop([buildService('cache')]), 'service cache: "cache" is taken'],
+    [buildShop([buildService('cache')]), 'service cache: the name "cache" is already in use'],
     [
       buildShop([buildService('a', { service: published })]),
-      'service a: port 8080 is taken: shop_mine publishes it',
+      'service a: port 8080 is already in use: shop_mine publishes it',
     ],
-    [buildShop([port('a'), port('b')]), 'service b: port 9000 is taken: shop_a publishes it'],
+    [buildShop([port('a'), port('b')]), 'service b: port 9000 is already in use: shop_a publishes it'],
     [
       buildShop([web], { routes: [routeTo('shop_web', 'taken.example.com')] }),
-      'the route taken.example.com is taken',
+      'the route taken.example.com is already in use',
     ],
   ];
   for (const [spec, message] of cases) await expect(world.plan(spec)).rejects.toThrow(message);

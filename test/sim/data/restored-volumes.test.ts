@@ -133,8 +133,8 @@ test('a move from before the restore does not continue', async () => {
 
 describe.each([
   ['a later image on a host directory', 'files', 'skep update shop_files --image db:2'],
-  ['another host directory', 'files', 'has written to host directory /srv/other at /data'],
-  ['another volume', 'db', 'has written to volume shop/other at /data'],
+  ['another host directory', 'files', 'wrote to host directory /srv/other at /data'],
+  ['another volume', 'db', 'wrote to volume shop/other at /data'],
 ] as const)('a service that has used %s since the backup', (change, service, said) => {
   const missed = (shop: Shop) => missedStartProblems(shop.state, shop.stage.now);
 
