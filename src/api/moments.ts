@@ -1,5 +1,5 @@
 /**
- * Times in the sentences of the API, such as `next try at 2026-11-21T22:10:36.000Z`. The server does not know the clock
+ * Times in the sentences of the API, such as `retrying at 2026-11-21T22:10:36.000Z`. The server does not know the clock
  * of the reader. Whoever shows such a sentence writes the moment as a time of day, or as a span.
  */
 
@@ -17,7 +17,7 @@ export const sinceText = (at: Millis): string => `since ${momentOf(at)}`;
 export const atText = (at: Millis): string => `at ${momentOf(at)}`;
 
 /**
- * `next try at 22:10:36`.
+ * `retrying at 22:10:36`.
  * @param timeOf writes a moment by the clock of the reader
  */
 export const withTimes = (sentence: string, timeOf: (at: Millis) => string): string =>
@@ -26,7 +26,7 @@ export const withTimes = (sentence: string, timeOf: (at: Millis) => string): str
     (_all, word: string, moment: string) => `${word} ${timeOf(Date.parse(moment))}`,
   );
 
-/** `next try in 20 s`, `for 5 s`, `5 s ago`: for a sentence that is read once, such as an error. */
+/** `retrying in 20 s`, `for 5 s`, `5 s ago`: for a sentence that is read once, such as an error. */
 export const withSpans = (sentence: string, now: Millis): string =>
   sentence.replace(inSentence, (_all, word: string, moment: string) => {
     const at = Date.parse(moment);

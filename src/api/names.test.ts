@@ -33,7 +33,7 @@ test.each<[string, NameQuestion, string]>([
 
 test.each<[string, NameQuestion, object]>([
   ['shop_', {}, { code: 'InvalidRequest', message: '"shop_" is ambiguous: it matches shop_db, shop_web' }],
-  ['shop_d', { isWhole: true }, { message: 'resource "shop_d"', hint: 'did you mean "shop_db"?' }],
+  ['shop_d', { isWhole: true }, { message: 'resource "shop_d" not found', hint: 'did you mean "shop_db"?' }],
   ['db', {}, { hint: 'include the application in the name: shop_db' }],
   ['data', {}, { hint: 'include the application in the name: shop/data' }],
   ['host:web', {}, { code: 'ResourceNotFound', message: 'host "web" not found' }],

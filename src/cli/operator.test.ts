@@ -128,5 +128,5 @@ test('who waits for six instances while somebody else scales to none is told so'
     .toBe(6);
   expect((await skep(['scale', 'web', '0', '-d'])).code).toBe(0);
   expect(await run.code).toBe(4);
-  expect(run.err.text).toMatch(/web: somebody else scaled it to 0 .*: skep events web/);
+  expect(run.err.text).toMatch(/web: someone else scaled it to 0 .*: skep events web/);
 });

@@ -90,7 +90,7 @@ function join(
     },
     onInputAck: (offset) => input.acknowledge(offset),
     onOpen(resumed, _size, acksInput) {
-      if (!wasOpen) say(`${placeText(request, link.cell)}; ${prefix} d leaves`);
+      if (!wasOpen) say(`${placeText(request, link.cell)}; ${prefix} d to detach`);
       wasOpen = true;
       isRepaintDue = resumed;
       if (!isReadOnly) input.connect(acksInput);
@@ -100,7 +100,7 @@ function join(
     onNotice: say,
     onLost(message) {
       input.disconnect();
-      say(`${message}; ${prefix} d leaves`);
+      say(`${message}; ${prefix} d to detach`);
     },
   });
   const input = inputFor(link, options.rng);

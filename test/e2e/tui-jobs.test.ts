@@ -161,7 +161,7 @@ test('restart an application', async () => {
 test('change a variable, and watch the update', async () => {
   await select(/^.. shop/);
   await press('e', /ROLE[^]*Apply/);
-  await press('\t\r', /shop changes: revision 2/);
+  await press('\t\r', /shop is deploying: revision 2/);
   await terminal.untilScreen(/shop is up: revision 2/);
   await press('l', /logs of shop[^]*serving green/);
 });

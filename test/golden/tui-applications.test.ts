@@ -15,7 +15,7 @@ import { updatingStatus } from '../kit/tui/tui-update.ts';
 
 const small: Size = { columns: 80, rows: 24 };
 const base = updatingStatus({ phase: 'ended' });
-const items = [{ level: 'bad', text: 'volume shop/uploads can be taken over', list: 'volumes' }] as const;
+const items = [{ level: 'bad', text: 'volume shop/uploads can fail over', list: 'volumes' }] as const;
 const verdict = { level: 'bad', items, lists: { lrps: 'bad', cells: 'bad', tasks: 'ok' } } as const;
 const status = { ...base, now: clusterNow, changes: [], applications: 3, verdict };
 

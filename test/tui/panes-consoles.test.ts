@@ -81,7 +81,7 @@ describe('a pane', () => {
     expect(world.screen()).toMatchObject({ state: 'lost', cell: 'cell-1' });
     expect(world.text()).toBe('old screen');
     await world.clock.advance(60_000);
-    expect(world.screen().message).toContain('nobody answers; trying again');
+    expect(world.screen().message).toContain('nobody answers; retrying');
     world.refusal = undefined;
     await world.clock.advance(10_000);
     expect(world.cells).toHaveLength(2);

@@ -36,12 +36,12 @@ describe('the whole screen', () => {
     wire.resized({ columns: 50, rows: 10 });
     await world.settle();
     expect(wire.output).toContain('\x1b[38;2;1;2;3mtrue');
-    expect(wire.output).toMatch(/^\s*\S*-- shell in web\/0 on cell-1; Ctrl-\] d leaves --/);
+    expect(wire.output).toMatch(/^\s*\S*-- shell in web\/0 on cell-1; Ctrl-\] d to detach --/);
     expect(cell.input).toBe('ls\r\x1d');
     expect(cell.sizes().at(-1)).toEqual({ columns: 50, rows: 10 });
     cell.cut();
     await world.clock.advance(2_000);
-    expect(wire.output).toContain('trying again; Ctrl-] d leaves');
+    expect(wire.output).toContain('retrying; Ctrl-] d to detach');
     expect(world.last.query.session).toBe('cell-1.full');
     wire.input(encode('\x1dd'));
     await done;

@@ -42,7 +42,7 @@ export interface EndContext {
 }
 
 /**
- * The note at the end of an instance's log: `-- web/2 exit 3 after 0.2s on host-a; next try 22:21:36 --`. Escape it
+ * The note at the end of an instance's log: `-- web/2 exit 3 after 0.2s on host-a; retrying at 22:21:36 --`. Escape it
  * before you show it, because the reason may come from a workload.
  */
 export function describeEnd(end: LogEnd, { name, cellId, record, now, timeOf }: EndContext): string {

@@ -85,7 +85,7 @@ export function isNoteworthy({ phase, checks = [], trouble, engineAway }: Instan
 const skewStepMs = 5_000;
 
 /**
- * `the cell has been pulling image nginx since … (3 of 7 layers, 45 of 210 MB)`.
+ * `the host has been pulling image nginx since … (3 of 7 layers, 45 of 210 MB)`.
  * @param now by the clock of the server, which counts in the text
  */
 export function activityText(told: InstanceActivity, now: Millis): string {

@@ -36,7 +36,7 @@ export interface RowHealth {
 }
 
 /**
- * `why` with its times: `exit 3: no such file; retry in 9m`, `no answer for 2m; ran search`.
+ * `why` with its times: `exit 3: no such file; retry in 9m`, `no response for 2m; ran search`.
  * @param values of the row
  */
 export function timedWhy(values: Readonly<Record<string, Scalar>>, now: Millis): string {

@@ -7,7 +7,7 @@ import { backupKinds, volumeKinds } from './data-problem-codes.ts';
 
 export type Severity = 'error' | 'warning';
 
-/** A kind has the severities for which it has words. The words follow a count in the first line: `3 LRPs down`. */
+/** A kind has the severities for which it has words. The words follow a count in the first line: `3 services down`. */
 export interface ProblemKind extends Partial<Readonly<Record<Severity, string>>> {
   /** What the subject names. Absent: the problem is about the whole cluster. */
   readonly subject?: string;

@@ -32,7 +32,7 @@ export function rowLine(row: DrainRow): string {
 
 const barWidth = 20;
 
-/** `[######--------------] 6 of 20 have left`, counted from the start of the drain. */
+/** `[######--------------] 6 of 20 drained`, counted from the start of the drain. */
 function barOf(instances: number | undefined, left: number): string[] {
   if (instances === undefined || instances < 2 || left > instances) return [];
   const gone = instances - left;
@@ -40,7 +40,7 @@ function barOf(instances: number | undefined, left: number): string[] {
   return [`[${'#'.repeat(filled)}${'-'.repeat(barWidth - filled)}] ${gone} of ${instances} drained`];
 }
 
-/** `host-4: [#####-----] 5 of 10 have left, 5 instances and 1 task left, 2 starting, about 40s to go, 59m58s until the deadline`. */
+/** `host-4: [#####-----] 5 of 10 drained, 5 instances and 1 task left, 2 starting, about 40s to go, 59m58s until the deadline`. */
 export function drainSummary(view: DrainView, now: number): string {
   const { cellId, left, rows, spec, present, remainingMs } = view;
   const instances = left.ordinary + left.evacuating + left.suspect;

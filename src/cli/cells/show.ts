@@ -54,7 +54,7 @@ async function presentCell({ client, signal }: Cli, id: CellId): Promise<CellVie
   }
 }
 
-/** `4 instances (1 moving to other cells), 2 tasks`. */
+/** `4 instances (1 moving to other hosts), 2 tasks`. */
 function holdsText({ ordinary, evacuating, suspect, tasks }: DrainView['left']): string {
   const moving = evacuating === 0 ? [] : [`${evacuating} moving to other hosts`];
   const lost = suspect === 0 ? [] : [`${suspect} being replaced`];

@@ -31,7 +31,7 @@ export function tidyTerminal({ io: { stdout } }: Cli, screen: ScreenFollower): v
 }
 
 export interface JoinOptions {
-  /** What this terminal is connected to, for messages: `web/0`, `the host of host-a`. */
+  /** What this terminal is connected to, for messages: `web/0`, `host host-a`. */
   readonly name: string;
   readonly isWatching: boolean;
 }

@@ -50,7 +50,7 @@ test('an update makes one on every cell of a number of instances, and a number a
   await fitting('c-0', 'c-1');
   await fixture.api.seed({ puts: [runningPut('ship', 0), runningPut('ship', 1)] });
   expect(await everywhere.code).toBe(0);
-  expect(everywhere.err.text).toMatch(/^ship changes:\n {2}one per host no → yes\n/);
+  expect(everywhere.err.text).toMatch(/^Changes to ship:\n {2}one per host no → yes\n/);
   expect(everywhere.out.text).toBe('ship: 2 of 2 ready\n');
   const back = await fixture.skep(['update', 'ship', '--no-every-cell', '-n', '1', '--plan']);
   expect(back.out).toMatch(/ship would go from 2 to 1 instance; 1 would stop/);

@@ -33,7 +33,7 @@ test('each option is stored, shown as a difference, and removed by --no-…', as
   });
   const resets = [...flags.matchAll(/--(\S+)/g)].map(([, name]) => `--no-${name}`);
   const { err } = await skep(`update web -y -d ${resets.join(' ')}`);
-  expect(err.match(/→ (no|the)/g)).toHaveLength(resets.length);
+  expect(err.match(/→ (no|\w+ default|container ID)/g)).toHaveLength(resets.length);
   expect(hasOptionsOrDevices(web())).toBe(false);
 });
 

@@ -95,7 +95,7 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
   await eventually(async () => {
     const { out, err } = await skep('sink ls');
     expect(out).toMatch(/^loki .* all logs +failing +0\/1.*\nsyslog .* logs from shop +ok +1\/1/m);
-    expect(err).toMatch(/^loki: failing on cell a for <1 min: .* status 404/);
+    expect(err).toMatch(/^loki: failing on host a for <1 min: .* status 404/);
     expect(syslog.messages.map(textIn)).toEqual([expect.stringContaining('test of sink syslog'), 'for both']);
   });
   const { client, bbs, signal } = fixture.api;

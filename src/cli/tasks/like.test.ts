@@ -153,7 +153,7 @@ test.each([
   const task = buildTask({ state: 'RUNNING', cellId: 'c-0', schedule: 'dump', inside });
   await fixture.api.seed({ puts: [put(taskKey(task.guid), task)] });
   const run = start(words);
-  await eventually(() => expect(run.err.text).toContain('job dump runs inside db/0'));
+  await eventually(() => expect(run.err.text).toContain('job dump is running inside db/0'));
 });
 
 test('a task whose image is missing says once that it runs, names the image, and misses no output', async () => {

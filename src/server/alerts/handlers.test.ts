@@ -51,7 +51,7 @@ test('a channel is named after its kind, and the same one is not added twice', a
   const add = async (host: string) => (await world.add(host, { name: undefined })).channel.name;
   expect([await add('one'), await add('two')]).toEqual(['webhook', 'webhook-2']);
   await expect(add('two')).rejects.toThrow('channel webhook-2 already uses this URL');
-  await expect(world.add('webhook')).rejects.toThrow('channel webhook exists');
+  await expect(world.add('webhook')).rejects.toThrow('channel webhook already exists');
   for (let n = 2; n < channelsMax; n++) await add(`host${n}`);
   await expect(add('more')).rejects.toThrow('at most 20 channels');
 });

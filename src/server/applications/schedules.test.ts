@@ -95,7 +95,7 @@ describe('in an application', () => {
       body: { ...request, basis: (await world.plan(request)).basis },
     };
     await expect(world.call('applyApplication', input, operator)).rejects.toThrow(
-      'may not access containers',
+      'is not allowed to access containers',
     );
     await expect(world.plan(shop({ cron: '0 0 31 2 *' }))).rejects.toThrow('never occurs');
     await world.call('setSchedule', { ...own, body: { cron: 'hourly', job: like } });

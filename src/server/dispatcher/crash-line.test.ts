@@ -4,7 +4,7 @@ import { eventText } from '../../api/status/event-text.ts';
 import { briefCause } from './crash-line.ts';
 
 test.each([
-  [{ code: 'check-failed', said: 'test: exit 1' }, 'its check fails: test: exit 1'],
+  [{ code: 'check-failed', said: 'test: exit 1' }, 'health check failed: test: exit 1'],
   [
     { code: 'start-timeout', said: 'refused', sidecar: 'vpn' },
     'sidecar vpn: health check never passed: refused',

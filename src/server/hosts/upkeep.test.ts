@@ -150,7 +150,8 @@ test.each(['host reboot a --yes --anyway', 'cell drain a'])('%s drains only afte
   await seed(lrp('shop_db', [running]));
   await watchWorker();
   const { code, err, signal } = await startSkep(words);
-  const waits = /a: its \w+ waits for the monitoring period after the update of shop_worker/;
+  const waits =
+    /a: (its|the) \w+ (waits|is waiting) for the monitoring period after the update of shop_worker/;
   await eventually('it waits', async () => expect(err.text).toMatch(waits));
   expect(drain()).toBeUndefined();
   await endWatch();

@@ -152,7 +152,7 @@ test('an agent that is gone is told of although its etcd votes on; a connection 
   });
   expect([...asked]).toEqual(['127.0.0.1:7400']);
   expect(refused.problems[0]).toEqual(
-    expect.stringContaining('the agent of b (connection refused), c (connection refused) does not answer'),
+    expect.stringContaining('the agent on b (connection refused), c (connection refused) is not responding'),
   );
   const hanging = await answerOf(all, () => new Promise<string>(() => undefined));
   expect(hanging.problems[0]).toContain('b (no response within 1 s)');

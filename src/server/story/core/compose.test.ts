@@ -190,7 +190,7 @@ test('a state from before the oldest event is missing, with the reason', () => {
   const others = Array.from({ length: 8_000 }, () => event('02:00:00', 'brain.elected', 's'));
   const { page } = tell([...others, runs('08:00:00')], '03:12:00');
   expect(page).toContain('State at 03:12:00: unknown.');
-  expect(page).toContain('only since 02:00:00, because the oldest are dropped');
+  expect(page).toContain('only has events since 02:00:00, because the oldest are dropped');
   expect(tell([...others, runs('08:00:00')], '02:05:00').verdict).toBe('unknown');
 });
 

@@ -18,7 +18,7 @@ export function headLines(row: ApplicationRow, context: PageContext): TextLine[]
   const { name, state, revision, at, by, addresses } = row;
   const stands = {
     up: 'is up',
-    changing: 'changes',
+    changing: 'is deploying',
     failed: 'failed to deploy',
     stopping: 'is stopping',
     down: 'is down',

@@ -125,7 +125,7 @@ describe('its drain', () => {
     expect(driver.page.wants.map(({ id }) => id)).toContain('drain');
     driver.send(rows(row('payments-worker/49'), row('web/3')));
     driver.send(answer('drain', drainView));
-    expect(driver.screen()).toContain('22 of 31 of 31 drained, about 4m more');
+    expect(driver.screen()).toContain('22 of 31 drained, about 4m to go');
     expect(driver.screen()).toMatch(/payments-worker\/49 +RUNNING +starting on host-02/);
     driver.send(answer('cell', cellViewOf('host-05')));
     expect(driver.screen()).not.toContain('of 31 drained');

@@ -56,7 +56,7 @@ export function progressOf({ left, instances, done }: DrainView): {
   return { gone, of, part: done || of === 0 ? 1 : gone / of };
 }
 
-/** The text beside the bar: `22 of 31 have left, about 4 min more`. */
+/** The text beside the bar: `22 of 31 drained, about 4m to go`. */
 export function progressText(view: DrainView): string {
   const { gone, of } = progressOf(view);
   if (view.done) return 'drained: you can power off the host';

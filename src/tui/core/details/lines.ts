@@ -45,7 +45,7 @@ export function timeText(at: Millis, { now, settings }: PageContext): string {
   return `${roughSpan(now - at)} ago (${clock})`;
 }
 
-/** A sentence from a server, with its times by the clock of the screen: `next try at 22:10:36`. */
+/** A sentence from a server, with its times by the clock of the screen: `retrying at 22:10:36`. */
 export const withLocalTimes = (sentence: string, { now, settings }: PageContext): string =>
   withTimes(sentence, (at) => {
     const time = formatTime(at, settings.times);

@@ -101,7 +101,7 @@ export function survivesLines(status: Status | undefined, needsRoom = false): re
 
 const lossesMax = 3;
 
-/** `the loss of any cell but host-e`. */
+/** `the loss of any host except host-e`. */
 function lossText({ cell, cellCount, worstCells, zone, worstZones }: Survives): string {
   const [worstZone] = worstZones;
   const zones = zone ? ' or zone' : worstZone === undefined ? '' : `, but not of zone ${worstZone.name}`;

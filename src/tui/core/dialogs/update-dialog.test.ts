@@ -84,7 +84,7 @@ describe('u', () => {
   test('takes over an update that goes on, and says so', () => {
     const driver = askImage({});
     driver.press('enter');
-    expect(driver.screen()).toContain('the update to definition 4 by maria ends');
+    expect(driver.screen()).toContain('takes over from the update to definition 4 by maria');
     driver.send(planned);
     expect(driver.press('enter')).toMatchObject([{ input: { body: { takeOver: true } } }]);
   });
@@ -127,7 +127,7 @@ describe('u', () => {
   test('says when there is no such LRP, and is left with Escape', () => {
     const error = { code: 'ResourceNotFound', message: 'service "shop-api" not found' } as const;
     const driver = drivePage(imageDialog(target, stubPages));
-    expect(driver.screen()).toContain('querying the cluster');
+    expect(driver.screen()).toContain('loading details');
     expect(driver.send({ kind: 'data', want: 'lrp', data: { kind: 'broken', error } })).toMatchObject([
       { do: 'close' },
       { do: 'flash', text: error.message },
