@@ -183,7 +183,7 @@ test('it refuses what does not fit together, and what others own', async () => {
     [buildShop([port('a'), port('b')]), 'service b: port 9000 is already in use: shop_a publishes it'],
     [
       buildShop([web], { routes: [routeTo('shop_web', 'taken.example.com')] }),
-      'the route taken.example.com is already in use',
+      'route taken.example.com is already in use',
     ],
   ];
   for (const [spec, message] of cases) await expect(world.plan(spec)).rejects.toThrow(message);
