@@ -184,7 +184,7 @@ test.each([
   ['volumes shop/db|t', 'cannot fail over while the home host'],
   ['volumes', 'shop_search; the restore'],
   ['volumes shop/search', 'Last restore: failed 4m ago: host-a is full'],
-  ['volumes|M', 'its home host host-c is down'],
+  ['volumes|M', 'host-c is down'],
   ['volumes shop/old|b', 'skep volume backup shop/old --to TARGET'],
 ])('%s says: %s', (line, text) => {
   expect(open(line).screen()).toContain(text);

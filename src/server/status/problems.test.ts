@@ -99,7 +99,7 @@ const cases: readonly Case[] = [
     'x 2 hosts down',
     '2 hosts are down: b for 3 min, c for 2 min. If b is permanently gone: skep host forget b',
   ],
-  ['cell.lost b', lrps({ web: [suspect, suspect] }), {}, 'x b down', '2 instances on lost cell b'],
+  ['cell.lost b', lrps({ web: [suspect, suspect] }), {}, 'x b down', '2 instances on lost host b'],
   [
     'cell.lost h2',
     roster({ h2: { ...lost(), awaitedSince: 0 }, h3: { ...lost(), awaitedSince: 0 } }),
