@@ -65,7 +65,7 @@ test.skipIf(because(noRoot))(
     expect(await skep(['cert', 'rotate-ca', 'finish'], true)).toMatchObject({ code: 4 });
     expect(await skep(['cert', 'rotate-ca', 'start'], true)).toMatchObject({ code: 0 });
     expect((await skep(['cert', 'rotate-ca', 'status'], true)).out).toMatch(
-      /Phase: +spread[^]*Waits for: +host-a/,
+      /Phase: +spread[^]*Pending: +host-a/,
     );
     for (const name of ['ada', 'guest']) expect(await ps(name)).toMatchObject({ code: 0 });
     const renewed = contextOf('guest');

@@ -110,7 +110,7 @@ test('a closed route fails its own command, and no other', async () => {
   expect(await skep('route set other.test --sticky')).toMatch(/^9: .*rejected the configuration/s);
   expect(await skep('route set ok.test --allow-from 10.9.9.9')).toMatch(/^0: .*only from 10.9.9.9/s);
   expect(await skep('routes')).toMatch(
-    /:51266: port 51266 is already in use on c-2.*other.test: HAProxy on c-2 refuses/s,
+    /:51266: port 51266 is already in use on c-2.*other.test: HAProxy on c-2 rejected/s,
   );
 });
 
@@ -148,7 +148,7 @@ test('a command waits for a slow edge host, but not for ever', async () => {
   expect(await skep('route set ok.test --sticky')).toMatch(/^0: /);
   report = () => ({ ...well, isCurrent: false });
   expect(await skep('route set ok.test --no-sticky')).toMatch(
-    /^6: .*not taken effect yet.*c-2: it does not have/s,
+    /^6: .*not taken effect yet.*c-2: it has not loaded/s,
   );
 });
 
@@ -214,7 +214,7 @@ test('a published port and its guard must be in force on every host', async () =
 test('the headers of one route cannot swell the buffers of all', async () => {
   const header = (name: string) => `--response-header ${name}:${'x'.repeat(4_000)}`;
   expect(await skep(`route set ok.test ${header('A')} ${header('B')}`)).toMatch(/^0: /);
-  expect(await skep(`route set ok.test ${header('C')}`)).toMatch(/^2: .*over 8 KiB/s);
+  expect(await skep(`route set ok.test ${header('C')}`)).toMatch(/^2: .*exceed 8 KiB/s);
 });
 
 test('why names a host that does not answer', async () => {
@@ -254,7 +254,7 @@ test('status says that routes do not answer on 127.0.0.1, and names the cure', a
     /✗ routes and ports are unreachable.*PROBLEM .*c-1 advertises the address 127.0.0.1.*install.sh --advertise-addr/s,
   );
   for (const name of ['ok.test', 'other.test']) await skep(`route rm ${name} -y`);
-  expect(await skep('status')).not.toContain('do not answer');
+  expect(await skep('status')).not.toContain('routes and ports are unreachable');
   await skep('update web -p 8080:80 -y');
   expect(await skep('status')).toContain('c-1 advertises the address 127.0.0.1');
 });
@@ -265,5 +265,5 @@ test('a range that holds every address is not shown as a limit', async () => {
 
 test('port 80 is said to be taken by a web route, also beside a TCP route', async () => {
   await skep('route add :40000 web');
-  expect(await skep('run q q:1 -d -p 80:80')).toMatch(/the route \w+\.test needs it/);
+  expect(await skep('run q q:1 -d -p 80:80')).toMatch(/in use by route \w+\.test/);
 });

@@ -138,7 +138,7 @@ test('a new connection waits for another server, and for the next instance', asy
   const { open, states } = await forwarded(await listening((socket) => socket.end('here')), [first, second]);
   first.isAway = true;
   first.refusals.push(new SkepError('Unavailable', 'host-a is away'));
-  second.refusals.push(new SkepError('NotRunning', 'db/0 failed to run now'));
+  second.refusals.push(new SkepError('NotRunning', 'db/0 does not run now'));
   second.index = 1;
   expect(await text(open().end())).toBe('here');
   expect(states).toEqual(['host-a is away; holding new connections', 'db/1']);

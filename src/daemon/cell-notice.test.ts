@@ -28,7 +28,7 @@ test('on a host that is a cell only, commands say so and where to ask', async ()
   const cellOnly = {
     code: 7,
     said: expect.stringMatching(
-      /^skep: h4 is not a server: its agent runs.*\n.*on a server \(10\.0\.0\.12:7400, 10\.0\.0\.11:7400\).*skep ctx add/,
+      /^skep: h4 is not a server: its agent is running.*\n.*on a server \(10\.0\.0\.12:7400, 10\.0\.0\.11:7400\).*skep ctx add/,
     ),
   };
 

@@ -109,9 +109,9 @@ describe.each([
   test('refuses a text that was moved, cut or made up', async () => {
     const vault = make();
     const sealed = await vault.seal(place, value, call);
-    await expect(vault.open(sealedKey('secret', 'db/2'), sealed, call)).rejects.toThrow('is damaged');
+    await expect(vault.open(sealedKey('secret', 'db/2'), sealed, call)).rejects.toThrow('is corrupt');
     for (const text of [sealed.slice(0, -4), sealed.slice(0, 25), 'hunter2', ''])
-      await expect(vault.open(place, text, call)).rejects.toThrow('is damaged');
+      await expect(vault.open(place, text, call)).rejects.toThrow('is corrupt');
   });
 });
 
@@ -124,7 +124,7 @@ test('the keys are in a file for its owner, and nowhere in the store', async () 
     false,
     false,
   ]);
-  await expect(open('stranger')).rejects.toThrow('server stranger has no key for secret db');
+  await expect(open('stranger')).rejects.toThrow('server stranger has no key to decrypt secret db');
 });
 
 test('servers that were away open a secret without the server that sealed it', async () => {
@@ -145,8 +145,8 @@ test('nothing is sealed until a majority can keep the key, and its only holder i
   await made.announce('b');
   await made.announce('c');
   await made.clock.advance(1_000);
-  await expect(made.set('a')).rejects.toThrow('b, c cannot');
-  await expect(refuseLastHolder(made, 'a', call)).rejects.toThrow('only a has the key');
+  await expect(made.set('a')).rejects.toThrow('failed on b, c');
+  await expect(refuseLastHolder(made, 'a', call)).rejects.toThrow('only a has the encryption key');
   await made.start('b').settle(call);
   await made.set('a');
   await made.clock.advance(1_000);
@@ -161,8 +161,8 @@ test('a new server gets the key when a holder runs, and the doctor names both un
   const { enter, keep, clock, open, doctor } = await withSecret('a');
   await enter('b');
   expect(await doctor('b')).toMatchObject({
-    value: 'server b has no key for secret db',
-    remedy: expect.stringContaining('agent of a'),
+    value: 'server b has no key to decrypt secret db',
+    remedy: expect.stringContaining('agent on a'),
   });
   keep('a');
   await clock.advance(1_000);
@@ -242,7 +242,7 @@ test('a backup without a passphrase opens on a server that came later, and on no
   keep('b');
   await clock.advance(61_000);
   expect((await keysFor(old, dataDir('b'), wishing())).closed).toEqual([]);
-  await expect(keysFor(old, dataDir('new'), wishing())).rejects.toThrow('no key for secret db');
+  await expect(keysFor(old, dataDir('new'), wishing())).rejects.toThrow('no key to decrypt secret db');
   expect((await keysFor(old, dataDir('new'), wishing(undefined, true))).closed).toEqual(['secret db']);
 });
 

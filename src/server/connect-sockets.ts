@@ -115,7 +115,7 @@ function enteredText({ kind, arg, path = '', port }: StreamQuery): string | unde
     exec: `requested to run ${quoted(arg)} in the container`,
     copyIn: `requested to copy files to ${quoted(path)} in the container`,
     copyOut: `requested to copy ${quoted(path)} from the container`,
-    forward: `requested port forwarding to port ${port}`,
+    forward: `requested to forward connections to port ${port}`,
   };
   return texts[kind];
 }

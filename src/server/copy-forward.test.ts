@@ -73,8 +73,8 @@ test('copies and forwards need the right console, and stand in the audit log', a
     .toEqual([
       'requested to copy "/a[1]" from the container',
       'requested to copy files to "/srv" in the container',
-      'requested port forwarding to port 80',
-      'requested port forwarding to port 81',
+      'requested to forward connections to port 80',
+      'requested to forward connections to port 81',
     ]);
   expect(server.opened.at(-1)?.request).toEqual({
     kind: 'forward',
@@ -87,13 +87,13 @@ test('copies and forwards need the right console, and stand in the audit log', a
 test('an older cell is not asked, and a request needs its port or its path', async () => {
   const { server, open } = await started();
   await expect(open({ kind: 'forward', target: 'web/1', port: 80 })).rejects.toThrow(
-    'cell old runs an older release',
+    'host old runs an older release',
   );
   await expect(open({ kind: 'copyOut', target: 'web/1', path: '/a' })).rejects.toThrow(
-    'cell old runs an older release',
+    'host old runs an older release',
   );
   await expect(open({ kind: 'forward', target: 'web' })).rejects.toThrow('forward requires a port');
-  await expect(open({ kind: 'copyIn', target: 'web/0' })).rejects.toThrow('copyIn needs a path');
+  await expect(open({ kind: 'copyIn', target: 'web/0' })).rejects.toThrow('copyIn requires a path');
   expect(server.opened).toEqual([]);
 });
 

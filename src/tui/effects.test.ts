@@ -108,11 +108,11 @@ test('a copy says what was sent, and when it is too long', async () => {
 
 test('a console over the whole screen that cannot be opened says why', async () => {
   const fullConsole = () =>
-    Promise.reject(new SkepError('NotRunning', 'web/0 failed to run', { hint: 'skep why web/0' }));
+    Promise.reject(new SkepError('NotRunning', 'web/0 does not run', { hint: 'skep why web/0' }));
   const open = { target: 'web/0', kind: 'shell', full: true } as const;
   const sent = await world({ fullConsole }).run({ do: 'console', open });
   expect(sent).toEqual([
-    { kind: 'flash', level: 'error', text: 'web/0 failed to run', hint: 'skep why web/0' },
+    { kind: 'flash', level: 'error', text: 'web/0 does not run', hint: 'skep why web/0' },
   ]);
 });
 

@@ -260,7 +260,7 @@ describe('an agent refuses to start', () => {
     taken.close();
     expect(result.code).not.toBe(0);
     expect(result.stderr).toContain(String(ports[1]));
-    expect(result.stderr).toMatch(/is in use/);
+    expect(result.stderr).toMatch(/is already in use/);
   });
 
   it('a setting that is wrong, with file, line, field and reason', async () => {

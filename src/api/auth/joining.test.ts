@@ -95,7 +95,7 @@ describe('who may join', () => {
 
   test.each([
     ['an unknown token', applicant, { token: undefined, host: undefined }, /^unknown join token/],
-    ['a wrong secret', { ...applicant, hasSecret: false }, { token, host: undefined }, /is not known/],
+    ['a wrong secret', { ...applicant, hasSecret: false }, { token, host: undefined }, /unknown join token/],
     [
       'another role',
       { ...applicant, role: 'server' as const },

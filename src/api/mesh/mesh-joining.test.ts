@@ -39,9 +39,9 @@ test('the address of a removed host is given again only when no other is left', 
 test.each<[Partial<MeshJoinRequest>, string]>([
   [{ publicKey: 'old' }, 'b has the same WireGuard key as a'],
   [{ endpoint: '192.0.2.1:7403' }, 'b has the same endpoint 192.0.2.1:7403 as a'],
-  [{ endpoint: '10.9.0.9:7403' }, 'the endpoint 10.9.0.9 of b is inside the mesh'],
-  [{ routes: ['10.0.0.0/8'] }, 'b already routes 10.0.0.0/8'],
-  [{ routes: ['192.168.0.0/24', '10.9.0.200'] }, 'b already routes 10.9.0.200'],
+  [{ endpoint: '10.9.0.9:7403' }, 'endpoint 10.9.0.9 of b is inside the mesh'],
+  [{ routes: ['10.0.0.0/8'] }, 'route 10.0.0.0/8 on b conflicts'],
+  [{ routes: ['192.168.0.0/24', '10.9.0.200'] }, 'route 10.9.0.200 on b conflicts'],
 ])('refuses %j', (more, message) => {
   expect(() => admit(more)).toThrow(message);
 });

@@ -45,7 +45,7 @@ test('a stack finds what the stack of Traefik defines', async () => {
   expect(first).toMatchObject({ code: 0, said: expect.stringContaining('does not deploy Traefik') });
   const { code, said } = await up('shop --plan', shop);
   expect(code).toBe(11);
-  expect(said).toMatch(/shop.test\/admin\*.*password for ann/s);
+  expect(said).toMatch(/shop.test\/admin\*.*basic auth for ann/s);
   expect(said).toContain('db.test:5432');
   expect(first.said + said).not.toContain('0123456789');
 });
@@ -53,7 +53,7 @@ test('a stack finds what the stack of Traefik defines', async () => {
 test('--check shows the routes that the labels become, and none of a refused file', async () => {
   const { code, said } = await up('--check', proxy + shop.replace('services:\n', ''));
   expect(code).toBe(0);
-  expect(said).toMatch(/^shop.test\/admin\* routes to \w+_web:80; password for ann$/m);
+  expect(said).toMatch(/^shop.test\/admin\* routes to \w+_web:80; basic auth for ann$/m);
   expect(said).toMatch(/^db.test:5432 routes to \w+_web:99; TCP/m);
   expect((await up('--check', shop)).said).not.toContain('routes to');
 });

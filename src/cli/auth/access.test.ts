@@ -34,7 +34,10 @@ test.skipIf(because(noRoot))('a user whose file cannot be written does not stay'
   vi.spyOn(written as Map<string, string>, 'set').mockImplementationOnce(() => {
     throw new Error('ENOSPC: no space left on device');
   });
-  expect(await add()).toMatchObject({ code: 2, err: expect.stringMatching(/no space left.*revoked carl/s) });
+  expect(await add()).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/no space left.*carl was revoked/s),
+  });
   expect((await skep(['user', 'ls', '-o', 'name'], true)).out).toBe('');
   expect(await add()).toMatchObject({ code: 0 });
 });

@@ -23,7 +23,7 @@ test.skipIf(because(noRoot))(
     });
     expect(await grant('shop', '80')).toMatchObject({
       code: 0,
-      err: expect.not.stringContaining('no application'),
+      err: expect.not.stringContaining('does not exist'),
     });
     expect(await grant('shpo', '80')).toMatchObject({
       code: 0,

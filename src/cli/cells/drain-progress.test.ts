@@ -31,7 +31,7 @@ test.each([
   [row(0, 'not ready', { to: 'b', why: 'refused' }), 'web/0 is running on b, but is not ready yet: refused'],
   [row(0, 'crashed', { why: 'exit 1' }), 'the replacement for web/0 crashed: exit 1'],
   [row(0, 'healthy', { to: 'b' }), 'web/0 is healthy on b'],
-  [row(0, 'stopping', { why: 'its replacement is running on b' }), expect.stringContaining('runs on b')],
+  [row(0, 'stopping', { why: 'its replacement runs on b' }), expect.stringContaining('runs on b')],
 ])('a row: %j', (given, said) => expect(rowLine(given)).toEqual(said));
 
 test('the summary counts, and names the deadline that is still to come', () => {

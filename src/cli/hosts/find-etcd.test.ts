@@ -108,6 +108,6 @@ test("a release of etcd comes before any host's, if it fits", async () => {
   await expect(found([older], { named, running: '3.4.23' })).rejects.toMatchObject({
     hint: expect.stringContaining('--etcd-minor 3.5'),
   });
-  await expect(found([arm], { named })).rejects.toThrow('it is for linux-x64');
+  await expect(found([arm], { named })).rejects.toThrow('the file is for linux-x64');
   await expect(read('etcd-v3.5.21-darwin-arm64', 'other')).rejects.toThrow('no etcd binary for Linux');
 });

@@ -110,8 +110,8 @@ test.each([
   ['* blue --https both', 'no certificate can cover all hostnames'],
   ['a.test/a$/b blue', 'has an invalid path'],
   [':7400 blue', 'it is reserved for Skep'],
-  [':5432 blue --htpasswd good', 'has no passwords'],
-  ['a.test blue --htpasswd slow', 'too slow'],
+  [':5432 blue --htpasswd good', 'does not support passwords'],
+  ['a.test blue --htpasswd slow', 'too expensive'],
   ['a.test blue --htpasswd plain', 'htpasswd -5'],
   ['a.test blue --htpasswd empty', 'no users found'],
   ['a.test blue --user ann --password-stdin', 'must be a single line'],
@@ -194,7 +194,7 @@ test.each([
   });
   const [first, second] = (await Promise.all(lines.map((line) => skep(line)))).sort();
   expect(first).toMatch(/^done/);
-  expect(second).toMatch(/^failed.*(is taken|publishes it)/);
+  expect(second).toMatch(/^failed.*(already routes|already in use|publishes it)/);
 });
 
 test('a UDP port of a host is no port of a route', async () => {
@@ -205,13 +205,15 @@ test('a UDP port of a host is no port of a route', async () => {
 
 test('routes, programs and LRPs do not take ports from each other', async () => {
   busy = [80];
-  expect(await skep('route add a.test blue')).toContain('need port 80, but nginx (pid 8) on c-2 has it');
+  expect(await skep('route add a.test blue')).toContain(
+    'need port 80, but it is in use by nginx (pid 8) on c-2',
+  );
   await skep('route edge c-1 --proxy-from 10.9.0.0/16');
   await skep('route add a.test blue');
   expect([told().length, told('c-2').length]).toEqual([1, 0]);
   expect(await skep('route edge c-1 c-2')).toContain('nginx (pid 8) on c-2');
   expect(await skep('route edge')).toContain('PROXY protocol: 10.9.0.0/16');
-  expect(await skep('run web web:1 -p 443:80 -d')).toContain('the route a.test needs it');
+  expect(await skep('run web web:1 -p 443:80 -d')).toContain('in use by route a.test');
   expect(await skep('run web web:1 --host-port 80:80 -p 5432:1 -d')).toContain('web cannot start there');
   expect(await skep('route add :5432 blue')).toContain('but web publishes it');
   expect(await skep('update blue -p 81 -y -d')).toContain('blue would no longer expose port 80');
@@ -220,7 +222,7 @@ test('routes, programs and LRPs do not take ports from each other', async () => 
 test("Skep's own HAProxy is not in the way right after the last route, but another one is", async () => {
   await skep('route add a.test blue');
   [busy, program] = [[80, 443, 5432], 'haproxy'];
-  expect(await skep('route add :5432 blue')).toContain('haproxy on c-2 has it');
+  expect(await skep('route add :5432 blue')).toContain('in use by haproxy on c-2');
   await skep('route rm a.test -y');
   expect(await skep('route add a.test green')).toMatch(/^done/);
 });
@@ -236,7 +238,7 @@ test('a route outlives its LRP, and the others take its share', async () => {
 
 test('skep run creates nothing when the route is impossible, and exposes its port', async () => {
   await skep('route add a.test blue');
-  expect(await skep('run web web:1 -p 80 --route a.test')).toContain('is taken');
+  expect(await skep('run web web:1 -p 80 --route a.test')).toContain('already routes');
   expect(await skep('run web web:1 --route b.test -d')).toContain('--route-port 80');
   expect(await skep('run web web:1 --route b.test --route-port 3000 -d')).toContain(
     'b.test routes to web:3000',

@@ -55,7 +55,7 @@ test('is refused with the names of the records, also with --yes', async () => {
   await seedNewer();
   const said = await rollBack('0.2.0');
   expect(said).toMatch(/^failed: .*Routes: a\.test\/admin\n.*cannot read 3 records.*--anyway/s);
-  expect(said).toContain('LRPs: shop_db\n');
+  expect(said).toContain('Services: shop_db\n');
   expect(said).toContain('requestWaitSeconds');
 });
 
@@ -79,7 +79,7 @@ test('skep debug newer prints nothing unless there are such records', async () =
 test('an LRP with sidecars refuses it too', async () => {
   const lrp = buildDesired({ guid: 'api', sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) });
   await api.seed({ puts: [put(desiredKey(lrp.guid), lrp)] });
-  expect(await rollBack('0.2.0')).toMatch(/^failed: .*LRPs: api\n.*skep rm NAME.*--anyway/s);
+  expect(await rollBack('0.2.0')).toMatch(/^failed: .*Services: api\n.*skep rm NAME.*--anyway/s);
 });
 
 test('a schedule refuses it, until the printed command removes it', async () => {

@@ -53,7 +53,7 @@ test('keys that others may read', () => {
   const looseFiles = [{ file: '/d/pki/host.json', mode: '0644' }];
   expect(certificateChecks(facts({ looseFiles }), now).at(-1)).toMatchObject({
     verdict: 'bad',
-    value: '/d/pki/host.json is 0644',
+    value: '/d/pki/host.json has mode 0644',
     remedy: expect.stringContaining('chmod go= /d/pki/host.json'),
   });
 });

@@ -152,7 +152,7 @@ test('backups: late, none, off, broken', () => {
 
 test('ports: one line when all answer, one for each that does not, with its port', () => {
   expect(reachChecks([{ what: 'b api', address: '10.0.0.2:7400', problem: '' }])).toEqual([
-    { id: 'ports', verdict: 'ok', value: '1 of 1 answer' },
+    { id: 'ports', verdict: 'ok', value: '1 of 1 reachable' },
   ]);
   const [bad] = reachChecks([{ what: 'b api', address: '10.0.0.2:7400', problem: 'nobody listens there' }]);
   expect(bad).toMatchObject({ verdict: 'bad', value: 'b api at 10.0.0.2:7400: nobody listens there' });

@@ -56,11 +56,7 @@ const retire = { reason: 'stop', since: builtAt };
 
 describe('an ordinary instance on a drained cell', () => {
   test.each([
-    [
-      '[diego 245] RUNNING: goes on aside, a new one is waiting to be scheduled',
-      running('a'),
-      ['evacuate ordinary'],
-    ],
+    ['[diego 245] RUNNING: goes on aside, a new one waits for a place', running('a'), ['evacuate ordinary']],
     ['[diego 242, 246] CLAIMED: is placed anew at once', claimed('a'), ['unclaim ordinary']],
     ['UNCLAIMED: is placed', buildActual(), ['place web/0']],
     ['CRASHED: waits for its time', crashed, []],

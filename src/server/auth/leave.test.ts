@@ -116,7 +116,7 @@ test('a host that stands down by itself loses what it had as a server; one that 
   expect(told).toContainEqual(
     expect.stringMatching(
       new RegExp(
-        `^d: d was issued regular host certificate .*; revoked for server and etcd access: .*${serialOf(second)}`,
+        `^d: d was issued regular host certificate .*; revoked for server use and rejected by etcd: .*${serialOf(second)}`,
       ),
     ),
   );
@@ -164,7 +164,9 @@ test('a record that cannot be read keeps nobody among the members', async () => 
 test('it gets no certificate of a server by asking, but that of a cell, and a day later the old one is over', async () => {
   const held = await joined('c');
   await removed('c');
-  expect(await refusal(renewed(held, true))).toMatchObject({ message: expect.stringContaining('removed') });
+  expect(await refusal(renewed(held, true))).toMatchObject({
+    message: expect.stringContaining('no longer a server'),
+  });
   const cell = await renewed(held, false);
   expect(certificateFacts(cell.certificate).identity?.roles).toEqual(['cell']);
   // The answer may have been lost: it asks again.

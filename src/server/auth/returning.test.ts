@@ -68,7 +68,7 @@ test('an expired certificate is good for nothing else', async () => {
     () => client.call('renewCertificate', { body: { addresses: ['127.0.0.1'], request } }, limits),
     () => client.call('confirmTrust', { body: { epoch: 1 } }, limits),
   ])
-    expect((await refusal(asking())).message).toContain('the certificate of b expired at');
+    expect((await refusal(asking())).message).toContain('the certificate for b expired at');
   expect(await refusal(comeBack(host, key))).toMatchObject({ code: 'InvalidRequest', field: 'request' });
 });
 

@@ -136,5 +136,5 @@ test('who asks may give up', async () => {
   const over = new AbortController();
   const asked = hearing.unheard([a], { signal: over.signal });
   over.abort(new Error('the term is over'));
-  await expect(asked).rejects.toThrow('this server is no longer the leader');
+  await expect(asked).rejects.toThrow('the term is over');
 });

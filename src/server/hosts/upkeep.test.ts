@@ -103,7 +103,9 @@ test('no host is told to reboot while a task runs there', async () => {
 
 test('only one host is rebooted at a time', async () => {
   await step('begin');
-  expect((await refusal(step('begin', 'b'))).message).toMatch(/the reboot of a by .* has not ended/);
+  expect((await refusal(step('begin', 'b'))).message).toMatch(
+    /the reboot of a started by .* is still in progress/,
+  );
 });
 
 test('a reboot ends when somebody ends its drain', async () => {
@@ -150,8 +152,7 @@ test.each(['host reboot a --yes --anyway', 'cell drain a'])('%s drains only afte
   await seed(lrp('shop_db', [running]));
   await watchWorker();
   const { code, err, signal } = await startSkep(words);
-  const waits =
-    /a: (its|the) \w+ (waits|is waiting) for the monitoring period after the update of shop_worker/;
+  const waits = /a: the \w+ is waiting for the monitoring period after the update of shop_worker/;
   await eventually('it waits', async () => expect(err.text).toMatch(waits));
   expect(drain()).toBeUndefined();
   await endWatch();

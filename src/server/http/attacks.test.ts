@@ -304,7 +304,9 @@ test('what is too large or no HTTP at all is refused, and the server goes on', a
   const operator = await server.holder('oscar', ['operator']);
   const large = `POST /v1/lrps HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-length: 99999999\r\n\r\n${'x'.repeat(10_000)}`;
   expect(await say(operator, large)).toMatch(/^HTTP\/1.1 413[^]*TooLarge/);
-  expect(await say(operator, '\x00\x01\x02 nonsense\r\n\r\n')).toMatch(/^HTTP\/1.1 400[^]*not HTTP/);
+  expect(await say(operator, '\x00\x01\x02 nonsense\r\n\r\n')).toMatch(
+    /^HTTP\/1.1 400[^]*invalid HTTP request/,
+  );
   const headers = `GET /v1/version HTTP/1.1\r\nhost: a\r\nx: ${'y'.repeat(100_000)}\r\n\r\n`;
   expect(await say(operator, headers)).toMatch(/^HTTP\/1.1 413[^]*larger than 16 KiB/);
   await server.client(operator).call('status', {}, limits);

@@ -26,7 +26,7 @@ async function restoredServer(keepsSerials: boolean) {
 
 test('a certificate of a user that the backup does not know is refused, because nobody could revoke it', async () => {
   const { nameOf, known, unknown, cell, later } = await restoredServer(true);
-  await expect(nameOf(unknown)).rejects.toThrow('the certificate of bob is newer than the backup');
+  await expect(nameOf(unknown)).rejects.toThrow('the certificate for bob is newer than the backup');
   expect(await Promise.all([known, later].map(nameOf))).toEqual(['ann', 'bob']);
   // A host that joined after the backup is still known by its name.
   await expect(nameOf(cell)).rejects.toThrow('host-b (cell) is not allowed to');

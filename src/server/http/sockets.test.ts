@@ -252,7 +252,7 @@ describe('cells', () => {
   test('another protocol is refused, and so is a cell without a name', async () => {
     const error = await refusal(wsDial(url('/v1/cell/session?cell=cell-1&protocol=9'), limits));
     expect(error).toMatchObject({ code: 'InvalidRequest', field: 'protocol' });
-    expect(error.message).toContain('protocol 9');
+    expect(error.message).toContain('protocol version 9');
     expect(await refusal(wsDial(url('/v1/cell/session?protocol=1'), limits))).toMatchObject({
       field: 'cell',
     });

@@ -174,7 +174,7 @@ describe('grants', () => {
 
   it('take each right that a refusal names, and patterns', async () => {
     const named = attempts.flatMap(
-      ({ says }) => /^(?:the right )?([a-z-]+=\S+|privileged|gpu)$/.exec(says)?.[1] ?? [],
+      ({ says }) => /^(?:privilege )?([a-z-]+=\S+|privileged|gpu)$/.exec(says)?.[1] ?? [],
     );
     expect(named.length).toBeGreaterThan(5);
     const rights = [...new Set([...named, '*', 'cap*', 'capability=NET_*', 'seccomp=unconfined'])];
@@ -185,7 +185,7 @@ describe('grants', () => {
   it('give no port that somebody has, and the refusal does not say who', async () => {
     await grant({ add: { ports: ['5432'] } });
     await expect(world.up('ci', file('ports: ["5432:80"]'))).rejects.toThrow(
-      /^[^z]*clashes with something outside[^z]*$/,
+      /^[^z]*conflicts with a resource outside[^z]*$/,
     );
     await grant({ remove: { ports: ['5432'] } });
   });
@@ -218,7 +218,7 @@ describe('a secret that a person has set', () => {
     ['shop_offsite', 'a schedule of another application uses it', schedule],
     [
       'shop_idle',
-      'an application has used it that failed to run',
+      'an application has used it that is not running',
       (name: string) => world.up('root', using(name), 'idle'),
     ],
     ['shop_eu_PW', 'a longer name has a user', () => world.addUser('eu', 'shop_eu')],
@@ -255,7 +255,7 @@ describe('an import', () => {
     const { basis } = await world.must('root', 'planApplication', { params, body: { spec } });
     await world.must('root', 'applyApplication', { params, body: { spec, basis } });
     expect(await refusalOf('orders')).toContain('not allowed to replace the data in volume shop/orders');
-    for (const name of ['fresh', 'conf']) expect(await refusalOf(name)).toMatch(/cell.*none/);
+    for (const name of ['fresh', 'conf']) expect(await refusalOf(name)).toMatch(/host.*none/);
   });
 });
 
@@ -302,7 +302,7 @@ describe('rehearsals', () => {
     expect(secrets[0].name).toMatch(/^shop_/);
     expect(world.leaks((await world.ask('ci', 'listSecrets', {})).text, '')).toEqual([]);
     const taking = `services: {web: {image: "app:1", secrets: [a]}}\nsecrets: {a: {external: true, name: ${secrets[0].name}}}`;
-    await expect(world.up('ci', taking)).rejects.toThrow('no grant for the secret');
+    await expect(world.up('ci', taking)).rejects.toThrow('no grant for secret');
   });
 
   it('take a new password of its own, and let it end no drill', async () => {

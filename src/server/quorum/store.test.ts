@@ -77,6 +77,6 @@ test('a member that hangs, and an outside etcd, hold up nobody', async () => {
     members: [],
   });
   expect(await answerOf({})).toMatchObject({
-    problem: expect.stringContaining('Skep failed to run this etcd'),
+    problem: expect.stringContaining('external etcd'),
   });
 });

@@ -59,7 +59,7 @@ const jobs: readonly Job[] = [
     done: ({ model }) => [model.stack.at(-1)?.page.kind, 'logs'],
   },
   {
-    job: 'why it failed to run',
+    job: 'why it does not run',
     from: instanceAt('UNPLACED'),
     keys: 'W',
     k9s: 2,

@@ -145,7 +145,7 @@ test('the authority is not asked for a name that leads elsewhere, unless that is
     body: JSON.stringify({ host: 'far.test', addresses: ['127.0.0.2'] }),
   });
   await route('far.test');
-  expect(await reason('far.test')).toContain('points to 127.0.0.2, where nobody answers');
+  expect(await reason('far.test')).toContain('points to 127.0.0.2, where nothing is responding');
   expect(record('far.test')?.attempt?.orders).toBe(0);
   await skep('https set --nat-address 127.0.0.2');
   await until(() => record('far.test')?.attempt?.orders === 1);

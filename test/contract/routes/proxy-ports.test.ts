@@ -25,7 +25,7 @@ it('closes only the route whose port an outgoing connection has, and puts other 
   await take([route(undefined, 'b', { protocol: 'tcp', listen }), guarded, route('after.test', 'b')]);
   expect(await status("'{shop,after}.test'")).toBe('403 200');
   expect((await ask('state')).gaps).toEqual([
-    { port: listen, reason: expect.stringContaining('it belongs to an outgoing connection') },
+    { port: listen, reason: expect.stringContaining('in use by an outgoing connection') },
   ]);
   await ask('hangUp');
   await eventually(async () => expect(await names(`shop.test:${listen}`)).toEqual(['b']));

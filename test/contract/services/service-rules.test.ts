@@ -332,7 +332,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     const [good, bad] = ['guarded { tcp . 99 }', 'nowhere { 1 }'].map(
       (one) => `add element ip skep ${one}\n`,
     );
-    await expect(a.kernel.load(`${good}${bad}`, { signal })).rejects.toThrow(/nft says: .*Error: /);
+    await expect(a.kernel.load(`${good}${bad}`, { signal })).rejects.toThrow(/nft failed: .*Error: /);
     expect(await a.space.sh('nft list set ip skep guarded')).not.toContain('99');
     await a.kernel.load(good ?? '', { signal });
     expect(await a.space.sh('nft list set ip skep guarded')).toContain('99');

@@ -95,7 +95,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(none.code).toBe(5);
     expect(none.stderr).toContain('no release file for linux-');
     const plan = await here.install(['--offline', releases.folder, '--dry-run']);
-    expect(plan.stdout).toContain('would put 0.1.2-');
+    expect(plan.stdout).toContain('would install 0.1.2-');
     expect(left()).toEqual([]);
   });
 

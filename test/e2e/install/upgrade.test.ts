@@ -109,7 +109,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     await once(plain, 'listening');
     const to = ['--join', `127.0.0.1:${server.portBase}`];
     const cases: [string, ...string[]][] = [
-      ['does not belong to the cluster that issued this token', 'cell', ...to, '--token-file', other],
+      ['is not in the cluster that issued this token', 'cell', ...to, '--token-file', other],
       ['a token is required', '--role', 'server', ...to],
       ['Connection refused', 'cell', '--join', `127.0.0.1:${stranger.portBase + 1}`, '--token-file', token],
       ['it is not a Skep server', 'cell', '--join', `127.0.0.1:${stranger.portBase}`, '--token-file', token],

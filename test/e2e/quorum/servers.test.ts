@@ -83,7 +83,7 @@ it('a server that is lost is replaced by the fourth host, and comes back as a ce
   await write(first);
   const { rows } = await cluster.client(first).call('listEvents', { query: { limit: 500 } }, call());
   const told = rows.filter(({ type }) => type.startsWith('server.')).map(({ message }) => message);
-  expect(told.join('\n')).toMatch(/silent for 4 s; cell-\d replaces it/);
+  expect(told.join('\n')).toMatch(/unresponsive for 4 s; cell-\d replaces it/);
   cluster.start(lost);
   await eventually('the lost host is back as a cell', async () => {
     const { standby } = await cluster.client(first).call('listServers', {}, call());

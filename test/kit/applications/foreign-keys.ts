@@ -20,11 +20,11 @@ const reserves = (text: string): string => `deploy: {resources: {reservations: {
 
 export const attempts = [
   row('/name', 'command: x', 'is restricted to shop', 'name: zebra'),
-  row('image', 'image: "zebra-web:1"', 'the image zebra-web:1'),
-  row('pull_policy', 'image: "zebra-web:1", pull_policy: never', 'the image zebra-web:1'),
-  row('image', `image: "zebra-ci:1@${pushedId('zebra-ci:1')}"`, 'the image zebra-ci:1@'),
-  row('image', `image: "zebra-ci:skep-${pushedId('zebra-ci:1').slice(7)}"`, 'the image zebra-ci:skep-'),
-  row('image', `image: "${pushedId('zebra-ci:1').slice(7, 19)}"`, 'no grant for the image'),
+  row('image', 'image: "zebra-web:1"', 'image zebra-web:1'),
+  row('pull_policy', 'image: "zebra-web:1", pull_policy: never', 'image zebra-web:1'),
+  row('image', `image: "zebra-ci:1@${pushedId('zebra-ci:1')}"`, 'image zebra-ci:1@'),
+  row('image', `image: "zebra-ci:skep-${pushedId('zebra-ci:1').slice(7)}"`, 'image zebra-ci:skep-'),
+  row('image', `image: "${pushedId('zebra-ci:1').slice(7, 19)}"`, 'no grant for image'),
   row('image', 'image: "zebra.test/private:1"', 'credentials for zebra.test/private'),
   row('runtime', 'runtime: other', 'runtime=other'),
   row('labels', `labels: ${rule('Host(`zebra.example.com`)')}`, 'conflicts with a route outside'),
@@ -36,7 +36,7 @@ export const attempts = [
   row(
     'deploy.labels',
     `deploy: {labels: ${rule('Host(`zebra.example.org`)')}}`,
-    'the host name zebra.example.org',
+    'hostname zebra.example.org',
   ),
   row(
     'labels',
@@ -44,7 +44,7 @@ export const attempts = [
     'middleware=m',
   ),
   row('cap_add', 'cap_add: [SYS_ADMIN]', 'capability=SYS_ADMIN'),
-  row('privileged', 'privileged: true', 'the right privileged'),
+  row('privileged', 'privileged: true', 'privilege privileged'),
   row('security_opt', 'security_opt: ["seccomp=unconfined"]', 'seccomp=unconfined'),
   row('pid', 'pid: host', 'pid=host'),
   row('network_mode', 'network_mode: host', 'network=host'),
@@ -59,27 +59,27 @@ export const attempts = [
   row(
     'gpus.capabilities gpus.count gpus.device_ids gpus.driver gpus.options',
     'gpus: [{count: 1}]',
-    'the right gpu',
+    'privilege gpu',
   ),
   row(
     ['capabilities', 'count', 'device_ids', 'driver', 'options']
       .map((key) => `deploy.resources.reservations.devices.${key}`)
       .join(' '),
     reserves('devices: [{capabilities: [gpu], count: 1}]'),
-    'the right gpu',
+    'privilege gpu',
   ),
   row(
     'deploy.resources.reservations.generic_resources',
     reserves('generic_resources: [{discrete_resource_spec: {kind: gpu, value: 1}}]'),
-    'the right gpu',
+    'privilege gpu',
   ),
-  row('ports.published ports.target ports.protocol', 'ports: ["5432:5432"]', 'the port 5432'),
-  row('ports.host_ip', 'ports: ["127.0.0.1:5432:5432"]', 'the port 5432'),
-  row('ports.mode', 'ports: [{mode: host, target: 80, published: 5432}]', 'the port 5432'),
+  row('ports.published ports.target ports.protocol', 'ports: ["5432:5432"]', 'port 5432'),
+  row('ports.host_ip', 'ports: ["127.0.0.1:5432:5432"]', 'port 5432'),
+  row('ports.mode', 'ports: [{mode: host, target: 80, published: 5432}]', 'port 5432'),
   row(
     'volumes.type volumes.source volumes.target',
     'volumes: ["/var/lib/skep:/a"]',
-    'the host directory /var/lib/skep',
+    'host directory /var/lib/skep',
   ),
   row(
     'volumes.read_only volumes.bind.create_host_path',
@@ -89,7 +89,7 @@ export const attempts = [
   row(
     '/volumes.*.name /volumes.*.external',
     'volumes: ["v:/a"]',
-    'the Docker volume zebra_data',
+    'Docker volume zebra_data',
     'volumes: {v: {name: zebra_data, external: true}}',
   ),
   row('/volumes.*.driver', 'volumes: ["v:/a"]', 'volume driver other', 'volumes: {v: {driver: other}}'),

@@ -54,7 +54,7 @@ async function planNames(notes: Notes, add: string, host: string, port: string):
   const lines = said.split('\n').filter((line) => line.includes('cannot reach'));
   const others = three.filter((other) => other !== host).join(', ');
   const isNamed =
-    lines.length === 1 && lines[0]?.includes(`${others} cannot reach ${port} of ${host} (`) === true;
+    lines.length === 1 && lines[0]?.includes(`${others} cannot reach ${port} on ${host} (`) === true;
   notes.holds(`the plan names only ${port} of ${host}`, isNamed, lines.join('; '));
 }
 
@@ -124,12 +124,12 @@ async function checkFromOutside(notes: Notes, when: string): Promise<void> {
 }
 
 const inTurn = [
-  ['h3', '7400/tcp', /port 7400 of h3/],
+  ['h3', '7400/tcp', /port 7400 on h3/],
   ['h2', '7401/tcp', /h2 .*:7401/],
   ['h3', '7402/tcp', /h3 .*:7402/],
-  ['h1', '7454/tcp', /h2, h3 cannot reach TCP port 7454 of h1/],
-  ['h2', '20000-32767/tcp', /h1, h3 cannot reach TCP ports 20000 to 32767 of h2/],
-  ['h1', '20000-32767/udp', /h2, h3 cannot reach UDP ports 20000 to 32767 of h1/],
+  ['h1', '7454/tcp', /h2, h3 cannot reach TCP port 7454 on h1/],
+  ['h2', '20000-32767/tcp', /h1, h3 cannot reach TCP ports 20000 to 32767 on h2/],
+  ['h1', '20000-32767/udp', /h2, h3 cannot reach UDP ports 20000 to 32767 on h1/],
 ] as const;
 
 async function playClosedPorts(notes: Notes): Promise<void> {
@@ -169,7 +169,7 @@ async function refuseAfterRules(notes: Notes, add: string): Promise<void> {
   const said = await atTerminal(notes, add, 4);
   notes.holds(
     'the second try names a port that the user denies',
-    said.includes('h2, h3 cannot reach 7402/tcp of h1'),
+    said.includes('h2, h3 cannot reach 7402/tcp on h1'),
   );
   await rig.must('h1', 'ufw delete deny 7402/tcp && test ! -e /opt/skep');
 }
@@ -187,7 +187,7 @@ async function comeAndGo(notes: Notes, ...before: readonly string[]): Promise<vo
     const { code } = await attempt(notes, `curl -fsS -m 5 -H 'Host: web.test' http://${host}/hostname`);
     notes.holds(`${host} serves the route as soon as the command has ended`, code === 0);
   }
-  await doctorNames(notes, 'h1', '80/tcp', /cannot reach TCP port 80 of h1/);
+  await doctorNames(notes, 'h1', '80/tcp', /cannot reach TCP port 80 on h1/);
   await type(notes, 'skep route rm web.test --yes && skep host rm h4 --yes');
   await holdsSoon(notes, 'the rules for the host and the route go with them', async () => {
     const now = await both();

@@ -120,7 +120,9 @@ export const forward: RowDefinition = {
       const audit = await here.types(`skep audit | grep 'requested '`);
       row.holds(
         'the audit log has the forward and both copies',
-        ['port forwarding', 'copy files to', 'from it'].every((words) => audit.includes(words)),
+        ['forward connections', 'copy files to', 'from the container'].every((words) =>
+          audit.includes(words),
+        ),
       );
     } finally {
       child.kill();

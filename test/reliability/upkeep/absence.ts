@@ -69,7 +69,10 @@ async function addLockedOut(notes: Notes): Promise<void> {
   await type(notes, 'skep ctx rm default && skep ctx add brief.json --name brief');
   await eventually('the context expires', () => rig.must(laptop, '! skep ps'));
   const { output } = await attempt(notes, 'skep ps');
-  notes.holds('the refusal names the user and the command', /of brief expired[^]*skep host add/.test(output));
+  notes.holds(
+    'the refusal names the user and the command',
+    /for brief expired[^]*skep host add/.test(output),
+  );
 
   await type(notes, 'skep host add root@h2 --yes');
   await hasData(notes, 'after skep host add');

@@ -81,7 +81,7 @@ async function rebootAll(notes: Notes): Promise<void> {
   const before = await boots();
   await underLoad(notes, async () => {
     const output = await interrupted(notes, 'skep host reboot --all --yes', ': rebooting');
-    notes.holds('the plan says that the database pauses', /shop_db pauses[^]*draining/.test(output));
+    notes.holds('the plan says that the database pauses', /shop_db will be down[^]*draining/.test(output));
     const rest = /continue with: (skep host reboot h\d h\d)$/m.exec(output)?.[1];
     if (rest === undefined) throw new Error('the interrupted command has not named the other two hosts');
     await untilBack(before);
@@ -139,7 +139,7 @@ async function removeServer(notes: Notes): Promise<void> {
     notes.holds('an interrupted command says how to continue', output.includes('To continue: skep host rm'));
     notes.holds(
       'skep status names the removal',
-      (await attempt(notes, 'skep status')).output.includes('for its removal'),
+      (await attempt(notes, 'skep status')).output.includes('for removal'),
     );
     await type(notes, remove);
   });

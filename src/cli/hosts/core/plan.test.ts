@@ -249,9 +249,9 @@ test.each([
 
 test.each([
   [{ boot: 'n0', hostname: 'n0' }, 'the same machine as root@n0'],
-  [{ arch: undefined, machine: 'FreeBSD amd64' }, 'it is FreeBSD amd64'],
+  [{ arch: undefined, machine: 'FreeBSD amd64' }, 'unsupported platform FreeBSD amd64'],
   [{ cluster: 'c1' }, 'still has data from cluster c1'],
-  [{ cluster: 'c2', release: 'r' }, 'another cluster, c2'],
+  [{ cluster: 'c2', release: 'r' }, 'belongs to cluster c2'],
   [{ addresses: [] }, 'no IP address'],
 ])('refuses %j', (facts, reason) => {
   const refusals = refusalsOf([...some(1), bare('x', '10.0.0.9', facts)], 'c1', usual);

@@ -82,8 +82,8 @@ test('an own certificate serves the hosts that it names, until it is deleted', a
     { name: 'a.b.shop.test' },
     { name: 'www.shop.test', hosts: ['www.shop.test'] },
   ]);
-  expect((await add(key, await signed(['shop.test']))).err).toContain('not valid for www.shop.test');
-  expect((await skep('https renew shop.test')).err).toContain('your own certificate');
+  expect((await add(key, await signed(['shop.test']))).err).toContain('does not cover www.shop.test');
+  expect((await skep('https renew shop.test')).err).toContain('custom certificate');
   expect((await skep('https rm shop.test')).err).toContain('HTTPS will fail for www.shop.test');
   await skep('https rm Shop.Test. --yes');
   await issued('www.shop.test');
@@ -96,7 +96,7 @@ test('status and journal warn before a certificate expires', async () => {
   await route('shop.test');
   const { problems, verdict, problemList, now } = await scene.api.client.call('status', {}, scene.api);
   expect(problems.join()).toContain('shop.test expires in 5d: Skep cannot renew');
-  expect(verdict?.items).toContainEqual({ level: 'warn', text: 'certificate of shop.test expires in 5d' });
+  expect(verdict?.items).toContainEqual({ level: 'warn', text: 'certificate for shop.test expires in 5d' });
   const found = problemList?.find(({ code }) => code === 'certificate.unhealthy');
   expect(found).toMatchObject({ subject: 'shop.test', severity: 'warning' });
   expect((now - (found?.since ?? now)) / dayMs).toBeCloseTo(21 - 5.5, 1);
@@ -112,7 +112,7 @@ test.each([
   ['DER', [new X509Certificate(leaf).raw, createPrivateKey(key).export({ type: 'sec1', format: 'der' })]],
   ['text from a mail', [`Grüße\n${(leaf.trim() + key).replaceAll('\n', ' \n\n  ')}`]],
 ])('it reads %s', async (_, contents) => {
-  expect((await add(...contents)).err).toContain('The certificate for its issuer is missing');
+  expect((await add(...contents)).err).toContain("The issuer's certificate is missing");
   await route('shop.test');
   expect(await pem('shop.test')).toBe(leaf + key);
 });
@@ -127,9 +127,9 @@ test.each([
   ['the key does not match the certificate', [leaf, authority.key]],
   ['the key is protected by a passphrase', [leaf, locked]],
   ['no private key', [leaf]],
-  ['but a certificate request', [request, key]],
+  ['contains a certificate request', [request, key]],
   ['is truncated', [leaf + authority.certificate.slice(0, 200), key]],
-  ['is damaged', [leaf.replace(/\n.{64}/, ''), key]],
+  ['is corrupt', [leaf.replace(/\n.{64}/, ''), key]],
   ['expired on', [await signed(['shop.test'], days(-9, -1)), key]],
   ['not valid before', [await signed(['shop.test'], days(1, 9)), key]],
   ['has no hostname', [authority.certificate, authority.key]],

@@ -97,7 +97,7 @@ test('a wildcard serves the routes below it, and each is renewed by ACME when it
 test('a newer certificate and an own one stay, whatever the order of the resolvers', async () => {
   const newer = await signed(['www.skep.org'], days(-1, 89));
   const file = { a: { Certificates: [entry(leaf), entry(newer)] }, b: { Certificates: [entry(leaf)] } };
-  expect((await importing(JSON.stringify(file))).err).toContain('Kept skep.org, www.skep.org');
+  expect((await importing(JSON.stringify(file))).err).toContain('Skipped skep.org, www.skep.org');
   await route('www.skep.org');
   expect(await pem('www.skep.org')).toBe(newer + key);
   const body = { key, certificate: await signed(['skep.org'], days(-1, 5)) };
@@ -113,10 +113,10 @@ test.each([
   ['the certificate expired on', entry(await signed(['skep.org'], days(-91, -1)))],
   ['the key does not match', entry(leaf, staging.key)],
   ['the key is corrupt', entry(leaf, key.slice(0, 90))],
-  ['the certificate is damaged', { ...entry(leaf), certificate: null }],
+  ['the certificate is corrupt', { ...entry(leaf), certificate: null }],
 ])('it names a certificate and does not use it: %s', async (words, bad) => {
   const { err } = await importing(fileOf(bad));
-  expect(err).toContain(`skep.org (le) is not used: ${words}`);
+  expect(err).toContain(`Skipped skep.org (le): ${words}`);
   expect(err).toContain('no usable certificates');
   await importing(fileOf(bad, entry(await signed(['good.org']))));
   expect([...state().edge.certificates.keys()]).toEqual(['good.org']);
@@ -125,7 +125,7 @@ test.each([
 test.each([
   ['is empty', '\n'],
   ['is truncated', fileOf(entry(leaf)).slice(0, -90)],
-  ['is not JSON', key.slice(40)],
+  ['is not valid JSON', key.slice(40)],
   ['no Traefik certificates', fileOf()],
   ['no Traefik certificates', 'null'],
 ])('it refuses a file that %s', async (words, content) => {

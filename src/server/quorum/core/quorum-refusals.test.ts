@@ -44,7 +44,7 @@ describe('removing', () => {
 
   it('never lets go what takes the majority, force or not', () => {
     const given = { ...removal, voters: voters(true, true, false), force: true, isCovered: true };
-    expect(() => refuseRemoving(given)).toThrow(/2 must/);
+    expect(() => refuseRemoving(given)).toThrow(/quorum requires 2/);
   });
 });
 
@@ -55,7 +55,7 @@ describe('adding', () => {
     ['a server', { ...able, isServer: true }, 3, /already a server/],
     ['a host that is away', undefined, 3, /host h9 is not connected/],
     ['a host that cannot', { isServer: false, serving: { can: false, reason: 'no etcd' } }, 3, /no etcd/],
-    ['a host with an older agent', { isServer: false, serving: undefined }, 3, /older/],
+    ['a host with an older agent', { isServer: false, serving: undefined }, 3, /too old/],
     ['an eighth one', able, 7, /already has the maximum of 7 servers/],
   ])('refuses %s', (_what, candidate, count, message) => {
     expect(() => refuseAdding('h9', candidate, count)).toThrow(message);
