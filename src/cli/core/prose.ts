@@ -96,7 +96,7 @@ export function eventLine(event: ClusterEvent, offsetMinutes: number | undefined
 
 const signs = { ok: ['green', '✓'], warn: ['yellow', '!'], bad: ['red', '✗'] } as const;
 
-/** The same as the first line of the terminal UI: `✗ 3 LRPs down   ✗ host-e lost 2m`. */
+/** The same as the first line of the terminal UI: `✗ 3 services down   ✗ host-e down 2m`. */
 function verdictLine({ items }: Headline, now: number, paint: Paint): string {
   const texts = items.map(({ level, text, since }, at) => {
     // What follows good news says what a loss would do. A tick would praise that.

@@ -131,7 +131,7 @@ test('an older cell is named, and an older server is a reason to wait', async ()
     'syslog: host old is running an older release that cannot send logs: skep upgrade\n',
   );
   expect((await skep('status -o json')).out).toContain('"sink.older"');
-  expect((await skep('debug newer')).out).toContain('Sinks: syslog');
+  expect((await skep('debug newer')).out).toContain('Log sinks: syslog');
   const server = {
     v: 1,
     server: 'old',
