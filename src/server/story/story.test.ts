@@ -57,7 +57,7 @@ test('the diff outlasts the LRP and its definitions', async () => {
 test.each([
   ['wbe', {}, 'ResourceNotFound', 'no record of service'],
   ['web', { kind: 'cell' }, 'ResourceNotFound', 'host "'],
-  ['web', { kind: 'task', index: 0 }, 'InvalidRequest', 'has no instances'],
+  ['web', { kind: 'task', index: 0 }, 'InvalidRequest', 'only services have instances'],
   ['web', { at: Date.UTC(2999, 0) }, 'InvalidRequest', 'in the future'],
 ])('%s with %o is refused', async (name, query, code, words) =>
   expect(await refusal(ask(viewer, name, query))).toMatchObject({

@@ -33,7 +33,7 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   const { index, kind: asked = index === undefined ? undefined : 'lrp' } = query;
   if (index !== undefined && asked !== 'lrp') {
     const hint = 'omit the index';
-    throw new SkepError('InvalidRequest', `a ${storyKindWord(asked)} has no instances`, {
+    throw new SkepError('InvalidRequest', 'only services have instances', {
       field: 'index',
       hint,
     });
