@@ -37,7 +37,7 @@ The API serves JSON over TLS on port 7400, and without TLS on \`/run/skep/skep.s
 
 ## Call it with curl
 
-On a server, root and members of the \`skep\` group can authenticate by writing a ticket to a file. The ticket is valid for 12 hours, or until the agent restarts. This example requires \`curl\` and \`jq\`:
+On a server, root and members of the \`skep\` group can authenticate on the local socket by requesting a ticket and writing it to the file named in the response. The ticket is valid for 12 hours, or until the agent restarts. This example requires \`curl\` and \`jq\`:
 
 \`\`\`sh
 api() { curl -sS --unix-socket /run/skep/skep.sock -H "${ticketHeader}: $ticket" "$@"; }

@@ -17,7 +17,7 @@ const settingsGuide = `Settings come from the following sources, in order of pre
 2. \`/etc/skep/agent.yaml\`, or the file specified with \`--config\`.
 3. The defaults below.
 
-The file is optional unless you pass \`--config\`. If a setting is invalid, the agent refuses to start and reports the file, line, field and reason. To apply changes, run \`systemctl restart skep\`, which does not stop any containers. For \`cell.devices\` and \`cell.allow*\`, \`systemctl reload skep\` is enough.
+The settings file is optional unless you pass \`--config\`. If a setting is invalid, the agent refuses to start and reports the file, line, field and reason. To apply changes, run \`systemctl restart skep\`, which does not stop any containers. For \`cell.devices\` and \`cell.allow*\`, \`systemctl reload skep\` is enough.
 
 ## Example
 
@@ -33,7 +33,7 @@ cell:
   optionalTags: [gpu]
 \`\`\`
 
-After joining, a host tracks the current servers, so it can reconnect even if those in \`join\` are gone. \`skep server add\` and \`skep server rm\` override the \`server\` setting, unless it is \`false\`.
+After joining, a host tracks the current servers, so it can reconnect even if the servers listed in \`join\` are gone. \`skep server add\` and \`skep server rm\` override the \`server\` setting, unless that setting is \`false\`.
 
 ## Editor support
 
@@ -45,7 +45,7 @@ If your editor uses the YAML language server, copy the schema next to your file 
 # yaml-language-server: $schema=./agent.schema.json
 \`\`\`
 
-This replaces the editor's default schema. For Compose files, list both \`compose.schema.json\` and the standard Compose schema in the \`yaml.schemas\` setting instead.
+A schema comment replaces the editor's default schema for that file. For Compose files, list both \`compose.schema.json\` and the standard Compose schema in the \`yaml.schemas\` setting instead.
 
 The schemas validate names, types and ranges. Skep also checks for invalid addresses, conflicting settings and other errors.
 
