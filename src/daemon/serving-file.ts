@@ -41,7 +41,7 @@ export function readServing(dataDir: string): Serving | undefined {
   return read(path, servingSchema) ?? { v: 1, serves: hasStore(dataDir), reason: restored, at: 0 };
 }
 
-const restored = 'the file was corrupt, so the role was inferred from the etcd data';
+const restored = "the role file was corrupt, so this host's role was inferred from the etcd data";
 const hasStore = (dataDir: string): boolean =>
   existsSync(join(etcdDataDirectory(join(dataDir, 'etcd')), 'member/wal'));
 

@@ -51,9 +51,9 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return roomText(refusal, need);
     case 'start-limit':
     case 'cell-start-limit':
-      return 'waiting for others to start';
+      return 'waiting for other containers to start';
     case 'preempts':
-      return `waiting for others to stop on ${cellId}`;
+      return `waiting for other instances to stop on ${cellId}`;
     case 'recovery':
       return refusal.message;
     case 'no-cells':

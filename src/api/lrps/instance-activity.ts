@@ -139,7 +139,7 @@ function phaseText(doing: InstanceActivity): string {
       return `the host has been stopping its container${span}${because}${untilText(at, nextAt, 'it will be killed')}`;
     case 'crashed': {
       const ago = since === undefined ? '' : ` ${atText(since)}`;
-      const alone = 'unless a server restarts it first, the host will do so';
+      const alone = 'unless a server restarts it first, the host will restart it';
       return `it crashed${ago}${because}${untilText(at, nextAt, alone)}`;
     }
   }

@@ -111,7 +111,7 @@ export function instanceHealth(
   const old = (records.suspect ?? records.evacuating)?.cellId;
   const why =
     problem === 'moving' && lrp.state === 'CLAIMED' && old !== undefined
-      ? `replacing the one on ${old}${pullingText(lrp, desired, facts)}`
+      ? `replacing the instance on ${old}${pullingText(lrp, desired, facts)}`
       : problemText(problem, records, desired, facts);
   const health = isOnItsWay(problem, since, facts.now) ? 'ok' : severities[problem];
   return { health, why, retryAt: retryOf(lrp) };

@@ -52,5 +52,5 @@ export function changedStepsText(before: Step | undefined, after: Step | undefin
   const textOf = (steps: readonly Step[]) =>
     steps.map(withoutLogins).map(innerText).join(', then ') || 'none';
   const [was, is] = [textOf(old), textOf(fresh)];
-  return [was, was === is ? 'same, but with different credentials or query' : is];
+  return [was, was === is ? 'unchanged, except for the credentials or query string in a URL' : is];
 }

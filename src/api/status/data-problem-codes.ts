@@ -18,7 +18,7 @@ export const volumeKinds = {
   'volume.newer': {
     ...volumeError,
     means:
-      'it was written by a newer image than the one in the restored cluster state, so the older image is not started',
+      'its data was written by a newer image than the one in the restored cluster state, so the older image is not started',
   },
   'volume.backup': { ...volumeError, means: 'its last backup failed' },
   'volume.drill': {
@@ -40,7 +40,7 @@ export const volumeKinds = {
     ...volumeWarning,
     means: "one of the image's `VOLUME` paths is missing from its backups and copies",
   },
-  'volume.changed': { ...volumeWarning, means: 'an update was rolled back, but the data was not' },
+  'volume.changed': { ...volumeWarning, means: "an update was rolled back, but the volume's data was not" },
   'volume.unknown': {
     ...volumeWarning,
     subject: 'volume:host:copy',

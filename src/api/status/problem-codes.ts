@@ -51,7 +51,7 @@ const kinds = {
     ...lrp,
     error: 'services are older than their data',
     means:
-      'after the restored backup was taken, it used a different mount or ran a newer image on a bind mount, so it is not started',
+      'the service changed its mounts, or ran a newer image on a bind mount, after the restored backup was taken. Skep does not start the older definition',
   },
   'update.waiting': {
     ...lrp,
@@ -220,7 +220,7 @@ const kinds = {
     subject: 'schedule',
     warning: 'jobs have ambiguous schedules',
     means:
-      'it was saved by an older release, with days that cron interprets differently or an ambiguous time zone such as BST',
+      'an older release saved the schedule, and either cron interprets its day fields differently or its time zone is ambiguous, such as BST',
   },
   'task.callback': {
     subject: 'task',
@@ -259,7 +259,7 @@ const kinds = {
   'certificate.lockout': {
     subject: 'host',
     warning: 'offline hosts need to be added again',
-    means: 'it is down and cannot rejoin automatically, or will soon be unable to',
+    means: 'the host is down and has lost, or will soon lose, the ability to rejoin automatically',
   },
   'certificate.away': {
     subject: 'host',
@@ -330,13 +330,13 @@ const kinds = {
   },
   'sink.older': {
     subject: 'sink',
-    warning: 'log sinks are missing hosts',
+    warning: 'log sinks get no logs from some hosts',
     means: 'a host is running an older release that cannot forward logs',
   },
   'image.lost': {
     subject: 'image',
     warning: 'images are missing',
-    means: 'a pushed image that a service or schedule needs is not on any host',
+    means: 'a pushed image required by a service or schedule was not found on any host',
   },
   'image.lost-earlier': {
     subject: 'image',

@@ -65,7 +65,10 @@ export function addCommand(host: Host): Command {
       choiceOption('--severity <level>', 'minimum severity to send (default: warning)', ['warning', 'error']),
     )
     .option('--to <address>', 'email recipient (repeatable; default: the SMTP user)', collect)
-    .option('--from <address>', "email sender (default: the SMTP user, or skep@ the recipient's domain)")
+    .option(
+      '--from <address>',
+      "email sender (default: the SMTP user, or skep@DOMAIN using the recipient's domain)",
+    )
     .option('--ca <file>', 'trust the private CA in this file, for this channel only')
     .option('--replace', 'replace the channel with the same --name, including all its options')
     .option('--no-test', 'skip the test message')

@@ -71,7 +71,10 @@ export function cellDrainCommand(host: Host): Command {
       parseWhole('--max-parallel', text, 1, 10_000),
     )
     .option('--force', 'stop everything immediately, without waiting for replacements')
-    .option('--anyway', 'drain even if some instances fit nowhere else; they keep running until the deadline')
+    .option(
+      '--anyway',
+      'drain even if some instances cannot be rescheduled; they keep running until the deadline',
+    )
     .option('--move-volumes', "move the hosts' volumes first, without prompting")
     .addOption(reasonOption())
     .option('-d, --detach', 'do not wait for the drain to finish')

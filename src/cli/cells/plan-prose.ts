@@ -69,7 +69,8 @@ export function planLines(plan: Plan, options: PlanTextOptions): string[] {
 function volumeRemedy({ unplaced, volumes = [] }: Plan): string[] {
   const helped = new Set(volumes.flatMap(({ to, instances }) => (to === undefined ? [] : instances)));
   const count = unplaced.filter(({ guid, index }) => helped.has(instanceName(guid, index))).length;
-  const what = count === 1 ? '1 of these with its volume' : `${count} of these with their volumes`;
+  const what =
+    count === 1 ? '1 of these instances with its volume' : `${count} of these instances with their volumes`;
   return count === 0 ? [] : [`However, draining with --move-volumes would move ${what}.`];
 }
 

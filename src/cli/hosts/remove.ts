@@ -64,7 +64,7 @@ export function hostRmCommand(host: Host): Command {
     .addOption(
       new Option(
         '--anyway',
-        'accept reduced fault tolerance, and leave behind the volumes of --every-cell services',
+        'continue even if this reduces fault tolerance or abandons the volumes of --every-cell services',
       ).formerly('--force'),
     )
     .option(

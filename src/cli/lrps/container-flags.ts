@@ -47,7 +47,7 @@ export function withContainerFlags(command: Command): Command {
     .option('-t, --tty', 'allocate a pseudo-TTY for the main process')
     .option(
       '--stop-signal <signal>',
-      "signal used to stop the container (default: the image's, or SIGTERM)",
+      "signal used to stop the container (default: the image's STOPSIGNAL, or SIGTERM)",
       parseSignal,
     )
     .option(
@@ -125,7 +125,7 @@ function parseNetwork(name: string) {
     throw wrongValue(
       '--network',
       name,
-      'the name of a shared network (for host and none, set networkMode in a file)',
+      'the name of a shared network (to use the host or none network mode, set networkMode in a file)',
     );
   return { name };
 }

@@ -51,7 +51,7 @@ export function parseEgress(texts: readonly string[]): EgressRule[] {
     if (texts.length === 1) return [];
     throw new SkepError('InvalidRequest', '--egress: none cannot be combined with other rules', {
       field: '--egress',
-      hint: 'remove none: anything the rules do not allow is already blocked',
+      hint: 'remove --egress none: anything the rules do not allow is already blocked',
     });
   }
   return texts.map((text) => {

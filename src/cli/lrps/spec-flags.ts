@@ -87,9 +87,10 @@ export function withSpecFlags(command: Command): Command {
     )
     .option('--user <user>', "run the command as this user (default: the image's user)")
     .addOption(
-      new Option('--workdir <path>', "run the command in this directory (default: the image's)").formerly(
-        '--dir',
-      ),
+      new Option(
+        '--workdir <path>',
+        "run the command in this directory (default: the image's WORKDIR)",
+      ).formerly('--dir'),
     )
     .option(
       '--entrypoint <program>',

@@ -173,7 +173,7 @@ function edgeCommand(host: Host): Command {
     .option('--servers', 'use the servers as edge hosts (the initial setting)')
     .option(
       '--proxy-from <range>',
-      'load balancers that send the PROXY protocol (repeatable)',
+      'address range of load balancers that use the PROXY protocol (repeatable)',
       collectRanges('--proxy-from'),
     )
     .option('--no-proxy-from', 'stop accepting the PROXY protocol')

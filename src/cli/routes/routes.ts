@@ -51,7 +51,7 @@ export function routesCommand(host: Host): Command {
     .summary('list routes with their traffic, errors and certificates')
     .description('Lists routes, the edge hosts, and the proxy addresses that applications must trust.')
     .argument('[route]', 'show only this route, with its options and metrics per service and instance')
-    .option('--app <name>', 'only list services in this application')
+    .option('--app <name>', 'only list routes to services in this application')
     .option('--lrp <name>', 'only list routes to this service')
     .details(manual)
     .watchable()

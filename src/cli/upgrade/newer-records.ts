@@ -27,9 +27,13 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
   [
     'tasks',
     'Tasks',
-    'These tasks could not be started, monitored or removed. Wait for them to finish, then remove them.',
+    'The older release would be unable to start, monitor or remove these tasks. Wait for them to finish, then remove them.',
   ],
-  ['volumes', 'Volumes', 'These volumes could not be mounted by new instances or backed up.'],
+  [
+    'volumes',
+    'Volumes',
+    'The older release would be unable to back up these volumes or mount them in new instances.',
+  ],
   [
     'settings',
     'Settings',

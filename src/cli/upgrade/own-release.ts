@@ -171,7 +171,7 @@ function keyOf(
     hint: "specify a host that has the key with --via USER@HOST. If the cluster was not created with 'skep host add', specify a release file",
     async ask(host) {
       const key = await pinnedKeyOn(host);
-      if (key === undefined) throw new Error('it has no signing key that matches its pinned key');
+      if (key === undefined) throw new Error('it has no signing key that matches its pinned public key');
       return { key, server: host };
     },
   });

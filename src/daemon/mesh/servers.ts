@@ -61,7 +61,7 @@ export class MeshServers {
 
   /** Sends the report now. */
   tell(): void {
-    this.#again.abort(new SkepError('Cancelled', 'the report has changed'));
+    this.#again.abort(new SkepError('Cancelled', 'the mesh status report has changed'));
     this.#again = new AbortController();
   }
 

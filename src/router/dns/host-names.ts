@@ -224,7 +224,7 @@ export class HostNames implements Names {
     for (const { which, conf, server, updates } of this.#servers) {
       const restart = async (): Promise<void> => {
         await validateConf(conf);
-        if (!(await answersAt(3 - which))) throw new Error('the other DNS server is not responding');
+        if (!(await answersAt(3 - which))) throw new Error("the host's other DNS server is not responding");
         await bringUp({ ...this.#options, conf, server, isNew: true, answers: () => answersAt(which) });
       };
       if (await updates.poll(() => server.pid(), restart)) return;

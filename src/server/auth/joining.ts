@@ -133,7 +133,7 @@ const renewCertificate: Handler<'renewCertificate'> = async (context, { body }, 
   const { answer, record } = await issueHost(context, makerOf(context), authorities, wanted);
   const message =
     left.length > 0
-      ? `${name} was issued regular host certificate ${record.serial}; revoked for server use and rejected by etcd: ${left.map(({ serial }) => serial).join(', ')}`
+      ? `${name} was issued regular host certificate ${record.serial}. Its previous certificates are revoked for server use and rejected by etcd: ${left.map(({ serial }) => serial).join(', ')}`
       : `${name} renewed its certificate: ${record.serial}`;
   const fixed = [hostKey(name), revokedKey(caller.serial ?? ''), caSetKey];
   const keys = [...fixed, ...left.map(({ serial }) => revokedKey(serial))];

@@ -35,7 +35,8 @@ function* awakeText(seen: Situation): Generator<string> {
   if (metrics !== '') yield `currently ${isPartial ? 'at least ' : ''}${metrics}`;
   if (load.open > 0) yield `active requests: ${load.open}`;
   if (instancesFor(policy, load) > instances * upAbove) {
-    if (unplaced > 0) yield `it needs more instances, but ${unplaced} already cannot be scheduled`;
+    if (unplaced > 0)
+      yield `it needs more instances, but ${unplaced} of the existing ones cannot be scheduled`;
     else if (instances >= policy.max) yield 'it needs more instances than its maximum allows';
   } else if (notFewer !== undefined && policy.max > fewest) {
     yield instances > fewest ? `it is not scaling down, because ${notFewer}` : notFewer;

@@ -63,7 +63,8 @@ function progressOf(
   const [trouble, refusal] = [instanceProblemOf({ ordinary }), ordinary.placementError?.message];
   if (trouble === 'unplaced' && refusal !== undefined)
     return { staysFor: refusal, doing: `cannot be scheduled elsewhere (${refusal})` };
-  if (trouble === 'crashed') return { doing: `has a crashing replacement (${crashWords(ordinary)})` };
+  if (trouble === 'crashed')
+    return { doing: `is waiting, because its replacement is crashing (${crashWords(ordinary)})` };
   return {
     doing: ordinary.cellId === undefined ? 'is waiting to be scheduled' : `is moving to ${ordinary.cellId}`,
   };

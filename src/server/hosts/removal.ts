@@ -128,7 +128,7 @@ function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['
     const text = `it has the only ${hasStandby ? 'current ' : ''}copy of volume ${name}`;
     return state.cells.has(host)
       ? {
-          text: `${text}, which no other host can take`,
+          text: `${text}, which cannot be moved to any other host`,
           hint: `for details: skep host drain --plan ${host}. Move the volume with skep volume move ${name} HOST, or delete it with skep volume rm ${name}`,
         }
       : {

@@ -43,7 +43,8 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   return { route, steps: [...steps.flat(), ...errors] };
 };
 
-const onlyDns = 'Like a CA, the server uses DNS and does not see entries in your /etc/hosts';
+const onlyDns =
+  'The server resolves names through DNS, as a CA does, so it does not see entries in your /etc/hosts';
 
 async function nameSteps(
   { addressesOf, replica: { state } }: ApiContext,

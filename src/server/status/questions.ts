@@ -193,8 +193,8 @@ function historyWarnings(state: ClusterState, next: DesiredLrp, running: Rollout
   const failed = state.definitions.get(guid)?.get(generation)?.value.failed;
   const how =
     watchEndOf(running) === undefined
-      ? 'in progress, and this one would replace it'
-      : 'still in its monitoring period, which this one would cut short';
+      ? 'in progress, and this update would replace it'
+      : 'still in its monitoring period, which this update would cut short';
   const took = running && `the ${running.kind} by ${running.by} is ${how}`;
   return [
     ...(took === undefined ? [] : [took]),

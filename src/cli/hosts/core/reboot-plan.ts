@@ -35,7 +35,7 @@ export function rebootLines(plans: readonly RebootPlan[], own: string | undefine
         ...pauses.map(pauseText),
         ...notes,
         ...(host === own
-          ? ['this command is running on that host, so it cannot check its health after the reboot']
+          ? ["this command is running on that host, so it cannot check the host's health after the reboot"]
           : []),
         ...risks.map(({ text }) => `WARNING: ${text}`),
         ...(refusal === undefined ? [] : [`REFUSED: ${refusal.text}`]),

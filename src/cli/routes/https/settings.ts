@@ -31,9 +31,9 @@ export function setCommand(host: Host): Command {
     .option('--ca <file>', 'also trust this private CA when connecting to the ACME server')
     .option('--no-ca', 'trust only public CAs')
     .option('--acme-for <domain>', 'also use ACME for this internal domain', more)
-    .option('--no-acme-for', 'clear this list of domains')
+    .option('--no-acme-for', 'clear the list of --acme-for domains')
     .option('--internal-for <domain>', "use Skep's internal CA for this public domain", more)
-    .option('--no-internal-for', 'clear this list of domains')
+    .option('--no-internal-for', 'clear the list of --internal-for domains')
     .option(
       '--nat-address <address>',
       'NAT address that forwards to the edge hosts but is only reachable from outside',

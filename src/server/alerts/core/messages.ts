@@ -81,7 +81,7 @@ function summary(first: Outgoing, all: readonly Outgoing[], origin: Origin): Out
     severity: messages.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
     applications: [...new Set(messages.flatMap(({ applications }) => applications))],
     title: `${all.length} problems`,
-    text: `These problems were grouped into one message, because so many ${state === 'firing' ? 'started' : 'were resolved'} at once.`,
+    text: `These problems were grouped into one message because they ${state === 'firing' ? 'started' : 'were resolved'} at the same time.`,
     hint: 'skep alert ls',
     affected: messages.slice(0, listedMax).map(({ title }) => title),
     ...(all.length > listedMax && { more: all.length - listedMax }),

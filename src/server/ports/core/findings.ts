@@ -17,7 +17,7 @@ export interface Tries {
 
 const consequences: Readonly<Record<NeededPort['purpose'], string>> = {
   api: 'Every host must be able to reach every server',
-  alive: 'They consider that host down and send no traffic to its instances',
+  alive: 'The other hosts consider that host down and send no traffic to its instances',
   services: 'Connections to instances on that host fail',
   routes: 'Clients cannot reach routes on that host',
 };

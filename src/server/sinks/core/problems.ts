@@ -57,7 +57,7 @@ function older({ name, cells }: SinkView): FoundProblem[] {
   return [
     problem('sink.older', {
       subject: name,
-      short: `sink ${name} is missing hosts`,
+      short: `some hosts cannot send to sink ${name}`,
       text,
       ...justRun('upgrade the hosts', 'upgrade'),
     }),

@@ -42,7 +42,7 @@ function endsOf(strays: readonly UnknownContainer[]): string[] {
   return [
     ...(guids.length === 0 ? [] : [`run skep rm ${names} to stop ${whose}`]),
     ...(strays.some(({ isWanted }) => isWanted)
-      ? ['those belonging to existing services will stop once replaced']
+      ? ['containers belonging to existing services will stop once replaced']
       : []),
   ];
 }

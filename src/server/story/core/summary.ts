@@ -49,7 +49,7 @@ export function summaryOf(
           restoreText(context),
           drainText(context),
           context.old &&
-            `That was a replacement: the old ${context.old.name} was still running on ${context.old.cellId}`,
+            `That instance was a replacement: the old ${context.old.name} was still running on ${context.old.cellId}`,
           changeText(incident, change),
           repeatsText(context),
           unplacedText(incident, sequel),

@@ -82,7 +82,7 @@ function setTime({ words, model, shell }: CommandInput): readonly Effect[] {
   try {
     const at = Math.round(shell.parseTime('at', text, { now, offsetMinutes }));
     if (at < 0 || at > now) return warn(`${text} is not between 1970 and now`);
-    return [...set({ at }), ...inform('the past is read-only', 'press @ and Enter for live data')];
+    return [...set({ at }), ...inform('read-only while viewing the past', 'press @ and Enter for live data')];
   } catch (error) {
     return warn(messageOf(error));
   }

@@ -125,7 +125,7 @@ function drawMessage(workspace: Workspace, screen: PaneScreen, canvas: Canvas, t
   if (message === '') return;
   const prefix = prefixName(workspace);
   const isPaused = state === 'open' && screen.isInputPaused === true;
-  const resume = isPaused ? `Check what arrived, then press ${prefix} r to resume` : '';
+  const resume = isPaused ? `Check for lost input, then press ${prefix} r to resume` : '';
   const keys = state === 'ended' ? `Enter: close, ${prefix} r: restart` : resume;
   const role: Role = (state === 'open' && !isPaused) || state === 'ended' ? 'badge' : 'badgeDanger';
   const room = Math.max(1, canvas.columns - 1);
@@ -183,7 +183,7 @@ function scrollLine(workspace: Workspace, top: number, screens: PaneScreens): st
   const screen = screens(tabOf(workspace)?.focus ?? '');
   const back = screen === undefined ? 0 : Math.max(0, screen.topLine - Math.max(top, screen.firstLine));
   const all = screen === undefined ? 0 : screen.topLine - screen.firstLine;
-  return `SCROLL ${back} of ${all} lines back  / ? search  n N next  g G top/end  q quit`;
+  return `SCROLL up ${back}/${all} lines  / ? search  n/N next/prev  g/G top/bottom  q quit`;
 }
 
 function drawTabs(workspace: Workspace, canvas: Canvas, y: number, theme: Theme, screens: PaneScreens): void {

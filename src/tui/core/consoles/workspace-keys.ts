@@ -90,7 +90,7 @@ export const paneCommands: readonly PaneCommand[] = [
   resize('K', 'up'),
   resize('J', 'down'),
   { keys: ['['], help: 'scroll and search: / n N; q to quit', run: scroll },
-  { keys: ['='], help: 'toggle input to all panes in the tab; asks first', run: typeToAll },
+  { keys: ['='], help: 'toggle sending input to all panes in the tab; asks first', run: typeToAll },
   {
     keys: ['r'],
     help: 'reconnect, resume paused input, or restart a closed console',

@@ -136,7 +136,7 @@ function answered(
   if (key.name !== 'y') return only(workspace);
   if (question === 'end') return { workspace: next, effects: [{ do: 'end', pane }] };
   const all = writablePanes(workspace, screens);
-  if (all.length < 2) return flashTurn(next, 'no other consoles are still open');
+  if (all.length < 2) return flashTurn(next, 'no other open consoles in this tab');
   return flashTurn(withTab(next, { typeToAll: all }), `sending input to ${all.length} panes`);
 }
 
@@ -158,7 +158,7 @@ export function workspacePaste(workspace: Workspace, text: string): WorkspaceTur
   if (mode.kind === 'search')
     return only(withMode(workspace, { ...mode, editor: typeText(mode.editor, text) }));
   if (mode.kind !== 'type' && mode.kind !== 'resize')
-    return flashTurn(workspace, 'nothing was pasted: finish this first, or press Escape');
+    return flashTurn(workspace, 'nothing was pasted: press Escape to return to the console first');
   if (isReadOnly(pane))
     return flashTurn(workspace, `${pane.request.target} is read-only: nothing was pasted`);
   return {

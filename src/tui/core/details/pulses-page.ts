@@ -23,7 +23,7 @@ function pageOf(state: PulsesState): Page {
     crumb: 'pulses',
     title: 'pulses',
     filter: '',
-    noFilter: 'press Enter to open a list that can',
+    noFilter: 'press Enter to open a list, then filter it',
     typing: false,
     ownKeys: [['!', 'problems and fixes']],
     wants: [...pulseKinds.map((kind) => viewWant(kind, { kind }, 1)), { kind: 'events', id: 'events' }],

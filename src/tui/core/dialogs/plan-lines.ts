@@ -57,7 +57,7 @@ function refusedLines({ unplaced }: Plan): readonly Line[] {
     };
     return refusal.change === undefined
       ? [line]
-      : [line, { text: `  to make it fit: ${refusal.change}`, role: 'hint' }];
+      : [line, { text: `  possible fix: ${refusal.change}`, role: 'hint' }];
   });
   const more = unplaced.length - refusedMax;
   return more > 0 ? [...lines, { text: `and ${more} more cannot be scheduled`, role: 'bad' }] : lines;

@@ -51,7 +51,7 @@ export function updateSpec(words: UpdateWords): ActionSpec {
       replaces: seen.plan === undefined ? [] : replacedLines(seen.plan),
       keeps: keptLines(seen.plan),
       survives: survivalOf(seen),
-      undo: say('automatic if a new instance fails', `later: skep rollback ${guid}`),
+      undo: say('rolls back automatically if a new instance fails', `later: skep rollback ${guid}`),
     }),
     act: (values, seen) => [startCall(guid, { ...bodyOf(values, seen), ...onlyIfShown(seen) })],
     done: () => `updating ${guid}`,

@@ -41,7 +41,11 @@ function ranged(state: ViewState): ViewStep {
   if (row === undefined) return warned(state, 'nothing selected');
   const from = lastMark === undefined ? -1 : list.rows.findIndex(({ key }) => key === lastMark);
   if (lastMark !== undefined && from < 0)
-    return warned(state, 'the last marked row is too far away', 'mark the first row of the range with Space');
+    return warned(
+      state,
+      'the last marked row is too far away to mark a range',
+      'mark the first row of the range with Space',
+    );
   const at = list.at - list.start;
   const first = lastMark === undefined ? at : from;
   return marked(state, list.rows.slice(Math.min(first, at), Math.max(first, at) + 1), row.key);

@@ -323,7 +323,7 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
   if (step === -1 && state.hides && state.top === undefined && last !== undefined)
     return { page: pageOf(withDay(pausedAt(state, { line: last, row: 0 }), context)) };
   if (step === 1 && until !== undefined)
-    return say('no match in the next lines: press G for the latest, then N to search back');
+    return say('no more matches in the loaded logs: press G, then N to search from the end');
   return say(step === 1 ? 'no more matches below' : 'no more matches above');
 }
 

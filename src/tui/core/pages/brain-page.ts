@@ -48,7 +48,7 @@ export function storeFacts({ server, own, problem, members }: StoreMetrics): rea
   const others = members.filter((member) => member.server !== server || own === undefined);
   if (others.length > 0) {
     const text = others.map((member) => `${member.server} ${formatBytes(member.dbBytes)}`).join(', ');
-    facts.push({ key: own === undefined ? 'etcd size' : 'and on', text, role: 'dim' });
+    facts.push({ key: own === undefined ? 'etcd size' : 'other servers', text, role: 'dim' });
   }
   return facts;
 }

@@ -92,7 +92,7 @@ function moveQuestion(title: string, volume: VolumeView, left: RouteOutput<'list
         mountedBy.length === 0 ? '' : `${mountedBy.join(', ')}: down while the final changes are copied`,
       ),
       keeps: say(`the old data on ${home} as ${text}@${epoch}, until you remove it`),
-      undo: say(`automatic if a step fails; later: skep volume move ${text} ${home}`),
+      undo: say(`rolls back if a step fails; later: skep volume move ${text} ${home}`),
     }),
     act: ({ cell = '' }) => [call('move', 'moveVolume', { params: idOf(volume), body: { cell } }, true)],
     command: ({ cell }) => `skep volume move ${text} ${cell || 'HOST'}`,
@@ -277,7 +277,7 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
         changes: [
           ...choice,
           ...say(
-            `Its home host ${volume.home} is down, so the data is restored to this host. You will be asked to confirm first`,
+            `Its home host ${volume.home} is down, so the data is restored to the host you choose. You will be asked to confirm first`,
           ),
         ],
       }),
