@@ -169,7 +169,7 @@ test.each<Row>([
     'it crashed, and no server has heard it',
     { crash },
     {},
-    'it crashed 5 s ago: exited with 1; unless a server restarts it first, the host will do so in 25 s',
+    'it crashed 5 s ago: exited with 1; unless a server restarts it first, the host will restart it in 25 s',
   ],
   ['it has just ended', { container: container('exited') }, {}, 'it crashed 2 s ago: Exited with status 3'],
   [

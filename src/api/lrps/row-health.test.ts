@@ -161,7 +161,7 @@ describe('an LRP', () => {
     [
       'is queued',
       lrp([{ ordinary: { placementError: refusal({ code: 'start-limit' }) } }]),
-      'ok waiting for others to start',
+      'ok waiting for other containers to start',
     ],
     ['is not ready yet', lrp([{ ordinary: { ...running, routable: false } }]), 'ok not ready'],
     [
@@ -214,7 +214,7 @@ test.each<readonly [slot: keyof IndexRecords, slots: Slots, expected: string]>([
   [
     'ordinary',
     { evacuating: leaving, ordinary: { state: 'CLAIMED', cellId: 'host-a' } },
-    'warn replacing the one on host-b',
+    'warn replacing the instance on host-b',
   ],
   [
     'ordinary',

@@ -26,7 +26,7 @@ test.each(['(', '(a+)+\\1', 'a{900}b{900}(c*)*'])('%j is refused with what to do
   await expect(matcher(grep)).rejects.toMatchObject({
     code: 'InvalidRequest',
     field: '--grep',
-    hint: expect.stringContaining('pipe to grep'),
+    hint: expect.stringContaining('pipe the logs to grep'),
   });
 });
 

@@ -66,7 +66,7 @@ test('a plan has only the steps that differ, without the login and the query of 
     'set-up download http://(hidden)@a/1?(hidden) to /app → download http://a/2?(hidden) to /app',
   ]);
   expect(planOf('http://a/1?old', 'http://a/1?new')).toEqual([
-    'set-up download http://a/1?(hidden) to /app → same, but with different credentials or query',
+    'set-up download http://a/1?(hidden) to /app → unchanged, except for the credentials or query string in a URL',
   ]);
 });
 

@@ -277,7 +277,7 @@ test('a drain lists the volumes, and is refused while their instances would stay
   await seedDb();
   expect((await skep('plan drain a')).out).toMatch(/^data +1G +a +b +db\/0$/m);
   expect((await skep('plan drain a')).out).toMatch(
-    /\n.*--move-volumes would move 1 of these with its volume/,
+    /\n.*--move-volumes would move 1 of these instances with its volume/,
   );
   await refused('cell drain a -d', 'VOLUME TO MOVE', 'use --move-volumes to move their volumes first');
   expect(state().cellSpecs.size).toBe(0);

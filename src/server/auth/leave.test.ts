@@ -116,7 +116,7 @@ test('a host that stands down by itself loses what it had as a server; one that 
   expect(told).toContainEqual(
     expect.stringMatching(
       new RegExp(
-        `^d: d was issued regular host certificate .*; revoked for server use and rejected by etcd: .*${serialOf(second)}`,
+        `^d: d was issued regular host certificate .*. Its previous certificates are revoked for server use and rejected by etcd: .*${serialOf(second)}`,
       ),
     ),
   );

@@ -199,7 +199,7 @@ describe('while one goes on', () => {
     expect(await refusal(planned(third))).toMatchObject(refused);
     expect(await planned({ ...third, takeOver: true })).toMatchObject({
       warnings: expect.arrayContaining([
-        expect.stringMatching(/^the update by .* is in progress, and this one would replace it$/),
+        expect.stringMatching(/^the update by .* is in progress, and this update would replace it$/),
       ]),
     });
     expect(await begin({ ...third, takeOver: true })).toMatchObject({ definition: 3 });

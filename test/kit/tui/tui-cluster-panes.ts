@@ -51,7 +51,7 @@ const instances: Readonly<Record<string, readonly ViewRow[]>> = {
     }),
     instance('shop-api/4', 'host-c', {
       health: 'warn',
-      why: 'replacing the one on host-e: pulling image',
+      why: 'replacing the instance on host-e: pulling image',
       state: 'CLAIMED',
       since: clusterNow - 2 * minute,
     }),

@@ -16,13 +16,13 @@ describe('notes', () => {
     [
       'of an LRP that is wanted: nobody is told to remove it',
       [lrp('web', 0, true)],
-      [`${still} 1 (web/0); those belonging to existing services will stop once replaced`],
+      [`${still} 1 (web/0); containers belonging to existing services will stop once replaced`],
     ],
     [
       'of both',
       [lrp('late', 0), lrp('web', 0, true)],
       [
-        `${still} 2 (late/0, web/0); run skep rm late to stop 1 of them; those belonging to existing services will stop once replaced`,
+        `${still} 2 (late/0, web/0); run skep rm late to stop 1 of them; containers belonging to existing services will stop once replaced`,
       ],
     ],
     ['a task, which ends by itself', [{ guid: 'job', isWanted: false }], [`${still} 1 (job)`]],

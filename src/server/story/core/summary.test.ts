@@ -142,7 +142,7 @@ test('a crash of a replacement says that the old instance ran, and its rollback 
     runs('03:05:33'),
   ];
   const { page } = tell(events, '03:05:30');
-  expect(page).toContain('That was a replacement: the old web/0 was still running on a.');
+  expect(page).toContain('That instance was a replacement: the old web/0 was still running on a.');
   expect(page).toContain('Skep started a rollback');
   expect(page).not.toContain('recovered');
 });
