@@ -344,7 +344,9 @@ export class CellNetwork {
     throw new SkepError(
       'InvalidRequest',
       `host ${this.#options.config.cellId} cannot restrict outbound traffic, because ${why}`,
-      { hint: `see why: skep doctor. Or run the service on other hosts, or without ${limit}` },
+      {
+        hint: `for details: skep doctor. Alternatively, run the service on other hosts, or remove its ${limit}`,
+      },
     );
   }
 }

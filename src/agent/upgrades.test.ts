@@ -101,7 +101,7 @@ it('does one at a time, and only what the journal says', async () => {
   installer.release();
   await first;
   await expect(ask(upgrades, 'last', order)).rejects.toThrow(
-    'the client asked for install, but the audit log says last',
+    'the requested action (install) does not match the action recorded in the audit log (last)',
   );
 });
 

@@ -49,7 +49,7 @@ export class Upgrades implements StreamService<UpgradeRequest> {
     if (order.action !== request.action) {
       throw new SkepError(
         'InvalidRequest',
-        `the client asked for ${order.action}, but the audit log says ${request.action}`,
+        `the requested action (${order.action}) does not match the action recorded in the audit log (${request.action})`,
       );
     }
     const report =

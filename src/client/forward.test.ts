@@ -141,7 +141,7 @@ test('a new connection waits for another server, and for the next instance', asy
   second.refusals.push(new SkepError('NotRunning', 'db/0 does not run now'));
   second.index = 1;
   expect(await text(open().end())).toBe('here');
-  expect(states).toEqual(['host-a is away; holding new connections', 'db/1']);
+  expect(states).toEqual(['host-a is away; queuing new connections', 'db/1']);
 });
 
 test('a local port that is taken is refused, with another one to type', async () => {

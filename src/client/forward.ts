@@ -115,7 +115,7 @@ class RunningForward implements Forward {
           throw error;
         }
         // The reason may have a time in it, and so change with each try.
-        if (waitMs === firstRetryMs) this.#report(`${error.message}; holding new connections`);
+        if (waitMs === firstRetryMs) this.#report(`${error.message}; queuing new connections`);
         if (error.code === 'Unavailable') this.#server = await this.#answeringServer(signal);
       }
       await clock.sleep(waitMs, signal);

@@ -87,7 +87,7 @@ export const capabilities = {
   },
   // Without the field a job only refuses more.
   allowMissing: {
-    what: 'restores with a missing VOLUME',
+    what: 'restoring backups that have no data for an image VOLUME',
     format: 1,
     fields: { volume: ['job.allowMissing'] },
   },
@@ -159,7 +159,12 @@ export const capabilities = {
       revision: ['services.lrp.logLinesPerSecond', 'services.lrp.logBytesPerSecond'],
     },
   },
-  pathLogins: { servers: 'path-logins', cells: 'path-logins', what: 'per-path authentication', format: 1 },
+  pathLogins: {
+    servers: 'path-logins',
+    cells: 'path-logins',
+    what: 'per-path registry credentials',
+    format: 1,
+  },
   requestWait: {
     servers: 'request-wait',
     what: 'the setting requestWaitSeconds',
@@ -199,7 +204,7 @@ export const capabilities = {
   },
   skippedBackups: {
     servers: 'skipped-backups',
-    what: 'backups that a restore skipped',
+    what: 'retaining backups that were skipped during a restore',
     format: 5,
     fields: { volume: ['skippedBackups'] },
   },
@@ -264,7 +269,7 @@ export const capabilities = {
   likeTasks: {
     servers: 'like-tasks',
     cells: 'like-tasks',
-    what: 'tasks with input or with the network rules of a service',
+    what: "tasks that read standard input or use a service's network rules",
     format: 3,
     fields: { task: ['service', 'interactive'] },
   },
@@ -278,7 +283,7 @@ export const capabilities = {
   // The server writes them again.
   settledSerials: {
     servers: 'settled-serials',
-    what: 'restarts after a revocation',
+    what: 'restarts after a certificate revocation',
     format: 1,
     fields: { server: ['settledSerials'] },
   },
@@ -322,7 +327,7 @@ export const capabilities = {
     fields: { presence: ['outerAddress'], actual: ['netInfo.outerAddress'] },
   },
   requestIds: { what: 'request IDs', format: 1, fields: { event: ['requestId'] } },
-  provedCopies: { cells: 'proved-copies', what: 'verifying copies by content', format: 1 },
+  provedCopies: { cells: 'proved-copies', what: 'verifying the contents of volume copies', format: 1 },
   wholePresence: {
     servers: 'format-3',
     what: 'extended host reports',
@@ -405,7 +410,7 @@ export const capabilities = {
   preparations: {
     servers: 'preparations',
     cells: 'preparations',
-    what: 'preparing a start before the old instance stops',
+    what: 'preparing a replacement before the old instance stops',
     format: 1,
     fields: { rollout: ['turns.preparation'], actual: ['preparation'], definition: ['failed.neverRan'] },
   },

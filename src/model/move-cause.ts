@@ -30,7 +30,7 @@ const phrases = {
   'cells-fit': ({ count }) => (count === 1 ? '1 host is eligible' : `${count} hosts are eligible`),
   bound: ({ cellId }) => `its assignment to host ${cellId} has changed`,
   'cell-unfit': ({ cellId }) => `host ${cellId} is no longer eligible`,
-  'cell-forgotten': ({ cellId }) => `host ${cellId} was forgotten`,
+  'cell-forgotten': ({ cellId }) => `host ${cellId} was removed with skep host forget`,
   'not-started': ({ cellId, minutes }) => `host ${cellId} did not start it within ${minutes} minutes`,
   'not-stopped': ({ cellId, minutes }) => `host ${cellId} did not stop it within ${minutes} minutes`,
 
@@ -65,7 +65,7 @@ const phrases = {
   'task-lost': () => 'cell disappeared before completion',
   'task-drained': () => 'cell was drained before completion',
   'task-kept': () => 'its retention period has expired',
-  'task-unresolved': () => 'the client that collected its result did not delete it',
+  'task-unresolved': () => "the client collected the task's result but did not delete the task",
 
   forgotten: () => 'it was removed and has no instances left',
 } satisfies Record<string, (cause: Fields) => string>;

@@ -140,7 +140,7 @@ export function refusalText(cause: RefusalCause): string {
     case 'repelled':
       return `${noCell}: every eligible host runs a service that must not share a host with it`;
     case 'max-per-cell':
-      return `${noCell}: every eligible host already runs ${count} of ${listed(wanted)}, the maximum per host`;
+      return `${noCell}: every eligible host already runs the maximum number of instances of ${listed(wanted)} (${count} per host)`;
     case 'host-ports':
       return `${noCell}: host port ${wanted.join(', ')} is in use on every eligible host`;
     case 'rights':

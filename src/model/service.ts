@@ -132,7 +132,7 @@ const privateRange = /^(10\.\d+|172\.(1[6-9]|2\d|3[01])|192\.168|198\.1[89])\./;
 function rangeProblem(text: string): string | undefined {
   const [address = '', bits] = text.split('/');
   if (networkRange(text) === undefined || bits !== '16')
-    return 'must have 65,536 addresses, such as 198.19.0.0/16';
+    return 'must be a /16 range (65,536 addresses), such as 198.19.0.0/16';
   if (!privateRange.test(address))
     return 'must be a private range (in 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16) or in 198.18.0.0/15, to avoid conflicts with public addresses';
   return address.endsWith('.0.0') ? undefined : `must begin with ${addressAt(text, 0)}`;

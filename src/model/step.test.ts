@@ -13,7 +13,7 @@ const download = (from: string, more = {}): Step => ({ kind: 'download', from, t
 test('a tree that is too deep, too wide or too large is refused', () => {
   expect(issuesOf(nested(12))).toBeUndefined();
   for (const depth of [13, 100_000])
-    expect(issuesOf(nested(depth))).toEqual([': may be at most 12 steps deep']);
+    expect(issuesOf(nested(depth))).toEqual([': may be nested at most 12 levels deep']);
   const wide = (length: number) => ({ kind: 'parallel', actions: Array.from({ length }, () => sh('true')) });
   expect(issuesOf(wide(99))).toBeUndefined();
   expect(issuesOf(wide(100))?.join()).toMatch('at most 100 steps');

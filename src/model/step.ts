@@ -122,7 +122,7 @@ function excessOf(value: unknown): string | undefined {
   for (let depth = 1; level.length > 0; depth++) {
     count += level.length;
     if (count > stepLimits.steps) return `may have at most ${stepLimits.steps} steps: use a script for more`;
-    if (depth > stepLimits.depth) return `may be at most ${stepLimits.depth} steps deep`;
+    if (depth > stepLimits.depth) return `may be nested at most ${stepLimits.depth} levels deep`;
     level = level.flatMap((one) => {
       const { action = [], actions = [] } = Object(one) as Record<string, unknown>;
       return [action, actions].flat();
@@ -155,7 +155,7 @@ const checked = z.unknown().transform((value, context): Step => {
   for (const issue of error?.issues ?? []) refuse(issue.message, issue.path);
   if (data === undefined) return z.NEVER;
   return JSON.stringify(data).length > stepLimits.bytes
-    ? refuse(`may have at most ${stepLimits.bytes} characters as JSON`)
+    ? refuse(`must be at most ${stepLimits.bytes} characters when encoded as JSON`)
     : data;
 });
 

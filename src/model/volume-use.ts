@@ -72,7 +72,7 @@ export function mountText(mount: Mount): string {
       ? [`host directory ${mount.source}`, mount.create === true && 'created if missing']
       : [
           `volume ${mount.volume}${mount.each === true ? ' for each instance' : ''}`,
-          mount.subpath !== undefined && `only ${mount.subpath}`,
+          mount.subpath !== undefined && `subpath ${mount.subpath}`,
           mount.noCopy === true && 'not populated from the image',
         ];
   return [...words, mount.readOnly === true && 'read-only'].filter(Boolean).join(', ');

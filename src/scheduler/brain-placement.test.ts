@@ -196,7 +196,7 @@ describe('a cell that the leader does not hear', () => {
     expect(ordinary(b.state)).toMatchObject({ state: 'RUNNING', cellId: 'a' });
     expect(ordinary(b.state, 1)).toMatchObject({ state: 'CLAIMED', cellId: 'a' });
     expect(events(b.state, 'instance.placed')).toEqual([
-      'web/1: placed on a; the leader gets no response from a, but no other host was available',
+      'web/1: placed on a; a did not respond to the leader, but no other host was available',
     ]);
   });
 });

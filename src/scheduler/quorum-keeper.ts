@@ -276,7 +276,7 @@ class Keeper {
     const { compare, puts, serials } = await certificates.leaving(server, { by, signal: this.#term.signal });
     if (serials.length === 0) return { compare, puts };
     const which = `${serials.length === 1 ? 'certificate' : 'certificates'} ${serials.join(', ')}`;
-    const what = `${which} of ${server}: revoked for server use and rejected by etcd. The host can still use it to run containers until it is reissued`;
+    const what = `${which} of ${server}: revoked for server use and rejected by etcd, but still valid for running containers until reissued`;
     return { compare, puts: [...puts, this.#line('auth.certificate', server, what, now, by)] };
   }
 }

@@ -72,7 +72,7 @@ export class ConsoleClient {
 
   /** Tells the client why, and disconnects it. */
   rejectInput(): void {
-    const message = 'this console cannot resume your input';
+    const message = 'cannot resume sending input to this console after reconnecting';
     this.control({ kind: 'error', code: 'InvalidRequest', message, hint: 'open a new console' });
     void this.drained().then(() => this.socket.close(1008, message));
   }

@@ -137,7 +137,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
         return started;
       })
       .finally(() => this.#opening.delete(id));
-    if (signal.aborted) void session.close('the client disconnected before it opened', undefined);
+    if (signal.aborted) void session.close('the client disconnected before the console opened', undefined);
     const shell = loginShells[place.isHost ? 1 : 0];
     const what = place.args.length === 0 ? shell : place.args.join(' ').slice(0, 200);
     this.#tell('console.opened', session.info, `opened through server ${via}: ${what}`, by);

@@ -244,7 +244,7 @@ function memoryCheck(memory: HostProbe['memory']): Check {
       'memory',
       verdict,
       value,
-      'skep top   # shows what uses it; skep host cordon HOST stops new placements',
+      'skep top   # shows memory usage; skep host cordon HOST stops scheduling on this host',
     );
   });
 }

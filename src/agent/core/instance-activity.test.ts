@@ -163,7 +163,7 @@ test.each<Row>([
     'nobody claims it',
     { assigned: undefined, container: container('running') },
     {},
-    'the host has been stopping its container: it is no longer assigned to this host, which is checking whether to keep it',
+    'the host has been stopping its container: it is no longer assigned to this host; the host is checking whether to keep the container',
   ],
   [
     'it crashed, and no server has heard it',

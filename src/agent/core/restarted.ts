@@ -7,4 +7,4 @@ interface Started {
 export const wasRestarted = (before: Started, now: Started): boolean =>
   before.startedAt !== undefined && now.startedAt !== undefined && before.startedAt !== now.startedAt;
 
-export const restartedText = 'its container was restarted, so its steps cannot continue';
+export const restartedText = 'its container was restarted, so the remaining steps cannot run';

@@ -127,7 +127,7 @@ async function loadOnBlobs(
     if ((await inspect()).Manifests?.[0]?.Available === true) return id;
     throw new SkepError(
       'Internal',
-      'a layer that was skipped in the transfer is missing from the container engine',
+      'a layer was not transferred because the container engine appeared to have it, but it is now missing',
     );
   } catch (error) {
     // With a name, it was here before.

@@ -51,7 +51,7 @@ export class RegistryClient {
     const part = (name: string) => new RegExp(`\\b${name}="([^"]*)"`, 'i').exec(challenge)?.[1];
     const url = new URL(part('realm') ?? '', this.#origin);
     if (url.protocol !== 'https:' && this.#origin.startsWith('https:'))
-      throw new Error(`it asks for credentials without TLS, at ${url.origin}`);
+      throw new Error(`it requests credentials without TLS, at ${url.origin}`);
     const service = part('service');
     if (service !== undefined) url.searchParams.set('service', service);
     for (const scope of part('scope')?.split(' ') ?? []) url.searchParams.append('scope', scope);

@@ -79,7 +79,7 @@ test('the test of a login says what is wrong', async () => {
     'rejected the credentials of ann',
   );
   await expect(tested({ ...source, ca: certificates().ca })).rejects.toThrow('by an unknown CA');
-  await expect(tested((await registry('http')).source)).rejects.toThrow('asks for credentials without TLS');
+  await expect(tested((await registry('http')).source)).rejects.toThrow('requests credentials without TLS');
   const host = await serve((_, response) => response.setHeader('content-type', 'text/html').end('<html>'));
   await expect(tested({ ...source, host })).rejects.toThrow('an error page (HTTP status 200)');
 });

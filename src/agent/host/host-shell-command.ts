@@ -57,7 +57,7 @@ export function hostCommand(session: string, facts: HostCommandFacts = factsOfHo
     '--no-ask-password',
     `--unit=${unit}`,
     `--working-directory=${home}`,
-    `--description=A shell on this host through Skep: console ${session}`,
+    `--description=Skep host shell for console ${session}`,
     ...properties.map((property) => `--property=${property}`),
     ...Object.entries(env).map(([name, value]) => `--setenv=${name}=${value}`),
     '--',

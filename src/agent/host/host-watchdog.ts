@@ -105,7 +105,10 @@ const isSameAfter = (a: Duty, b: Duty): boolean =>
 async function startApart(id: string, words: readonly string[], { hasSystemd, log }: Options): Promise<void> {
   if (hasSystemd) {
     const settings = ['OOMScoreAdjust=-900', 'CPUWeight=2000', 'LogLevelMax=notice', 'SyslogLevel=warning'];
-    const unit = [`--unit=skep-watchdog-${id}`, '--description=Skep: ends a pause if the agent cannot'];
+    const unit = [
+      `--unit=skep-watchdog-${id}`,
+      '--description=Skep watchdog: unpauses containers if the agent fails',
+    ];
     const flags = ['--quiet', '--collect', ...unit, ...settings.map((one) => `--property=${one}`)];
     try {
       await runShortProgram('systemd-run', [...flags, 'sh', ...words], { deadlineMs: systemdDeadlineMs });

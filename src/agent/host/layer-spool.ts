@@ -71,7 +71,7 @@ async function openLayer(path: string, { digest, bytes }: Layer): Promise<Spoole
     async write({ at }, packed) {
       const [slot, length] = [at / pieceBytes, Buffer.alloc(lengthBytes)];
       length.writeUInt32BE(packed.length);
-      const full = () => diskFull(`the disk of ${dirname(path)} is full; free up some space`);
+      const full = () => diskFull(`the disk containing ${dirname(path)} is full; free up some space`);
       const { bytesWritten } = await file
         .writev([length, packed], slot * slotBytes)
         .catch((error: unknown) => {

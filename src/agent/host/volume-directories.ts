@@ -278,7 +278,7 @@ class DiskFolders implements VolumeDirectories {
     const mark = join(this.root, markName);
     if ((await orMissing(fs.stat(mark))) !== undefined) return;
     if ((await orMissing(fs.readFile(this.#memory, 'utf8'))) !== this.root) return;
-    const message = `${this.root} is not the directory that held the volumes. Mount its disk, or, if the disk is lost: touch ${mark}`;
+    const message = `${this.root} is not the directory that held the volumes. Mount the volume disk. If that disk is permanently lost, run: touch ${mark}`;
     throw new SkepError('Unavailable', message);
   }
 

@@ -123,7 +123,10 @@ test('a disk that fills while the engine waits for the next layer is named, and 
   await send(pieces.slice(0, 2));
   await untilTaken(2);
   await send(pieces.slice(2, 3));
-  expect([await end, engine.held.size]).toEqual([`the disk of ${folder} is full; free up some space`, 0]);
+  expect([await end, engine.held.size]).toEqual([
+    `the disk containing ${folder} is full; free up some space`,
+    0,
+  ]);
 });
 
 test('an engine that fails before the last piece gets the image again, and no piece is sent twice', async () => {

@@ -71,7 +71,10 @@ export function failed(link: Link, error: unknown, now: number): void {
 
 export function noServer(links: readonly Link[]): SkepError {
   const why = links.map((link) => `${link.address}: ${link.reason ?? 'live'}`).join('; ');
-  return new SkepError('Unavailable', `no server can be reached (${why === '' ? 'none is known' : why})`);
+  return new SkepError(
+    'Unavailable',
+    `no server can be reached (${why === '' ? 'no server addresses are known' : why})`,
+  );
 }
 
 export function dialTooLate(address: string): SkepError {

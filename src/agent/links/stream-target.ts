@@ -31,7 +31,7 @@ export function target(
       : 'its container does not exist';
     throw new SkepError(previous ? 'ResourceNotFound' : 'NotRunning', what, {
       hint: previous
-        ? 'hosts keep only the last crashed container of each instance, and fewer when the disk is full'
+        ? 'hosts keep only the last crashed container of each instance, and may remove it when the disk is full'
         : 'see "skep why"',
     });
   }

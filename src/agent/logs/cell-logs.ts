@@ -174,7 +174,7 @@ export class CellLogs implements LogStore {
     const late = new Map<LogArchive, string>();
     const archives = keys.flatMap((key) => this.#archives.all.get(key) ?? []);
     const one = async (archive: LogArchive): Promise<void> => {
-      late.set(archive, 'the host is still reading them');
+      late.set(archive, 'the host is still reading the logs');
       const collector = this.#collectors.get(archive.key);
       if (collector?.hasNews === true) await collector.catchUp();
       if (archive.isUnsaved) await this.#archives.flush(archive).catch(() => undefined);

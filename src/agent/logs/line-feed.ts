@@ -155,7 +155,7 @@ export class LineFeed {
   }
 
   #hidden(text: string): string {
-    if (this.hide === undefined) throw new Error('the secrets to mask in this log are unknown');
+    if (this.hide === undefined) throw new Error('cannot determine which secrets to mask in this log');
     return this.hide(text);
   }
 

@@ -143,7 +143,7 @@ export class MetricStore {
         : [`it cannot write metrics (${this.#failure}), and is keeping the latest in memory`]),
       ...(isHit
         ? [
-            `it could not write some metrics: the first ${atText(dropped.from)}, the last ${atText(dropped.to)}`,
+            `it could not write some metrics: the first failure was ${atText(dropped.from)}, and the last ${atText(dropped.to)}`,
           ]
         : []),
     ];

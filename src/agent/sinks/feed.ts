@@ -82,7 +82,7 @@ export class Feed {
       isLasting: clock.monotonic() - this.#failure.beganAt >= lastingMs,
     };
     const isDamaged = clock.monotonic() - this.#damagedAt < damageShownMs;
-    const damage = isDamaged ? 'the saved position was damaged, so the logs are being resent' : undefined;
+    const damage = isDamaged ? 'the saved log position was damaged, so the logs are being resent' : undefined;
     const note = this.#readNote ?? this.#saveNote ?? damage;
     return { behindMs: behindMs < behindMinMs ? 0 : behindMs, failure, refused, deleted, note };
   }
@@ -245,7 +245,7 @@ export class Feed {
     } catch (error) {
       if (signal.aborted) return;
       if (this.#saveNote === undefined) log.warn('sink.position_unsaved', { reason: messageOf(error) });
-      this.#saveNote = `cannot save the position (${reasonOf(error)}), so some lines will be sent twice after a restart`;
+      this.#saveNote = `cannot save the log position (${reasonOf(error)}), so some lines will be sent twice after a restart`;
     }
   }
 }

@@ -106,7 +106,7 @@ test('what hides its size is refused too', async () => {
   const content = Buffer.alloc(5 * 2 ** 20);
   await expect(unpacked(zipOf([{ name: 'a', content, size: 10 }]))).rejects.toThrow('too many bytes');
   await expect(unpacked(gzipSync(Buffer.concat([await tarOf([{ name: 'a' }]), content])))).rejects.toThrow(
-    'between entries',
+    'exceeds the size limit',
   );
 });
 

@@ -33,7 +33,7 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
   async function* bounded(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of source) {
       read += chunk.length;
-      if (read > allowed) throw new Error('it has too much data between entries');
+      if (read > allowed) throw new Error('a tar header or its padding exceeds the size limit');
       yield chunk;
     }
   }
@@ -77,7 +77,7 @@ async function* zipContent(zip: ZipFile, entry: Entry): AsyncGenerator<Buffer> {
     sum = crc32(chunk, sum);
     yield chunk;
   }
-  if (sum !== entry.crc32) throw new Error('a file in it has the wrong CRC');
+  if (sum !== entry.crc32) throw new Error('a file failed its CRC check');
 }
 
 function nextOf(zip: ZipFile): Promise<Entry | undefined> {

@@ -62,7 +62,9 @@ function redirected(url: string, location: string, { checksum }: DownloadStep): 
   const next = URL.parse(location, url);
   if (next === null) throw new StepError(`${new URL(url).host} redirects to an invalid URL`);
   if (checksum === undefined && new URL(url).protocol === 'https:' && next.protocol !== 'https:')
-    throw new StepError(`${new URL(url).host} redirects from HTTPS to HTTP, which needs a checksum`);
+    throw new StepError(
+      `${new URL(url).host} redirects from HTTPS to HTTP, which is allowed only if you specify a checksum`,
+    );
   return next.href;
 }
 

@@ -52,7 +52,7 @@ export class CellCopies {
     stop.signal.addEventListener('abort', () => copying.wire.close());
     const earlier = ask.sets.flatMap(({ volumeId }) => this.#arriving.get(volumeId) ?? []);
     for (const one of earlier)
-      one.stop.abort(new SkepError('Cancelled', 'superseded by another copy of the volume'));
+      one.stop.abort(new SkepError('Cancelled', 'superseded by another copy operation on the volume'));
     const ids = ask.sets.flatMap(({ id, spares, seed }) => [
       id,
       ...spares,

@@ -131,7 +131,7 @@ export class CellVolumes {
     if (Math.max(label.epoch, label.replacedIn ?? 0) <= volume.epoch) return path;
     throw new SkepError(
       'InvalidStateTransition',
-      `host ${cellId} has a newer version of the volume than epoch ${volume.epoch}`,
+      `host ${cellId} has a newer version of the volume than the one requested (epoch ${volume.epoch})`,
     );
   }
 }

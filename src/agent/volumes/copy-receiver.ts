@@ -63,7 +63,7 @@ async function obey(
     }
     const { path } = targets[order.set] ?? {};
     if (path === undefined)
-      throw new SkepError('InvalidRequest', `data set ${order.set} is not part of this copy`);
+      throw new SkepError('InvalidRequest', `volume copy ${order.set} is not part of this transfer`);
     const line = direct?.line();
     await copier.receive(path, order.isDirect === true && line !== undefined ? line : wire.line(), signal);
   }
@@ -109,7 +109,7 @@ async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): P
     if (old !== undefined)
       throw new SkepError(
         'InvalidStateTransition',
-        `it already has ${old.name} at epoch ${known}, so it rejected a copy from epoch ${old.epoch}`,
+        `it already has a newer version of ${old.name} (epoch ${known}), so it rejected a copy from epoch ${old.epoch}`,
       );
   }
 }

@@ -105,7 +105,10 @@ export class Pauses {
     const disarm = await watchdog?.arm({ kind: 'unpause', containerIds: ours, limitMs }, signal);
     if (ours.some((id) => this.isPausing(id))) {
       disarm?.();
-      throw new SkepError('Busy', 'a container that mounts the volume is still paused for another copy');
+      throw new SkepError(
+        'Busy',
+        'a container that mounts the volume is still paused for another copy operation',
+      );
     }
     const late = new AbortController();
     const within = AbortSignal.any([signal, late.signal]);

@@ -151,7 +151,7 @@ function refuseUnfit({ domain }: Adoptable, { entry, name, cellId, volume }: Ado
       'InvalidStateTransition',
       `${what} uses a driver or driver options, so Skep cannot adopt it`,
       {
-        hint: `copy them from \`docker volume inspect ${volume.name}\` to driver and driver_opts. ${otherwise}`,
+        hint: `copy the settings from \`docker volume inspect ${volume.name}\` to driver and driver_opts. ${otherwise}`,
       },
     );
   if (volume.set !== undefined && (volume.set.domain !== domain || volume.set.name !== name))
@@ -159,7 +159,7 @@ function refuseUnfit({ domain }: Adoptable, { entry, name, cellId, volume }: Ado
       'ResourceExists',
       `${what} has already been adopted as volume ${volumeText(volume.set)}`,
       {
-        hint: `applications cannot share a volume, so combine them into one file. ${otherwise}`,
+        hint: `applications cannot share a volume, so combine both applications into one Compose file. ${otherwise}`,
       },
     );
 }

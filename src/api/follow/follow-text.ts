@@ -129,7 +129,7 @@ export function followLines(view: FollowView): FollowLine[] {
       ? [{ text: 'new commits are queued until the current deployment finishes', needsLook: false }]
       : []),
     ...(byHand.length > 0
-      ? [{ text: `manual changes since then: ${someOf(byHand, 8, ';')}`, needsLook: true }]
+      ? [{ text: `manual changes since that commit: ${someOf(byHand, 8, ';')}`, needsLook: true }]
       : []),
   ];
 }

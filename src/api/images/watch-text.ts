@@ -14,7 +14,7 @@ export function watchText(watch: WatchImage | undefined): string {
   const what =
     watch.autoUpdate === undefined
       ? 'report new images'
-      : `${watch.rehearse ? 'rehearse and ' : ''}update at ${hoursText(watch)}`;
+      : `${watch.rehearse ? 'rehearse and ' : ''}update during ${hoursText(watch)}`;
   return watch.everyMs === undefined ? what : `${what}, check every ${spanOf(watch.everyMs)}`;
 }
 
@@ -23,7 +23,7 @@ export function withoutNewsText(image: string, highestTag: string | undefined): 
   const { tag = 'latest' } = splitImage(image);
   if (highestTag === tag || !/\d/.test(tag)) return 'up to date';
   if (highestTag === undefined) return 'the tag is unchanged; other tags were not checked';
-  return `latest in its series; ${highestTag} is also available`;
+  return `latest in its release series; ${highestTag} is also available`;
 }
 
 type Watching = Pick<DesiredLrp, 'watchImage'>;

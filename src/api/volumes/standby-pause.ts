@@ -119,7 +119,7 @@ function longerPause(facts: PauseFacts): Way[] {
   const neededMs = Math.max(estimate(facts).ms ?? 0, limitMs);
   if (neededMs >= pauseLimitMaxMs) return [];
   const seconds = Math.ceil(Math.min(pauseLimitMaxMs, limitMargin * neededMs) / 1_000);
-  const text = `allow a longer pause, which spaces syncs about ${spanOf(restFactor * neededMs)} apart`;
+  const text = `allow a longer pause, which increases the sync interval to about ${spanOf(restFactor * neededMs)}`;
   return [
     isInFile === true
       ? { text: `${text}, with "pauseLimitMs: ${seconds * 1_000}" in its x-skep.standby` }

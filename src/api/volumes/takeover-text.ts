@@ -31,7 +31,7 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
 
 function sizeLines({ bytes, homeBytes }: Takeover['copies'][number], home: string): string[] {
   if (bytes === undefined || homeBytes === undefined) return [];
-  const sizes = `It contains ${sizeText(bytes)}; ${home} last reported ${sizeText(homeBytes)}.`;
+  const sizes = `The copy contains ${sizeText(bytes)}; ${home} last reported ${sizeText(homeBytes)}.`;
   return [
     isMuchSmaller(bytes, homeBytes)
       ? `${sizes} WARNING: most of the data may be missing from the copy.`

@@ -167,7 +167,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'gauge',
     labels: ['domain'],
-    help: '1 for each domain marked as fresh through the API. Limited to 1,000 series.',
+    help: '1 for each domain marked as fresh (its desired state is up to date) through the API. Limited to 1,000 series.',
   },
   skep_server_replica_revision: {
     part: 'server',
@@ -227,7 +227,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'gauge',
     labels: [],
-    help: 'Services omitted because of the limit of 1,000.',
+    help: 'Services omitted from the per-service metrics because of the limit of 1,000.',
   },
   skep_volume_bytes: {
     part: 'server',

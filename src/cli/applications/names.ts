@@ -37,7 +37,11 @@ export async function meantBy(
   const why = isService
     ? `because ${project.name} is not running. To deploy only the service: skep up ${project.name} ${name}`
     : `alongside ${project.name}, because the file has no service with that name`;
-  return { name, services, remark: `${name} is treated as a new application with all services, ${why}` };
+  return {
+    name,
+    services,
+    remark: `${name} is treated as the name of a new application containing all services, ${why}`,
+  };
 }
 
 /** The name of a directory is made to fit. A name that somebody has typed may be a mistake, such as a file without -f. */

@@ -199,7 +199,7 @@ services:
     expect(await planned('web')).toBe('shop: db web');
     expect(await planned('my.worker tool')).toBe('shop: my.worker tool');
     expect(await planned('-f FILE web')).toBe(`web: ${all}`);
-    expect((await skep('up --plan wbe')).err).toContain('wbe is treated as a new application');
+    expect((await skep('up --plan wbe')).err).toContain('wbe is treated as the name of a new application');
     expect(await skep('up --plan web wbe')).toMatchObject({ code: 2, err: expect.stringContaining('"web"') });
     await skep('up -f FILE web --yes -d', '1');
     expect(await planned('web')).toBe(`web: ${all}`);

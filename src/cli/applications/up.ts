@@ -66,7 +66,10 @@ export function upCommand(host: Host): Command {
       ),
     )
     .option('--pull', 'pull newer images for the same tags, and rebuild')
-    .option('--rehearse', 'test the deployment under another name on a copy of the data, without applying it')
+    .option(
+      '--rehearse',
+      'test the deployment in an isolated copy of the application and its data, without applying it',
+    )
     .addOption(
       new Option('--keep [duration]', 'how long to keep the --rehearse copy running')
         .preset('1h')
@@ -74,7 +77,7 @@ export function upCommand(host: Host): Command {
     )
     .option(
       '--pause-limit <time>',
-      'maximum time that --rehearse may pause containers before it fails (default: 15s)',
+      'fail if --rehearse would pause containers for longer than this (default: 15s)',
       (text) => parseWithin('--pause-limit', text, '1h'),
     )
     .option('--message <text>', 'message to record in the history')

@@ -40,7 +40,7 @@ export function nowCommand(host: Host): Command {
     .description("Backs up the cluster state, volumes and images to the target set with 'skep backup to'.")
     .option(
       '--check',
-      'check afterwards that the backup can be opened for a restore; Skep also does this weekly',
+      'verify afterwards that the backup can be opened for a restore; Skep also does this weekly',
     )
     .option('-d, --detach', 'do not wait for the backup')
     .details(nowManual)
@@ -195,7 +195,7 @@ async function turnOff(cli: Cli): Promise<undefined> {
     const kept = `Existing backups remain in ${backup.target} and can be restored with the passphrase.`;
     await confirm(
       cli,
-      `Disable cluster backups? ${kept} Volumes with their own target keep it, and their retention may then delete data that cluster backups refer to.`,
+      `Disable cluster backups? ${kept} Volumes with their own backup target will still be backed up, and their retention policies may delete data that the existing cluster backups need.`,
     );
   }
   await cli.client.call('removeClusterBackup', {}, { signal: cli.signal });

@@ -119,7 +119,9 @@ test('a disk that fills during a push is named', async () => {
     symlinkSync('/dev/full', join(a.folder, spooled));
     return undefined;
   });
-  expect((await load(first)).said).toContain(`a failed: the disk of ${a.folder} is full; free up some space`);
+  expect((await load(first)).said).toContain(
+    `a failed: the disk containing ${a.folder} is full; free up some space`,
+  );
 });
 
 test('a push begins again when the server has stopped waiting for a slow engine', async () => {

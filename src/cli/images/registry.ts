@@ -59,7 +59,7 @@ function withSettings(command: Command): Command {
     .option('--ca <file>', 'trust the private CA in this file, for this registry only')
     .option('--no-ca', "trust only the hosts' own CA certificates")
     .option('--plain-http', 'connect without TLS; the password is sent in plaintext')
-    .option('--no-plain-http', 'use TLS again')
+    .option('--no-plain-http', 'connect with TLS (undoes --plain-http)')
     .option(
       '--mirror <host>',
       'try this mirror first, as HOST or HOST/PATH (repeatable)',

@@ -47,7 +47,7 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined
     return undefined;
   }
   cli.note(
-    `It now unlocks ${target}. Keep the old passphrase too: you need it to decrypt the secrets in earlier backups.`,
+    `The new passphrase now unlocks ${target}. Keep the old passphrase too: you need it to decrypt the secrets in earlier backups.`,
   );
   return await backUpNow(cli, {});
 }

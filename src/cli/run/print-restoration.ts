@@ -37,7 +37,7 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
     '  systemctl start skep',
     '',
     'These steps do not apply to new hosts. To add one: skep host add USER@HOST',
-    `For the next ${formatDuration(serversRejoinMs)}, the cluster will not promote other hosts to replace them.`,
+    `For the next ${formatDuration(serversRejoinMs)}, the cluster will not promote other hosts to replace those servers.`,
   ];
 }
 

@@ -111,7 +111,10 @@ const refusal = (message: string, hint: string): SkepError =>
 /** Without quotes, the shell makes five words of it, and file names of its stars. */
 function refuseSplitCron(cron: string): void {
   if (/^[\d*,/-]+$/.test(cron))
-    throw refusal(`"${cron}" is only the first field of a schedule`, "quote all five fields: '0 3 * * *'");
+    throw refusal(
+      `"${cron}" is only the first field of a cron expression`,
+      "quote all five fields: '0 3 * * *'",
+    );
 }
 
 function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job'] {
@@ -123,7 +126,10 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
       '--like starts a new container, while --in uses a running one',
     );
   if ((like ?? inside) !== undefined && app !== undefined)
-    throw refusal('the job belongs to the same application as its service', 'remove --app');
+    throw refusal(
+      '--app cannot be used here: the job belongs to the same application as its service',
+      'remove --app',
+    );
   if (like?.includes(':') === true) throw likeSidecar(like);
   if (like !== undefined) return { kind: 'like', service: like, change: fields(words) };
   if (inside !== undefined) {
@@ -154,7 +160,7 @@ export function scheduleSetCommand(host: Host): Command {
     .addOption(
       new Option('--schedule <when>', "when to run, such as '0 3 * * *' or 'daily 02:30'").formerly('--cron'),
     )
-    .option('--image <image>', 'new image, for jobs that specify their own');
+    .option('--image <image>', 'new image (only for jobs that were created with an image)');
   withTimingFlags(command, ['', ''])
     .option('--no-overlap', 'wait for the previous run to finish before starting another')
     .details(setManual)

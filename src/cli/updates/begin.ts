@@ -100,7 +100,8 @@ function show(cli: Cli, guid: string, plan: Plan, print: Cli['print']): void {
 
 async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Promise<void> {
   const { deletes = [], startsWithout = [], unplaced } = plan;
-  const question = unplaced.length === 0 ? `Update ${guid}?` : `This would fail. Update ${guid} anyway?`;
+  const question =
+    unplaced.length === 0 ? `Update ${guid}?` : `The update is expected to fail. Update ${guid} anyway?`;
   if (deletes.length + startsWithout.length === 0 || flags.deleteData === true)
     return await confirm(cli, question);
   if (startsWithout.length > 0) cli.warn(startsWithoutText(guid, startsWithout));

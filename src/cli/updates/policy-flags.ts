@@ -54,7 +54,7 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
     )
     .option(
       '--stop-first',
-      'allow a lone instance to stop before its replacement starts, if there is no capacity for both',
+      "allow a service's only instance to stop before its replacement starts, if there is no capacity for both",
     )
     .option('--delete-data', 'discard data in anonymous volumes without prompting')
     .addOption(noSnapshotOption())

@@ -14,7 +14,7 @@ export interface UntilFlag {
 export const untilOption = (): Option =>
   new Option(
     '--until <state>',
-    'when to return: once all new instances are healthy (default in a terminal), or after the monitoring period (default otherwise)',
+    'wait until all new instances are healthy (default in a terminal), or until the monitoring period ends (default otherwise)',
   )
     .choices(choices)
     .conflicts('detach');
@@ -28,5 +28,7 @@ export function skipsWatch(cli: Cli, { until }: UntilFlag): boolean {
 export function tellWatch(cli: Cli, until: number, howToWatch: string): void {
   const left = Math.max(1, Math.round((until - cli.io.clock.now()) / 1_000)) * 1_000;
   cli.note(`The cluster will monitor the new instances for ${formatDuration(left)}: ${howToWatch}`);
-  cli.note('If one fails, Skep rolls back automatically and reports it in skep status and in an alert.');
+  cli.note(
+    'If a new instance fails, Skep rolls back automatically and reports it in skep status and in an alert.',
+  );
 }

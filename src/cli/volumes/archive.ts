@@ -65,7 +65,7 @@ export function volumeExportCommand(host: Host): Command {
     .argument('[file]', 'file to create (default: standard output)', '-')
     .option(
       '--pause-limit <time>',
-      "fail if containers would be paused for longer (default: the volume's backup setting, or 15s)",
+      "fail if containers would be paused for longer than this (default: the volume's backup setting, or 15s)",
       parsePauseLimit,
     )
     .details(

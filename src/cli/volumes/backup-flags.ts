@@ -46,7 +46,7 @@ export const withRoutineFlags = (command: Command): Command =>
     .option('--keep <rule>', 'retention policy (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
     .option(
       '--pause-limit <time>',
-      'fail if containers would be paused for longer (default: 15s)',
+      'fail if containers would be paused for longer than this (default: 15s)',
       parsePauseLimit,
     );
 

@@ -84,9 +84,9 @@ export function volumeBackupCommand(host: Host): Command {
     .option('--verify', 'back up, then verify the entire repository')
     .option(
       '--drill',
-      'test a restore by running the services on a copy from the latest backup; add --schedule to repeat it',
+      'test a restore by running the services on a copy of the latest backup; add --schedule to repeat the test',
     )
-    .option('--off', "disable backups, and forget the volume's own target and password")
+    .option('--off', "disable backups, and remove the volume's target setting and stored password")
     .option('--on', "include the volume in cluster backups ('skep backup to') again")
     .option('-d, --detach', 'do not wait for the backup')
     .details(manual)
@@ -197,7 +197,7 @@ async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeB
   else if (password !== undefined) cli.print(`Repository password: ${password}`);
   if (password !== undefined) {
     cli.warn(
-      'This password is shown only once. Store it outside the cluster: if you lose both, the backups cannot be restored.',
+      'This password is shown only once. Store it outside the cluster: if you lose both the cluster and the password, the backups cannot be restored.',
     );
   }
   for (const warning of warnings) cli.warn(`Warning: ${warning}.`);

@@ -362,7 +362,7 @@ describe('a takeover', () => {
           volumeId: 'id-wal',
           id: copyOf(world, 'wal').id,
         }),
-      'did not confirm its copy of wal',
+      'could not confirm that it has a copy of wal',
     ],
     [
       'the other volume has no copy',

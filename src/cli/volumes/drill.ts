@@ -18,7 +18,7 @@ export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers
   const { schedule, timeZone } = flags;
   if (hasOthers || (timeZone !== undefined && schedule === undefined))
     throw new SkepError('InvalidRequest', '--drill cannot be combined with backup settings', {
-      hint: 'it accepts only -d, or --schedule and --time-zone to schedule drills',
+      hint: '--drill accepts only -d, or --schedule and --time-zone to schedule drills',
     });
   const { domain, name, ...volume } = await findVolume(cli, text);
   const params = { domain, name };

@@ -104,7 +104,7 @@ describe('data of an earlier cluster', () => {
       ['older data', 'before'],
     ])
       expect(out).toMatch(
-        new RegExp(`b has ${what} from epoch \\d in /v/${id}/.* that the cluster state does not list`),
+        new RegExp(`b has ${what} from epoch \\d in /v/${id}/.* that is not recorded in the cluster state`),
       );
   });
 

@@ -119,5 +119,5 @@ async function volumesElsewhere({ client, signal }: Cli, id: VolumeId, guid: str
 
 export const allowMissingOption = [
   '--allow-missing',
-  "continue even if the new data is empty at one of the image's VOLUME paths",
+  "continue even if the new data has no files for one of the image's VOLUME paths",
 ] as const;

@@ -63,13 +63,15 @@ export function volumeStandbyCommand(host: Host): Command {
       duration(
         '--pause-limit',
         'pauseLimitMs',
-        'abandon a sync if it would pause containers for longer (default: 5s)',
+        'abort a sync if it would pause containers for longer than this (default: 5s)',
       ),
     )
     .addOption(
       new Option('--host <name>', 'keep the copy on this host while it is available').formerly('--cell'),
     )
-    .addOption(new Option('--any-cell', 'choose the standby host automatically again').conflicts('cell'))
+    .addOption(
+      new Option('--any-cell', 'choose the standby host automatically (undoes --host)').conflicts('cell'),
+    )
     .option('--now', 'sync now and wait for it to finish')
     .addOption(
       new Option('--off', 'disable and delete the standby copy').conflicts([

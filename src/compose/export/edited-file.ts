@@ -86,5 +86,5 @@ export const overtakenTexts = (edited: number, now = edited): string[] =>
   now === edited
     ? []
     : [
-        `You edited revision ${edited}, but revision ${now} has since been deployed. This plan reverts those changes.`,
+        `You edited revision ${edited}, but revision ${now} has since been deployed. This plan reverts the changes made in the meantime.`,
       ];

@@ -200,7 +200,7 @@ function networksOf(draft: Draft, key: string, container: Container, facts: Dock
   for (const other of facts.containers)
     if (other.State.Running && hasNetworkOf(other, container) && projectOf(other) !== projectOf(container))
       draft.notes.add(
-        `${nameOf(other)} shares the network of ${key}, and will lose it if you migrate only this file. Move it into this file first.`,
+        `${nameOf(other)} shares the network of ${key}, and will lose connectivity if you migrate only this file. Move it into this file first.`,
       );
   if (owner !== undefined && projectOf(owner) === projectOf(container))
     return { network_mode: `service:${serviceOf(owner)}` };

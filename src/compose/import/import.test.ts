@@ -133,7 +133,7 @@ test('both files say so when a container has the network of one in another file'
   const read = (name: string) =>
     importProject({ containers, images: new Map(), networks: [], volumes: [], cellId: 'a' }, name);
   expect(read('vpn').notes).toContainEqual(
-    expect.stringContaining('web shares the network of vpn, and will lose it'),
+    expect.stringContaining('web shares the network of vpn, and will lose connectivity'),
   );
   expect(read('web').notes).toContainEqual(expect.stringContaining('service:vpn and container_name: web'));
   expect(read('web').text).toContain('container:vpn');

@@ -212,7 +212,7 @@ export function takeOverLines(facts: TakeOverFacts): string[] {
   const { spec, own, left } = facts;
   const up = own.filter(({ isUp }) => isUp);
   const notes = (old: Old): string[] => [
-    ...(joinsNetwork(old) ? ['It stops no later than the container whose network it shares'] : []),
+    ...(joinsNetwork(old) ? ['It stops before or together with the container whose network it shares'] : []),
     ...(pinOf(old)
       ? [`The constraint ${pinOf(old)} is added so that it can find its volume if you roll back`]
       : []),

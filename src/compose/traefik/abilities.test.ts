@@ -134,7 +134,7 @@ describe('a login service', () => {
     [
       'beside an open route',
       [rule, 'r.a.middlewares=x', 'r.a.priority=99', 'r.b.rule=Host(`a.test`) && Path(`/x`)'],
-      /restricts access to them/,
+      /that router restricts access/,
     ],
   ])('%s stops the plan', (_, labels, why) => {
     const refusals = web(...labels, `m.x.${address}`)

@@ -233,7 +233,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
       );
     else
       behindProxy.at.note(
-        'The route checks the last address that is not a trusted proxy, even for clients that connect directly.',
+        'The route uses the last address that is not a trusted proxy as the client IP, even for clients that connect directly.',
       );
     return trusts;
   }
@@ -241,7 +241,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
     trustsAll && (fields.rateLimit !== undefined || (fields.forwardAuth !== undefined && !loginTrusts));
   if (trusts === undefined || (fields.allowFrom === undefined && !wouldBeFooled)) return trusts;
   return spot.warn(
-    'This router checks the connecting address, so its route does not trust any proxy. To check clients behind a proxy, set forwardedHeaders.trustedIPs, and ipStrategy.depth=1 in the IP allowlist.',
+    "This router filters on the connection's source IP, so its route does not trust any proxy. To filter clients behind a proxy, set forwardedHeaders.trustedIPs, and set ipStrategy.depth=1 in the IP allowlist.",
   );
 }
 

@@ -81,7 +81,9 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     voice.warn('Routes run forward auth before modifying headers. List this middleware first.');
   // An older release stored no address.
   if (address?.value === '' && address.spot === undefined)
-    return voice.refuse('Its address is not stored. Run skep up again for the stack that defines it.');
+    return voice.refuse(
+      'The forward auth address is not stored in the cluster. Run skep up again for the stack that defines this middleware.',
+    );
   if (/^\w+:\/\/[^/]*@/.test(address?.value ?? ''))
     return voice.refuse(
       'Routes do not send credentials to the forward auth service. Remove them from the address.',

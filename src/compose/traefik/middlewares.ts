@@ -63,7 +63,7 @@ const allowList: Apply = (settings, effects, at) => {
       effects.behindProxy = { skips: listOf(settings, 'ipstrategy.excludedips'), at: at(one) };
     else
       at(one).refuse(
-        'Routes check the last address that is not a trusted proxy. List every proxy in forwardedHeaders.trustedIPs, and set ipStrategy.depth=1.',
+        'Routes use the last address that is not a trusted proxy as the client IP. List every proxy in forwardedHeaders.trustedIPs, and set ipStrategy.depth=1.',
       );
   }
   const voice = at(settings.find(({ key }) => key.startsWith('sourcerange')));

@@ -47,9 +47,9 @@ function oneOf(claims: readonly Claim[]): Claim[] {
   for (const other of claims.filter((one) => !sameAs(one, first))) {
     const both = `This router and the one at ${lineOf(first)} both match ${routeName(route)}`;
     if (other.scheme === 'http' && first.scheme === 'https')
-      other.spot.warn(`${both}. Plain HTTP is redirected to that one.`);
+      other.spot.warn(`${both}. Plain HTTP is redirected to the HTTPS router.`);
     else if (other.priority < first.priority)
-      other.spot.warn(`${both}. That one takes precedence, as in Traefik.`);
+      other.spot.warn(`${both}. The other router takes precedence, as in Traefik.`);
     else
       other.spot.refuse(
         `${both}, with different services or settings. Remove one, or give one a higher priority.`,
@@ -62,7 +62,7 @@ function oneOf(claims: readonly Claim[]): Claim[] {
   if (first.scheme === 'unknown' && !first.toHttps) {
     https = route.users === undefined ? 'both' : 'redirect';
     const how =
-      https === 'both' ? 'serves both HTTP and HTTPS' : 'redirects to HTTPS because it uses passwords';
+      https === 'both' ? 'serves both HTTP and HTTPS' : 'redirects to HTTPS because it is password-protected';
     if (route.host !== anyHost) spot.note(`Traefik's entry points are not defined, so the route ${how}.`);
   }
   if (route.host === anyHost && https === 'redirect')
@@ -103,7 +103,7 @@ function compareOrder(a: Claim, b: Claim): void {
     JSON.stringify([route.users, route.allowFrom, route.forwardAuth]);
   if (isGuarded(loser.route) && guardsOf(loser) !== guardsOf(winner)) {
     winner.spot.refuse(
-      `${text}, and it restricts access to them. Give this router the same middlewares, or the same entry points and a higher priority.`,
+      `${text}, and that router restricts access. Give this router the same middlewares, or the same entry points and a higher priority.`,
     );
   } else winner.spot.warn(`${text}. Skep prefers the most specific hostname, then the longest path.`);
 }

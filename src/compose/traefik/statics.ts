@@ -127,7 +127,7 @@ function timeRemark({ value }: Setting): [Remark['severity'], string] {
   return timeLimitMs(value) === undefined
     ? [
         'warning',
-        "Routes have a 60s idle timeout and no limit on total request time. To shorten it, set the route's timeout in x-skep.",
+        "Routes have a 60s idle timeout and no limit on total request time. To shorten the idle timeout, set the route's timeout in x-skep.",
       ]
     : [
         'note',

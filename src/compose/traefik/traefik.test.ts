@@ -232,7 +232,9 @@ describe('routers for the same requests', () => {
     const guarded = [rule, 'r.a.middlewares=x', `m.x.basicauth.users=ann:${hash}`];
     const open = 'r.b.rule=Host(`a.test`) && PathPrefix(`/x`)';
     expect(two(guarded, [open]).said).toBe('');
-    expect(two([...guarded, 'r.a.priority=99'], [open]).said).toMatch(/refused .*restricts access to them/);
+    expect(two([...guarded, 'r.a.priority=99'], [open]).said).toMatch(
+      /refused .*that router restricts access/,
+    );
     expect(
       two([...guarded, 'r.a.tls=true'], ['r.b.rule=Host(`a.test`)', 'r.b.entrypoints=web']).routes,
     ).toMatchObject([{ users, https: 'redirect' }]);

@@ -121,7 +121,7 @@ function placementOf({ service, spot }: Member) {
       place
         .at('preferences', at)
         .warn(
-          'This preference is ignored. Skep spreads instances by one label, then by zone and host. For a second level, set cell.zone.',
+          'This preference is ignored. Skep spreads instances by one label, then by zone and host. To spread by a second attribute, set cell.zone on the hosts.',
         );
   }
   return { constraints: some(understood), spreadBy, maxPerCell: most || undefined };
@@ -179,7 +179,7 @@ export function dependenciesOf({ project, members }: Job, member: Member): Appli
       place
         .at('restart')
         .warn(
-          `${name} keeps its address when it is replaced, so this service keeps running. To restart it too, use skep restart.`,
+          `This service is not restarted when ${name} is replaced, because ${name} keeps its address. To restart it anyway, use skep restart.`,
         );
     return { service: name, condition: conditions[condition], optional: !required || undefined };
   });

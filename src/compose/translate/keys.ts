@@ -186,7 +186,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('deploy.update_config.max_failure_ratio deploy.rollback_config.max_failure_ratio'),
-    'An update fails if any one instance keeps failing. To shorten the monitoring period, lower monitor.',
+    'An update fails if any one instance keeps failing. To shorten the monitoring period, reduce the "monitor" value.',
     0,
   ),
   row(
@@ -213,7 +213,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     spelled('networks.*.driver'),
-    "Services use Skep's own network instead, and do not get an address on yours. To use the host's address, set network_mode: host.",
+    "Services use Skep's own network instead, and do not get an address on this network. To use the host's address, set network_mode: host.",
     'bridge',
     'overlay',
   ),
@@ -259,7 +259,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     spelled('networks.*.driver_opts'),
-    "Services use Skep's own network, so these options are ignored. Remove them. TCP is adjusted to the host's MTU automatically.",
+    "Services use Skep's own network, so these options are ignored. Remove them. The TCP segment size is adjusted to the host's MTU automatically.",
   ),
 ];
 

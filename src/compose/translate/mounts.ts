@@ -155,10 +155,10 @@ function addHost(given: string, { owner, mount, spot }: Line, path: string, moun
   mounted.isSticky ||= isData;
   if (/^\/(var\/)?run(\/docker\.sock)?$/.test(source))
     spot.warn(
-      `The Docker socket exposes only containers on the same host, and cannot be used to manage Skep as it can Swarm. On the service's hosts, ${hint}.`,
+      `The Docker socket exposes only containers on the same host. Unlike in Swarm, it cannot be used to manage the cluster. On the service's hosts, ${hint}.`,
     );
   else if (hint !== undefined)
     spot.note(
-      `${source} is a bind mount: ${hint} on the host.${isData ? ' Each instance stays on its first host, where its data is stored.' : ''}`,
+      `${source} is a bind mount: ${hint} on the host.${isData ? ' Each instance stays on the host where it first ran, because its data is stored there.' : ''}`,
     );
 }

@@ -143,7 +143,9 @@ function addPort(
   else if (last !== undefined)
     spot.note(`The service is published on port ${hostPort}, the first in the range.`);
   if (hostOnly && protocol === 'udp')
-    spot.warn('UDP is not forwarded from 127.0.0.1. Use the service name from processes on the host.');
+    spot.warn(
+      'UDP is not forwarded from 127.0.0.1. Processes on the host can connect using the service name instead.',
+    );
   // Games and others have their ports in the range from which cells draw. On one host, as in Compose, they still work.
   const isDrawable = isChosen(hostPort) && mode !== 'host' && !hostOnly;
   if (isDrawable && !all.fixedPorts.some((one) => isChosen(one.hostPort)))

@@ -45,7 +45,7 @@ export function routesOf(services: Services): RouteSpec[] {
       }
       if (port === imagePort && member.main !== undefined) {
         spot.refuse(
-          'The service shares its ports with other services, so the route must specify one. Add expose: [PORT].',
+          'The service shares its ports with other services, so the route must specify a port. Add expose: [PORT].',
         );
         continue;
       }

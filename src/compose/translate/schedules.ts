@@ -77,6 +77,6 @@ function checkTimes(place: Spot, { cron, timeZone }: Pick<ServiceSchedule, 'cron
       place.at('cron').refuse('This schedule would never run.');
   } catch (error) {
     if (!(error instanceof SkepError)) throw error;
-    place.at(error.field === 'timeZone' ? 'timeZone' : 'cron').refuse(`${error.message}. Use ${error.hint}.`);
+    place.at(error.field === 'timeZone' ? 'timeZone' : 'cron').refuse(`${error.message}; ${error.hint}.`);
   }
 }

@@ -134,12 +134,14 @@ function warnOfSharedKeys(
             : ['network_mode']),
       )
       .warn(
-        `If it fails, it restarts together with ${main.name}, using that service's policy. To run only once, it must exit with status 0.`,
+        `If this sidecar fails, it restarts together with ${main.name}, using that service's restart policy. To run only once, it must exit with status 0.`,
       );
   if (extension.watchImage !== undefined)
     spot
       .at('x-skep', 'watchImage')
-      .warn("Only the main container's image is watched. To update this one, use skep up --pull.");
+      .warn(
+        "Only the main container's image is checked for updates. To update this sidecar's image, use skep up --pull.",
+      );
 }
 
 /**

@@ -241,7 +241,7 @@ function unheardText(cells: ReadonlyMap<string, number>, unheard: ReadonlySet<Ce
   const all = [...unheard].sort();
   const taken = all.filter((cellId) => cells.has(cellId));
   if (taken.length === 0) return `; skipped ${clipped(all)} (not responding to the leader)`;
-  return `; the leader gets no response from ${clipped(taken)}, but no other host was available`;
+  return `; ${clipped(taken)} did not respond to the leader, but no other host was available`;
 }
 
 /** Lines for new refusals, one for each LRP and message. */

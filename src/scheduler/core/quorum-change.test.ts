@@ -96,7 +96,11 @@ describe('removing', () => {
   });
 
   it('lets a server stay that came back before it was replaced', () => {
-    expect(move(three, { by: 'automatic' })).toEqual({ do: 'end', isDone: false, outcome: 'it is back' });
+    expect(move(three, { by: 'automatic' })).toEqual({
+      do: 'end',
+      isDone: false,
+      outcome: 'it is responding again',
+    });
   });
 
   it('keeps out what an operator removed, and not what was replaced', () => {

@@ -58,7 +58,7 @@ function removeMove({ change, members, now }: ChangeInput): ChangeMove {
   const { server } = change;
   const member = members.find((one) => one.server === server);
   if (member === undefined) return done('it is no longer a server');
-  if (change.by === automatic && member.isReachable) return failed('it is back');
+  if (change.by === automatic && member.isReachable) return failed('it is responding again');
   if (member.isLearner) return { do: 'remove' };
   const voters = members.filter(({ isLearner }) => !isLearner);
   const { isSafe, left, reachable, needed } = withoutVoter(voters, server);

@@ -33,7 +33,7 @@ test('the route takes the only port of the image, and follows it through an upda
 });
 
 test.each([
-  ['two:1', 'exposes ports 80, 443, so the route must specify one: {name: shop.test, port: 80}'],
+  ['two:1', 'exposes ports 80, 443, so the route must specify a port: {name: shop.test, port: 80}'],
   ['none:1', 'exposes no TCP ports'],
 ])('with the image %s the route fails, and says what to write', async (image, text) => {
   const world = await begin();

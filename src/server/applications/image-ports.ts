@@ -53,6 +53,6 @@ export const withImagePorts = (state: ClusterState, route: RouteSpec): RouteSpec
     const why = only === undefined ? 'exposes no TCP ports' : `exposes ports ${ports.join(', ')}`;
     throw new SkepError(
       'InvalidRequest',
-      `the image for ${guid} ${why}, so the route must specify one: {name: ${routeName(route)}, port: ${only ?? 80}}. With Traefik labels, add expose: [${only ?? 80}]`,
+      `the image for ${guid} ${why}, so the route must specify a port: {name: ${routeName(route)}, port: ${only ?? 80}}. With Traefik labels, add expose: [${only ?? 80}]`,
     );
   });

@@ -325,7 +325,7 @@ describe('a problem', () => {
     [
       'a lost key of the passphrase',
       (world) => world.target.all.get(store)?.passwords.shift(),
-      'key for the passphrase is missing',
+      'no key for the passphrase',
     ],
   ])('comes from the weekly check, which finds %s', async (_name, spoil, text) => {
     const world = await backedUp();

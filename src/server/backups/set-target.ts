@@ -136,7 +136,7 @@ async function planRetention(context: ApiContext, call: Call, found: Found, opti
   const password = options.passphrase ?? opened?.keys.password;
   if (holds === 'locked' && password === undefined) {
     const warning =
-      'without the passphrase, the plan cannot tell how many existing backups retention deletes';
+      'the passphrase is required to calculate how many existing backups the retention policy would delete';
     return { retention: {}, warnings: [warning] };
   }
 

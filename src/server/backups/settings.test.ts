@@ -53,7 +53,7 @@ test('the plan counts the backups that a different retention deletes', async () 
   expect(await warnings(world, { keep: { last: 2 } })).toContain('5 of the 6');
 
   await turnOff(world);
-  expect(await warnings(world)).toContain('without the passphrase');
+  expect(await warnings(world)).toContain('the passphrase is required to calculate');
   expect(await warnings(world, { passphrase })).not.toContain('retention');
 
   removeNotes(world);

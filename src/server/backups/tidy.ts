@@ -100,7 +100,7 @@ async function checkStore(context: ApiContext, target: Target, signal: AbortSign
     if ((await store.otherKeys()).length === 0)
       throw new SkepError(
         'ResourceNotFound',
-        'the repository key for the passphrase is missing. Set it again: skep backup passphrase',
+        'the repository has no key for the passphrase. Set the passphrase again: skep backup passphrase',
       );
     await store.check(readPercent.store);
     const head = (await readBytes(store, newest.id, storeFile)).subarray(0, backupMagic.length).toString();

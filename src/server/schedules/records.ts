@@ -102,7 +102,7 @@ export function refuseUnusable(state: ClusterState, name: string, spec: Schedule
   if (nextRun(calendarOf(spec), now) !== undefined) return;
   throw new SkepError('InvalidRequest', `invalid schedule ${JSON.stringify(spec.cron)}: it would never run`, {
     field: 'cron',
-    hint: 'set a valid time, then pause the schedule: skep schedule pause NAME',
+    hint: 'set a valid time. To stop the job from running: skep schedule pause NAME',
   });
 }
 

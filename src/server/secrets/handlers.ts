@@ -55,7 +55,7 @@ const setSecret: Handler<'setSecret'> = async (context, { params, query, body },
   refuseOlderHosts(await currentState(context, call.signal), capabilities.definitions, 'secrets and files');
   const skips: Storing['skips'] = (needs, number) =>
     needs.flatMap(({ guid, lrp }) =>
-      lrp ? [{ guid, why: `version ${number} was set without an update` }] : [],
+      lrp ? [{ guid, why: `version ${number} was stored with --no-update` }] : [],
     );
   const how = { from: body.from, skips: body.update ? undefined : skips, origin: 'person' } as const;
   const stored = await storeSecret(context, call, id, () => givenValue(context, id, body, call), how);

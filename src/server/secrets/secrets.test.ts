@@ -185,7 +185,7 @@ test('with a signal the cell hears of a new version, and no update begins', asyn
   told.tellAll(state());
   await set('two', { update: false });
   expect(told.tellAll(state()).changed).toBe(false);
-  expect(await user()).toMatchObject({ state: 'signal', why: 'version 2 was set without an update' });
+  expect(await user()).toMatchObject({ state: 'signal', why: 'version 2 was stored with --no-update' });
   await set('three');
   await pass();
   expect(told.tellAll(state()).lrps).toMatchObject([{ desired: { generation: 1 } }]);

@@ -359,7 +359,7 @@ test('the command before an update has the network rules of its service, which a
   const records = clusterRecords({ desired: [buildDesired({ image: 'web:1', service })] });
   await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });
   const body = { ...second, before: ['migrate'] };
-  for (const ask of [planned, begin]) await expect(ask(body)).rejects.toThrow('network rules of a service');
+  for (const ask of [planned, begin]) await expect(ask(body)).rejects.toThrow("a service's network rules");
   const cells = clusterRecords({ cells: [buildCell('a', cellWords(wordsOf('cells')))] });
   await server.seed({ puts: cells.map(([key, value]) => ({ key, value })) });
   await begin(body);

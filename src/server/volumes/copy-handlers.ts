@@ -164,7 +164,7 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
   const owners = request.cell ? whyOtherOwners(state, volume, request.cell) : undefined;
   if (owners !== undefined)
     throw new SkepError('InvalidStateTransition', owners, {
-      hint: 'choose a host with the same userns-remap',
+      hint: 'choose a host with the same userns-remap setting',
     });
 
   const old = volume.standby || standbySettingSchema.parse({});

@@ -225,11 +225,16 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
   const text = `its backups and copies do not include ${of}'s anonymous volume at ${path}`;
   const hint =
     place === 'joining'
-      ? `to include it, run skep restart ${of}, then create a new backup. Earlier backups remain incomplete`
+      ? `to include that data, run skep restart ${of}, then create a new backup. Earlier backups remain incomplete`
       : 'mount a volume at that directory';
   const ways =
     place === 'joining'
-      ? [{ text: 'restart to include it, then create a backup', command: ['restart', of.replace(/:.*/, '')] }]
+      ? [
+          {
+            text: 'restart the service to include that data, then create a backup',
+            command: ['restart', of.replace(/:.*/, '')],
+          },
+        ]
       : undefined;
   return [{ severity: 'warning', text, hint, ways, isPartial: true }];
 }

@@ -93,7 +93,7 @@ export async function prepareNextStarts(job: Job): Promise<void> {
     if (failure !== undefined)
       throw new SkepError(
         'InvalidStateTransition',
-        `${lrp.guid} could not start on ${cellId}, so it was not stopped: ${failure}`,
+        `${lrp.guid} cannot start on ${cellId}, so the service was not stopped: ${failure}`,
       );
   }
 }

@@ -58,7 +58,7 @@ export function refuseTarget(
   const [owners] = volumes.flatMap((volume) => whyOtherOwners(replica.state, volume, to) ?? []);
   if (owners !== undefined)
     throw new SkepError('InvalidStateTransition', owners, {
-      hint: 'choose a host with the same userns-remap',
+      hint: 'choose a host with the same userns-remap setting',
     });
   const obstacle = explainer?.obstacleOn(replica.state, volumes, to);
   if (obstacle === undefined) return;
@@ -134,7 +134,7 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<Stopped> {
       if (left !== undefined)
         throw new SkepError(
           'ResourceConflict',
-          `volume ${volumeText(left)} is now mounted together with it`,
+          `volume ${volumeText(left)} is now mounted together with this volume, but is not part of the move`,
           {
             hint: 'retry the move',
           },

@@ -198,7 +198,7 @@ export function foundProblem(set: Found): VolumeProblem {
   const name = volumeText(set);
   return {
     severity: 'warning',
-    text: `${cellId} has ${foundLabel(set)} from epoch ${epoch} in ${folder} that the cluster state does not list`,
+    text: `${cellId} has ${foundLabel(set)} from epoch ${epoch} in ${folder} that is not recorded in the cluster state`,
     ...advice(
       {
         text: 'switch to it',

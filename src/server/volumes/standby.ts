@@ -164,7 +164,9 @@ function chooseCell(
     settled.includes(cellId) || explainer?.obstacleOn(state, volumes, cellId) === undefined;
   const chosen = ranked.slice(0, askedCellsMax).find(isOfUse) ?? ranked[0];
   if (chosen !== undefined) return chosen;
-  throw new SkepError('InsufficientResources', 'no other host can store it', { hint: 'see: skep hosts' });
+  throw new SkepError('InsufficientResources', 'no other host can store the standby copy', {
+    hint: 'see: skep hosts',
+  });
 }
 
 /** Copies the volumes to the standby cell, and replaces their standby copies with what has arrived. */
@@ -242,7 +244,7 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
     const text = `${stands}, and no other host can store one`;
     return owners === undefined
       ? warn(text, { text: 'add or uncordon a host' })
-      : warn(`${text}; ${owners}`, { text: 'add or uncordon a host with the same userns-remap' });
+      : warn(`${text}; ${owners}`, { text: 'add or uncordon a host with the same userns-remap setting' });
   }
   if (copy !== undefined && !hasSet(state, copy))
     return warn(`its standby copy on ${copy.cellId} is unavailable`, {

@@ -172,7 +172,7 @@ async function confirmCopy(
   const set = { isIdle: true, volumeId: volume.id, setId: copy.id };
   await askCell(context, cellId, 'setReady', set, signal, readyDeadlineMs).catch((error: unknown) => {
     throw refusal(
-      `host ${cellId} did not confirm its copy of ${volumeText(volume)}: ${messageOf(error)}`,
+      `host ${cellId} could not confirm that it has a copy of ${volumeText(volume)}: ${messageOf(error)}`,
       `see: skep host show ${cellId}`,
     );
   });

@@ -46,7 +46,7 @@ describe('etcd exit', () => {
       'InvalidConfig',
       'not allowed to write to its data directory',
     ],
-    ['write x: no space left on device', 'Unavailable', 'disk of the data directory is full'],
+    ['write x: no space left on device', 'Unavailable', 'disk containing the data directory is full'],
   ])('explains %s', (error, code, says) => {
     const reason = explainExit(fatal(error), exited);
     expect(reason.code).toBe(code);

@@ -58,13 +58,13 @@ const known: readonly Known[] = [
   {
     pattern: /read-only file system|input\/output error/i,
     code: 'Unavailable',
-    says: 'the disk of the data directory is not writable',
+    says: 'the disk containing the data directory is not writable',
     hint: 'check the kernel log for disk errors (dmesg | tail); etcd restarts automatically',
   },
   {
     pattern: /no space left on device|disk quota exceeded/i,
     code: 'Unavailable',
-    says: 'the disk of the data directory is full',
+    says: 'the disk containing the data directory is full',
     hint: 'free up some space; etcd restarts automatically',
   },
   {

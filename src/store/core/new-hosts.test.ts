@@ -124,6 +124,6 @@ test('the hold advises only what is possible, and a drill calls no host lost', (
   expect(movedVolume(bare)?.hold?.text).toContain('lost with old. Import data with skep volume import, or');
   const put = { key: volumeKey(saved), value: encode('volume', saved) };
   const drilled = onNewHosts(put, { ...move, drillOf: 'living' }, 1)?.value;
-  expect(drilled).toContain('the drill has no data for it');
+  expect(drilled).toContain('the restore drill has no data for this volume');
   expect(drilled).not.toMatch(/lost|Restore it|Retry the restore|skep volume/);
 });

@@ -79,7 +79,7 @@ export const hadData = ({ driver, isNew, hold }: Volume): boolean =>
 function lackOf(volume: Volume, home: string | undefined, { drillOf }: Moving) {
   if (drillOf !== undefined) {
     // A command without the context of the drill would go to the living cluster.
-    const reason = 'the drill has no data for it';
+    const reason = 'the restore drill has no data for this volume';
     return { reason, text: reason };
   }
   const reason = `its data was lost with ${home ?? 'its host'}`;

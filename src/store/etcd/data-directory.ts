@@ -36,8 +36,8 @@ export function keepAsOldData(etcdFolder: string, now: number): string | undefin
 
 const markerOf = (dataDir: string): string => `${dataDir}/never-served`;
 
-const text = `etcd in this directory has not served yet. The agent takes this file away once it has.
-While it is here, an etcd that cannot get up is renamed and begun anew.
+const text = `etcd has not yet served requests from this directory. The agent removes this file once it has.
+While this file exists, if etcd fails to start, its data is moved aside and reinitialized.
 `;
 
 /** Marks the first member of a new cluster before its first start. Does nothing for other members. */

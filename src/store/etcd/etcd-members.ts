@@ -212,9 +212,9 @@ function refuseAdd(members: readonly Member[], server: string, peerUrl: string):
   if (learner) {
     throw new SkepError(
       'Busy',
-      `${learner.server || learner.peerUrls[0]} is still joining; servers join one by one`,
+      `${learner.server || learner.peerUrls[0]} is still joining; servers join one at a time`,
       {
-        hint: 'try again when it has joined; if it cannot join, remove it by that name',
+        hint: 'try again when it has joined; if it cannot join, remove it using the name shown above',
       },
     );
   }
@@ -254,7 +254,7 @@ const refusals: readonly Refusal[] = [
   {
     pattern: /too many learner members/,
     code: 'Busy',
-    says: 'another server is still joining; servers join one by one',
+    says: 'another server is still joining; servers join one at a time',
     hint: 'try again when it has joined',
   },
   {
@@ -266,7 +266,7 @@ const refusals: readonly Refusal[] = [
   {
     pattern: /unhealthy cluster/,
     code: 'Unavailable',
-    says: 'not every server has been connected for the last five seconds',
+    says: 'all servers must have been connected for at least five seconds',
     hint: 'try again in a few seconds; if this persists, start the server that is down, or remove it',
   },
   {

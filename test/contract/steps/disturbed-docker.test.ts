@@ -25,7 +25,7 @@ function startLrp(guid: string, input: Partial<DesiredLrpInput>) {
 const says = (guid: string, line: string) =>
   until(async () => (await cell.outputOf(guid).catch((): string[] => [])).includes(line));
 
-const restarted = 'its container was restarted, so its steps cannot continue';
+const restarted = 'its container was restarted, so the remaining steps cannot run';
 
 test('a container that somebody restarts while the agent is away runs no step again', async () => {
   cell.servers.task({

@@ -174,7 +174,7 @@ async function byHand(fixture: Fixture): Promise<void> {
   await fixture.type('apps');
   notes.holds(
     'the history shows what was done by hand',
-    /manual changes since then: revision 4/.test(await fixture.type('history shop')),
+    /manual changes since that commit: revision 4/.test(await fixture.type('history shop')),
   );
   await fixture.type('app resume shop', 11);
   await fixture.type('app approve shop --yes');

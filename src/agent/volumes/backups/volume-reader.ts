@@ -83,7 +83,7 @@ export class VolumeReader {
   /** Makes a backup of the whole pass. */
   async finish(): Promise<Backup & { addedBytes: number }> {
     if (this.#whole === undefined)
-      throw new SkepError('Internal', 'the volume was never read in a consistent state');
+      throw new SkepError('Internal', 'could not read the volume in a consistent state');
     await this.repository.finish(this.#whole);
     const before = new Set(backupsAmong(this.#known).map(({ id }) => id));
     const made = backupsAmong(await this.repository.snapshots()).find(

@@ -42,7 +42,8 @@ export function inTheWay(
     if (sets.length === 0 || identity.instanceGuid === starting.instanceGuid) continue;
     const { kind, guid, index } = identity;
     const who = kind === 'lrp' ? instanceName(guid, index) : `task ${guid}`;
-    if (sets.some(({ setId }) => setId !== wanted.setId)) return `${who} is still running on another copy`;
+    if (sets.some(({ setId }) => setId !== wanted.setId))
+      return `${who} is still using another copy of the volume`;
     if (wanted.isReadOnly && sets.every(({ isReadOnly }) => isReadOnly)) continue;
     const isReplaced = kind === starting.kind && guid === starting.guid && index === starting.index;
     if (isReplaced || !isAssigned(identity)) return `a previous container for ${who} is still running`;

@@ -27,7 +27,7 @@ export const withRestoreFlags = (command: Command): Command =>
       .addOption(
         new Option(
           '--restore <target>',
-          "restore a cluster from a 'skep backup to' target or a .skep-backup file",
+          'restore a cluster from a backup target (SFTP, S3 or a directory) or a .skep-backup file',
         ).conflicts('via'),
       )
       .option('--drill', 'test the restore on spare hosts without affecting the live cluster')
@@ -38,7 +38,10 @@ export const withRestoreFlags = (command: Command): Command =>
         (text, before: readonly string[] | undefined) => [...(before ?? []), text],
       )
       .option('--passphrase-file <file>', 'read the backup passphrase from this file instead of prompting')
-      .option('--old-passphrase-file <file>', 'also try this earlier passphrase on the secrets in a target')
+      .option(
+        '--old-passphrase-file <file>',
+        'read a previous passphrase from this file, to decrypt secrets in older backups',
+      )
       .option('--without-secrets', 'restore even if the secrets cannot be decrypted'),
   );
 

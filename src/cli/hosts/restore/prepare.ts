@@ -152,7 +152,7 @@ function refuseClosedSecrets({ closedSecrets }: Saved, { withoutSecrets }: Resto
     'InvalidRequest',
     `cannot decrypt ${closedSecrets.slice(0, 10).join(', ')} in this backup`,
     {
-      hint: 'provide the passphrase with --passphrase-file FILE, or an earlier one with --old-passphrase-file FILE. If there is none, add --without-secrets and set the secrets again afterwards',
+      hint: 'provide the passphrase with --passphrase-file FILE, or an earlier one with --old-passphrase-file FILE. If you have no passphrase, add --without-secrets and set the secrets again afterwards',
     },
   );
 }

@@ -179,7 +179,7 @@ async function claimTarget(
   } catch (error) {
     cli.signal.throwIfAborted();
     return [
-      `The new cluster is not being backed up because it does not own the target: ${messageOf(error)}. Fix the cause, then run this command again.`,
+      `The new cluster is not being backed up because it could not take over the backup target: ${messageOf(error)}. Fix the cause, then run this command again.`,
     ];
   }
 }

@@ -153,7 +153,7 @@ async function ofFile(path: string, reading: Reading): Promise<Contents> {
       const key = backupKeysKey('backup', volume);
       const sealed = records.sealed(key);
       if (sealed === undefined)
-        return 'it is part of the cluster backups: specify their target instead of the file';
+        return 'it is included in the cluster backups: restore from the backup target instead of this file';
       const opener = keys.get(keyIdIn(sealed) ?? '');
       const from = opener && readJson(repositorySchema, `${openValue(opener, key, sealed)}`);
       if (!from) return 'its backup password cannot be decrypted';

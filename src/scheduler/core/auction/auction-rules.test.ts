@@ -172,7 +172,7 @@ describe('neighbours', () => {
     const result = auction([one, ...cells('b')], work);
     expect(result.placements).toHaveLength(3);
     expect(refusals(result)[0]?.message).toBe(
-      'found no compatible cell: every eligible host already runs 2 of "web", the maximum per host',
+      'found no compatible cell: every eligible host already runs the maximum number of instances of "web" (2 per host)',
     );
   });
   test('a fixed host port is given once a cell', () => {
@@ -325,7 +325,7 @@ describe('settings', () => {
 test("a refusal for memory names what Swarm's containers take", () => {
   const cell = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 }, swarmMb: 512 });
   expect(refusals(auction([cell], [lrp('web', 0, {})]))[0]?.change).toBe(
-    "free 5 MiB memory on a, or request that much less. Swarm's containers use 512 MiB memory on a",
+    "free 5 MiB memory on a, or reduce the request by that amount. Swarm's containers use 512 MiB memory on a",
   );
 });
 
@@ -338,7 +338,7 @@ describe('cells out of use', () => {
     expect(refusal?.change).toBe('b has enough capacity but is cordoned by ann: skep host uncordon b');
     const small = { ...cordoned, capacity: full.used };
     expect(refusals(auction([full, small], [lrp('web', 0, {})]))[0]?.change).toBe(
-      'free 5 MiB memory on a, or request that much less',
+      'free 5 MiB memory on a, or reduce the request by that amount',
     );
   });
 });

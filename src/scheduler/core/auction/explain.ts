@@ -186,7 +186,9 @@ export function refusedFor(
 
 function lacksText({ seat, obstacles }: Near, work: Work): string {
   const lacks = obstacles.failed.map((filter) => filter.lack(seat, work).lacks);
-  const starts = obstacles.startsTooMany ? ['a free start slot (too many containers are starting)'] : [];
+  const starts = obstacles.startsTooMany
+    ? ['capacity to start it now (too many containers are starting)']
+    : [];
   return [...lacks, ...obstacles.shortage.map(amountText), ...starts].join(', ');
 }
 
@@ -210,7 +212,9 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
   const amounts = shortage.map(amountText).join(', ');
   const canAskLess = shortage.length > 0 && shortage.every(([name]) => name !== 'containers');
   if (amounts !== '') {
-    parts.push(`free ${amounts} on ${seat.cell.cellId}${canAskLess ? ', or request that much less' : ''}`);
+    parts.push(
+      `free ${amounts} on ${seat.cell.cellId}${canAskLess ? ', or reduce the request by that amount' : ''}`,
+    );
   }
   if (parts.length === 0 && startsTooMany) parts.push('wait for other containers to finish starting');
   return parts.join('; and ') + swarmText(seat.cell, shortage);

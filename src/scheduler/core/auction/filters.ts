@@ -132,7 +132,7 @@ const home: Filter = {
   cause: (work, said) => ({ code: homeCode(work), cellId: homeOf(work), said }),
   lack: (_seat, work) => ({
     lacks: {
-      'own-cell': `the instance's assignment, which is to ${homeOf(work)}`,
+      'own-cell': `this instance, which is assigned to ${homeOf(work)}`,
       home: `its data, which is on ${homeOf(work)}`,
       target: `the reservation for its move, which is on ${homeOf(work)}`,
     }[homeCode(work)],

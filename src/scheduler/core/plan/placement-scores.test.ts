@@ -19,7 +19,7 @@ describe('an instance', () => {
     const standing = scorePlacement(state, web, 0, builtAt);
     expect(standing).toMatchObject({ cells: 3, candidates: 3, rules: [] });
     expect(standing?.summary).toBe(
-      'a is still the best host. Compared with c: both are equal, and it comes first by name',
+      'a is still the best host. Compared with c: the hosts have equal scores, and it comes first alphabetically',
     );
     expect(standing?.ranking.map(({ cellId, inZone, isHere }) => [cellId, inZone, isHere])).toEqual([
       ['a', 0, true],

@@ -177,6 +177,7 @@ function advantage(winner: RankedCell, loser: RankedCell): string {
   };
   const byGain = (['starting', 'fill', 'binPack'] as const).toSorted((x, y) => a[x] - b[x] - (a[y] - b[y]));
   const [most] = byGain;
-  if (winner.score === loser.score || most === undefined) return 'both are equal, and it comes first by name';
+  if (winner.score === loser.score || most === undefined)
+    return 'the hosts have equal scores, and it comes first alphabetically';
   return names[most];
 }

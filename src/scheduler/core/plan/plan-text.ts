@@ -141,7 +141,8 @@ export function updateSummary(
   if (outdated === 0) return `no instance of ${next.guid} would be replaced${more}`;
   const turns = outdated === 1 ? '' : `, ${Math.min(atOnce, outdated)} at a time`;
   const stops = stopFirst.length === 0 ? '' : `; ${stopFirst.length} would stop before the new one starts`;
-  const waits = canary === undefined ? '' : `; after ${canary} the update would wait for your approval`;
+  const waits =
+    canary === undefined ? '' : `; after replacing ${canary}, the update would wait for your approval`;
   return `${plural(outdated, 'instance')} of ${next.guid} would be replaced${turns}${stops}${more}${waits}`;
 }
 

@@ -166,7 +166,7 @@ test('the only cell that could run it is being drained', () => {
 test('a canary, and an LRP of which nothing runs', () => {
   const roomy = { c1: 900, c2: 900 };
   expect(planned({ room: roomy, on: ['c1', 'c2'] }, {}, { canary: 1 }).summary).toMatch(
-    /; after 1 the update would wait for your approval$/,
+    /; after replacing 1, the update would wait for your approval$/,
   );
   const none = planned({ room: roomy, on: [] });
   expect(none.summary).toBe('no instance of web would be replaced');

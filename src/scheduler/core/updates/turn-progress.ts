@@ -91,7 +91,7 @@ function preparationOf(
     cellInsteadOf(state, old, lrpToPlace(state, desired, index, old.home)) ??
     old.cellId;
   if (preparation?.failure === undefined) return { kind: 'preparing', cellId };
-  const text = `${cellId} cannot start the replacement of ${instanceName(old.guid, index)}, which was not stopped: ${preparation.failure}`;
+  const text = `the replacement for ${instanceName(old.guid, index)} cannot start on ${cellId}, so the old instance was not stopped: ${preparation.failure}`;
   return { kind: 'failed', problem: problemOf('unprepared', text, index) };
 }
 

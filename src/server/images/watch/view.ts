@@ -33,7 +33,7 @@ function outlookOf(state: ClusterState, { lrp, setting, watch }: Watched) {
     return { text: `It will not be updated automatically because ${never}`, isPlanned: false };
   const waits = whyNotNow(state, lrp);
   return {
-    text: `It will be updated at ${hoursText(setting)}${setting.rehearse ? ' after a rehearsal' : ''}${waits ? `, but ${waits}` : ''}`,
+    text: `It will be updated during ${hoursText(setting)}${setting.rehearse ? ' after a rehearsal' : ''}${waits ? `, but ${waits}` : ''}`,
     isPlanned: true,
   };
 }

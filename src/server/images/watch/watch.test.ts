@@ -68,7 +68,7 @@ test('it updates only within the hours, and no `skep up` of the old file takes t
   await world.pass(minute);
   expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.2', []]);
   expect(problems(world, 49 * 60 * minute)).toEqual([
-    expect.stringMatching(/^image.newer .*It will be updated at/),
+    expect.stringMatching(/^image.newer .*It will be updated during/),
   ]);
   await world.elect();
   await world.pass(3 * minute);

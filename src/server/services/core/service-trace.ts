@@ -147,7 +147,7 @@ function reachStep(service: ServiceView, { services, from, mayReach }: TraceFact
   const { application, publish = [] } = service;
   if (application === from && service.innerNetworks !== undefined) {
     const names = [...service.innerNetworks, ...(service.networks ?? []).map(({ name }) => name)];
-    const text = `${from} uses separate networks, so only services that share a network with this one can reach it (${names.join(', ') || 'it has none'})`;
+    const text = `application ${from} uses separate networks, so this service is reachable only by services on one of its networks (${names.join(', ') || 'it has none'})`;
     return { ok: true, text };
   }
   if (application === from || mayReach.has(application)) {

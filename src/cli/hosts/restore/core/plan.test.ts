@@ -116,7 +116,7 @@ test.each(['node.hostname == old1', 'node.labels.disk == ssd'])(
       work: [work('db', { constraints: [rule], volumes: [['data']] })],
     };
     expect(plan(change).text).toContain(
-      `db requires ${rule}, which no new host satisfies. It will remain pending. To assign a new host in its place, add --map old1=a`,
+      `db requires ${rule}, which no new host satisfies. It will remain pending. To replace the old host with a new one, add --map old1=a`,
     );
     const mapped = plan(change, { maps: [['old1', 'root@b']] });
     expect([mapped.misfits, mapped.homes]).toEqual([[], { data: 'b' }]);

@@ -277,7 +277,7 @@ function takeRoom(hosts: readonly NewHost[], volumes: readonly SavedVolume[], fr
     'InsufficientResources',
     `restoring ${names} requires ${formatBytes(bytes)}, but no host has enough free space: ${someOf(left, 5)}`,
     {
-      hint: `Skep reserves ${formatBytes(reserveBytes)}. Mount a larger disk at /var/lib/skep, or add more hosts. Nothing was changed`,
+      hint: `Skep reserves ${formatBytes(reserveBytes)} of disk space. Mount a larger disk at /var/lib/skep, or add more hosts. Nothing was changed`,
     },
   );
 }

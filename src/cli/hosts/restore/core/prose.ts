@@ -82,17 +82,17 @@ function skippedLines(plan: RestorePlan): string[] {
   });
   if (lines.length === 0) return [];
   return [
-    'Warning: newer backups are skipped, because of --at or to keep volumes that are mounted together consistent:',
+    'Warning: these newer backups are skipped, either because of --at or to keep volumes that are mounted together consistent:',
     ...lines,
     ...(plan.move.drillOf === undefined
-      ? ['Retention keeps them. To restore one later: skep volume restore VOLUME ID']
+      ? ['These backups are exempt from retention. To restore one later: skep volume restore VOLUME ID']
       : []),
   ];
 }
 
 function misfitText({ work, rule, oldHost }: Misfit, example: string): string {
   const way =
-    oldHost === undefined ? '' : ` To assign a new host in its place, add --map ${oldHost}=${example}`;
+    oldHost === undefined ? '' : ` To replace the old host with a new one, add --map ${oldHost}=${example}`;
   return `Warning: ${work} requires ${rule}, which no new host satisfies. It will remain pending.${way}`;
 }
 
@@ -140,7 +140,7 @@ const oldNamesOf = ({ hosts }: Saved): string =>
 export function consequenceLines(saved: Saved): string[] {
   const lines = [
     `The old hosts must be powered off: ${oldNamesOf(saved)}. Otherwise, they will keep running their services and jobs.`,
-    'The new cluster rejects them until you add them again. Their data is not affected.',
+    'The new cluster rejects the old hosts until you add them again. Their data is not affected.',
     saved.users.length > 0 &&
       `These users will regain access, even if it was revoked after the backup: ${saved.users.join(', ')}.`,
     saved.snapshot !== undefined &&
