@@ -140,7 +140,7 @@ longTest('the disks of a cell, each full: of its log, its data and its engine', 
   ofCell.data.fill();
   ofCell.engine.fill();
   await says('cell-2', new RegExp(`^cell-4: the disk containing .*/data is full`));
-  await says('cell-2', new RegExp(`^cell-4: the disk of ${ofCell.engine.path} is full`));
+  await says('cell-2', new RegExp(`^cell-4: the disk containing ${ofCell.engine.path} is full`));
   await says(
     'cell-2',
     new RegExp(`^cell-4: the agent cannot write its log to ${ofCell.log.path}/.*: ENOSPC`),

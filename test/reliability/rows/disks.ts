@@ -28,7 +28,7 @@ async function writeMuch(row: Row, server: string, isOver: () => boolean): Promi
 async function saysFull(row: Row, server: string, host: string): Promise<void> {
   await eventually(`${server} says that the disk of ${host} is full`, async () => {
     const { problems } = await row.lab.cluster.status(server);
-    if (!problems.some((problem) => new RegExp(`^${host}: the disk of .* is full`).test(problem)))
+    if (!problems.some((problem) => new RegExp(`^${host}: the disk containing .* is full`).test(problem)))
       throw new Error(JSON.stringify(problems));
   });
 }
