@@ -35,12 +35,12 @@ export type Problem = Readonly<z.infer<typeof problemSchema>>;
 /** What an operator must know first: the first line of the terminal UI and of `skep status`. */
 export const headlineSchema = z.object({
   level: levelSchema,
-  /** The worst first. At least one: `all 15 LRPs run`. */
+  /** The worst first. At least one: `all 15 services running`. */
   items: z
     .array(
       z.object({
         level: levelSchema,
-        /** `3 LRPs down`, `host-e lost`. */
+        /** `3 services down`, `host-e lost`. */
         text: z.string(),
         /** Since when, in ms since 1970. Whoever shows it adds the time: `host-e lost 2m`. */
         since: z.number().optional(),
