@@ -37,7 +37,7 @@ export function importCommand(host: Host): Command {
   for (const { name, what, summary, more, run } of kinds) {
     const command: Command = new Command(name)
       .summary(summary)
-      .description(`${summary.replace('write', 'Writes')}.`)
+      .description(`${summary.replace('generate', 'Generates')}.`)
       .argument('[name...]', `import only this ${what} (default: all)`)
       .option('--to <dir>', 'output directory', '.')
       .details(

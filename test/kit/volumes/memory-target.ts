@@ -54,7 +54,10 @@ export class MemoryTarget {
       repositories: this.files,
       backups: { list: unused, save: unused, remove: unused, stream },
       backupLock: {
-        lockFor: async (publicKey) => ({ publicKey, salt: '' }),
+        lockFor: async (passphrase) => ({
+          publicKey: passphrase.replaceAll(' ', '-').padEnd(43, '_'),
+          salt: 's'.repeat(22),
+        }),
         setPassphrase: async () => undefined,
       },
     };
