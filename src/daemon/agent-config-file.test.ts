@@ -32,13 +32,13 @@ it('reads the file and lets flags win, setting by setting', () => {
 
 it('names file, line, field, reason and the value', () => {
   expect(refusal('name: host-a\nports:\n  api: 70000\n')).toBe(
-    `${file}:3: ports.api: must be between 1 and 65535 (it is 70000)`,
+    `${file}:3: ports.api: must be between 1 and 65535 (got 70000)`,
   );
 });
 
 it('finds the line of an unknown setting', () => {
   expect(refusal('name: host-a\n\ncell:\n  zone: a\n  memroyMb: 5\n')).toBe(
-    `${file}:5: cell.memroyMb: is not a known setting (it is 5)`,
+    `${file}:5: cell.memroyMb: is not a known setting (got 5)`,
   );
 });
 

@@ -34,7 +34,10 @@ test('on a host that is a cell only, commands say so and where to ask', async ()
 
   void notice.open();
   await notice.close();
-  expect(await ask('status')).toMatchObject({ code: 7, said: expect.stringContaining('no agent answers') });
+  expect(await ask('status')).toMatchObject({
+    code: 7,
+    said: expect.stringContaining('cannot connect to the agent'),
+  });
   await notice.open();
   expect(await ask('status')).toEqual(cellOnly);
   expect(await ask('events', '-f')).toEqual(cellOnly);

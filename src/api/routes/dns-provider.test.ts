@@ -24,7 +24,7 @@ test.each([
   'GODEBUG',
 ])('lego never gets %s', (name) => {
   expect(providerProblem(provider('hetzner', { [name]: 'x' }))).toMatch(
-    new RegExp(`^${name} (steers|makes)`),
+    new RegExp(`^${name} (configures|would make)`),
   );
 });
 
@@ -34,7 +34,7 @@ test('exec and manual are refused, and a real provider is not', () => {
   );
   expect(problems).toEqual([
     expect.stringContaining('dnsCommand'),
-    expect.stringContaining('person'),
+    expect.stringContaining('cannot renew'),
     undefined,
   ]);
 });

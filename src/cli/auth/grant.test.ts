@@ -27,7 +27,7 @@ test.skipIf(because(noRoot))(
     });
     expect(await grant('shpo', '80')).toMatchObject({
       code: 0,
-      err: expect.stringMatching(/no application shpo.*did you mean "shop"/s),
+      err: expect.stringMatching(/application shpo does not exist.*did you mean "shop"/s),
     });
   },
 );

@@ -10,7 +10,7 @@ test('defrag takes the servers in turn, the leader last', async () => {
   const run = runCli(['server', 'defrag'], { server: api.socketPath });
   expect({ code: await run.code, err: run.err.text }).toEqual({ code: 0, err: '' });
   expect(run.out.text).toBe(
-    'host-b: 3G before, 1M now\nhost-c: 3G before, 1M now\nhost-a: 3G before, 1M now\n',
+    'host-b: 3G before, 1M after\nhost-c: 3G before, 1M after\nhost-a: 3G before, 1M after\n',
   );
 });
 

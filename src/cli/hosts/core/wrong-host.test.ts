@@ -7,16 +7,16 @@ test.each([
   ['the host by its name', { name: 'a', serial: '02' }, 'a', undefined],
   ['the host by a login', { name: 'a', serial: '02' }, 'root@x', undefined],
   ['a host whose removal has revoked it', { name: 'b', serial: '01' }, 'root@x', undefined],
-  ['another host', { name: 'a', serial: '02' }, 'b', 'a, and not b'],
+  ['another host', { name: 'a', serial: '02' }, 'b', 'a instead of b'],
   ['a bare host', { name: '', cluster: '' }, 'a', 'a host that is not in any cluster'],
   ['another cluster', { name: 'a', cluster: 'theirs' }, 'a', 'a in another cluster'],
   [
     'an earlier host of that name',
     { name: 'a', serial: '01' },
     'root@x',
-    expect.stringContaining('an earlier a'),
+    expect.stringContaining('a former host named a'),
   ],
-  ['one without its certificate', { name: 'a' }, 'root@x', expect.stringContaining('an earlier a')],
+  ['one without its certificate', { name: 'a' }, 'root@x', expect.stringContaining('a former host named a')],
 ])('a login that reaches %s', (_, found, given, wrong) => {
   expect(wrongHost({ cluster: 'ours', serial: undefined, ...found }, given, known)).toEqual(wrong);
 });
