@@ -10,7 +10,7 @@ export const testVault = (): Vault => ({
   seal: async (storeKey, value) => sealValue(key, storeKey, value),
   async open(storeKey, sealed) {
     const value = openValue(key, storeKey, sealed);
-    if (value === undefined) throw new SkepError('Unavailable', `the stored value of ${storeKey} is damaged`);
+    if (value === undefined) throw new SkepError('Unavailable', `the stored value of ${storeKey} is corrupt`);
     return value;
   },
 });
