@@ -123,7 +123,7 @@ test.each(Object.entries(overHttps))(
     useProxy(`http://ann:WRONG@${host}`);
     expect(await call('peer.test')).toMatch(/^(?!.*WRONG).*the proxy \S+ requires valid credentials/);
     useProxy(`127.0.0.1:${await freePorts(1)}`);
-    expect(await call('peer.test')).toMatch(/the proxy \S+ does not answer \(ECONNREFUSED\)/);
+    expect(await call('peer.test')).toMatch(/the proxy \S+ is not responding \(ECONNREFUSED\)/);
   },
 );
 

@@ -292,7 +292,7 @@ test('a member without the others says that it waits for them', async () => {
   const first = await bed.start({ ...one, initialCluster });
   await expect(first.ready(1_500, forever)).rejects.toMatchObject({
     code: 'Unavailable',
-    hint: expect.stringContaining('majority') as string,
+    hint: expect.stringContaining('quorum') as string,
   });
   expect(first.health.state).toBe('starting');
   const second = await bed.start({ ...two, initialCluster });

@@ -218,7 +218,7 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
     service: { publish: [{ hostPort: 9999, containerPort: 80 }] },
   };
   await expect(net.api().call('desireLrp', { body }, limits)).rejects.toThrow(
-    /port 9999 cannot be published: \S+ on h2 has it/,
+    /cannot publish port 9999: already in use by \S+ on h2/,
   );
 });
 

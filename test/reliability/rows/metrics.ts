@@ -111,7 +111,7 @@ async function play(row: Row): Promise<void> {
   await row.wait(65_000);
   const start = await row.cutPower('h5');
   await eventually('the answer names h5', () =>
-    must('h1', `skep top ${guid} --since 1h 2>&1 | grep 'h5 is away'`),
+    must('h1', `skep top ${guid} --since 1h 2>&1 | grep 'h5 has been down'`),
   );
   await types(row, `skep top ${guid} --every 1m; ${partial}`);
   await start();
