@@ -275,7 +275,7 @@ test('while the router is off, containers go where the engine puts them, unless 
   servers.claim('safe');
   await until(() => servers.actual('safe').crashCount === 1);
   expect(servers.actual('safe').crashReason).toContain(
-    'host cell-a cannot restrict outbound traffic, because service networking is not available there',
+    'host cell-a cannot restrict outbound traffic, because service networking is not available on that host',
   );
   await stopAgent();
 });

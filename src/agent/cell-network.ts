@@ -130,7 +130,7 @@ export class CellNetwork {
     const newcomer = router && (await this.#newcomer(spec, work, signal));
     const place = newcomer && (await router?.place(newcomer, { signal }));
     if (newcomer === undefined || place === undefined) {
-      this.#refuseLimits(work, 'service networking is not available there');
+      this.#refuseLimits(work, 'service networking is not available on that host');
       return await create(spec);
     }
     const { application, exposed, instanceGuid } = newcomer;

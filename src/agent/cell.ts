@@ -246,7 +246,7 @@ class RunningCell implements Cell {
     if (clusterId !== undefined) return { clusterId, cellId, address, outerAddress, arch: process.arch };
     throw new SkepError(
       'Unavailable',
-      'this host has not connected to a server yet, so its cluster is unknown',
+      'this host does not know its cluster yet, because it has not connected to a server',
     );
   }
 

@@ -39,7 +39,7 @@ export class Upgrades implements StreamService<UpgradeRequest> {
         'InvalidStateTransition',
         'the agent on this host was not installed by install.sh',
         {
-          hint: 'upgrade it the way it was installed, or reinstall it from a release file',
+          hint: 'upgrade the agent with the method you used to install it, or reinstall it from a release file',
         },
       );
     }
@@ -110,7 +110,7 @@ function parseOrder(payload: Uint8Array | undefined): UpgradeOrder {
   const parsed = upgradeOrderSchema.safeParse(jsonOf(text));
   if (parsed.success) return parsed.data;
   throw new SkepError('InvalidRequest', 'the agent does not support this kind of upgrade', {
-    hint: 'your skep may be newer than the agent: upgrade this host with install.sh --from-file FILE',
+    hint: 'your skep client may be newer than the agent. Upgrade this host manually: install.sh --from-file FILE',
   });
 }
 

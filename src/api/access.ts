@@ -61,8 +61,8 @@ const howToBeKnown =
 
 const howToRenew = ({ name, isHost }: NonNullable<Caller['expired']>): string =>
   isHost
-    ? `its agent requests a new one automatically. If that fails, run: skep host add root@${name}`
-    : `if you have SSH access to a server, get a new one with: skep host add root@SERVER. Otherwise, ask an admin to run: skep user add ${name} --role ROLE --file FILE`;
+    ? `the host's agent requests a new certificate automatically. If that fails, run: skep host add root@${name}`
+    : `if you have SSH access to a server, get a new certificate with 'skep host add root@SERVER'. Otherwise, ask an admin to run: skep user add ${name} --role ROLE --file FILE`;
 
 export const may = ({ how, roles }: Caller, right: Right): boolean =>
   right === 'none' || how === 'open' || mayDo(roles, right);

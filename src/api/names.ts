@@ -84,7 +84,7 @@ export function meaningOf(typed: string, known: readonly Named[], question: Name
     `${what} ${JSON.stringify(kinds.length === 0 ? typed : name)} not found`,
     {
       field: 'name',
-      hint: nearHint(name, all) ?? 'list names with skep ps, skep task ls or skep hosts',
+      hint: nearHint(name, all) ?? "list names with 'skep ps', 'skep task ls' or 'skep hosts'",
     },
   );
 }

@@ -50,7 +50,7 @@ export function connectionError(error: unknown, address: string): SkepError {
     case 'EPROTO':
       return new SkepError('Unavailable', `the connection to ${address} failed: ${messageOf(error)}`, {
         ...details,
-        hint: 'a cluster with TLS requires a context (`skep ctx ls`) or its local socket; for details, run `journalctl -u skep` on that host',
+        hint: "to connect to a cluster that uses TLS, use a context (`skep ctx ls`) or a server's local socket. For details, run `journalctl -u skep` on that host",
       });
     case 'ENOTFOUND':
     case 'EAI_AGAIN':

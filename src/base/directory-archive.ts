@@ -41,7 +41,7 @@ function ownerIn(header: object): Pick<DirectoryEntry, 'owner'> {
 
 const tooLarge = (what: string): SkepError =>
   new SkepError('TooLarge', `the directory exceeds the limit of ${what}`, {
-    hint: 'add it to the image, or use a volume',
+    hint: 'add the directory to the image, or use a volume',
   });
 
 /** Counts entries, and throws at the first that is too much. */

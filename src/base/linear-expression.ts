@@ -13,7 +13,7 @@ export const linearExpression =
   (engine: typeof RE2JS): CompileLinear =>
   (source, ignoresCase) => {
     const program = engine.compile(source, ignoresCase ? engine.CASE_INSENSITIVE : 0);
-    if (program.programSize() > programMax) throw new RangeError('the expression is too large');
+    if (program.programSize() > programMax) throw new RangeError('the regular expression is too large');
     return {
       test: (text) => program.test(text),
       ranges(text) {

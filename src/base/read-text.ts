@@ -44,7 +44,7 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   }
   if (encoding === 'utf-8' && !isUtf8(bytes)) {
     throw new SkepError('InvalidConfig', `${name}:${firstWrongLine(bytes)}: invalid UTF-8`, {
-      hint: `save the file as UTF-8; from Latin-1: iconv -f ISO-8859-1 -t UTF-8 ${name} > NEW-FILE`,
+      hint: `save the file as UTF-8. To convert it from Latin-1: iconv -f ISO-8859-1 -t UTF-8 ${name} > NEW-FILE`,
     });
   }
   const text = new TextDecoder(encoding).decode(bytes);

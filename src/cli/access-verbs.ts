@@ -51,7 +51,7 @@ export const accessVerbs = [
   {
     name: 'cert',
     plural: 'certs',
-    summary: 'manage host and user certificates (for routes, see https)',
+    summary: "manage host and user certificates (for routes, see 'skep https')",
     group: access,
     commands: ['ls', 'revoke', 'rotate-ca'],
     reads: ['ls'],

@@ -55,7 +55,10 @@ export function withGlobals(command: Command, more: readonly Format[] = []): Com
       '--server <address>',
       'HOST:PORT or socket (default: SKEP_SERVER, /run/skep/skep.sock, 127.0.0.1:7400)',
     )
-    .option('--context <name>', 'context to use, from `skep ctx ls` (default: SKEP_CONTEXT, `skep ctx use`)')
+    .option(
+      '--context <name>',
+      'context to use, from `skep ctx ls` (default: SKEP_CONTEXT, or the current context)',
+    )
     .option('-o, --output <format>', `output format: ${choices}`)
     .option('--no-headers', 'omit table headers')
     .option('-q, --quiet', 'suppress progress and informational messages')

@@ -140,7 +140,7 @@ export const followingRetry = (cli: Cli, picture: Picture | undefined, stop: Abo
 });
 
 const timeoutText = ({ what, howToWatch }: Change, ms: number): string =>
-  `stopped waiting after ${formatDuration(ms)}; ${what} continues: ${howToWatch}`;
+  `stopped waiting after ${formatDuration(ms)}; ${what} continues in the background. To check progress: ${howToWatch}`;
 
 /** Returns the exit status. */
 export function tellTimeout(cli: Cli, change: Change, ms: number): number {

@@ -230,7 +230,7 @@ test('why names the other version of HTTP when requests fail', async () => {
   const row = { guid: 'web' as ProcessGuid, rate: 2, errorRate: 2, latencyMs: 1, open: 0 };
   await skep('route add :5432 web');
   report = () => ({ ...well, rows: ['ok.test', ':5432'].map((route) => ({ ...row, route })) });
-  expect(await skep('why http://ok.test')).toMatch(/100% .* failed.*as with gRPC, set --http2/s);
+  expect(await skep('why http://ok.test')).toMatch(/100% .* failed.*gRPC\), set --http2/s);
   await skep('route set ok.test --http2');
   expect(await skep('why http://ok.test')).toMatch(/only supports HTTP\/1\.1, set --no-http2/);
   const { steps } = await api.client.call('traceRoute', { query: { name: ':5432' } }, api);

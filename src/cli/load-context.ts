@@ -17,7 +17,7 @@ export function loadContext(files: ContextFiles, name: string): NamedContext {
 
 /** @param data the JSON of a context, or that in base64 */
 export function contextIn(variable: string, data: string): NamedContext {
-  const hint = 'store the full line printed by skep user add NAME --app APP in this CI secret';
+  const hint = "set this CI secret to the full line printed by 'skep user add NAME --app APP'";
   // CI systems give an empty text for a missing secret. The job must not deploy with the runner's own context then.
   if (data.trim() === '')
     throw new SkepError('InvalidConfig', `${variable} is set, but empty`, {

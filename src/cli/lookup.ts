@@ -116,9 +116,9 @@ async function refuseUnknown(cli: Cli, name: string): Promise<void> {
   if (strays.length === 0) return;
   throw new SkepError(
     'ResourceNotFound',
-    `service "${name}" is not in the restored state, but these instances are still running: ${placesOf(strays)}`,
+    `service "${name}" is not in the restored cluster state, but these instances are still running: ${placesOf(strays)}`,
     {
-      hint: `stop them with skep rm ${name}, or recreate the service with skep run ${name}`,
+      hint: `stop them with 'skep rm ${name}', or recreate the service with 'skep run ${name}'`,
     },
   );
 }
@@ -136,7 +136,7 @@ async function refuseService(cli: Cli, name: string, views: readonly LrpView[]):
   const guids = views.map(({ desired }) => desired.guid);
   if (nearest(name, guids) !== undefined || !namesApplication(cli)) return;
   if (here === undefined)
-    throw refusal('short names require a valid Compose file; run skep up --check for details');
+    throw refusal("short service names require a valid Compose file; run 'skep up --check' for details");
   const prefix = lrpNameOf(here, '');
   const meant = didYouMean(
     name,

@@ -19,7 +19,9 @@ export function report(error: unknown, io: Io): number {
   const id = requestToLookUp(error);
   if (id !== undefined)
     io.stderr.write(
-      escapeLines(`  request: ${id}; see skep events --request ${id}, and journalctl -u skep -g ${id}\n`),
+      escapeLines(
+        `  request: ${id}; for details, run 'skep events --request ${id}' and 'journalctl -u skep -g ${id}'\n`,
+      ),
     );
   return exitCodeOf(error.code);
 }

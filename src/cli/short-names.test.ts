@@ -345,12 +345,12 @@ test.each([
   ['down -v', 'skep volume rm'],
   ['run --rm web migrate', 'skep task run --like'],
   ['pull', 'skep up --pull'],
-  ['build', 'skep up builds'],
+  ['build', "'skep up' rebuilds"],
   ['config', 'skep up --check'],
   ['kill', 'skep stop'],
   ['pause', 'skep stop'],
   ['watch', 'skep up'],
-  ['constructor', 'lists the commands'],
+  ['constructor', 'to list the commands'],
 ])('skep %s names %s', async (line, way) => {
   expect(await skep(line)).toMatchObject({ code: 2, err: expect.stringContaining(way) });
 });

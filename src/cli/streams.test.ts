@@ -245,7 +245,7 @@ describe('streams', () => {
     const waits = await skep(['logs', 'big']);
     expect(waits).toMatchObject({
       code: 0,
-      err: 'No logs, because no instance has a container. For details: skep why big\n',
+      err: 'No logs are available because no instance has a container. For details: skep why big\n',
     });
     const { code, err } = await skep(['logs', 'web']);
     expect(code).toBe(4);

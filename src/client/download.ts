@@ -65,7 +65,7 @@ async function refusalOf(response: IncomingMessage, { address }: Endpoint): Prom
   } catch {
     // Something other than a Skep agent answered.
     return new SkepError('Unavailable', `${address} responded with status ${response.statusCode}`, {
-      hint: 'check the address: another process may be listening there',
+      hint: 'check the server address: a process other than Skep may be listening on that port',
     });
   }
 }

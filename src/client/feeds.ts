@@ -55,7 +55,7 @@ function parsed(message: string): unknown {
     return JSON.parse(message);
   } catch (cause) {
     throw new SkepError('Internal', 'the server sent a message that is not JSON', {
-      hint: 'check the address: another process may be listening there',
+      hint: 'check the server address: a process other than Skep may be listening on that port',
       cause,
     });
   }

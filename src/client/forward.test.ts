@@ -149,7 +149,7 @@ test('a local port that is taken is refused, with another one to type', async ()
   await expect(forwarded(5_432, [server()], { local })).rejects.toMatchObject({
     code: 'ResourceExists',
     message: `local port ${local} is already in use`,
-    hint: expect.stringContaining('any free one with :5432'),
+    hint: expect.stringContaining('use :5432 to pick a free port'),
   });
 });
 

@@ -163,7 +163,7 @@ async function listen(server: Server, { local, remote }: PortPair): Promise<numb
     return (server.address() as AddressInfo).port;
   } catch (error) {
     const other = local < 55_536 ? local + 10_000 : local - 10_000;
-    const hint = `use a different local port, as in ${other}:${remote}, or any free one with :${remote}`;
+    const hint = `use a different local port, as in ${other}:${remote}, or use :${remote} to pick a free port automatically`;
     if (errnoOf(error) === 'EADDRINUSE')
       throw new SkepError('ResourceExists', `local port ${local} is already in use`, { hint });
     const why = errnoOf(error) === 'EACCES' ? 'it requires root' : messageOf(error);

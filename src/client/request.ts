@@ -76,7 +76,7 @@ export async function requestJson(
     'Unavailable',
     `${endpoint.address} responded with status ${status} and does not appear to be a Skep agent`,
     {
-      hint: 'check the address: another process may be listening there',
+      hint: 'check the server address: a process other than Skep may be listening on that port',
     },
   );
 }

@@ -88,7 +88,7 @@ async function openWithProcess(
       'InvalidStateTransition',
       'the server is running an older release that does not support -e and -w',
       {
-        hint: 'upgrade it: skep upgrade. Until then: skep exec NAME -- env NAME=VALUE COMMAND',
+        hint: "upgrade the cluster with 'skep upgrade'. Until then, set variables with: skep exec NAME -- env NAME=VALUE COMMAND",
         cause: error,
       },
     );

@@ -75,7 +75,7 @@ export async function keysFor(
   const way =
     wouldHelp && passphrase === undefined
       ? 'provide the backup passphrase with --passphrase-file FILE'
-      : `they cannot be decrypted with a passphrase. Restore on one of the cluster's servers, or copy its pki/secrets-key.json to ${dataDir}/pki`;
+      : `these secrets cannot be decrypted with a passphrase. Restore on one of the cluster's servers, or copy pki/secrets-key.json from a server to ${dataDir}/pki`;
   throw new SkepError(
     'InvalidRequest',
     `this host has no key to decrypt ${namesText(closed)}, so nothing was restored`,

@@ -83,7 +83,7 @@ export class HostCertificates implements RenewedTls {
       'this host has no etcd certificate because it did not join as a server',
       {
         field: 'server',
-        hint: 'set "server: false", or move the pki directory aside and rejoin with a server token',
+        hint: 'set "server: false", or rename the pki directory and rejoin with a server token',
       },
     );
   };

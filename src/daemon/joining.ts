@@ -114,7 +114,7 @@ const tokenFileMaxChars = 4_096;
 /** Throws `InvalidConfig`. The error never repeats the content, which is secret. */
 function readToken(file: string | undefined): TokenText {
   const hint =
-    'run `skep token add --role cell` (or server) on a server. Save the token to a file (mode 0600) and use --token-file FILE, or pipe it to --token-file -';
+    'run `skep token add --role cell` on a server, or use `--role server` to join as a server. Save the token to a file (mode 0600) and use --token-file FILE, or pipe it to --token-file -';
   if (file === undefined) {
     throw new SkepError(
       'InvalidConfig',
@@ -191,7 +191,9 @@ export async function returnToCluster(
     }
   }
   const refusal = errors.find((one) => one instanceof SkepError && one.code !== 'Unavailable');
-  throw refusal ?? errors[0] ?? new SkepError('Unavailable', 'this host has no server addresses');
+  throw (
+    refusal ?? errors[0] ?? new SkepError('Unavailable', 'this host does not know the address of any server')
+  );
 }
 
 /**

@@ -121,7 +121,7 @@ export async function holdServer(config: AgentConfig, verb: string): Promise<Ser
   } catch (error) {
     if (!(error instanceof SkepError) || error.code !== 'ResourceConflict') throw error;
     throw new SkepError('ResourceConflict', `the agent is still running on this host: ${error.message}`, {
-      hint: 'stop it first (containers keep running): systemctl stop skep',
+      hint: 'stop the agent first (containers keep running): systemctl stop skep',
       cause: error,
     });
   }

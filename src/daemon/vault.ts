@@ -188,7 +188,9 @@ export class ServerVault implements Vault, BackupLock {
   #diskError(cause: unknown): SkepError {
     const { server, dataDir } = this.#options;
     const message = `server ${server} cannot store the secrets encryption key: ${messageOf(cause)}`;
-    const hint = (cause instanceof SkepError ? cause.hint : undefined) ?? `on that host: df -h ${dataDir}`;
+    const hint =
+      (cause instanceof SkepError ? cause.hint : undefined) ??
+      `check the free disk space on that host: df -h ${dataDir}`;
     return new SkepError('Unavailable', message, { hint, cause });
   }
 }

@@ -5,7 +5,7 @@ import { maxInstances } from './instance-name.ts';
 const waitSchema = z
   .number()
   .int()
-  .min(5_000, 'must be 5 s or more')
+  .min(5_000, 'must be at least 5 seconds')
   .max(7 * 86_400_000, 'must be at most 7 days');
 
 export const autoscaleSchema = z.strictObject({

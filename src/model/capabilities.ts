@@ -433,7 +433,7 @@ export const capabilities = {
   // An older cell would start a container for it.
   tasksInside: {
     cells: 'tasks-inside',
-    what: 'jobs inside an instance',
+    what: 'running jobs inside an existing instance',
     format: 3,
     fields: { task: ['inside'] },
   },

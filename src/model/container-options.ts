@@ -71,7 +71,7 @@ const sysctlSchema = z.strictObject({
   /** Name of a kernel parameter, such as `net.core.somaxconn`. Most need the setting `cell.allowSysctls`. */
   name: text(
     (name) => ownSysctl.test(name),
-    'a namespaced sysctl (net.*, fs.mqueue.*, kernel.msg*, kernel.sem, kernel.shm*). Set others on the host',
+    'a namespaced sysctl (net.*, fs.mqueue.*, kernel.msg*, kernel.sem, kernel.shm*). Set other sysctls on the host',
   ),
   /** Its value. */
   value: text((value) => /^[ -~]+$/.test(value), 'a value such as 1024'),
@@ -186,7 +186,7 @@ export const containerOptionsShape = {
       /** Log driver. Drivers other than `json-file` and `local` require `cell.allowOptions`. */
       driver: text(
         (name) => /^\w[\w./:-]*$/.test(name) && name !== 'none',
-        'a log driver that keeps output, such as journald',
+        'a logging driver that stores container output, such as journald',
       ),
       /** Driver options, such as `max-size`. */
       options: z.record(z.string().regex(/^[\w.-]{1,64}$/), z.string().max(4_096)).optional(),

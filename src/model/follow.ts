@@ -45,8 +45,8 @@ export const followSettingsShape = {
   everyMs: z
     .number()
     .int()
-    .min(5_000, 'must be 5 s or more')
-    .max(86_400_000, 'must be a day or less')
+    .min(5_000, 'must be at least 5 seconds')
+    .max(86_400_000, 'must be at most 1 day')
     .default(60_000),
   /** Requires commits that add or change a service to pass a rehearsal. */
   rehearse: z.boolean().default(false),

@@ -12,7 +12,7 @@ test.each<[cause: MoveCause, text: string]>([
   [{ code: 'preempted', by: 'db/0', priority: 5 }, 'preempted by db/0, which has priority 5'],
   [
     { code: 'drain-deadline', cellId: a, isUnreplaced: true },
-    'the drain of a reached its deadline; no replacement is running yet',
+    'timed out draining host a; no replacement is running yet',
   ],
   [andLost({ code: 'told', said: 'stopped on request' }, a), 'stopped on request; host a is lost'],
   [andLost({ code: 'removed' }, undefined), 'the service was removed; it is not assigned to a host'],

@@ -23,10 +23,10 @@ const phrases = {
   'cell-lost': ({ cellId }) => lostText(cellId),
   /** Only in events of older releases. */
   'cell-lost-in-drain': ({ cellId }) => `host ${cellId} was lost while it was being drained`,
-  'cell-back': ({ cellId }) => `host ${cellId} came back before a replacement started`,
-  'cell-back-drained': ({ cellId }) => `host ${cellId} came back and is being drained`,
+  'cell-back': ({ cellId }) => `host ${cellId} reconnected before a replacement instance started`,
+  'cell-back-drained': ({ cellId }) => `host ${cellId} reconnected and is being drained`,
   'cell-back-drained-unstarted': ({ cellId }) =>
-    `host ${cellId} came back and is being drained; the instance never ran there`,
+    `host ${cellId} reconnected and is being drained; the instance never ran there`,
   'cells-fit': ({ count }) => (count === 1 ? '1 host is eligible' : `${count} hosts are eligible`),
   bound: ({ cellId }) => `its assignment to host ${cellId} has changed`,
   'cell-unfit': ({ cellId }) => `host ${cellId} is no longer eligible`,
@@ -36,9 +36,9 @@ const phrases = {
 
   drained: ({ cellId }) => `host ${cellId} is being drained`,
   'drained-by-force': ({ cellId }) => `host ${cellId} is being forcibly drained`,
-  'drain-deadline': ({ cellId }) => `the drain of ${cellId} reached its deadline`,
+  'drain-deadline': ({ cellId }) => `timed out draining host ${cellId}`,
   stays: ({ cellId }) => `it can stay on host ${cellId}, because no replacement is running yet`,
-  empty: () => 'no instances or tasks are left on it',
+  empty: () => 'no instances or tasks remain on the host',
   rebooted: () => 'the host has finished rebooting',
 
   'volume-held': ({ volume, said }) => `volume ${volume} is locked: ${said}`,

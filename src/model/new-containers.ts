@@ -10,7 +10,7 @@ const takingNothing: readonly string[] = [
 /** Why the engine can make no new container; undefined when it can. Those that run keep running. */
 export function noNewContainers(problems: readonly HostProblem[] = []): string | undefined {
   if (problems.some(({ code }) => code === 'network.docker'))
-    return "Docker's firewall rules are missing (on that host: systemctl restart docker)";
+    return "Docker's firewall rules are missing (run 'systemctl restart docker' on that host)";
   const disk = problems.find(
     ({ code, figure, ofEngine }) =>
       ofEngine === true && (takingNothing.includes(code) || (code === 'disk.full' && figure === 0)),

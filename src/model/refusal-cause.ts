@@ -154,12 +154,12 @@ export function refusalText(cause: RefusalCause): string {
     case 'sidecars':
       return `${noCell} with a release that supports sidecars`;
     case 'steps':
-      return `${noCell} with a static busybox, which its steps need`;
+      return `${noCell} with a statically linked busybox, which is required to run steps such as setup commands`;
     case 'rootless':
       return `${noCell}: all eligible hosts are rootless`;
     case 'recovery':
       return wanted.length === 0
-        ? 'waiting for the cluster restore to add its hosts and images'
+        ? 'waiting for the cluster restore to finish adding hosts and images'
         : `waiting for ${wanted[0]} to start`;
     case 'none':
       return noCell;

@@ -28,7 +28,7 @@ export function groupsOf(expression: string): number | string {
   }
   const groups = pieces.filter((one) => one === '(').length;
   return groups > mostGroups
-    ? `has more than ${mostGroups} capture groups. Use (?: for groups that the new path does not need`
+    ? `has more than ${mostGroups} capture groups. Use non-capturing groups, (?:…), where the replacement does not refer to them`
     : groups;
 }
 
@@ -66,6 +66,7 @@ export const rewriteSchema = z
     const groups = groupsOf(from.slice(0, 256));
     if (typeof groups === 'string') return refuse('from', groups);
     const missing = to.match(/\$\d/g)?.find((one) => Number(one[1]) > groups);
-    if (missing !== undefined) refuse('to', `refers to ${missing}, but the expression has no such group`);
+    if (missing !== undefined)
+      refuse('to', `refers to ${missing}, but the regular expression has no such capture group`);
   });
 export type Rewrite = Readonly<z.infer<typeof rewriteSchema>>;

@@ -30,8 +30,11 @@ test('addresses have places in their range', () => {
 });
 
 test.each([
-  [{ protocol: 'icmp', ports: [{ from: 1, to: 2 }] }, 'ports require tcp or udp'],
-  [{ protocol: 'tcp', ports: [{ from: 9, to: 2 }] }, 'must begin with the lower port'],
+  [
+    { protocol: 'icmp', ports: [{ from: 1, to: 2 }] },
+    'ports can only be specified when the protocol is tcp or udp',
+  ],
+  [{ protocol: 'tcp', ports: [{ from: 9, to: 2 }] }, 'must list the lower port of the range first'],
 ])('the rule %j: %s', (rule, problem) => {
   const egress = [{ destinations: ['10.0.0.0/8'], ...rule }];
   expect(serviceSettingsSchema.safeParse({ egress }).error?.issues[0]?.message).toBe(problem);

@@ -63,7 +63,7 @@ export const egressRuleSchema = z
             /** Last port. */
             to: portNumber,
           })
-          .refine(({ from, to }) => from <= to, 'must begin with the lower port'),
+          .refine(({ from, to }) => from <= to, 'must list the lower port of the range first'),
       )
       .min(1)
       .max(64)
@@ -71,7 +71,7 @@ export const egressRuleSchema = z
   })
   .refine(({ protocol, ports }) => ports === undefined || protocol === 'tcp' || protocol === 'udp', {
     path: ['ports'],
-    message: 'ports require tcp or udp',
+    message: 'ports can only be specified when the protocol is tcp or udp',
   });
 export type EgressRule = Readonly<z.infer<typeof egressRuleSchema>>;
 

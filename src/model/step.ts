@@ -121,7 +121,8 @@ function excessOf(value: unknown): string | undefined {
   let [level, count] = [[value], 0];
   for (let depth = 1; level.length > 0; depth++) {
     count += level.length;
-    if (count > stepLimits.steps) return `may have at most ${stepLimits.steps} steps: use a script for more`;
+    if (count > stepLimits.steps)
+      return `must have at most ${stepLimits.steps} steps: move longer sequences into a script`;
     if (depth > stepLimits.depth) return `may be nested at most ${stepLimits.depth} levels deep`;
     level = level.flatMap((one) => {
       const { action = [], actions = [] } = Object(one) as Record<string, unknown>;

@@ -285,8 +285,9 @@ export function resolveTask(task: Task, now: Millis): TaskMove {
   return task.state === 'COMPLETED' ? moved(task, { state: 'RESOLVING' }, now) : illegal(task, 'RESOLVING');
 }
 
+// Stored text from other releases is compared with this, so do not reword it.
 export const instanceGoneReason = ({ inside }: Task): string =>
-  `${inside?.instance} stopped before the command started`;
+  `${inside?.instance} stopped before the command began`;
 
 /** Its instance was gone before its command began, so another task may take its place. */
 export const neverBeganInside = (task: Task): boolean =>

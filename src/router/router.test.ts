@@ -146,7 +146,7 @@ test('refuses a range that the host routes elsewhere', async () => {
   world.tells(7, cells, [both]);
   await clock.advance(100);
   expect(router.troubles[0]?.reason).toBe(
-    'a route on this host conflicts with the service range 198.19.0.0/16: 198.18.0.0/15 dev tun0',
+    'a network route on this host conflicts with the service IP range 198.19.0.0/16: 198.18.0.0/15 dev tun0',
   );
   expect([kernel.loaded, kernel.prepared]).toEqual([[], 0]);
 });

@@ -293,7 +293,7 @@ class HostRouter implements Router {
   async #range(signal: AbortSignal): Promise<string | undefined> {
     const { clock, list } = this.#options;
     if (list.current === undefined && this.#mayWaitForList) {
-      const noList = new SkepError('Timeout', 'timed out waiting for the service list from a server');
+      const noList = new SkepError('Timeout', 'timed out waiting for a server to send the list of services');
       await withDeadline(
         clock,
         listDeadlineMs,

@@ -206,7 +206,7 @@ export class RuleKeeper {
     if (range === this.#range) return undefined;
     const [route] = await kernel.foreignRoutes(range, { signal });
     if (route !== undefined)
-      return `a route on this host conflicts with the service range ${range}: ${route}`;
+      return `a network route on this host conflicts with the service IP range ${range}: ${route}`;
     await kernel.prepare(range, { signal });
     this.#range = range;
     this.#isLoaded = false;

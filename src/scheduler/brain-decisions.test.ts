@@ -45,7 +45,7 @@ describe('placement', () => {
       cells: 1,
       counts: { memory: 1 },
       nearest: { cellId: 'a', lacks: '500 MiB memory', missing: { memoryMb: 500 } },
-      change: 'request less (a has 1000 MiB memory in total), or add a larger host',
+      change: 'request fewer resources (a has 1000 MiB memory in total), or add a larger host',
     });
     await b.clock.advance(3 * defaults.convergeSweepMs);
     expect(events(b.state, 'instance.unplaced')).toEqual([

@@ -76,7 +76,9 @@ describe('a drain', () => {
     await playCells(b);
     await b.clock.advance(soonMs);
     expect(claims(b.state)).toEqual({ b: 1 });
-    expect(events(b.state, 'cell.drained')).toEqual(['a: is drained: no instances or tasks are left on it']);
+    expect(events(b.state, 'cell.drained')).toEqual([
+      'a: is drained: no instances or tasks remain on the host',
+    ]);
     expect(b.state.cellSpecs.get('a' as CellId)?.value.drain?.doneAt).toBe(b.clock.now() - soonMs);
   });
 

@@ -131,7 +131,7 @@ describe('one instance on every cell', () => {
     expect(picture(b)).toEqual(['a: RUNNING', 'b: SUSPECT', 'c: RUNNING']);
     expect(lrpOf(b).instances).toBe(3);
     expect(events(b.state, 'instance.suspect')).toEqual([
-      'shipper/1: host b is lost; waiting for the host to come back',
+      'shipper/1: host b is lost; waiting for the host to reconnect',
     ]);
     await b.put({ cells: ['b'] });
     await settle(b);

@@ -110,7 +110,7 @@ test('volumes with different homes are a refusal until one has moved', async () 
   );
   expect(play.refusal()).toMatchObject({
     message: 'its volumes are on different hosts: x is on a, and y is on b',
-    change: 'move them to the same host: skep volume move y a',
+    change: 'move the volumes to the same host: skep volume move y a',
   });
   await play.setVolume(switchData(play.volume('y'), { id: 'moved', cellId: a }, builtAt));
   expect(play.places()).toEqual(['0 CLAIMED a']);

@@ -56,7 +56,7 @@ test('each cell has an answer or a reason, in the order of the questions', async
     silent: [
       { cellId: '1', why: 'it did not respond within 3 s' },
       { cellId: '2', why: 'it has no link' },
-      { cellId: '4', why: 'its response is not supported by this release' },
+      { cellId: '4', why: 'its response is not supported by this Skep version' },
     ],
   });
 });

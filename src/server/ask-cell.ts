@@ -117,7 +117,7 @@ async function answerOn<T>(socket: Socket, answer: z.ZodType<T>): Promise<T> {
 function readAs<T>(schema: z.ZodType<T>, payload: Uint8Array): T {
   const parsed = schema.safeParse(parsedJson(payload));
   if (parsed.success) return parsed.data;
-  throw new SkepError('Unavailable', 'its response is not supported by this release');
+  throw new SkepError('Unavailable', 'its response is not supported by this Skep version');
 }
 
 /** Undefined when the text is not JSON. The schema then refuses it. */

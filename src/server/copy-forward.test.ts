@@ -87,10 +87,10 @@ test('copies and forwards need the right console, and stand in the audit log', a
 test('an older cell is not asked, and a request needs its port or its path', async () => {
   const { server, open } = await started();
   await expect(open({ kind: 'forward', target: 'web/1', port: 80 })).rejects.toThrow(
-    'host old runs an older release',
+    'host old is running an older',
   );
   await expect(open({ kind: 'copyOut', target: 'web/1', path: '/a' })).rejects.toThrow(
-    'host old runs an older release',
+    'host old is running an older',
   );
   await expect(open({ kind: 'forward', target: 'web' })).rejects.toThrow('forward requires a port');
   await expect(open({ kind: 'copyIn', target: 'web/0' })).rejects.toThrow('copyIn requires a path');

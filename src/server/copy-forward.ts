@@ -33,8 +33,8 @@ export function refuseOlderCell(state: ClusterState, cellId: CellId): void {
   if (presence === undefined)
     throw new SkepError('Unavailable', `host ${cellId} is not responding`, { hint: 'see: skep hosts' });
   if (cellKnows(presence, capabilities.copyForward)) return;
-  const message = `host ${cellId} runs an older release that does not support ${capabilities.copyForward.what}`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });
+  const message = `host ${cellId} is running an older Skep version that does not support ${capabilities.copyForward.what}`;
+  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the host first: skep upgrade' });
 }
 
 /** The instance for a connection to a whole LRP: the lowest index that is ready, or else the lowest that there is. */

@@ -85,7 +85,7 @@ export function commitPatiently(
       'Unavailable',
       `etcd did not confirm the change within ${seconds} s, so it may or may not have been applied`,
       {
-        hint: `check whether it was applied before retrying; ${seeStatus}`,
+        hint: `check whether the change was applied before retrying; ${seeStatus}`,
       },
     );
   // An event has a key that nobody else writes. So it keeps a second copy of the write out, and proves the first.

@@ -105,7 +105,9 @@ test('the reason of a server that gave up is told', async () => {
     path,
     Buffer.concat([whole.subarray(0, 300), Buffer.from('\n{"failed":"etcd: no leader"}\n')]),
   );
-  await expect(verifyBackup(path, signal)).rejects.toThrow('the server could not finish it: etcd: no leader');
+  await expect(verifyBackup(path, signal)).rejects.toThrow(
+    'the server could not finish writing it: etcd: no leader',
+  );
 });
 
 test('a store that fails half way, or a signal, leaves no file behind', async () => {

@@ -95,8 +95,12 @@ function headOf(head: Buffer, path: string): { header: BackupHeader; bodyFrom: n
   const magic = Buffer.from(backupMagic);
   if (!head.subarray(0, magic.length).equals(magic)) {
     const isOther = head.subarray(0, 12).toString('latin1') === backupMagic.slice(0, 12);
-    const what = isOther ? 'has a backup format that this release does not support' : 'is not a Skep backup';
-    const hint = isOther ? 'use the version of skep that wrote it, or a later one' : 'check the file name';
+    const what = isOther
+      ? 'has a backup format that this Skep version does not support'
+      : 'is not a Skep backup';
+    const hint = isOther
+      ? 'use the Skep version that created the backup, or a later one'
+      : 'check the file name';
     throw new SkepError('InvalidRequest', `${path} ${what}`, { field: 'file', hint });
   }
   const end = head.indexOf(10, magic.length);
@@ -119,7 +123,9 @@ function trailerOf(line: string, path: string): BackupTrailer {
   const failure = backupFailureSchema.safeParse(value);
   throw damaged(
     path,
-    failure.success ? `the server could not finish it: ${failure.data.failed}` : 'unexpected end of file',
+    failure.success
+      ? `the server could not finish writing it: ${failure.data.failed}`
+      : 'unexpected end of file',
   );
 }
 
@@ -134,7 +140,7 @@ function json(text: string): unknown {
 function damaged(path: string, what: string): SkepError {
   return new SkepError('InvalidRequest', `${path} is damaged or truncated: ${what}`, {
     field: 'file',
-    hint: 'it cannot be restored: use another backup',
+    hint: 'this backup cannot be restored: use another one',
   });
 }
 

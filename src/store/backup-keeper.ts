@@ -134,7 +134,7 @@ export class BackupKeeper implements Backups {
 
   async save({ signal }: { readonly signal: AbortSignal }): Promise<StoredBackup> {
     if (this.#isSaving) {
-      throw new SkepError('Busy', `server ${this.#options.server} is already making a backup`, {
+      throw new SkepError('Busy', `a backup is already in progress on server ${this.#options.server}`, {
         hint: "wait a few seconds, then check 'skep backup ls'",
       });
     }
@@ -205,7 +205,7 @@ export class BackupKeeper implements Backups {
   async remove(name: string): Promise<void> {
     if (!isBackupName(name) || !(await this.#names()).includes(name)) {
       throw new SkepError('ResourceNotFound', `server ${this.#options.server} has no backup ${name}`, {
-        hint: "list its backups with 'skep backup ls'. Each server has its own: select one with --server HOST:PORT",
+        hint: "list backups with 'skep backup ls'. Each server stores its own backups; to select a server, add --server HOST:PORT",
       });
     }
     await rm(join(this.#options.folder, name));
@@ -215,7 +215,7 @@ export class BackupKeeper implements Backups {
     const { server, clock } = this.#options;
     if (this.#streams >= maxStreams) {
       throw new SkepError('Busy', `server ${server} is already sending ${this.#streams} backups`, {
-        hint: 'wait for one to finish, or use another server: --server HOST:PORT',
+        hint: 'wait for a transfer to finish, or use another server: --server HOST:PORT',
       });
     }
     this.#streams += 1;

@@ -197,7 +197,7 @@ class FollowReplica implements Replica {
     const known = this.#loaded ? `is at revision ${this.#state.revision}` : 'has not been loaded yet';
     const reason = this.#lostReason || (this.staleReason ?? '');
     const why = reason === '' ? '' : `: ${reason}`;
-    const message = `this server's copy of the state ${known} and did not reach revision ${revision} within ${deadlineMs} ms${why}`;
+    const message = `this server's copy of the cluster state ${known} and did not reach revision ${revision} within ${deadlineMs} ms${why}`;
     return new SkepError('Unavailable', message, { hint: 'try again, or use another server' });
   }
 }

@@ -124,7 +124,7 @@ async function runTerm(
   let lost = false;
   const watch = async (watcher: Promise<string | undefined>): Promise<void> => {
     const reason = await watcher.catch(
-      (error: unknown) => `cannot monitor the leadership: ${messageOf(error)}`,
+      (error: unknown) => `cannot monitor the leader status: ${messageOf(error)}`,
     );
     if (reason === undefined || signal.aborted) return;
     lost = true;

@@ -107,7 +107,7 @@ async function commitAll(bbs: Bbs, puts: readonly Put[], signal: AbortSignal): P
   } catch (error) {
     signal.throwIfAborted();
     throw new SkepError('Unavailable', `etcd rejected the restored records: ${messageOf(error)}`, {
-      hint: 'nothing was changed; check the free space and the speed of the disk, then try again',
+      hint: "nothing was changed; check the disk's free space and I/O performance, then try again",
       cause: error,
     });
   }

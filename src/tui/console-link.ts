@@ -206,7 +206,7 @@ export class ConsoleLink implements PaneLink {
     const { target } = this.#options.request;
     const cell = await this.#cellNow(signal);
     return cell === undefined || cell === this.cell
-      ? 'this console was closed, or expired after 10 minutes detached'
+      ? 'this console was closed, or expired after being detached for 10 minutes'
       : `${target} moved to ${cell}`;
   }
 

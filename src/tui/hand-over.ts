@@ -75,7 +75,7 @@ function join(
   const warnIfPaused = (): void => {
     if (input.warning === undefined || isWarningShown) return;
     isWarningShown = true;
-    say(`${input.warning}. Check for lost input, then press ${prefix} r to resume`);
+    say(`${input.warning}. Check whether any input was lost, then press ${prefix} r to resume`);
   };
   const link: ConsoleLink = new ConsoleLink({
     ...options,

@@ -53,7 +53,7 @@ const pieceBytes = 8 * 1024;
 
 const pauseReasons = {
   unacknowledged: 'keystrokes may have been lost, because this host runs an older Skep release',
-  overflow: 'the 16 MiB input buffer is full, so the excess was discarded',
+  overflow: 'the 16 MiB input buffer is full, so further input was discarded',
 };
 
 interface PaneInputOptions {

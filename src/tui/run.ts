@@ -313,7 +313,7 @@ function connect(
       send({
         kind: 'flash',
         level: 'warn',
-        text: `switched to ${to}: ${from} is not responding`,
+        text: `switched to ${to} because ${from} is not responding`,
         hint: reason,
       }),
   });

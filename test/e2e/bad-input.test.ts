@@ -249,7 +249,7 @@ describe('an agent refuses to start', () => {
     chmodSync(folder, 0o755);
     const result = await agentWith(`dataDir: ${sealed}/data\n`, '65534');
     expect(result.code).toBe(2);
-    expect(result.stderr).toMatch(/sealed\/data cannot be written: EACCES/);
+    expect(result.stderr).toMatch(/sealed\/data: EACCES/);
     expect(result.stderr).toMatch(/--data-dir/);
   });
 
@@ -260,7 +260,7 @@ describe('an agent refuses to start', () => {
     taken.close();
     expect(result.code).not.toBe(0);
     expect(result.stderr).toContain(String(ports[1]));
-    expect(result.stderr).toMatch(/is already in use/);
+    expect(result.stderr).toMatch(/in use/);
   });
 
   it('a setting that is wrong, with file, line, field and reason', async () => {

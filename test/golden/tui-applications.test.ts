@@ -204,7 +204,7 @@ test('a viewer reads why the server refuses', () => {
 test('an undo states the period, and names the snapshots that it has shown', () => {
   const ui = open('', { home: () => undoDialog('shop_db', 2) });
   ui.press('f5');
-  expect(ui.screen()).toMatch(/Writes\s+from\s+the\s+last\s+1 h will be kept only in an old copy/);
+  expect(ui.screen()).toMatch(/Writes\s+from\s+the\s+last\s+1 h will be removed/);
   ui.press('tab enter');
   expect(ui.changes()).toMatchObject([['startUndo', { body: { from: 3, to: 2, snapshots: ['s1'] } }]]);
 });

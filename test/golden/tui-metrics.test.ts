@@ -66,6 +66,6 @@ test('an older server is named as the reason', () => {
   const error = { code: 'ResourceNotFound', message: 'no such route' } as const;
   const data = (want: Want): Data[] => (want.id === 'hour' ? [{ kind: 'broken', error }] : []);
   expect(open('m', { data }).screen).toContain(
-    'The server is running an older release that does not store metrics',
+    'The server is running an older Skep version that does not store metrics',
   );
 });

@@ -183,7 +183,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
       {
         hint:
           oldest.length === 0
-            ? 'all of them are in use. List them with: skep console ls'
+            ? 'all consoles are in use. To list them: skep console ls'
             : `close an unused one: skep console close ID. The oldest are ${oldest.join(', ')}`,
       },
     );

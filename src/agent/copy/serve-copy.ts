@@ -154,7 +154,7 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
   await files.write(directory, emptyTar(), signal).catch((error: unknown) => {
     if (!/read-only/i.test(messageOf(error))) throw error;
     throw new SkepError('InvalidStateTransition', `${directory} is read-only in the container`, {
-      hint: 'copy into one of its volumes instead',
+      hint: "copy to one of the container's volumes instead",
     });
   });
   await sendControl(socket, { kind: 'opened', found });

@@ -44,7 +44,7 @@ test('a host that is well has no finding, and no remedy', () => {
 
 test.each([
   [undefined, 'GRUB_CMDLINE_LINUX in /etc/default/grub'],
-  ['/boot/firmware/cmdline.txt', 'the line in /boot/firmware/cmdline.txt'],
+  ['/boot/firmware/cmdline.txt', 'the kernel command line in /boot/firmware/cmdline.txt'],
 ])('with the file %s, options of the kernel go to %s', (cmdlineFile, place) => {
   const remedies = hostChecks({
     ...well,

@@ -188,7 +188,9 @@ function engineChecks(engine: Found<EngineFacts>, kernel: HostProbe['kernel']): 
 
 function bootWith(options: string, kernel: HostProbe['kernel']): string {
   const file = 'found' in kernel ? kernel.found.cmdlineFile : undefined;
-  const place = file ? `append to the line in ${file}` : 'GRUB_CMDLINE_LINUX in /etc/default/grub';
+  const place = file
+    ? `append to the kernel command line in ${file}`
+    : 'GRUB_CMDLINE_LINUX in /etc/default/grub';
   return `boot with: ${options}   (${place})`;
 }
 
@@ -231,7 +233,7 @@ function diskLatency({ fsyncMs, dataDir }: HostProbe): Check {
       'disk.fsync',
       verdict,
       value,
-      'put the data directory on a faster disk: dataDir in /etc/skep/agent.yaml',
+      'move the data directory to a faster disk and set dataDir in /etc/skep/agent.yaml',
     );
   });
 }

@@ -117,7 +117,7 @@ test.each<Row>([
     'its health is not watched yet',
     { container: container('running') },
     {},
-    'its container has been running for 40 s and has not passed its checks yet',
+    'its container has been running for 40 s and has not passed its health checks yet',
   ],
   [
     'it runs',
@@ -139,9 +139,12 @@ test.each<Row>([
     'it finishes its requests first',
     { ...at('finishing', 4), container: container('running'), assigned: retired },
     {},
-    'the host has been stopping its container: finishing open requests before the stop signal is sent',
+    'the host has been stopping its container: draining in-flight requests before the stop signal is sent',
   ],
-  ...[[3, '3 open requests'] as const, [undefined, 'an edge host that may have open requests'] as const].map(
+  ...[
+    [3, '3 open requests'] as const,
+    [undefined, 'an edge host that may have in-flight requests'] as const,
+  ].map(
     ([count, what]): Row => [
       `it waits for ${what}`,
       {

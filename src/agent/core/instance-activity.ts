@@ -98,10 +98,10 @@ function byTimeOfDay(view: ActivityView, aheadMs: number): ActivityView {
 }
 
 function finishingText({ since, requests }: WorkerStep, now: Millis): string {
-  if (requests === undefined) return 'finishing open requests before the stop signal is sent';
+  if (requests === undefined) return 'draining in-flight requests before the stop signal is sent';
   const { count, waitMs } = requests;
   const what =
-    count === undefined ? 'an edge host that may have open requests' : plural(count, 'open request');
+    count === undefined ? 'an edge host that may have in-flight requests' : plural(count, 'open request');
   const seconds = Math.max(0, Math.ceil((since + waitMs - now) / 1_000));
   return `waiting for ${what}; the stop signal will be sent within ${seconds} s`;
 }

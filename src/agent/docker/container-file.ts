@@ -57,7 +57,7 @@ async function readSettled(
     if (tries === triesMax)
       throw new SkepError(
         'ResourceNotFound',
-        `cannot read ${path}: the container engine sent an empty archive`,
+        `cannot read ${path}: the container engine returned an empty archive`,
       );
     await engine.clock.sleep(retryMs, options.signal);
   }

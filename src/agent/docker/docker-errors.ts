@@ -60,7 +60,7 @@ const rules: readonly Rule[] = [
     text: /^(failed to set up container networking: )?address already in use$/i,
     code: 'ResourceConflict',
     say: () => 'its IP address is in use by another container',
-    hint: "do not attach other containers to Skep's networks: docker network ls --filter label=skep.application",
+    hint: "do not attach other containers to Skep's networks. To list those networks: docker network ls --filter label=skep.application",
   },
   {
     text: /no chain\/target\/match by that name/i,
@@ -73,7 +73,7 @@ const rules: readonly Rule[] = [
     code: 'ResourceConflict',
     crash: 'port-taken',
     say: (text) => `a host port is already in use: ${text}`,
-    hint: 'find the process with ss -ltnp, and keep other processes out of the port range that Skep uses',
+    hint: "find the process with 'ss -ltnp', and make sure that no other process listens in Skep's port range",
   },
   {
     text: /cannot assign requested address/i,
@@ -97,19 +97,19 @@ const rules: readonly Rule[] = [
     text: /no such image|image not known|unable to find image/i,
     code: 'ResourceNotFound',
     crash: 'image-not-found',
-    hint: 'check the name and the tag',
+    hint: 'check the image name and tag',
   },
   {
     text: /toomanyrequests|rate limit|too many requests/i,
     code: 'Unavailable',
     crash: 'image-login',
-    hint: 'wait, or log in to the registry: skep registry login HOST',
+    hint: 'try again later, or log in to the registry: skep registry login HOST',
   },
   {
     text: /pull access denied|access to the resource is denied|unauthorized|authentication required|no basic auth credentials|(?:^|: )denied(?::|$)|invalid username\/password|403 forbidden|access forbidden|\(HTTP status 401\)/i,
     code: 'ResourceNotFound',
     crash: 'image-login',
-    hint: 'check the name; for a private registry, log in: skep registry login HOST. For ECR, set up its credential helper on each host instead',
+    hint: "check the image name. For a private registry, run 'skep registry login HOST'. For ECR, set up its credential helper on each host instead",
   },
   {
     text: /no matching manifest|no match for platform|no image found in (?:manifest list|image index)|cannot be used on this platform/i,
@@ -121,7 +121,7 @@ const rules: readonly Rule[] = [
     text: /manifest unknown|manifest .*not found|name unknown|repository .* not found|not found: .*manifest|failed to resolve reference .*: not found$/i,
     code: 'ResourceNotFound',
     crash: 'image-not-found',
-    hint: 'check the name and the tag',
+    hint: 'check the image name and tag',
   },
   {
     text: /invalid reference format|invalid repository name|invalid tag|repository name must be/i,
@@ -202,9 +202,9 @@ function withoutPage(text: string): string {
 /** For the failed connections that a setting of the registry can mend. The words are those of Go and of Node. */
 export function connectionAdvice(reason: string): string | undefined {
   if (/unknown authority|self-signed cert|unable to (?:verify the first|get local issuer)/i.test(reason))
-    return "the registry's certificate is signed by an unknown CA; add the CA with skep registry login --ca FILE";
+    return "the registry's certificate is signed by an unknown CA; add the CA with 'skep registry login --ca FILE'";
   if (/HTTP response to HTTPS|wrong version number|packet length too long/i.test(reason))
-    return 'the registry uses plain HTTP; allow that with skep registry set --plain-http';
+    return "the registry uses plain HTTP; to allow this, use 'skep registry set --plain-http'";
   return undefined;
 }
 

@@ -62,7 +62,10 @@ export async function followEvents(
   }
   if (signal.aborted) return;
   throw new SkepError('Unavailable', `cannot ${what}: it closed the connection`, {
-    hint: engineHint('check that it is running: systemctl status docker', addressText(engine.address)),
+    hint: engineHint(
+      'check that the container engine is running: systemctl status docker',
+      addressText(engine.address),
+    ),
   });
 }
 

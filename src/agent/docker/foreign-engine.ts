@@ -68,7 +68,7 @@ async function readSecret(pid: number, secret: string): Promise<Uint8Array> {
     .split('\n')
     .map((line) => line.split(' '));
   const [, , device, , escaped] = mounts.find(([, , , root]) => root === `/${secret}`) ?? [];
-  if (escaped === undefined) throw new Error('the secret is not mounted there');
+  if (escaped === undefined) throw new Error('the secret is not mounted in that container');
   const path = escaped.replace(/\\([0-7]{3})/g, (_all, code: string) =>
     String.fromCharCode(Number.parseInt(code, 8)),
   );

@@ -105,6 +105,6 @@ async function save(
 function incomplete(image: string): SkepError {
   const message = `Docker cannot save image ${image}: its containerd image store did not download the layers that are shared with another image`;
   const hint =
-    'let the hosts pull it from its registry, or push it from a machine where no other image shares these layers';
+    'let the hosts pull the image from its registry, or push it from a machine where no other image shares its layers';
   return new SkepError('InvalidRequest', message, { hint });
 }

@@ -69,7 +69,7 @@ export class PauseGate {
         if (now === undefined || now.Pid > 0) break;
         if (!now.Running && (now.ExitCode !== null || waitedMs >= unstartedMs)) break;
         if (waitedMs >= startDeadlineMs)
-          throw new SkepError('Busy', `cannot ${what}: an exec has been stuck starting for 10 s`);
+          throw new SkepError('Busy', `cannot ${what}: an exec session is still starting after 10 s`);
       }
     }
   }

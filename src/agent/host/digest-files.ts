@@ -90,6 +90,6 @@ async function digestInProcess<T extends File>(
   const args = ['--max-semi-space-size=1', '--no-warnings', digestProgram, directory];
   const { status, stderr } = await runProgram(process.execPath, args, { ...call, input: input(), onOutput });
   if (status === 0 && waiting.size === 0) return;
-  const why = /^\w*Error: (.*)/m.exec(stderr)?.[1] ?? 'the reader process was killed';
+  const why = /^\w*Error: (.*)/m.exec(stderr)?.[1] ?? 'the process reading the files was killed';
   throw new SkepError('Unavailable', `cannot read the files of ${directory}: ${why}`);
 }

@@ -20,8 +20,8 @@ export function hostFacts({ clock }: { readonly clock: Clock }): Host {
       const late = (): Error =>
         new SkepError(
           'Unavailable',
-          `could not read the memory size and the disk size of ${containersPath} within ${readDeadlineMs / 1_000} s`,
-          { hint: 'check whether this command hangs: df' },
+          `timed out reading the host's memory size and the disk size of ${containersPath} after ${readDeadlineMs / 1_000} s`,
+          { hint: "check whether 'df' hangs on this host" },
         );
       return withDeadline(clock, readDeadlineMs, signal, late, () => read(containersPath));
     },

@@ -146,7 +146,7 @@ async function launch(folder: string, args: readonly string[]): Promise<void> {
         'InvalidStateTransition',
         `systemd did not start the upgrade: ${messageOf(error)}`,
         {
-          hint: 'upgrade this host with install.sh --from-file FILE',
+          hint: 'upgrade this host manually: install.sh --from-file FILE',
         },
       );
     });

@@ -44,7 +44,10 @@ export function stepHost(
   const load = async (): Promise<StepTools> => {
     busybox = findBusybox();
     if (busybox === undefined)
-      throw new SkepError('InvalidConfig', 'this host has no static busybox: apt-get install busybox-static');
+      throw new SkepError(
+        'InvalidConfig',
+        'this host has no static busybox. To install it: apt-get install busybox-static',
+      );
     return (await import('../steps/tools.ts')).setUpStepTools({
       ...options,
       busybox,

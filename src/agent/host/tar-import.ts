@@ -41,7 +41,7 @@ export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>,
     copy.on('error', () => undefined).end();
     await ended;
   }
-  if ((await printer).status !== 0) throw archiveRefusal('tar could not reread it for verification');
+  if ((await printer).status !== 0) throw archiveRefusal('tar could not reread the archive for verification');
   await forEachFile(sent.entries, async ([name, file]) => {
     const path = pathIn(folder, name);
     const isSame =

@@ -41,7 +41,7 @@ test('when no cell has a pushed image, the error says what to do and no registry
   await load(archive, '--cell', 'a');
   a.engine.held.clear();
   await expect(need('c', pushed)).rejects.toThrow(
-    'no reachable host has it; push it again: skep image push web:1',
+    'no reachable host has the image; push it again: skep image push web:1',
   );
   expect(c.pulls).toEqual([]);
 });

@@ -323,7 +323,7 @@ export class Links {
     if (this.#clusterId !== undefined && this.#clusterId !== clusterId) {
       const message = `server ${link.address} belongs to cluster ${clusterId}, but this host belongs to cluster ${this.#clusterId}`;
       const hint =
-        "configure the addresses of this host's own cluster, or purge its data to join another one";
+        "configure the server addresses of this host's cluster, or purge the host's data to join a different cluster";
       throw new SkepError('InvalidConfig', message, { hint });
     }
     this.#clusterId = clusterId;

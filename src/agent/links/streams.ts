@@ -197,7 +197,7 @@ async function serveKind(
       return await serveSinkTest(options, socket, request, signal);
     case 'unknown':
       throw new SkepError('InvalidRequest', `host ${options.cellId} does not support this request`, {
-        hint: 'the host is running an older release than the server: skep upgrade',
+        hint: 'the host is running an older release than the server. To upgrade it: skep upgrade',
       });
   }
 }

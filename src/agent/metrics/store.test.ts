@@ -55,7 +55,9 @@ test('a name stands for its instances, and the limit keeps the heaviest', async 
   expect(await names({ name: 'web' })).toEqual(['web/1', 'web/2', 'web/10']);
   expect(await names({ name: 'web/1' })).toEqual(['web/1']);
   expect(await read(store, { sort: 'cpu', limit: 1 })).toMatchObject({ series: [{ name: 'task' }], more: 4 });
-  expect((await read(store, { since: 0, until: start })).gaps).toEqual(['its metrics begin on 2026-11-01']);
+  expect((await read(store, { since: 0, until: start })).gaps).toEqual([
+    'it has no metrics from before 2026-11-01',
+  ]);
 });
 
 test('a file that is cut, zeroed or spoiled at any byte loses only the rows there', async () => {

@@ -126,7 +126,8 @@ export class MetricStore {
       }
     }
     const gaps: string[] = [];
-    if (all[0] !== undefined && startOf(all[0]) >= until) gaps.push(`its metrics begin on ${all[0]}`);
+    if (all[0] !== undefined && startOf(all[0]) >= until)
+      gaps.push(`it has no metrics from before ${all[0]}`);
     if (trimmed.length > 0)
       gaps.push(
         `it deleted the metrics of short-lived tasks and instances up to ${trimmed.at(-1)} to save space`,

@@ -162,7 +162,7 @@ test('what the cell has deleted meanwhile is counted once, and the target hears 
   await fixture.seconds(60);
   expect(fixture.kept).toEqual([
     'lines are missing: the host deleted the logs of 1 container before they were sent',
-    expect.stringContaining('the host deleted them'),
+    expect.stringContaining('the host deleted the lines'),
     '3',
   ]);
   expect(fixture.feed.progress?.deleted?.count).toBe(2);

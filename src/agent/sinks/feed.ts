@@ -245,7 +245,7 @@ export class Feed {
     } catch (error) {
       if (signal.aborted) return;
       if (this.#saveNote === undefined) log.warn('sink.position_unsaved', { reason: messageOf(error) });
-      this.#saveNote = `cannot save the log position (${reasonOf(error)}), so some lines will be sent twice after a restart`;
+      this.#saveNote = `cannot save the log forwarding checkpoint (${reasonOf(error)}), so some lines will be sent twice after a restart`;
     }
   }
 }

@@ -130,7 +130,7 @@ export class SyslogSender implements Sender {
 function endOf(socket: Socket): Promise<Error | undefined> {
   const closed = new SinkError('the receiver closed the connection before acknowledging the lines');
   const answers = new SinkError(
-    'the receiver sent a response, which syslog servers never do: check the scheme and the port',
+    'the receiver sent a response, so it does not appear to be a syslog server: check the URL scheme and port',
   );
   return new Promise<Error | undefined>((resolve) => {
     socket.on('data', () => resolve(answers));

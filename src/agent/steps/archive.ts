@@ -131,7 +131,7 @@ async function entriesOf(file: string): Promise<AsyncGenerator<Found>> {
   for (const [name, magic] of Object.entries(otherCompressions))
     if (head.startsWith(magic))
       throw new StepError(
-        `it is compressed with ${name}, which Skep cannot unpack. Pack it with gzip: tar -czf`,
+        `it is compressed with ${name}, which Skep cannot extract. Recreate the archive with gzip: tar -czf`,
       );
   throw new StepError('it is not a tar, tgz or zip archive');
 }

@@ -134,7 +134,8 @@ export class CellSteps {
   }
 
   async #tools(): Promise<StepTools> {
-    if (this.#host === undefined) throw new SkepError('InvalidConfig', 'this host cannot run steps');
+    if (this.#host === undefined)
+      throw new SkepError('InvalidConfig', 'this host cannot run setup, download or upload steps');
     return await this.#host.tools();
   }
 

@@ -229,7 +229,7 @@ export class Transfers {
     await this.#save(transfer, body, sum);
     const got = sum.digest('hex');
     if (wanted !== undefined && got !== wanted)
-      throw new StepError(`checksum mismatch: its ${algorithm} is ${got}, not ${wanted}`);
+      throw new StepError(`${algorithm} checksum mismatch: got ${got}, expected ${wanted}`);
   }
 
   /** All transfers together leave the host a part of its free space. */

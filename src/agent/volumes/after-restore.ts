@@ -38,6 +38,6 @@ export async function requireNoStrayWriter(
   const strays = await cell.runtime.list({ clusterId, cellId, signal, only });
   if (!strays.some(({ state }) => state === 'running')) return;
   throw new MountWait(
-    `a container for ${instanceName(user.guid, user.index)} is missing from the restored cluster state and may still be writing to ${placeText(place)}. If the service was updated after the backup, repeat that update. Otherwise, start the restored definition: skep restart ${user.guid}`,
+    `a container for ${instanceName(user.guid, user.index)} is missing from the restored cluster state and may still be writing to ${placeText(place)}. If the service was updated after the backup, repeat that update. Otherwise, restart the service with its restored configuration: skep restart ${user.guid}`,
   );
 }

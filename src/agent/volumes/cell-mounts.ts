@@ -110,7 +110,7 @@ export class CellMounts {
         .finally(() => this.#prepared.delete(instanceGuid));
     };
     if (isFirst && uses.length > 0)
-      starting.onWait('its volumes are being opened, or one of them is being copied');
+      starting.onWait('its volumes are being prepared, or one of them is being copied');
     await volumes.leases.inTurn(
       uses.map(({ record }) => record.volumeId),
       signal,

@@ -163,7 +163,7 @@ async function requireRoom({ volumes }: Copying, plans: readonly Plan[]): Promis
   const needed = plans.reduce((sum, { set, spare }) => sum + Math.max(0, set.bytes - (spare?.bytes ?? 0)), 0);
   const { freeBytes, totalBytes } = await volumes.folders.disk();
   if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
-    const message = `only ${sizeText(freeBytes)} is free, but the copy requires ${sizeText(needed)} plus a reserve of ${sizeText(reserveOf(totalBytes))}`;
+    const message = `only ${sizeText(freeBytes)} is free, but the copy requires ${sizeText(needed)}, and another ${sizeText(reserveOf(totalBytes))} must remain free`;
     throw new SkepError('InsufficientResources', message, {
       hint: 'free up disk space, or choose another host',
     });

@@ -110,7 +110,7 @@ async function joinVolume(mounting: ImageMounting, target: string, left: NotedVo
 
   const hasDataToCopy = left !== undefined && left.sets.includes(use.setId) && (!hasJoined || isJoining);
   if (hasDataToCopy) {
-    starting.onWait(`its data in ${target} is being copied into the parent volume`);
+    starting.onWait(`its data in ${target} is being copied into the volume mounted at a parent directory`);
     const joins = { volumeId: use.volumeId, setId: use.setId, subpath: use.mount.subpath, below };
     if (!(await cell.imageVolumes.tryJoin(left.name, joins))) return false;
   } else if (!hasJoined) await onDisk(() => files.mark(above.source, below, { ...mark, owner }));

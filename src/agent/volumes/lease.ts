@@ -54,7 +54,7 @@ export class VolumeLeases {
       if (clock.monotonic() >= giveUpAt)
         throw new SkepError(
           'Busy',
-          'skep cp has been running for 10 minutes in a container that mounts the volume',
+          "'skep cp' has been running for 10 minutes in a container that mounts the volume",
           {
             hint: 'try again when the copy has finished',
           },

@@ -125,7 +125,7 @@ test('a pause and a copy of files wait for each other, and a start waits for no 
   void copy(never);
   const refused = during(never);
   await clock.advance(11 * 60_000);
-  expect(await refused).toContain('skep cp has been running');
+  expect(await refused).toContain("'skep cp' has been running");
 });
 
 test('a container that the engine has locked holds no other beyond the limit, and the true time is told', async () => {

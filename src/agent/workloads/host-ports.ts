@@ -51,7 +51,7 @@ export function hostPorts(range: PortRange, rng: Rng): HostPorts {
         throw new SkepError(
           'InsufficientResources',
           `cannot find ${count} free host ports between ${range.from} and ${range.to}`,
-          { hint: "widen this host's port range, or run fewer instances with ports on it" },
+          { hint: "widen this host's port range, or run fewer instances that publish ports on this host" },
         );
       }
       if (count + fixed.length > 0) held.set(holder, [...ports, ...fixed]);

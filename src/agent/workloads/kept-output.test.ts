@@ -20,5 +20,5 @@ test('only the end stays, and says so', () => {
 });
 
 test('a line that is too long is not cut within a secret', () => {
-  expect(kept(`${'x'.repeat(15_995)}hunter-2`, '\nend\n')).toBe('[a very long line was not kept]\nend\n');
+  expect(kept(`${'x'.repeat(15_995)}hunter-2`, '\nend\n')).toBe('[line omitted: too long]\nend\n');
 });

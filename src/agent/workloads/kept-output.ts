@@ -11,7 +11,7 @@ import type { Hide } from '../secrets/core/hide-secrets.ts';
 export const maxChars = 16_000;
 const droppedText = '[earlier output was not kept]';
 /** A part of a line could end within a secret, which would then not be hidden. */
-const longLineText = '[a very long line was not kept]';
+const longLineText = '[line omitted: too long]';
 
 type Stream = LogLine['stream'];
 

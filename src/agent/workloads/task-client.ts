@@ -58,7 +58,7 @@ export class TaskClient {
   }
 
   /** Tells a client that still waits for the start. */
-  refuse(reason = 'the task ended before it started'): void {
+  refuse(reason = 'the task ended before its command started'): void {
     this.#process.reject(new SkepError('NotRunning', reason));
   }
 

@@ -30,7 +30,7 @@ export function healthText({ kind, failure, sentAt, waiting }: ChannelView, now:
 /** Who knows of an alert. */
 export function deliveryText({ sentTo, waitsFor, isMuted, isEnding }: AlertView): string {
   const parts = [
-    isEnding && 'cleared; will be marked as resolved unless it recurs',
+    isEnding && 'no longer firing; will be marked as resolved unless it recurs',
     sentTo.length > 0 && `sent to ${sentTo.join(', ')}`,
     isMuted && 'muted',
     !isMuted && waitsFor.length > 0 && `queued for ${waitsFor.join(', ')}`,

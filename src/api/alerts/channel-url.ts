@@ -152,7 +152,10 @@ export function ntfyOf({ pathname, searchParams }: Url): NtfySettings {
   const word = searchParams.get('priority');
   const priority = word === null ? undefined : (ntfyPriorities.get(word) ?? Number(word));
   if (priority !== undefined && ![1, 2, 3, 4, 5].includes(priority)) {
-    throw refusal('invalid ntfy priority', 'use 1 to 5, or min, low, default, high or urgent');
+    throw refusal(
+      'invalid ntfy priority',
+      'use a priority from 1 to 5, or min, low, default, high or urgent',
+    );
   }
   const tags = (searchParams.get('tags') ?? '').split(',').filter((tag) => tag !== '');
   return { base, topic, priority, tags };

@@ -130,7 +130,7 @@ function refuseSilence(
     'InvalidStateTransition',
     `host ${silent.cellId} may have Docker volume ${pattern} with the data for ${volumeText({ domain, name })}, but is not responding: ${silent.why}`,
     {
-      hint: `bring the host back, or run: skep host forget ${silent.cellId}. If the volume is new, use --empty ${name}`,
+      hint: `bring the host back online, or remove it with 'skep host forget ${silent.cellId}'. If the volume is new, use --empty ${name}`,
     },
   );
 }
@@ -143,7 +143,7 @@ function refuseUnfit({ domain }: Adoptable, { entry, name, cellId, volume }: Ado
       'InvalidStateTransition',
       `host ${cellId} does not allow Skep to adopt Docker volume ${volume.name}`,
       {
-        hint: `ask an admin to add it to cell.allowAdopting in /etc/skep/agent.yaml and restart the agent. ${otherwise}`,
+        hint: `ask an admin to add the volume to cell.allowAdopting in /etc/skep/agent.yaml and restart the agent. ${otherwise}`,
       },
     );
   if (!volume.isPlain)

@@ -42,7 +42,7 @@ export function planEntries(plan: ApplicationPlan): { entries: Entry[]; unchange
     ...plan.differences.map(ownEntry),
   ];
   if (plan.revision === undefined && entries.length === 0)
-    entries.push(['+', 'no services to run: only the name and history are stored']);
+    entries.push(['+', "no services to run: only the application's name and history are stored"]);
   const same = services.filter((one) => !isChanged(one)).map((one) => one.name);
   return { entries, unchanged: listed(same) };
 }
@@ -143,7 +143,7 @@ function volumeEntry({
         ...adopts.map(
           (one) => `${one.name === name ? '' : `${one.name} `}adopts Docker volume ${foundText(one)}`,
         ),
-        'The files stay in place. `docker system prune --volumes` deletes them if no container is using the volume',
+        'The files stay in the Docker volume. `docker system prune --volumes` deletes them if no container is using the volume',
         ...details,
       ];
     case 'fill':

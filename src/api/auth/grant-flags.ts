@@ -7,14 +7,14 @@ export const grantFlags: Readonly<Record<GrantKind, ReturnType<typeof row>>> = {
   hosts: row('hostname', 'host', 'name', 'a hostname for routes; *.example.com matches all subdomains'),
   ports: row('port', 'port', 'port', 'a host port, or a range such as 9000-9099'),
   networks: row('shared network', 'network', 'name', 'a shared network'),
-  reach: row('connections to', 'reach', 'app', 'another application that it may connect to'),
+  reach: row('connections to', 'reach', 'app', 'another application that this application may connect to'),
   secrets: row('secret or file', 'secret', 'name', 'a secret or file from outside the application'),
   images: row('image', 'image', 'name', 'an image pushed by an operator, or available only on the hosts'),
   registries: row(
     'credentials for',
     'registry',
     'host',
-    'a registry or registry path whose credentials it may use',
+    'a registry or registry path whose credentials the application may use',
   ),
   hostFolders: row(
     'host directory',
@@ -23,9 +23,19 @@ export const grantFlags: Readonly<Record<GrantKind, ReturnType<typeof row>>> = {
     'a host directory to bind mount; use PATH:ro for read-only access',
   ),
   rights: row('privilege', 'right', 'name', 'a privilege, such as privileged or capability=NET_ADMIN'),
-  dockerVolumes: row('Docker volume', 'docker-volume', 'name', 'a Docker volume that it may adopt'),
+  dockerVolumes: row(
+    'Docker volume',
+    'docker-volume',
+    'name',
+    'an existing Docker volume that the application may adopt',
+  ),
   volumeDrivers: row('volume driver', 'volume-driver', 'name', 'a volume driver, with any options'),
-  backupTargets: row('backup target', 'backup-target', 'target', 'a backup target for its volumes'),
+  backupTargets: row(
+    'backup target',
+    'backup-target',
+    'target',
+    "a backup target for the application's volumes",
+  ),
 };
 
 export const grantKinds = Object.keys(grantFlags) as readonly GrantKind[];

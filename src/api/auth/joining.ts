@@ -252,7 +252,7 @@ export function checkRenewal(
   if (revocation === undefined) return;
   if (remainingAccess(revocation, now) === 'nothing') {
     throw new SkepError('Unauthorized', `the certificates for ${name} were revoked`, {
-      hint: 'rejoin with a new token',
+      hint: 'rejoin the cluster with a new join token',
     });
   }
   if (!asServer) return;

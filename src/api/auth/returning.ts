@@ -60,12 +60,12 @@ export function checkReturn(
       : 'the cluster does not recognise its key, which may have been revoked or removed';
   if (why !== undefined) {
     throw new SkepError('Unauthenticated', `${name} cannot rejoin automatically: ${why}`, {
-      hint: `an admin can add it again without losing its data: ${addAgain(name)}`,
+      hint: `an admin can add the host again without losing its data: ${addAgain(name)}`,
     });
   }
   if (isServer) {
     throw new SkepError('ResourceConflict', `${name} is a server and renews its own certificate`, {
-      hint: `it will renew once etcd reconnects to the other servers. To let it rejoin as a regular host: skep server rm ${name}`,
+      hint: `the certificate will be renewed once etcd reconnects to the other servers. To let the server rejoin as a regular host: skep server rm ${name}`,
     });
   }
 }

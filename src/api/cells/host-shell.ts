@@ -1,7 +1,8 @@
 /** Why a shell on a host is refused. The server, the cell and the terminal UI use the same words. */
 import { SkepError } from '../../base/core/errors.ts';
 
-const remedy = 'set "hostShell: true" under "cell:" in its agent.yaml and restart the agent, or use ssh';
+const remedy =
+  'set "hostShell: true" under "cell:" in the host\'s agent.yaml and restart the agent, or use ssh';
 
 /** The settings of the cell allow no shell on its host. */
 export function hostShellIsOff(cell: string): SkepError {
@@ -12,6 +13,6 @@ export function hostShellIsOff(cell: string): SkepError {
 /** The caller needs `admin` and `console`. */
 export function mayNotEnterHost(cell: string): SkepError {
   return new SkepError('Unauthorized', `a host shell on ${cell} requires the admin and console roles`, {
-    hint: 'grant them with `skep user add NAME --role admin --console`, or run as root on a server: sudo skep',
+    hint: 'grant these roles with `skep user add NAME --role admin --console`, or run as root on a server: sudo skep',
   });
 }

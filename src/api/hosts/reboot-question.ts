@@ -25,6 +25,6 @@ export const rebootObstacles = {
   },
   'no-systemd': {
     text: 'Skep cannot reboot it because its agent is not managed by systemd',
-    hint: 'run skep host drain, reboot it manually, then run skep host undrain',
+    hint: "run 'skep host drain', reboot the host manually, then run 'skep host undrain'",
   },
 } as const satisfies Record<NonNullable<RebootAnswer['obstacle']>, object>;

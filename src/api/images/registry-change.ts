@@ -36,7 +36,7 @@ export function changedRegistry(
   if (trustsMore && before?.username !== undefined && login === undefined) {
     throw new SkepError(
       'InvalidRequest',
-      `${host} has stored credentials, so this change requires the password again`,
+      `${host} has stored credentials, so you must re-enter the password to make this change`,
       {
         field: 'login',
         hint: `skep registry login ${host} ${plainHttp ? '--plain-http' : '--ca FILE'}`,

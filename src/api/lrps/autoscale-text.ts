@@ -7,7 +7,7 @@ import type { Difference } from '../status/plan-shapes.ts';
 export const isAsleep = ({ instances, autoscaled, removedAt }: DesiredLrp): boolean =>
   instances === 0 && autoscaled !== undefined && removedAt === undefined;
 
-export const asleepWords = 'asleep until the next request';
+export const asleepWords = 'scaled to zero until the next request';
 
 export const noRouteNote = ({ guid, autoscale }: DesiredLrp): string =>
   `Skep cannot count requests to ${guid}${autoscale?.min === 0 ? ' or scale it to zero' : ''} until it has a route: skep route add HOST ${guid}`;

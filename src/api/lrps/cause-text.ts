@@ -44,7 +44,8 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
   // The scheduler compares this stored value, so it is only reworded for display.
   const said = stored === 'is away' ? 'is down' : stored;
   const known = code as RefusalCode;
-  if (known === 'volume-home' && count) return `${cellId} is down: skep volume takeover ${wanted[0]}`;
+  if (known === 'volume-home' && count)
+    return `${cellId} is down; to fail over: skep volume takeover ${wanted[0]}`;
   if (isOfMounts(known)) return refusal.message;
   switch (known) {
     case 'no-room':
@@ -79,11 +80,11 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
     case 'same-cell-as':
       return `no host with free capacity is running ${wanted.join(', ')}`;
     case 'not-with':
-      return `every host runs ${wanted.join(', ')}, which it must avoid`;
+      return `anti-affinity: every host is running ${wanted.join(', ')}`;
     case 'repelled':
-      return 'every host runs a service that must avoid it';
+      return 'anti-affinity: every host runs a conflicting service';
     case 'max-per-cell':
-      return `every host is at the per-host limit of ${count}`;
+      return `every host is at the per-host instance limit of ${count}`;
     case 'host-ports':
       return `host port ${wanted.join(', ')} is in use on every host`;
     case 'rights':

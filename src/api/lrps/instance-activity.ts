@@ -146,7 +146,7 @@ function phaseText(doing: InstanceActivity): string {
 }
 
 function checksText({ checks = [] }: InstanceActivity): string {
-  if (checks.length === 0) return 'has not passed its checks yet';
+  if (checks.length === 0) return 'has not passed its health checks yet';
   return checks
     .map(({ check, failures = 0, output }) => {
       const counted = failures === 0 ? '' : `, failed ${times(failures)}`;

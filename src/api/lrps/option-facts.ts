@@ -131,7 +131,7 @@ export function offerFacts({
     return name === gpu ? { key: 'GPUs', text } : { key: 'device', text: `${name}: ${text}` };
   });
   if (swarm !== undefined) {
-    const text = `this host is part of a Swarm whose containers use ${swarm.memoryMb} MiB of memory. Only the remainder is available to Skep`;
+    const text = `this host is part of a Swarm whose containers use ${swarm.memoryMb} MiB of memory. Skep can only use the remaining memory`;
     facts.push({ key: 'Swarm', text });
   }
   const { allowPrivileged, allowCapabilities = [], allowSysctls = [], allowUlimits = [] } = allowed ?? {};

@@ -144,7 +144,7 @@ describe('an LRP', () => {
       lrp([{ evacuating: leaving, ordinary: {} }]),
       'warn leaving host-b',
     ],
-    ['waits for a storm to end', lrp([{ suspect: onLost }]), 'bad host-e is down; waiting for it'],
+    ['waits for a storm to end', lrp([{ suspect: onLost }]), 'bad waiting for host-e, which is down'],
     ['just starts', lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-a' } }]), 'ok starting on host-a'],
     ['has no record yet', lrp([{}]), 'ok waiting to start'],
     [

@@ -159,7 +159,7 @@ function problemText(
     if (desired?.completes === 'must') return `${old?.cellId} is down; ${notRepeated}`;
     return suspect !== undefined && isBound(suspect)
       ? awayText(suspect.cellId)
-      : `${old?.cellId} is down; waiting for it`;
+      : `waiting for ${old?.cellId}, which is down`;
   }
   const { cellId, crashCount, checkOutput = '', placementError } = ordinary;
   const pulling = pullingText(ordinary, desired, facts);

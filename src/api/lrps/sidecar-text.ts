@@ -28,7 +28,7 @@ export function requireSidecar(owner: string, { sidecars = [] }: Work, name: str
 /** @param name as the user typed it */
 export const likeSidecar = (name: string, owner = 'its service'): SkepError =>
   new SkepError('InvalidRequest', `${name} is a sidecar, and a task cannot share the network of ${owner}`, {
-    hint: `run the command inside that container with skep exec ${name}, or schedule it with --in ${name}`,
+    hint: `run the command inside the sidecar with 'skep exec ${name}', or create a schedule with --in ${name}`,
   });
 
 /** '' while all sidecars of the instance run, except those that must end. */

@@ -81,7 +81,7 @@ export function admitToMesh(
   const address = all.find((one) => one.name === name)?.address ?? free;
   if (address === undefined) {
     throw new SkepError('InvalidRequest', `no free addresses left in the mesh range ${range}`, {
-      hint: 'revoke hosts that no longer exist: skep cert revoke NAME',
+      hint: 'revoke the certificates of hosts that no longer exist: skep cert revoke NAME',
     });
   }
   const { publicKey, endpoint } = request;

@@ -29,7 +29,7 @@ export function nameProblem(
     return `${host} points to the edge host at ${address}, but Skep is not responding on port 80 (${detail}). Run on that host: skep doctor`;
   const found = `${record} for ${host} points to ${address}, where ${other ? 'another web server' : 'nothing'} is responding on port 80 (${detail})`;
   if (isReached) return `${found}. Fix or delete this record`;
-  return `${found}. Point it to an edge host. If the address is only reachable externally: skep https set --nat-address ${address}`;
+  return `${found}. Point the record to an edge host. If it already does, but the address is only reachable from outside your network: skep https set --nat-address ${address}`;
 }
 
 export const connectionWords = (code: string): string =>

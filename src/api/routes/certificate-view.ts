@@ -43,7 +43,9 @@ export function certificateView(
   const attempt = attemptOf(certificate, settings);
   const state = stateOf({ ...certificate, attempt }, now);
   if (held?.source === 'own') {
-    const why = isKeyLost ? 'the cluster cannot decrypt its key' : 'Skep cannot renew custom certificates';
+    const why = isKeyLost
+      ? "the cluster cannot decrypt the certificate's private key"
+      : 'Skep cannot renew custom certificates';
     return {
       ...facts,
       state,

@@ -136,7 +136,7 @@ function portFor(
 export function refuseHash({ name, hash }: { readonly name: string; readonly hash: string }): void {
   if (hashKindOf(hash) !== undefined) return;
   const why = isTooSlow(hash)
-    ? 'is too expensive to verify and would delay other clients'
+    ? 'takes too much CPU time to verify and would delay other requests'
     : 'is not in htpasswd format';
   throw refusal(
     'users',

@@ -163,5 +163,5 @@ export const lostLoginTexts = (
         forwardAuth?.guid === guid && targets.some((one) => !gone.includes(one.guid)),
     );
     if (closed.length === 0) return [];
-    return `${guid} provides forward auth for ${closed.map(routeName).join(', ')}. Without it, all requests there are denied`;
+    return `${guid} provides forward auth for ${closed.map(routeName).join(', ')}. Without this service, all requests to the affected routes are denied`;
   });

@@ -23,7 +23,7 @@ test.each<[what: string, change: Partial<ServerFacts>, first: string, said: stri
     'one server of three lost',
     { servers: silent('b') },
     'server b is not responding',
-    'one more failure would break quorum',
+    'one more server failure would cause a loss of quorum',
   ],
   [
     'two servers of three lost',
@@ -36,7 +36,7 @@ test.each<[what: string, change: Partial<ServerFacts>, first: string, said: stri
     'a server that answers and follows nothing',
     { servers: cutOff },
     'server b is isolated',
-    'b is isolated from the other servers (1 of 3 servers): one more failure would break quorum',
+    'b is isolated from the other servers (1 of 3 servers): one more server failure would cause a loss of quorum',
   ],
   [
     'one of each',

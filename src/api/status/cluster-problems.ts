@@ -78,8 +78,8 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
     spare < 0
       ? 'quorum is lost'
       : spare === 0
-        ? 'one more failure would break quorum'
-        : `the cluster can lose ${spare} more`;
+        ? 'one more server failure would cause a loss of quorum'
+        : `the cluster can tolerate the failure of ${spare} more`;
   const silent = sharingLine(
     'server.silent',
     lost,

@@ -9,7 +9,7 @@ export const volumeKinds = {
     ...volumeError,
     ...volumeWarning,
     means:
-      'its home host is down, has lost the data, or has a full or unreadable disk. Only a warning if the volume is unused',
+      "the volume's home host is down, has lost the data, or has a full or unreadable disk. If the volume is unused, this is only a warning",
   },
   'volume.conflict': {
     ...volumeError,
@@ -28,13 +28,16 @@ export const volumeKinds = {
   'volume.times': {
     ...volumeWarning,
     subject: 'volume:job',
-    means: 'same as `schedule.times`, but for backups or restore drills',
+    means: 'a backup or restore drill schedule is ambiguous; see `schedule.times`',
   },
   'volume.backup-late': {
     ...volumeWarning,
     means: 'its backup is an hour overdue, or six hours if already running',
   },
-  'volume.backup-target': { ...volumeWarning, means: 'its backups are on the same host, or unreachable' },
+  'volume.backup-target': {
+    ...volumeWarning,
+    means: "the volume's backups are unreachable, or are stored on the same host as the volume",
+  },
   'volume.standby': { ...volumeWarning, means: 'its standby copy is out of date, missing or unreachable' },
   'volume.incomplete': {
     ...volumeWarning,

@@ -72,8 +72,8 @@ export function scoreSentences({
 /** What decides between the cells, in the order of the columns. */
 function orderText(ranking: PlacementScores['ranking']): string {
   if (ranking.some(({ label }) => label !== undefined))
-    return 'label spread, zone spread, then lowest score';
-  if (ranking.some(({ inZone }) => inZone > 0)) return 'zone spread, then lowest score';
+    return 'spread across label values, then across zones, then lowest placement score';
+  if (ranking.some(({ inZone }) => inZone > 0)) return 'spread across zones, then lowest placement score';
   return 'lowest score';
 }
 

@@ -49,13 +49,13 @@ const kinds = {
   },
   'lrp.older': {
     ...lrp,
-    error: 'services are older than their data',
+    error: 'restored services may not match their data',
     means:
       'the service changed its mounts, or ran a newer image on a bind mount, after the restored backup was taken. Skep does not start the older definition',
   },
   'update.waiting': {
     ...lrp,
-    warning: 'updates are waiting for you',
+    warning: 'updates are paused or awaiting approval',
     means: 'its update is paused, or its canary is awaiting approval',
   },
   'image.rollback': {
@@ -84,14 +84,14 @@ const kinds = {
   },
   'mesh.host': {
     ...host,
-    error: 'hosts are off the mesh',
+    error: 'hosts are disconnected from the mesh network',
     means: 'its WireGuard interface is down (error), or it cannot register its key or endpoint',
   },
   'mesh.port': {
     ...network,
     error: 'hosts have UDP blocked',
     means:
-      'UDP is blocked between this host and others in the mesh. Only a warning if its traffic is being relayed',
+      'UDP is blocked between this host and others in the mesh network. If its traffic is relayed through another host, this is only a warning',
   },
   'mesh.path': { ...path, error: 'mesh paths down', means: 'two running hosts cannot reach each other' },
   'mesh.mtu': {
@@ -111,7 +111,7 @@ const kinds = {
     error: 'hosts are unreachable',
     warning: 'hosts are partly unreachable',
     means:
-      'its agent is connected, but other hosts cannot reach it. At error severity, no host sends it traffic',
+      "the host's agent is connected, but other hosts cannot reach the host. If this is reported as an error, no host is sending it traffic",
   },
   'disk.usage': {
     ...disk,
@@ -148,7 +148,7 @@ const kinds = {
     subject: 'zone',
     list: 'cells',
     error: 'zones are down, with rescheduling paused',
-    means: 'most of its hosts went down at once, so rescheduling is paused',
+    means: "most of the zone's hosts went down at once, so rescheduling is paused",
   },
   'network.loopback': {
     error: '',
@@ -214,36 +214,38 @@ const kinds = {
   'schedule.blocked': {
     subject: 'schedule',
     warning: 'jobs cannot run',
-    means: 'its service was removed or stopped, or the clock was set back to before its last run',
+    means:
+      "the job's service was removed or stopped, or the system clock was set back to a time before the job's last run",
   },
   'schedule.times': {
     subject: 'schedule',
     warning: 'jobs have ambiguous schedules',
     means:
-      'an older release saved the schedule, and either cron interprets its day fields differently or its time zone is ambiguous, such as BST',
+      'the schedule was saved by an older release and is ambiguous. Either standard cron interprets its day fields differently, or its time zone, such as BST, has several meanings',
   },
   'task.callback': {
     subject: 'task',
     list: 'tasks',
     warning: 'callbacks failed',
-    means: 'its callback could not be delivered. Clears when the task is removed, or after a day',
+    means: "the task's callback could not be delivered. Clears when the task is removed, or after a day",
   },
   'task.unplaced': {
     subject: 'task',
     list: 'tasks',
     warning: 'tasks cannot be scheduled',
-    means: 'no host can run it',
+    means: 'no host can run the task',
   },
   ...volumeKinds,
   'route.login': {
     subject: 'route',
-    error: 'routes have forward auth down',
+    error: 'routes have an unavailable forward auth service',
     means: 'its forward auth service has no ready instances, so all access is denied',
   },
   'route.errors': {
     subject: 'route',
     error: 'routes are returning errors',
-    means: '10% of its requests failed in a minute (minimum 10), or half failed in 15 minutes (minimum 5)',
+    means:
+      "10% of the route's requests failed in a minute (at least 10 failures), or half failed in 15 minutes (at least 5 failures)",
   },
   'certificate.authority': {
     error: '',
@@ -254,7 +256,7 @@ const kinds = {
     subject: 'host',
     error: 'host certificates are about to expire',
     warning: 'hosts have not renewed their certificate',
-    means: 'its certificate expires within eight days, or within two (error)',
+    means: "the host's certificate expires within eight days (warning) or two days (error)",
   },
   'certificate.lockout': {
     subject: 'host',
@@ -291,17 +293,18 @@ const kinds = {
     subject: 'channel',
     error: 'alert channels are failing',
     means:
-      'delivery failed for three consecutive messages, the first message or the latest test, or the channel URL is unreadable',
+      'the channel failed to deliver its first message, its latest test message, or three messages in a row. Also reported if the channel URL cannot be read',
   },
   'alert.server': {
     subject: 'server',
     warning: 'servers cannot send alerts',
-    means: 'it is running an older release, so no alerts are sent while it is the leader',
+    means: 'the server is running an older release, so no alerts are sent while it is the leader',
   },
   'follow.failed': {
     subject: 'application',
     warning: 'commits were rejected or failed',
-    means: 'the latest commit in its repository was rejected, or failed to rehearse or deploy',
+    means:
+      "the latest commit in the application's repository was rejected, or its rehearsal or deployment failed",
   },
   'follow.waiting': {
     subject: 'application',
@@ -321,12 +324,12 @@ const kinds = {
   'sink.failing': {
     subject: 'sink',
     warning: 'log sinks are failing',
-    means: 'a host has been unable to send logs to it for a minute, or is 15 minutes behind',
+    means: 'a host has been unable to forward logs to the sink for a minute, or is 15 minutes behind',
   },
   'sink.missed': {
     subject: 'sink',
     warning: 'log sinks are missing lines',
-    means: 'in the last hour, Loki rejected log lines or a host deleted unsent ones',
+    means: 'in the last hour, Loki rejected log lines, or a host deleted log lines before forwarding them',
   },
   'sink.older': {
     subject: 'sink',
@@ -343,12 +346,13 @@ const kinds = {
     isNotice: true,
     warning: 'rollback images are missing',
     means:
-      'the pushed image for the previous definition is not on any host. Reported only in alerts and `skep status` notes',
+      'the pushed image needed to roll back the service is not on any host. Reported only in alerts and `skep status` notes',
   },
   'image.unchecked': {
     ...lrp,
-    warning: 'image checks are failing',
-    means: 'the registry for its watched image has not responded in 12 hours, or has never responded',
+    warning: 'image update checks are failing',
+    means:
+      'the registry that Skep checks for image updates has not responded in 12 hours, or has never responded',
   },
   'image.newer': {
     ...lrp,
@@ -363,7 +367,11 @@ const kinds = {
     error: '',
     means: 'the responding server is isolated, so its data may be stale',
   },
-  'record.corrupt': { subject: 'key', error: 'records cannot be read', means: 'the record cannot be read' },
+  'record.corrupt': {
+    subject: 'key',
+    error: 'records cannot be read',
+    means: 'a record in the cluster state cannot be read',
+  },
   'server.silent': {
     subject: 'server',
     coveredBy: withoutMajority,
@@ -383,7 +391,11 @@ const kinds = {
     means: 'its agent is not responding, but its etcd member still counts toward quorum',
   },
   'servers.unknown': { warning: '', means: 'server health could not be determined' },
-  'disk.slow': { ...host, subject: 'host:directory', means: 'small writes are taking seconds' },
+  'disk.slow': {
+    ...host,
+    subject: 'host:directory',
+    means: 'the disk is slow: small writes take seconds to complete',
+  },
   'memory.low': { ...host, means: 'the host is low on memory' },
   'files.open': { ...host, means: 'the agent is close to its open file limit' },
   'log.lost': { ...host, subject: 'host:file', means: 'the agent cannot write its log' },
@@ -421,7 +433,7 @@ const kinds = {
     list: 'lrps',
     coveredBy: ['lrp.unhealthy'],
     warning: 'services have instances stuck stopping',
-    means: 'it did not stop in time',
+    means: 'an instance did not stop in time',
   },
 } as const satisfies Record<string, ProblemKind> & Record<HostProblemCode, ProblemKind>;
 

@@ -120,7 +120,7 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
   }),
   'files.open': ({ figure }) => ({
     what: `the agent is close to its limit of ${figure} open files`,
-    remedy: 'set LimitNOFILE=1048576 with systemctl edit skep, then run: systemctl restart skep',
+    remedy: "set LimitNOFILE=1048576 with 'systemctl edit skep', then run: systemctl restart skep",
   }),
   'memory.low': ({ figure }) => ({
     what: `only ${figure} MiB of memory is available`,

@@ -94,7 +94,7 @@ function explainSuspect(
   if (replacement === undefined && definedOf(state, lrp)?.completes === 'must') {
     return {
       summary: `${lost}. It may have partially completed, so it is not retried automatically`,
-      hint: `wait for the host, or force a new run: skep stop ${instanceName(lrp.guid, lrp.index)}`,
+      hint: `wait for the host to reconnect, or stop the instance so that Skep runs it again: skep stop ${instanceName(lrp.guid, lrp.index)}`,
     };
   }
   const storm = stormsOf(state.roster?.value).find((each) => each.lost.some((id) => id === lrp.cellId));
@@ -107,7 +107,7 @@ function explainSuspect(
 function heldBack(lost: string, { zone, lost: cells, ofCells }: Storm): Explanation {
   return {
     summary: `${lost}. ${cells.length} of ${ofCells} hosts in zone ${zone} went down at once, so rescheduling is paused`,
-    hint: 'Skep is waiting for the hosts. If they are permanently gone: skep brain confirm-loss',
+    hint: 'Skep is waiting for the hosts to reconnect. If they are permanently gone: skep brain confirm-loss',
   };
 }
 
@@ -175,7 +175,7 @@ function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceAc
   if (engineAway !== undefined) return `check the container engine on ${lrp.cellId}: skep doctor`;
   if (phase === 'waiting' && trouble !== undefined) return 'check for problems: skep doctor';
   if (phase === 'looking' || phase === 'pulling') {
-    return `${lrp.cellId} keeps pulling as long as there is progress; to check credentials and mirrors: skep registry ls`;
+    return `${lrp.cellId} continues the image pull as long as it makes progress. To check registry credentials and mirrors: skep registry ls`;
   }
   return logsHint(lrp);
 }
@@ -197,7 +197,7 @@ const checksMaxChars = 200;
 function startingText(defined: Defined | undefined): string {
   const { checks = [], startTimeoutMs = 0, healthcheck } = defined ?? {};
   if (defined?.sidecars !== undefined)
-    return 'its images are being pulled, or one of its containers has not passed its checks yet';
+    return 'its images are being pulled, or one of its containers has not passed its health checks yet';
   if (healthcheck !== undefined)
     return 'its image is being pulled, or it has not passed its health check yet';
   if (checks.length === 0) return 'its image is being pulled, or its container is being created';
@@ -281,7 +281,8 @@ function explainCrashed(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
         ? 'retrying now'
         : `retrying ${atText(dueAt)}`;
   const summary = `crashed ${times(lrp.crashCount)}, last error: ${lastCrashText(lrp)}; ${next}`;
-  if (dueAt === undefined) return { summary, hint: `to replace it with a new instance: skep stop ${name}` };
+  if (dueAt === undefined)
+    return { summary, hint: `stop the instance so that Skep replaces it with a new one: skep stop ${name}` };
   return { summary, hint: crashHint(lrp, hasOutput(state, lrp)) };
 }
 
@@ -308,7 +309,7 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
     case 'image-name':
       return `use an image that exists: ${update} --image NAME`;
     case 'image-login':
-      return `check the image name. For a private image, expired credentials or a rate limit, run: skep registry login HOST (for ECR, install its credential helper on each host instead). Skep retries automatically; to retry now: skep stop ${name}`;
+      return `check the image name. If the image is private, the credentials have expired or you hit a rate limit, run 'skep registry login HOST'. For ECR, install its credential helper on each host instead. Skep retries automatically. To retry now, stop the instance so that Skep replaces it: skep stop ${name}`;
     case 'image-platform':
       return `build the image for the host's architecture, or select different hosts: ${update} --arch NAME`;
     case 'command':
@@ -320,7 +321,7 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
   }
   // A process that never started has no output.
   if (neverRan(cause))
-    return `fix the reported error; Skep retries automatically. To retry now: skep stop ${name}`;
+    return `fix the reported error. Skep retries automatically. To retry now, stop the instance so that Skep replaces it: skep stop ${name}`;
   // Without an event log, a cell cannot know every kill for memory.
   if (cause?.code === 'exited' && cause.signal === 'SIGKILL')
     return `it was killed, possibly by the kernel's OOM killer. To raise the memory limit: ${update} -m SIZE${output}`;
@@ -328,7 +329,7 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
     return `its process exited successfully. If it is meant to run only once, run it as a task (skep task run)${output}`;
   return isReadable
     ? `view the crash logs: skep logs ${name} --previous`
-    : `the crash logs are no longer available. Follow the next attempt: skep logs -f ${name}`;
+    : `the crash logs are no longer available. To follow the logs of the next start attempt: skep logs -f ${name}`;
 }
 
 function crashesOf(lrp: ActualLrp): string {

@@ -274,7 +274,7 @@ describe('an LRP', () => {
       summary(buildDesired({ instances: 2 }), [running(0), buildActual({ index: 1, since: ago(2) })]),
     ).toBe('1 of 2 ready; web/1 has been waiting to be scheduled for 2 s');
     expect(summary(buildDesired({ instances: 2 }), [running(0)])).toContain(
-      'the scheduler has not created the others yet',
+      'the scheduler has not created the remaining instances yet',
     );
     expect(summary(buildDesired({ instances: 2 }), [])).toContain(
       'the scheduler has not created the instances yet',

@@ -219,7 +219,8 @@ function countedText(
   }
   const counted = `${well} of ${wanted} ready`;
   if (first === undefined) return all(`${counted}: the scheduler has not created the instances yet`);
-  if (isWell(first.actual)) return all(`${counted}: the scheduler has not created the others yet`);
+  if (isWell(first.actual))
+    return all(`${counted}: the scheduler has not created the remaining instances yet`);
   return { text: counted, isAll: false };
 }
 

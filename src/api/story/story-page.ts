@@ -50,7 +50,7 @@ export function storyPage(story: Story, offsetMinutes: (at: number) => number): 
         )
       : []),
     ...section(
-      story.incident ? 'How Skep responded, and later events' : 'Later events',
+      story.incident ? "Skep's actions and subsequent events" : 'Later events',
       eventLines(events, moreEvents, clock, subject),
     ),
     ...section('Missing', story.missing.map(said)),

@@ -54,7 +54,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
     { phase: 'ended', problem: crashed },
     'failed',
-    'the update to definition 3 failed because web/0 crashed. The service was rolled back to definition 2. To compare them: skep diff web 2 3',
+    'the update to definition 3 failed because web/0 crashed. The service was rolled back to definition 2. To compare the two definitions: skep diff web 2 3',
   ],
   [{ phase: 'ended', problem: { code: 'aborted', text: 'ann went back' } }, undefined, ''],
   [{ phase: 'ended' }, undefined, ''],

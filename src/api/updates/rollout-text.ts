@@ -47,7 +47,7 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
     case 'ended':
       if (needOf(rollout) === undefined) return '';
       if (from === undefined) return `${name} stopped${because}: ${count}`;
-      return `${name} failed${because}. The service was rolled back to definition ${from}. To compare them: skep diff ${guid} ${from} ${to}`;
+      return `${name} failed${because}. The service was rolled back to definition ${from}. To compare the two definitions: skep diff ${guid} ${from} ${to}`;
     default:
       return `${name} is in progress: ${rollout.preparingOn ? preparingText(rollout.preparingOn) : count}. ${from === undefined ? `To cancel it: skep cancel ${guid}` : watch}`;
   }

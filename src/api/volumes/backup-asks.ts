@@ -138,7 +138,7 @@ export async function* dataOf(
   for (let message = await from.next(); message !== undefined; message = await from.next()) {
     const frame = typeof message === 'string' ? undefined : unpackFrame(message);
     if (frame === undefined)
-      throw new SkepError('InvalidRequest', `${peer} sent a message that is not a valid frame`);
+      throw new SkepError('InvalidRequest', `received an invalid protocol frame from ${peer}`);
     if (frame.channel === 'stderr') onProgress?.(from.text(frame.payload));
     else if (frame.channel !== 'control') yield frame.payload;
     else if (isEnd(from.text(frame.payload), peer)) return;

@@ -78,7 +78,7 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
     problems.push({
       severity: 'warning',
       text: warning,
-      hint: `choose a target on another host: ${command} --to TARGET`,
+      hint: `choose a backup target on another host: ${command} --to TARGET`,
     });
   return problems;
 }
@@ -97,7 +97,7 @@ export function chosenBackup(all: readonly Backup[], volume: string, id: string 
     id === undefined ? 'the repository has no backups' : `backup ${JSON.stringify(id)} not found`;
   throw new SkepError('ResourceNotFound', message, {
     field: 'backup',
-    hint: `to list them: skep volume backups ${volume}`,
+    hint: `to list the backups: skep volume backups ${volume}`,
   });
 }
 
@@ -131,7 +131,7 @@ export function oldCopyText(
   const what = backup === undefined ? 'The current data is' : `All writes ${sinceText(backup.at)} are`;
   const kept = `${what} kept as an old copy on ${volume.home} until you remove it.`;
   return volume.homeState === 'away'
-    ? `${kept} ${volume.home} is unreachable and may still be writing.`
+    ? `${kept} ${volume.home} is unreachable and may still be writing to the volume.`
     : `${kept} Containers that mount the volume will stop briefly.`;
 }
 
@@ -193,6 +193,6 @@ export function refuseOlderCell(
   const message = `host ${to} is running an older release that may restore this backup as an empty volume`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'cell',
-    hint: 'upgrade it first with `skep upgrade`, or choose another host with --host HOST',
+    hint: 'upgrade that host first with `skep upgrade`, or choose another host with --host HOST',
   });
 }

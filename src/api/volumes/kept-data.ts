@@ -45,7 +45,7 @@ export const keptAskSchema = z.discriminatedUnion('action', [
 ]);
 export type KeptAsk = z.infer<typeof keptAskSchema>;
 
-const keptText = `The host keeps that data for ${keptDays} days: skep volume kept`;
+const keptText = `The host retains that data for ${keptDays} days. To list it: skep volume kept`;
 
 export const leavesText = (name: string, folders: readonly string[]): string =>
   `${name} will leave behind its data in ${folders.join(', ')}. ${keptText}`;
@@ -60,7 +60,7 @@ export const besideText = ({
 }): string => (expires ? `${text}. ${keptText}` : text);
 
 export const savingText = (name: string): string =>
-  `The host keeps it for ${keptDays} days. To move it to a named volume instead, run skep stop ${name}, then skep volume kept ID --to VOLUME, and mount that volume.`;
+  `The host retains the data for ${keptDays} days. To move it to a named volume instead, run 'skep stop ${name}' and 'skep volume kept ID --to VOLUME', then mount that volume.`;
 
 export const unkeptText = (name: string, folders: readonly string[]): string =>
   `${name} stores data in an anonymous volume at ${folders.join(', ')}. It will start without that data after an update or on another host. Mount a named volume there, or a tmpfs if the data is disposable`;

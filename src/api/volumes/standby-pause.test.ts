@@ -9,7 +9,7 @@ const commandsOf = (facts: Partial<PauseFacts>) =>
 
 test('a volume that is too large for its limit gets the figure and the ways that work', () => {
   expect(outlook({}).text).toBe(
-    'If all 5G changes between syncs, as is typical for a database, the pause takes about 17 s. This exceeds the limit of 5 s.',
+    'If all 5G changes between syncs, as is typical for a database, each sync pauses the containers for about 17 s. This exceeds the limit of 5 s.',
   );
   expect(commandsOf({ betterHome: 'b' })).toEqual([
     'volume standby data --pause-limit 26s --now',
@@ -20,7 +20,7 @@ test('a volume that is too large for its limit gets the figure and the ways that
 });
 
 test.each<[string, Partial<PauseFacts>, string, boolean]>([
-  ['the last pause', { pause: { at: 0, ms: 400 } }, 'The last pause took 0.4 s.', false],
+  ['the last pause', { pause: { at: 0, ms: 400 } }, 'The last sync paused the containers for 0.4 s.', false],
   ['the size, when no container ran', { pause: { at: 0, ms: 0 } }, 'about 17 s', true],
   ['a pause that ran out', { pause: { at: 0, ms: 5_000, ranOut: true } }, 'may take 17 s or more', true],
   ['what the home expected', { pause: { at: 0, ms: 400 }, expectedMs: 9_000 }, 'about 9.0 s', true],

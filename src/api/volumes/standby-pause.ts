@@ -38,6 +38,7 @@ export interface PauseOutlook {
 const limitText = (ms: number): string => `${ms / 1_000} s`;
 
 /** Stored job results are matched against this message, so its wording must not change. */
+// Stored text from other releases is compared with this, so do not reword it.
 export const ranOutText = (limitMs: number): string => `the pause reached its limit of ${limitText(limitMs)}`;
 
 export const declinedText = (expectedMs: number, limitMs: number): string =>
@@ -58,7 +59,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
 } {
   if (expectedMs !== undefined)
     return {
-      text: `On the last attempt, the pause would have taken about ${secondsText(expectedMs)}.`,
+      text: `On the last sync attempt, the containers would have been paused for about ${secondsText(expectedMs)}.`,
       ms: expectedMs,
     };
   const readMs =
@@ -66,16 +67,16 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
   if (pause?.ranOut === true) {
     const ms = Math.max(ranOutFactor * pause.ms, readMs ?? 0);
     return {
-      text: `The last pause was aborted after ${secondsText(pause.ms)}; completing it may take ${secondsText(ms)} or more.`,
+      text: `The last sync was aborted after pausing the containers for ${secondsText(pause.ms)}. A complete sync may pause them for ${secondsText(ms)} or more.`,
       ms,
     };
   }
   // A pause of 0 says only that no container ran.
   if (pause !== undefined && pause.ms > 0)
-    return { text: `The last pause took ${secondsText(pause.ms)}.`, ms: pause.ms };
+    return { text: `The last sync paused the containers for ${secondsText(pause.ms)}.`, ms: pause.ms };
   if (canSnapshot === true)
     return {
-      text: `The host supports snapshots, so the pause depends on the number of files rather than their size. The limit is ${limitText(limitMs)}.`,
+      text: `The host supports snapshots, so how long containers are paused depends on the number of files rather than their size. The pause limit is ${limitText(limitMs)}.`,
     };
   const unless = canSnapshot === undefined ? ', unless the host uses XFS or btrfs' : '';
   if (bytes === undefined || readMs === undefined) {
@@ -86,7 +87,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
   }
   const takes = readMs < 1_000 ? 'less than 1 s' : `about ${secondsText(readMs)}`;
   return {
-    text: `If all ${formatBytes(bytes)} changes between syncs, as is typical for a database, the pause takes ${takes}${unless}.`,
+    text: `If all ${formatBytes(bytes)} changes between syncs, as is typical for a database, each sync pauses the containers for ${takes}${unless}.`,
     ms: readMs,
   };
 }
@@ -101,9 +102,11 @@ export function pauseAdvice(facts: PauseFacts): Advice {
       ? []
       : [
           betterHome === undefined
-            ? { text: 'store it on a host with XFS or btrfs, where the pause does not depend on size' }
+            ? {
+                text: 'store the volume on a host with XFS or btrfs, where larger files do not keep containers paused for longer',
+              }
             : {
-                text: 'move it to a host with XFS or btrfs, where the pause does not depend on size',
+                text: 'move the volume to a host with XFS or btrfs, where larger files do not keep containers paused for longer',
                 command: ['volume', 'move', volume, betterHome],
               },
         ]),
@@ -119,7 +122,7 @@ function longerPause(facts: PauseFacts): Way[] {
   const neededMs = Math.max(estimate(facts).ms ?? 0, limitMs);
   if (neededMs >= pauseLimitMaxMs) return [];
   const seconds = Math.ceil(Math.min(pauseLimitMaxMs, limitMargin * neededMs) / 1_000);
-  const text = `allow a longer pause, which increases the sync interval to about ${spanOf(restFactor * neededMs)}`;
+  const text = `allow containers to be paused for longer during each sync, which increases the sync interval to about ${spanOf(restFactor * neededMs)}`;
   return [
     isInFile === true
       ? { text: `${text}, with "pauseLimitMs: ${seconds * 1_000}" in its x-skep.standby` }

@@ -10,7 +10,7 @@ export function undoLines({ guid, from, to, volumes, warnings }: UndoPlan, now: 
   const ofVolumes = volumes.flatMap(({ snapshot, others, ...id }) => [
     snapshot === undefined
       ? `Volume ${volumeText(id)} keeps its data.`
-      : `Volume ${volumeText(id)} will be rolled back to ${moment(snapshot.at)}. Writes from the last ${spanOf(now - snapshot.at)} will be kept only in an old copy.`,
+      : `Volume ${volumeText(id)} will be rolled back to ${moment(snapshot.at)}. Writes from the last ${spanOf(now - snapshot.at)} will be removed from the volume and retained only in a separate copy.`,
     ...(others.length === 0
       ? []
       : [

@@ -110,16 +110,16 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
   const sentences = [
     `This removes volume ${text}${home === undefined || adopted?.set === volume.data ? '' : ` and deletes ${data} on ${home}`}${isAway ? ' if that host reconnects' : ''}.`,
     adopted &&
-      `Docker volume ${adopted.name} on ${adopted.cellId} keeps its files, and \`skep up\` would adopt it again. To delete it, run on that host: docker volume rm ${adopted.name}`,
-    driver && "The files on the driver's storage are not deleted.",
-    copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
+      `Docker volume ${adopted.name} on ${adopted.cellId} is not deleted, and \`skep up\` would reuse it. To delete it, run on that host: docker volume rm ${adopted.name}`,
+    driver && "Files in the volume driver's storage are not deleted.",
+    copy && `This also deletes the copy on ${copy.cellId}, last synced ${spanOf(now - copy.at)} ago.`,
     copy && isLost && `To fail over to that copy instead: skep volume takeover ${text}`,
     volume.backup &&
       (volume.backup.ofCluster === undefined
-        ? `Its backups remain in ${volume.backup.target}, but Skep deletes their stored password.`
-        : `Its backups remain in ${volume.backup.target}. Their password is kept only in existing cluster backups.`),
+        ? `The volume's backups remain in ${volume.backup.target}, but Skep deletes its copy of the repository password.`
+        : `The volume's backups remain in ${volume.backup.target}. The repository password is retained only in existing cluster backups.`),
     volume.backup?.last && isLost && `To restore a backup instead: skep volume restore ${text} --host HOST`,
-    older > 0 && `It also deletes ${older} old ${older === 1 ? 'copy' : 'copies'}.`,
+    older > 0 && `This also deletes ${older} old ${older === 1 ? 'copy' : 'copies'} of the volume.`,
     isLost &&
       users.length > 0 &&
       `${users.map(({ guid }) => guid).join(', ')} will then start with an EMPTY volume.`,

@@ -137,7 +137,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'gauge',
     labels: ['volume'],
-    help: "Age of the volume's standby copy or, before the first sync, the time since it was enabled.",
+    help: "Age of the volume's standby copy. Before the first sync, this is the time since the standby copy was enabled.",
   },
   skep_volume_standby_stale: {
     part: 'server',
@@ -155,13 +155,13 @@ export const metricCatalogue = {
     part: 'server',
     type: 'gauge',
     labels: ['volume'],
-    help: "Age of the volume's latest backup or, before the first one, the time since backups were enabled.",
+    help: "Age of the volume's latest backup. Before the first backup, this is the time since backups were enabled.",
   },
   skep_server_records: {
     part: 'server',
     type: 'gauge',
     labels: ['kind'],
-    help: "Records in this server's copy of the state: lrp, instance, task, cell, domain, event, unreadable.",
+    help: "Records in this server's copy of the cluster state, by type: lrp (service), instance, task, cell (host), domain, event, unreadable.",
   },
   skep_domain_fresh: {
     part: 'server',
@@ -191,7 +191,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'gauge',
     labels: ['code', 'subject', 'severity'],
-    help: '1 for each problem that warrants an alert, excluding side effects of other problems and of planned changes. Beyond 100 subjects per code and severity, the rest are grouped under the subject *.',
+    help: '1 for each problem that warrants an alert. Side effects of other problems or of planned changes are excluded. Each code and severity reports up to 100 subjects; any others are grouped under the subject *.',
   },
   skep_lrp_instances_desired: {
     part: 'server',
@@ -325,7 +325,7 @@ export const metricCatalogue = {
     part: 'cell',
     type: 'counter',
     labels: ['route'],
-    help: "Total time to first byte, estimated from HAProxy's average over the last 1,024 requests. Divide its rate by the request rate.",
+    help: "Cumulative time to first byte, estimated from HAProxy's average over the last 1,024 requests. To get the average latency, divide the rate of this metric by the request rate.",
   },
   skep_cell_crashes_total: {
     part: 'cell',

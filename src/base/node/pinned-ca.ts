@@ -37,7 +37,7 @@ export function fetchCa(address: string, pin: Uint8Array, signal: AbortSignal): 
       reject(signal.aborted ? (signal.reason as Error) : connectionError(error, address));
     };
     socket.once('error', fail);
-    socket.once('timeout', () => fail(new Error(`no TLS handshake within ${deadlineMs / 1_000} s`)));
+    socket.once('timeout', () => fail(new Error(`TLS handshake timed out after ${deadlineMs / 1_000} s`)));
     socket.once('secureConnect', () => {
       const found = pinned(socket.getPeerCertificate(true), pin);
       socket.destroy();

@@ -16,7 +16,7 @@ export function tcpProblem(address: string, deadlineMs = 2_000): Promise<string>
     };
     socket.once('connect', () => end(''));
     socket.once('timeout', () =>
-      end(`no response within ${deadlineMs / 1_000} s; a firewall may be blocking it`),
+      end(`no response within ${deadlineMs / 1_000} s; a firewall may be blocking the connection`),
     );
     socket.once('error', (error: NodeJS.ErrnoException) =>
       end(error.code === 'ECONNREFUSED' ? 'connection refused' : messageOf(error)),

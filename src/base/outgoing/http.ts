@@ -121,7 +121,9 @@ function proxyError({ host }: URL, failure: object): ProxyError {
   const what = statusCode
     ? `refused the connection with status ${statusCode}`
     : `is not responding (${code})`;
-  return new ProxyError(`the proxy ${host} ${what}. To bypass it, add the host to NO_PROXY`);
+  return new ProxyError(
+    `the proxy ${host} ${what}. To bypass the proxy, add the destination host to NO_PROXY`,
+  );
 }
 
 /** Reads at most `maxBytes` of an answer. `isCut`: it had more, and its connection is closed. */

@@ -111,6 +111,6 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   }
   if (test?.failure === undefined) return 0;
   cli.warn(`The channel was saved. To try again: skep alert test ${channel.name}`);
-  cli.warn(`To fix it: skep alert add URL --name ${channel.name} --replace`);
+  cli.warn(`To correct the channel's settings: skep alert add URL --name ${channel.name} --replace`);
   return 1;
 }

@@ -155,7 +155,9 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
   expect((await skep('alert mute wbe')).err).toContain('wbe does not currently match');
   const { out } = await skep('alert ls');
   expect(out).toMatch(/^error +\w+ +muted +web \^\[\[2J is down$/m);
-  expect(out).toMatch(/^ending +\w+ +cleared; will be marked as resolved unless it recurs +db is down$/m);
+  expect(out).toMatch(
+    /^ending +\w+ +no longer firing; will be marked as resolved unless it recurs +db is down$/m,
+  );
   expect(out).toMatch(/^ops .* unused, 1 queued /m);
   expect(out).toMatch(/^web +(1h59m|2h) .* repair$/m);
   await skep('alert unmute web');

@@ -40,7 +40,7 @@ export function muteCommand(host: Host): Command {
         .argParser(parseFor)
         .default(3_600_000, '1h'),
     )
-    .option('--reason <text>', 'a note for your colleagues')
+    .option('--reason <text>', 'reason for muting, shown to other users')
     .details(manual)
     .plannable()
     .action((target: string | undefined, flags: Flags) =>
@@ -60,9 +60,9 @@ async function mute(cli: Cli, target: string | undefined, flags: Flags): Promise
 
 export function unmuteCommand(host: Host): Command {
   const command = new Command('unmute')
-    .summary('remove a mute before it expires')
-    .description('Removes a mute before it expires.')
-    .argument('[target]', 'target shown by `skep alert ls` (default: all mutes)')
+    .summary('unmute alerts before the mute expires')
+    .description('Unmutes alerts before the mute expires.')
+    .argument('[target]', 'what to unmute, as shown by `skep alert ls` (default: everything)')
     .plannable()
     .action((target: string | undefined) => runCli(host, command, (cli) => unmute(cli, target)));
   return withGlobals(command);

@@ -15,6 +15,8 @@ test('the prompt says that anonymous volume data is left behind and kept, not de
 
   await expect(askAboutPlan(cli, plan, {})).rejects.toThrow('type the name shop');
   expect(warnings).toEqual([
-    expect.stringMatching(/^db will start without its data in \/data.* up to 7 days: skep volume kept$/),
+    expect.stringMatching(
+      /^db will start without its data in \/data.* up to 7 days\. To list it: skep volume kept$/,
+    ),
   ]);
 });

@@ -134,9 +134,9 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
   if (error instanceof SkepError && (error.field === 'only' || error.field === 'keep'))
     throw new SkepError(
       'Unavailable',
-      'the server is running an older release that cannot update only some services',
+      "the server is running an older release that cannot update a subset of an application's services",
       {
-        hint: 'upgrade it: skep upgrade. Until then, omit service names and pass --profile for every profile that is running',
+        hint: "upgrade the server with 'skep upgrade'. Until then, omit service names and pass --profile for every profile that is running",
       },
     );
   if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
@@ -146,7 +146,7 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
       'Unavailable',
       'the server is running an older release that does not support applications',
       {
-        hint: 'upgrade it: skep upgrade',
+        hint: 'upgrade the server: skep upgrade',
       },
     );
   });
@@ -167,7 +167,7 @@ export async function askAboutPlan(
   for (const text of missing) cli.warn(text);
   for (const { name, deletes } of losing)
     cli.warn(
-      `${name} will start without its data in ${deletes.join(', ')}, which is in an anonymous volume. The host keeps the old data for up to ${keptDays} days: skep volume kept`,
+      `${name} will start without its data in ${deletes.join(', ')}, which is in an anonymous volume. The host retains the old data for up to ${keptDays} days. To list it: skep volume kept`,
     );
   await confirmName(cli, plan.name, { flag: '--delete-data' });
 }

@@ -45,7 +45,7 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
   if (only !== undefined && flags.takeOver === true)
     throw new SkepError('InvalidRequest', '--take-over applies to a whole application', {
       field: '--take-over',
-      hint: 'remove the service names',
+      hint: 'run the command without service names',
     });
   const uploads = { spec: selected.spec, fills: selected.fills };
   const refill = [...(flags.refill ?? [])];
@@ -110,7 +110,7 @@ function withBuilds(
 ): ApplicationPlan {
   const lost = plan.hasChanges
     ? []
-    : missing.map((image) => `image ${image} is not on any host. skep up will rebuild it`);
+    : missing.map((image) => `image ${image} is not on any host. 'skep up' will rebuild it`);
   return {
     ...plan,
     hasChanges: plan.hasChanges || lost.length > 0,

@@ -68,11 +68,11 @@ async function hintFor(cli: Cli, said: string, release: number, platform = "the 
   if (/Dockerfile: no such file|Cannot locate specified Dockerfile/.test(said))
     return 'add a Dockerfile, or set x-skep.build.command to use another builder such as pack';
   if (/exec format error/.test(said))
-    return `this machine cannot run binaries for ${platform}: run apt-get install qemu-user-static, or build on that platform`;
+    return `this machine cannot run binaries for ${platform}: run 'apt-get install qemu-user-static', or build on that platform`;
   if (!/requires BuildKit|buildx component is missing|unknown flag/.test(said)) return undefined;
   if (release >= buildxRelease)
     return (await ask(cli, ['buildx', 'version'])) === undefined
-      ? 'this build requires BuildKit: apt-get install docker-buildx (from docker.com: docker-buildx-plugin)'
+      ? "this build requires BuildKit. To install it: apt-get install docker-buildx (or docker-buildx-plugin if you use Docker's apt repository)"
       : undefined;
   return release < buildxRelease
     ? `this build requires Docker ${buildxRelease} or later with buildx`

@@ -18,7 +18,7 @@ export async function forRehearsal(cli: Cli, build: Build, bases: readonly Build
       'InvalidRequest',
       `${build.service} is based on ${base.image}, so a rehearsal requires buildx to avoid overwriting that tag`,
       {
-        hint: 'use Docker 23 or later, and run: apt-get install docker-buildx (from docker.com: docker-buildx-plugin)',
+        hint: "use Docker 23 or later, and run: apt-get install docker-buildx (or docker-buildx-plugin if you use Docker's apt repository)",
       },
     );
   const replaced = bases.flatMap((one) =>

@@ -126,7 +126,7 @@ test('a plan has changes while no cell has a built image', async () => {
   const { code, out } = await up('--plan');
   expect([code, out]).toEqual([
     11,
-    expect.stringMatching(/image shop-web:built-\w+ is not on any host\. skep up/),
+    expect.stringMatching(/image shop-web:built-\w+ is not on any host\. 'skep up'/),
   ]);
 });
 
@@ -197,7 +197,7 @@ test('a build that needs the missing buildx says how to get it', async () => {
 
 test('the banner of the old builder does not make a failed step a fault of BuildKit', async () => {
   const SAID = 'DEPRECATED: Install the buildx component to build images with BuildKit';
-  expect((await up('--yes', { RELEASE: '28', SAID })).err).not.toContain('requires BuildKit: apt-get');
+  expect((await up('--yes', { RELEASE: '28', SAID })).err).not.toContain('requires BuildKit. To install');
 });
 
 test('a missing Dockerfile is a reason to name other builders', async () => {

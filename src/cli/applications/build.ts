@@ -159,7 +159,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
       if (pushed?.isOnCells === false) site.missing.add(name);
       for (const one of [...inputs.bases, build])
         if (one.command) site.warnings.add(commandWarning(one, { folder: site.folder, platform }));
-      cli.note(`skep up will build ${image} first, and update ${service} if the image changes.`);
+      cli.note(`'skep up' will build ${image} first, and update ${service} if the image changes.`);
     } else {
       await make(site, build, inputs, platform);
       // If a file has changed meanwhile, nobody knows which version is in the image. No later sources get this name.
@@ -176,7 +176,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   if (pushed?.id !== undefined && pushed.id === (await pushedAs(cli, before))?.id) return before;
   if (/:built-[a-f\d]{12}$/.test(before))
     cli.note(
-      `The image for ${service} was built by an older release that did not record a source hash. It may be replaced once even if the sources are unchanged.`,
+      `The image for ${service} was built by an older Skep release that did not record a hash of the source files. The image may be replaced once even if those files are unchanged.`,
     );
   return name;
 }

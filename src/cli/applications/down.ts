@@ -43,7 +43,7 @@ export function downCommand(host: Host): Command {
     .argument('[name]', 'application name (default: the one in the current directory)')
     .addOption(new Option('--remove-orphans').hideHelp())
     .option('--plan', 'preview what would be removed; exit with 11 if there are changes, or 0 if not')
-    .option('--forget', 'also delete its history, secrets and files');
+    .option('--forget', "also delete the application's history, secrets and files");
   withFollowFlags(command)
     .details(manual)
     .action((name: string | undefined, flags: Flags) =>
@@ -58,8 +58,8 @@ async function nameOf(cli: Cli, name = '.'): Promise<string> {
   if (here === undefined || here === name || (await applicationIfAny(cli, name)) !== undefined) return name;
   const service = (await applicationIfAny(cli, here))?.services.find((one) => one.name === name);
   if (service === undefined) return name;
-  throw new SkepError('ResourceNotFound', `${name} is a service, but skep down expects an application`, {
-    hint: `use skep stop ${name} to stop it, or skep rm ${name} to remove it until the next skep up`,
+  throw new SkepError('ResourceNotFound', `${name} is a service, but 'skep down' expects an application`, {
+    hint: `use 'skep stop ${name}' to stop the service, or 'skep rm ${name}' to remove it until the next 'skep up'`,
   });
 }
 

@@ -49,7 +49,7 @@ export async function fillVolumes(
 /** `--yes` is no answer here, because the volume may hold what users have written since. */
 async function wantsRefill(cli: Cli, domain: string, name: string, path: string): Promise<boolean> {
   const text = volumeText({ domain, name });
-  const question = `Replace the data in volume ${text} with ${path}? The previous data is kept as an old copy. [y/N]`;
+  const question = `Replace the data in volume ${text} with the contents of ${path}? A copy of the previous data is retained. [y/N]`;
   if (cli.flags.yes !== true && mayAsk(cli) && /^y(es)?$/i.test(await askFor(cli, question, '--refill')))
     return true;
   cli.warn(`Volume ${text} keeps its data. To replace it with ${path}: skep up --refill ${name}`);

@@ -71,7 +71,7 @@ export async function rollBackApplication(
     if (key in flags)
       throw new SkepError(
         'InvalidRequest',
-        `${flag} applies only to a single service: the services in ${name} use the update policies from the revision`,
+        `${flag} applies only to a single service. Rolling back application ${name} uses the update policies stored in the revision`,
         { field: flag },
       );
   }

@@ -18,7 +18,7 @@ export async function servicesOf(
     throw new SkepError('InvalidStateTransition', `${name} is down`, { hint: 'to start it again: skep up' });
   if ((state === 'changing' && watchedUntil === undefined) || state === 'stopping')
     throw new SkepError('InvalidStateTransition', `${name} has a deployment in progress`, {
-      hint: `specify individual services, or wait for it to finish: skep apps ${name}`,
+      hint: `specify individual services, or wait for the deployment to finish. To check its progress: skep apps ${name}`,
     });
   const lrps = new Map((await listLrps(cli, name)).map(({ desired }) => [desired.guid, desired]));
   return services.flatMap(({ guid, wanted, completed }) =>

@@ -94,7 +94,7 @@ function chosen(found: readonly string[], names: readonly string[], what: string
       {
         hint:
           all.length === 0
-            ? 'run the command on the host where they are running'
+            ? 'run the command on the host where the containers are running'
             : `available: ${all.join(', ')}`,
       },
     );
@@ -123,7 +123,9 @@ async function finish(
     files.flatMap(({ externalNetworks }) => externalNetworks),
   );
   const hasSecrets = await takeSecrets(cli, secrets);
-  cli.note(`Review each file, then migrate them one at a time: skep up -f ${results[0]?.path} --take-over`);
+  cli.note(
+    `Review each file, then migrate the applications one at a time: skep up -f ${results[0]?.path} --take-over`,
+  );
   return networks && hasSecrets && results.every(({ isWritten }) => isWritten)
     ? exitCodes.done
     : exitCodes.partial;

@@ -70,7 +70,7 @@ export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
   const names = found?.own.filter(({ isUp }) => isUp).map(titleOf) ?? [];
   if (found === undefined || (names.length === 0 && found.elsewhere === undefined)) return;
   cli.warn(
-    `Docker is still running ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over, both versions would run, and a new service cannot start while an old one is using its volume.`,
+    `Docker is still running ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over, the existing containers would keep running alongside Skep's. A Skep service cannot start while an existing container is using its volume.`,
   );
   if (names.length > 0) await ifAllowed(gatherTakeOverFacts(cli, move, found));
 }

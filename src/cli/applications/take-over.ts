@@ -55,7 +55,7 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
   if (flags.detach === true)
     throw new SkepError(
       'InvalidRequest',
-      '--take-over cannot run in the background, because this command has to stop the old services',
+      '--take-over cannot run in the background, because this command must stop the original Docker services',
       { field: '--detach', hint: 'remove --detach' },
     );
   const olds = new OldServices(cli, project, request.spec);
@@ -111,7 +111,7 @@ function obstacleOf(names: readonly string[], { rows, edge }: RouteList): string
   const bare = rows.find(
     ({ name, certificate }) => names.includes(name) && certificate && certificate.notAfter === undefined,
   );
-  if (bare !== undefined) return `${bare.name} has no certificate yet: skep https ls`;
+  if (bare !== undefined) return `${bare.name} has no certificate yet. To check its status: skep https ls`;
   return host === undefined ? '' : `edge host ${host.cellId}: ${host.problem}`;
 }
 
@@ -308,7 +308,7 @@ class TakeOver {
   async goBack(): Promise<void> {
     const [cli, { own, since }, { name }] = [this.#cli, this.#scene, this.#spec];
     try {
-      cli.warn(`Rolling back to the old ${name}.`);
+      cli.warn(`Rolling back to the original Docker deployment of ${name}.`);
       await this.#olds.start(
         own.filter((old) => returnsEarly(this.#spec, old)),
         since,
@@ -330,7 +330,9 @@ class TakeOver {
       if (id !== undefined && (await followApply(asideOf(cli), name, id, waiting)) !== exitCodes.done)
         return this.tellOpen();
       await this.#olds.start(own, since);
-      cli.warn(`Docker is restarting the old ${name}. Fix the file and run the command again.`);
+      cli.warn(
+        `Docker is restarting the original deployment of ${name}. Fix the Compose file and run the command again.`,
+      );
     } catch (error) {
       this.tellOpen();
       throw error;

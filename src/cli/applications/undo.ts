@@ -29,7 +29,7 @@ export async function prepareDataRollback(
       'ResourceNotFound',
       `no volume in ${view.name} has a snapshot from revision ${target.number}`,
       {
-        hint: 'snapshots are taken before service updates, on XFS or btrfs. Remove --data, or restore a backup: skep volume restore --help',
+        hint: 'snapshots are taken before service updates, and only on XFS or btrfs. Roll back without --data, or restore a backup: skep volume restore --help',
       },
     );
   }
@@ -64,7 +64,7 @@ export async function prepareDataRollback(
     }),
     async onConfirmed(plan) {
       cli.warn(
-        `If this is interrupted, run it again: skep rollback --app ${view.name} ${target.number} --data`,
+        `If the rollback is interrupted, run it again: skep rollback --app ${view.name} ${target.number} --data`,
       );
       await remove(cli, view.name, othersOf(plan));
       for (const undo of undos) await carryOutUndo(cli, undo);

@@ -65,13 +65,13 @@ export function upCommand(host: Host): Command {
         '--dry-run',
       ),
     )
-    .option('--pull', 'pull newer images for the same tags, and rebuild')
+    .option('--pull', 'pull newer images for the same tags, and rebuild images built from source')
     .option(
       '--rehearse',
       'test the deployment in an isolated copy of the application and its data, without applying it',
     )
     .addOption(
-      new Option('--keep [duration]', 'how long to keep the --rehearse copy running')
+      new Option('--keep [duration]', 'how long to keep the test environment created by --rehearse running')
         .preset('1h')
         .argParser((text) => parseWithin('--keep', text, '7d')),
     )
@@ -80,16 +80,19 @@ export function upCommand(host: Host): Command {
       'fail if --rehearse would pause containers for longer than this (default: 15s)',
       (text) => parseWithin('--pause-limit', text, '1h'),
     )
-    .option('--message <text>', 'message to record in the history')
+    .option('--message <text>', 'message to record in the deployment history')
     .option(
       '--refill <volume>',
       "replace this volume's data with the contents of its source directory (repeatable)",
       collect,
     )
-    .option('--take-over', 'take over the application from Swarm or Compose, stopping one service at a time')
+    .option(
+      '--take-over',
+      'migrate the running application from Swarm or Compose, stopping one service at a time',
+    )
     .option(
       '--adopt <volume=host>',
-      "choose which host's Docker volume to adopt, if several hosts have one (repeatable)",
+      "choose which host's existing Docker volume to reuse, if several hosts have a matching volume (repeatable)",
       collect,
     )
     .option(
@@ -156,7 +159,9 @@ async function up(cli: Cli, flags: Flags): Promise<number> {
   const loaded = await loadApplication(cli, { ...flags, input: undefined });
   if (flags.check === true) return await printCheck(cli, loaded);
   if (flags.removeOrphans && loaded.only)
-    cli.warn('--remove-orphans has no effect when you specify services. Run skep up without service names.');
+    cli.warn(
+      "--remove-orphans has no effect when you specify services. Run 'skep up' without service names.",
+    );
   // --check needs none of this, and starts faster without it.
   const { bringUp } = await import('./bring-up.ts');
   return await bringUp(cli, loaded, flags.wait ? { ...flags, detach: false } : flags);

@@ -70,7 +70,7 @@ function renewsText({ renewsAt, isReplaced, revokedAt }: CertificateView, now: n
 
 /** Every server has a copy of the store, which holds the keys that sign. */
 const heldKeys = (server: string): string =>
-  `${server} is no longer a server, but it had access to the CA keys. If they may be compromised, rotate them now: skep cert rotate-ca start`;
+  `${server} is no longer a server, but it had access to the CA keys. If the keys may have been compromised, rotate them now: skep cert rotate-ca start`;
 
 function revokeCommand(host: Host): Command {
   const command = new Command('revoke')

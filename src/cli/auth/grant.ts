@@ -10,9 +10,9 @@ import type { Host } from '../io.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
 
 const manual = `
-Grants apply to all users of the application. Every flag is repeatable, and names may end
-with a * wildcard. Revoking a grant does not affect running services, but those users can no
-longer deploy anything that requires it.
+Grants apply to every Skep user who is restricted to the application with --app. Every flag
+is repeatable, and names may end with a * wildcard. Revoking a grant does not affect running
+services, but those users can no longer deploy anything that requires it.
 
 Examples:
   $ skep user grant shop --host shop.example.com --port 8080
@@ -35,7 +35,7 @@ async function warnOfUnknown(cli: Cli, name: string): Promise<void> {
   const known = lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []));
   if (known.includes(name)) return;
   cli.warn(
-    `skep: application ${name} does not exist yet and has no users. The grants will apply once it is created`,
+    `skep: application ${name} does not exist yet, and no Skep users are restricted to it. The grants will apply once the application is created`,
   );
   const hint = didYouMean(name, known);
   if (hint !== undefined) cli.warn(`  hint: ${hint}`);
@@ -43,8 +43,10 @@ async function warnOfUnknown(cli: Cli, name: string): Promise<void> {
 
 export function grantCommand(host: Host): Command {
   const command = new Command('grant')
-    .summary("grant permissions to an application's users")
-    .description("Shows or changes which resources an application's users may use outside that application.")
+    .summary('grant permissions to application-scoped users')
+    .description(
+      'Shows or changes which other cluster resources are available to Skep users who are restricted to one application.',
+    )
     .argument('<application>', 'application name')
     .addOption(new Option('--rm', 'revoke these grants').formerly('--remove'));
   for (const kind of grantKinds) command.addOption(optionOf(kind));
@@ -76,7 +78,7 @@ export function grantCommand(host: Host): Command {
             grants[kind].map((one) => ({ grant: grantFlags[kind].flag, name: one })),
           ),
           nameOf: (row) => row.name,
-          none: `No grants. Users of ${name} can only access that application's resources.`,
+          none: `No grants. Skep users who are restricted to ${name} can only access that application's resources.`,
         });
         if (given.length > 0 && verb === 'add') await warnOfUnknown(cli, name);
         return undefined;

@@ -80,7 +80,7 @@ function finishCommand(host: Host): Command {
     .addOption(
       new Option(
         '--anyway',
-        'finish even if some hosts still need the old CAs; they must rejoin with a token',
+        'finish even if some hosts still use the old CAs; those hosts must then rejoin with a join token',
       ).formerly('--force'),
     )
     .plannable()
@@ -111,7 +111,7 @@ function abortCommand(host: Host): Command {
     .alias('abort')
     .summary('roll back to the old CAs')
     .description(
-      'Rolls back to the old CAs. If the new ones have already signed a certificate, run `finish` afterwards to remove them.',
+      'Rolls back to the old CAs. If the new CAs have already signed a certificate, run `skep cert rotate-ca finish` afterwards to remove them.',
     )
     .plannable()
     .action(() =>
@@ -150,8 +150,11 @@ function standing(rotation: Rotation, now: number): string[] {
   if (away.length > 0)
     lines.push(`Down:       ${listed(away)} (skipped; hosts that miss the rotation must rejoin)`);
   if (users.length > 0)
-    lines.push(`Users:      ${listed(users)} (not renewed yet; certificates renew on their next command)`);
-  if (tokens.length > 0) lines.push(`Tokens:     ${listed(tokens)} (invalid after you run finish)`);
+    lines.push(
+      `Users:      ${listed(users)} (not renewed yet; each certificate renews when its user next runs a command)`,
+    );
+  if (tokens.length > 0)
+    lines.push(`Tokens:     ${listed(tokens)} (invalidated when you finish the rotation)`);
   lines.push(`Next:       ${nextText(next, phase)}`);
   return lines;
 }

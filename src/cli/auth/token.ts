@@ -50,7 +50,7 @@ function createCommand(host: Host): Command {
     )
     .option(
       '--uses <n>',
-      'how many hosts may join with it',
+      'maximum number of hosts that can join with the token',
       (text) => parseWhole('--uses', text, 1, 1_000),
       1,
     )

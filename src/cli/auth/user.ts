@@ -68,7 +68,7 @@ function addCommand(host: Host): Command {
     .option('--console', 'allow shell access to containers')
     .option(
       '--ttl <time>',
-      'expire access after this time, such as 30d or 8h (default: renews while in use)',
+      'expire access after this time, such as 30d or 8h (default: the certificate renews automatically while in use)',
       (text) => parseDurationMs('--ttl', text),
     )
     .option(
@@ -122,7 +122,7 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
   if (file === undefined) {
     cli.print(Buffer.from(JSON.stringify(context)).toString('base64'));
     cli.note(
-      `These credentials give ${name} access to ${app} ${until(ttlMs)}. Store them in the secret variable SKEP_CONTEXT_DATA.`,
+      `These credentials give ${name} access to ${app} ${until(ttlMs)}. Store them in a CI secret variable named SKEP_CONTEXT_DATA.`,
     );
     return undefined;
   }
@@ -139,7 +139,7 @@ async function saveOrRevoke({ client, io, signal }: Cli, file: string, context: 
   } catch (cause) {
     const hint = await client.call('revokeUser', { params: { name } }, { signal }).then(
       () => `user ${name} was revoked. Retry with a different --file`,
-      () => `run skep user revoke ${name}, then retry with a different --file`,
+      () => `run 'skep user revoke ${name}', then retry with a different --file`,
     );
     const message = `cannot write ${file}: ${messageOf(cause)}`;
     throw new SkepError('InvalidRequest', message, { field: '--file', hint, cause });

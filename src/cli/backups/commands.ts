@@ -37,7 +37,9 @@ Examples:
 export function nowCommand(host: Host): Command {
   const command: Command = new Command('now')
     .summary('back up the whole cluster now')
-    .description("Backs up the cluster state, volumes and images to the target set with 'skep backup to'.")
+    .description(
+      "Backs up the cluster state, volumes and images to the target set with 'skep backup to TARGET'.",
+    )
     .option(
       '--check',
       'verify afterwards that the backup can be opened for a restore; Skep also does this weekly',
@@ -72,7 +74,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
   const before = await followRun(cli, (backup) => backup?.run === undefined);
   const { runId } = await cli.client.call('startClusterBackup', { body: { check } }, { signal: cli.signal });
   if (detach) {
-    cli.note('Backup started. To watch it: skep backup show');
+    cli.note('Backup started. To check its progress: skep backup show');
     if (isData(cli)) await printData(cli, await view(cli));
     return exitCodes.done;
   }

@@ -11,7 +11,7 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
   const { volumes, images, gaps, warnings } = plan;
   const here = volumes.flatMap(({ name, ownTarget }) => (ownTarget === undefined ? name : []));
   const own = volumes.flatMap(({ name, ownTarget }) =>
-    ownTarget === undefined ? [] : `  volume ${name}, in its own target ${ownTarget}`,
+    ownTarget === undefined ? [] : `  volume ${name}, backed up separately to ${ownTarget}`,
   );
   const named = (all: readonly string[], word: string) =>
     `${plural(all.length, word)}${all.length === 0 ? '' : ` (${someOf(all, namedMax)})`}`;
@@ -32,11 +32,11 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
         ]),
     ...(plan.retention?.keep === undefined ? [] : [`Retention: ${keepText(plan.retention.keep)}`]),
     ...(plan.holds === 'locked'
-      ? ['The target already contains backups. This cluster will use their passphrase.']
+      ? ['The target already contains backups. This cluster will use the same passphrase as those backups.']
       : []),
     ...(takesOver
       ? [
-          'Warning: the cluster that currently owns this target will stop backing up, and retention will eventually delete its backups.',
+          "Warning: the cluster that currently uses this target will no longer be backed up, and this cluster's retention policy will eventually delete that cluster's backups.",
         ]
       : []),
     ...warnings.map((text) => `Warning: ${text}.`),
@@ -61,7 +61,7 @@ export function recoverySheet(
     },
     s3: { keep: ['the access key, for AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'], flags: '' },
     folder: {
-      keep: ['the disk containing that directory. Mount it at the same path on the new hosts'],
+      keep: ['the disk containing the backup directory. Mount it at the same path on the new hosts'],
       flags: '',
     },
   }[kind];

@@ -26,10 +26,13 @@ export function confirmLossCommand(host: Host): Command {
   const command = new Command('confirm-loss')
     .summary('confirm a mass host failure')
     .description(
-      'Confirms that hosts that disappeared together are down, so that Skep replaces their instances.',
+      'Confirms that hosts that became unreachable at the same time are down, so that Skep reschedules their instances.',
     )
     .addOption(
-      new Option('--for <duration>', 'how long the confirmation also covers further host failures')
+      new Option(
+        '--for <duration>',
+        'also reschedule workloads from any other hosts that fail within this period',
+      )
         .argParser((text) => parseDurationMs('--for', text))
         .default(defaults.stormConfirmMs, formatDuration(defaults.stormConfirmMs)),
     )

@@ -44,7 +44,7 @@ export async function offerMoves(cli: Cli, cells: readonly CellId[], flags: Volu
       'Unavailable',
       `the drain was not started, because volume ${volume} could not be moved`,
       {
-        hint: `check skep volume show ${volume}, then try again`,
+        hint: `check the volume with 'skep volume show ${volume}', then try again`,
       },
     );
   }

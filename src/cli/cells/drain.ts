@@ -119,7 +119,7 @@ async function awaitUpdates(cli: Cli, cells: readonly CellId[]): Promise<void> {
     };
     // The request for the drain reports a wrong name or a silent server.
     if ((await look().catch(() => [])).length === 0) continue;
-    const hint = `to start immediately: skep host drain ${cells.join(' ')} --anyway`;
+    const hint = `to start the drain immediately: skep host drain ${cells.join(' ')} --anyway`;
     await untilNothingLeft(cli, { host: id, late: 'is not drained', limitMs: updatesLimitMs, hint }, look);
   }
 }

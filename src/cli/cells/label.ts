@@ -20,7 +20,7 @@ Examples:
 export function cellLabelCommand(host: Host): Command {
   const command = new Command('label')
     .summary('set or remove host labels')
-    .description('Sets or removes host labels, and prints the labels managed by this command.')
+    .description('Sets or removes host labels, then prints all labels that have been set with this command.')
     .argument('<host>', 'host name')
     .argument('[labels...]', 'NAME=VALUE')
     .option('--rm <name>', 'remove this label (repeatable)', collect)

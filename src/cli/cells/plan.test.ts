@@ -68,7 +68,7 @@ describe('skep plan', () => {
 
   test('rebalance: the moves, also by name only', async () => {
     const all = await skep('plan', 'rebalance');
-    expect(all.out).toMatch(/^\d moves? would reduce the imbalance from [\d.]+ to [\d.]+\n\nINSTANCE/);
+    expect(all.out).toMatch(/^\d moves? would reduce the imbalance score from [\d.]+ to [\d.]+\n\nINSTANCE/);
     const one = await skep('plan', 'rebalance', '--max-moves', '1', '-o', 'name');
     expect(one).toEqual({ code: 0, out: 'web/1\n', err: '' });
   });
@@ -146,7 +146,7 @@ describe('skep rebalance', () => {
     expect(await skep('rebalance')).toMatchObject({
       code: 0,
       err: '',
-      out: expect.stringMatching(/^no move/),
+      out: expect.stringMatching(/^moving instances would not improve/),
     });
     expect(stored()).toBeUndefined();
   });

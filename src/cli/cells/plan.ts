@@ -81,7 +81,7 @@ function rebalanceCommand(host: Host): Command {
     .hide()
     .summary('simulate rebalancing')
     .description(
-      'Shows the moves needed to balance the hosts, first by instances per service and then by memory.',
+      "Shows which instances a rebalance would move. Skep first spreads each service's instances evenly across hosts, then balances memory.",
     )
     .option(
       '--max-moves <n>',

@@ -72,7 +72,7 @@ test('an older cell is named, also in JSON, and the exit status says that a part
   const { code, out, err } = await top('web --since 1h -o json', ['a', 'old']);
   expect([code, err]).toEqual([
     exitCodes.partial,
-    'old is running an older release that does not store metrics: skep upgrade\n',
+    'old is running an older Skep version that does not store metrics. To upgrade: skep upgrade\n',
   ]);
   expect(JSON.parse(out)).toMatchObject({
     series: [{ name: 'web', cells: ['a'], total: usage }],

@@ -49,7 +49,8 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
   if (isData(cli)) await printData(cli, history);
   else await printTable(cli, history, history.isHost ? { ...query, kind: 'host' } : query, timeOf);
   const { missing, more } = history;
-  if (more > 0) cli.note(`${more} more not shown. Specify a service or host, or use a different --sort.`);
+  if (more > 0)
+    cli.note(`${more} more not shown. Specify a service or host, or change the order with --sort.`);
   const sentences = missing.map(({ text }) => withTimes(text, timeOf));
   for (const line of someLines(sentences, 10)) cli.warn(line);
   const isPartial = missing.some(({ code }) => ['away', 'older', 'silent'].includes(code));
@@ -65,7 +66,7 @@ const explained = (error: unknown): unknown =>
     : error;
 
 const refusal = (field: string, message: string): SkepError =>
-  new SkepError('InvalidRequest', message, { field, hint: 'use one or the other' });
+  new SkepError('InvalidRequest', message, { field, hint: 'specify only one of these options' });
 
 type Subject = Pick<HistoryQuery, 'kind' | 'name' | 'cell'>;
 

@@ -107,7 +107,7 @@ async function top(cli: Cli, typed: string | undefined, flags: Flags): Promise<n
   if (flags.all === true && name !== 'cells') {
     throw new SkepError('InvalidRequest', `--all cannot be used with a name (${name})`, {
       field: '--all',
-      hint: 'use one or the other',
+      hint: 'specify either --all or a name',
     });
   }
   if (asksForHistory(flags)) return await topOfHistory(cli, typed, flags);
@@ -154,7 +154,7 @@ async function once(cli: Cli, wanted: Wanted, order: TopOrder): Promise<number> 
   );
   if (refusals.length > 0 && samples.length === 0) throw refusals[0];
   for (const problem of problemsOf(samples)) cli.note(problem);
-  const none = 'No running containers to measure.';
+  const none = 'No running containers to report usage for.';
   if (wanted.isMeant === undefined) {
     const rows = hostRows(samples, order);
     await printListing(cli, { columns: hostColumns, rows, nameOf: (row) => row.cellId, none });

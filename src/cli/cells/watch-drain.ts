@@ -21,7 +21,7 @@ export async function watchDrain(cli: Cli, cells: readonly CellId[]): Promise<nu
   const views = await follow(cli, {
     what: 'the drain',
     howToWatch: `skep host drain --watch ${names}`,
-    afterInterrupt: `To cancel it: skep host undrain ${names}`,
+    afterInterrupt: `To cancel the drain: skep host undrain ${names}`,
     everyMs: pollMs,
     ask: () => Promise.all(cells.map(ask)),
     isDone: (now) => now.every(({ done, spec }) => done || spec?.drain === undefined),

@@ -44,7 +44,7 @@ export function consoleCommand(host: Host): Command {
     .argument('[name]', 'service, task or NAME/INDEX')
     .argument('[command...]', 'command to run (default: a login shell)')
     .option('--session <id>', 'reattach to a session listed by skep console ls')
-    .option('--watch', 'attach to --session in read-only mode')
+    .option('--watch', 'with --session, attach in read-only mode')
     .option('--user <user>', "run as this user (default: the instance's user)")
     .details(manual)
     .action((name: string | undefined, args: string[], flags: Flags) =>
@@ -84,7 +84,7 @@ async function begin(
   if (name === undefined) {
     throw new SkepError('InvalidRequest', 'specify an instance to open a console in', {
       field: 'name',
-      hint: 'run skep console NAME, or use --session ID to reattach',
+      hint: "run 'skep console NAME', or use --session ID to reattach",
     });
   }
   const target = await pickConsole(cli, name);

@@ -117,7 +117,7 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
       const isMissing = error instanceof SkepError && error.code === 'ResourceNotFound';
       if (isIn || !isMissing || !/[*?]/.test(remote.path)) throw error;
       throw new SkepError(error.code, error.message, {
-        hint: 'skep cp does not support wildcards: copy the directory, or each file separately',
+        hint: "'skep cp' does not support wildcards: copy the directory, or each file separately",
       });
     },
   );
@@ -136,7 +136,7 @@ async function refuseStopped(cli: Cli, instance: string, error: unknown): Promis
   const { desired } = await findLrp(cli, parseTarget(instance).name);
   if (!desired.mounts?.length || (error.code !== 'NotRunning' && desired.instances > 0)) return;
   throw new SkepError(error.code, error.message, {
-    hint: `to open a shell with its volumes: skep task run -it --like ${instance} --entrypoint sh`,
+    hint: `to open a shell in a new container with the same volumes: skep task run -it --like ${instance} --entrypoint sh`,
   });
 }
 

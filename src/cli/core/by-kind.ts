@@ -13,8 +13,8 @@ type Deed = string | { readonly hint: string };
 const change = (verb: string) => ({
   lrp: `${verb} NAME`,
   app: `-p NAME ${verb} .`,
-  volume: { hint: `specify the services that mount it: skep ${verb} LRPS` },
-  route: { hint: `specify the services behind it: skep ${verb} LRPS` },
+  volume: { hint: `specify the services that mount the volume: skep ${verb} LRPS` },
+  route: { hint: `specify the route's backend services: skep ${verb} LRPS` },
 });
 
 const deeds = {
@@ -58,15 +58,15 @@ const deeds = {
     lrp: 'edit lrp:NAME',
     app: 'edit app:NAME',
     schedule: { hint: 'to change a schedule, see: skep schedule set -h' },
-    host: { hint: 'to change its labels: skep host label NAME KEY=VALUE' },
-    volume: { hint: 'specify a service that mounts it: skep edit LRPS' },
+    host: { hint: "to change the host's labels: skep host label NAME KEY=VALUE" },
+    volume: { hint: 'specify a service that mounts the volume: skep edit LRPS' },
     route: { hint: 'to change a route, see: skep route set -h' },
   },
   shell: {
     lrp: 'console NAME',
     task: 'console task:NAME',
     host: 'host shell NAME',
-    app: { hint: 'specify one of its services; to list them: skep ps --app NAME' },
+    app: { hint: "specify one of the application's services; to list them: skep ps --app NAME" },
     volume: 'console LRP',
     route: 'console LRP',
   },
@@ -133,7 +133,7 @@ export function commandFor(verb: AnyNameVerb, { kind, name, index, lrps = [] }: 
     .split(' ')
     .flatMap((word) => (/^LRPS?$/.test(word) ? lrps : word.replace('NAME', () => whole)));
   if (typeof deed === 'string') return words;
-  throw new SkepError('ResourceNotFound', `skep ${verb} does not apply to ${thing}`, {
+  throw new SkepError('ResourceNotFound', `'skep ${verb}' does not apply to ${thing}`, {
     hint: words.join(' '),
   });
 }

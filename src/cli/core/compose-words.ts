@@ -65,40 +65,42 @@ const guesses: Readonly<Record<string, string>> = {
 };
 
 const commands: Readonly<Record<string, string>> = {
-  apply: 'use skep up to deploy or update a Compose file',
-  build: 'skep up builds changed images, and skep up --pull rebuilds all of them',
+  apply: "use 'skep up' to deploy or update an application from a Compose file",
+  build: "'skep up' rebuilds images whose sources have changed, and 'skep up --pull' rebuilds all images",
   compose: "omit \"compose\": run 'skep up' or 'skep logs' in the directory that contains your Compose file",
-  config: 'use skep up --check to print the parsed configuration, or skep export NAME for the deployed one',
+  config:
+    "use 'skep up --check' to print the parsed configuration, or 'skep export NAME' to print the deployed configuration",
   create: 'use skep up to create and start services, or skep up --plan for a preview',
-  env: 'use skep update NAME --env KEY=VALUE to set a variable, or skep edit NAME to edit them all',
+  env: "use 'skep update NAME --env KEY=VALUE' to set an environment variable, or 'skep edit NAME' to edit them all",
   get: 'to list resources, use skep ps, skep apps, skep hosts or skep volumes',
-  kill: 'use skep stop NAME to stop a service. To send a signal: skep exec NAME kill -HUP 1',
+  kill: "use 'skep stop NAME' to stop a service. To send a signal: skep exec NAME kill -HUP 1",
   ls: 'use skep apps to list applications, or skep ps to list services',
 
-  port: 'use skep services to list ports, or skep forward NAME PORT to access one locally',
-  pull: 'use skep up --pull to pull and deploy newer images',
-  push: 'skep up pushes the images it builds to the hosts. For other images, use skep image push IMAGE',
+  port: "use 'skep services' to list ports, or 'skep forward NAME PORT' to access one locally",
+  pull: "use 'skep up --pull' to pull and deploy newer images",
+  push: "'skep up' pushes the images it builds to the hosts. For other images, use 'skep image push IMAGE'",
   rollout:
     'use skep history, rollback, restart, pause or resume. To follow an update: skep update --watch NAME',
   service: 'use skep run, ps, update or rm to manage services',
   stack: 'use skep up -f FILE to deploy a stack, skep apps to list stacks, and skep down NAME to remove one',
-  system: 'skep volumes and skep images show disk usage, and skep image prune removes unused images',
-  unpause: 'Skep has no command to freeze containers. To start a stopped service, use skep start NAME',
+  system: "'skep volumes' and 'skep images' show disk usage, and 'skep image prune' removes unused images",
+  unpause:
+    "Skep has no command to pause or unpause containers. To start a stopped service, use 'skep start NAME'",
   watch:
-    'Skep does not watch files. Run skep up after a change to rebuild and redeploy only the affected services',
+    "Skep does not watch files. Run 'skep up' after a change to rebuild and redeploy only the affected services",
 };
 
 const deleteVolumes =
-  'skep down never deletes data. Remove each volume afterwards: skep volume rm APP/VOLUME';
+  "'skep down' never deletes volumes. Remove each volume afterwards: skep volume rm APP/VOLUME";
 const likeService =
   "to run a one-off command with a service's configuration: skep task run --like SERVICE -- COMMAND";
 const recreate =
-  "use skep restart to recreate all of the application's containers, or skep restart SERVICE for one service";
+  "use 'skep restart' to recreate all of the application's containers, or 'skep restart SERVICE' for one service";
 const oneInstance = 'use NAME/INDEX, such as web/1; indexes start at 0';
 export const pullAlone =
   '--pull takes no value. It checks for newer images; without it, Skep pulls only missing images';
 const grace =
-  'set the stop timeout on the service, with stop_grace_period in the Compose file or skep update --stop-grace';
+  "set the stop timeout on the service, with stop_grace_period in the Compose file or 'skep update --stop-grace'";
 
 /** By the command and the flag. */
 const flags: Readonly<Record<string, string>> = {
@@ -109,16 +111,16 @@ const flags: Readonly<Record<string, string>> = {
   'down -v': deleteVolumes,
   'down --volumes': deleteVolumes,
   'down --rmi': 'hosts remove unused images automatically. To remove a pushed image: skep image rm IMAGE',
-  'down -f': 'put it before the command: skep -f FILE down',
+  'down -f': 'put the flag before the command: skep -f FILE down',
   'down -p': 'pass the application as an argument: skep down NAME',
   'exec -d':
-    'skep console NAME -- COMMAND keeps running for ten minutes after you detach. For longer jobs: skep task run --like NAME -d',
+    "a command started with 'skep console NAME -- COMMAND' keeps running for ten minutes after you detach. For longer jobs: skep task run --like NAME -d",
   'exec --index': oneInstance,
   'logs --index': oneInstance,
 
   'logs --no-color': 'use --color never',
-  'logs -p': 'put it before the command: skep -p NAME logs',
-  'ps --services': 'use skep ps . -o name',
+  'logs -p': 'put the flag before the command: skep -p NAME logs',
+  'ps --services': "use 'skep ps . -o name'",
   'restart -t': grace,
   'run --rm': likeService,
   'run --no-deps': likeService,
@@ -131,7 +133,7 @@ const flags: Readonly<Record<string, string>> = {
   'up --no-deps': 'Skep updates a dependency only if its configuration has changed; use --plan to check',
   'up --no-recreate': 'Skep recreates only services whose configuration has changed; use --plan to list them',
   'up --pull': pullAlone,
-  'up --scale': 'set "scale" in the Compose file, or run skep scale SERVICE N afterwards',
+  'up --scale': 'set "scale" in the Compose file, or run \'skep scale SERVICE N\' afterwards',
   'up --wait-timeout': 'use --timeout, such as --timeout 90s',
 };
 

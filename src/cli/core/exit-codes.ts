@@ -20,7 +20,7 @@ export const exitMeanings: readonly (readonly [string, string])[] = [
   ['1', 'the operation failed, or an instance is crashing'],
   ['2', 'invalid usage or ambiguous name'],
   ['3', 'not found'],
-  ['4', 'rejected: already exists, conflicts, or is in the wrong state'],
+  ['4', 'rejected: the resource already exists, has a conflict, or is in the wrong state'],
   ['5', 'cannot be scheduled: not enough capacity'],
   ['6', 'timed out while waiting; the operation continues'],
   ['7', 'cannot reach the cluster'],

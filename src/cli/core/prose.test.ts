@@ -136,7 +136,7 @@ describe('standing prose', () => {
   const plain = (_colour: string, text: string): string => text;
   const terms = { fill: 0.1, starting: 0.25, locality: 0, binPack: 0 };
   const standing: PlacementScores = {
-    summary: 'no other host can run it',
+    summary: 'no other host can run this instance',
     rules: ['tag gpu'],
     cells: 3,
     candidates: 1,
@@ -147,7 +147,7 @@ describe('standing prose', () => {
     const lines = scoreLines(standing, plain);
     expect(lines.slice(1, 5)).toEqual([
       'Placement',
-      '  no other host can run it',
+      '  no other host can run this instance',
       '  Requirements: tag gpu',
       '  1 of 3 hosts eligible, ranked by lowest score:',
     ]);
@@ -156,8 +156,11 @@ describe('standing prose', () => {
   });
 
   test.each([
-    [{ inZone: 1 }, /by zone spread, then lowest score:/],
-    [{ inZone: 1, label: 'r1', inLabel: 0 }, /by label spread, zone spread, then lowest score:/],
+    [{ inZone: 1 }, /by spread across zones, then lowest placement score:/],
+    [
+      { inZone: 1, label: 'r1', inLabel: 0 },
+      /by spread across label values, then across zones, then lowest placement score:/,
+    ],
   ])('what decides first is said first: %j', (change, order) => {
     const ranking = standing.ranking.map((row) => ({ ...row, ...change }));
     expect(scoreLines({ ...standing, ranking }, plain).join('\n')).toMatch(order);

@@ -129,7 +129,7 @@ export function statusLines(status: Status, now: number, paint: Paint): string[]
     '',
     `Cluster    ${escapeText(status.clusterId)}`,
     `Leader     ${escapeText(leads)}`,
-    `Hosts      ${cells.present} present${(cells.lost ?? 0) > 0 ? `, ${cells.lost} lost` : ''}${cells.engineDown > 0 ? `, ${cells.engineDown} with their engine down` : ''}`,
+    `Hosts      ${cells.present} present${(cells.lost ?? 0) > 0 ? `, ${cells.lost} lost` : ''}${cells.engineDown > 0 ? `, ${cells.engineDown} with the container engine down` : ''}`,
     ...(status.survives === undefined
       ? []
       : [`Tolerance  ${escapeText(survivesText(status.survives, status.servers))}`]),

@@ -73,7 +73,7 @@ export function appCommand(host: Host): Command {
     about(
       'unfollow',
       'stop deploying from Git, leaving the application running',
-      'Stops deploying from the repository and deletes its key or token, after asking for confirmation.',
+      'Stops deploying from the repository and deletes the stored deploy key or access token, after asking for confirmation.',
       unfollow,
     ).plannable(),
   ];

@@ -23,7 +23,7 @@ test('without a terminal, it asks for the host key by name', async () => {
 });
 
 test.each([
-  [['--every', '1s'], '--every: must be 5 s or more'],
+  [['--every', '1s'], '--every: must be at least 5 seconds'],
   [['--branch', 'a b'], '--branch: must be'],
   [['../x'], 'PATH: must be'],
 ])('an error about %j names what was typed, before any question', async (words, said) => {

@@ -77,7 +77,10 @@ export function followCommand(host: Host): Command {
     )
     .option('--env-file <path>', 'file in the repository to use instead of .env (repeatable)', collect)
     .option('--profile <name>', 'enable a Compose profile (repeatable)', collect)
-    .option('--rehearse', 'test each update on a copy of the data, and deploy it only if the test passes')
+    .option(
+      '--rehearse',
+      "test each update on a copy of the application's data, and deploy the update only if the test passes",
+    )
     .option('--key <file>', 'use this SSH private key instead of generating one')
     .option(
       '--host-key <fingerprint>',
@@ -159,7 +162,7 @@ async function confirmDefaults(cli: Cli, before: FollowView, settings: Readonly<
   );
   if (dropped.length === 0) return;
   cli.warn(`This command omits options that ${before.name} currently uses: ${dropped.join(' ')}`);
-  await confirm(cli, 'Reset them to their defaults?');
+  await confirm(cli, 'Reset these options to their defaults?');
 }
 
 async function setUp(
@@ -210,6 +213,8 @@ async function setUp(
   cli.note('Add this deploy key to the repository. It only needs read access:');
   if (isData(cli)) await printData(cli, follow);
   else cli.print(follow.publicKey);
-  cli.note(`Skep will fetch the latest commit once the key is accepted. To watch it: skep app sync ${name}`);
+  cli.note(
+    `Skep will fetch the latest commit once the Git server accepts the deploy key. To sync now and follow the progress: skep app sync ${name}`,
+  );
   return exitCodes.done;
 }

@@ -25,7 +25,7 @@ export async function followsOf(cli: Cli): Promise<FollowView[]> {
       'Unavailable',
       'the server is running an older release that does not support Git deployments',
       {
-        hint: 'upgrade it: skep upgrade',
+        hint: 'upgrade the server: skep upgrade',
       },
     );
   });

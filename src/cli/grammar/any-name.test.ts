@@ -101,7 +101,7 @@ test.each([
 
 test.each([
   ['restart h3', 3, 'to reboot it: skep host reboot h3'],
-  ['stop shop/data -y', 3, 'that mount it: skep stop shop_db'],
+  ['stop shop/data -y', 3, 'that mount the volume: skep stop shop_db'],
   ['cancel dum', 3, 'did you mean "dump"'],
   ['pause web', 3, 'skep stop shop_web stops its instances'],
   ['events --app shpo', 3, 'did you mean "shop"'],
@@ -147,7 +147,7 @@ test('an application, its route, its volume and its other service all lead to th
   }
   expect((await skep('events --app shop')).out).not.toContain('blog');
   expect((await skep('why web --at 1m')).out).toContain(
-    'shop_db, in the same application, had problems at that time: skep why shop_db --at',
+    'shop_db, in the same application, had problems at that time. For details: skep why shop_db --at',
   );
 });
 

@@ -91,7 +91,10 @@ export const orderCommand =
     const { description, examples } = orders[order];
     const command: Command = new Command(order)
       .description(description)
-      .argument('<name>', order === 'pause' ? 'full name; to stop containers, use skep stop' : 'full name')
+      .argument(
+        '<name>',
+        order === 'pause' ? "full name of the resource; to stop containers, use 'skep stop'" : 'full name',
+      )
       .plannable()
       .details(manualOf(...examples))
       .action((name: string, flags: SteerFlags) =>
@@ -108,13 +111,17 @@ async function giveOrder(cli: Cli, order: Order, typed: string, flags: SteerFlag
   const without = kind === 'app' ? ['--until'] : ['--until', '--detach'];
   if (kind !== 'lrp') return { words: commandFor(order, named), without };
   if (index !== undefined)
-    throw new SkepError('InvalidRequest', `skep ${order} applies to a whole service, not a single instance`, {
-      hint: `skep ${order} ${name}`,
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `'skep ${order}' applies to a whole service, not a single instance`,
+      {
+        hint: `skep ${order} ${name}`,
+      },
+    );
   const { desired, rollout } = await findLrp(cli, name);
   if (rollout === undefined || rollout.endedAt !== undefined)
     throw new SkepError('ResourceNotFound', `no update or restart of ${name} is in progress`, {
-      hint: `skep stop ${name} stops its instances, and skep start ${name} starts them again`,
+      hint: `use 'skep stop ${name}' to stop the service's instances, and 'skep start ${name}' to start them again`,
     });
   if (rollout.to !== undefined) {
     const { steerUpdate } = await import('../updates/steer.ts');
@@ -125,7 +132,7 @@ async function giveOrder(cli: Cli, order: Order, typed: string, flags: SteerFlag
     'InvalidStateTransition',
     `${name} is restarting, and restarts cannot be paused or resumed`,
     {
-      hint: `to cancel it: skep cancel ${name}`,
+      hint: `to cancel the restart: skep cancel ${name}`,
     },
   );
 }

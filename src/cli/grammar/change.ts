@@ -56,7 +56,7 @@ export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   const seen: { end?: End; readonly lines: string[] } = { lines: [] };
   const endAt = (end: End): never => {
     seen.end ??= end;
-    ended.abort(new SkepError('Cancelled', 'this is only a plan'));
+    ended.abort(new SkepError('Cancelled', 'this is a dry run'));
     throw ended.signal.reason;
   };
   // A command may catch the end, and report it as a failure.

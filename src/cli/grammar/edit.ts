@@ -52,7 +52,7 @@ export function editCommand(host: Host): Command {
     .description('Opens a service or application in your editor, then previews and applies your changes.')
     .argument('[name]', 'full name (default: the application in the current directory)')
     .addOption(planOption())
-    .option('--message <text>', 'message to record in the history')
+    .option('--message <text>', 'message to record in the deployment history')
     .option('--delete-data', 'discard data in anonymous volumes without prompting')
     .addOption(untilOption())
     .option('-d, --detach', 'return immediately and continue in the background')

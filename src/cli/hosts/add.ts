@@ -84,8 +84,11 @@ export function hostAddCommand(host: Host): Command {
       'IP address that other hosts connect to, or "none" if behind NAT (default: the SSH address)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
-    .option('--mesh', 'connect a new cluster over WireGuard (default if there is no private network)')
-    .option('--no-mesh', 'disable WireGuard, even between public addresses')
+    .option(
+      '--mesh',
+      'connect the hosts of a new cluster over WireGuard (default if they have no private network)',
+    )
+    .option('--no-mesh', 'disable WireGuard, even if hosts communicate over public IP addresses')
     .addOption(
       new Option('--mesh-range <range>', 'IP range for a new mesh (default: 198.18.0.0/16)').implies({
         mesh: true,
@@ -94,7 +97,7 @@ export function hostAddCommand(host: Host): Command {
     .option('--via <host>', 'SSH destination of an existing server', checkDestination)
     .option(
       '--etcd <file>',
-      "etcd release file, one per CPU architecture (default: a host's installed or packaged etcd)",
+      "etcd release file, one per CPU architecture (default: the etcd installed on a host, or its distribution's package)",
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
     .option('--allow-selinux', 'install even if SELinux is in enforcing mode')

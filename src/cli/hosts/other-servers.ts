@@ -47,9 +47,9 @@ export async function viaOthers(cli: Cli, status: Status, host: string): Promise
     if (status.server !== host) return cli;
     throw new SkepError(
       'InvalidRequest',
-      `this command is connected to server ${host}, which would shut down before it finishes`,
+      `this command is connected to server ${host}, which would shut down before the command finishes`,
       {
-        hint: 'run it on another server, or use a context',
+        hint: 'run the command on another server, or use a context',
       },
     );
   }

@@ -58,12 +58,16 @@ export async function awaitReturn(
   unready: ReadonlySet<string>,
 ): Promise<void> {
   const health = () => cli.client.call('getHostHealth', { params: { id: host } }, { signal: cli.signal });
-  const hint = 'check its console, or log in and run: systemctl status skep';
-  await untilNothingLeft(cli, { host, late: 'has not come back', limitMs: returnLimitMs, hint }, async () => {
-    const now = await health();
-    if (!now.isPresent) return ['it is offline'];
-    return now.hostBoot === hostBoot ? ['it has not shut down yet'] : [];
-  }).catch((error: unknown) => {
+  const hint = "check the host's console, or log in to the host and run: systemctl status skep";
+  await untilNothingLeft(
+    cli,
+    { host, late: 'has not come back online', limitMs: returnLimitMs, hint },
+    async () => {
+      const now = await health();
+      if (!now.isPresent) return ['it is offline'];
+      return now.hostBoot === hostBoot ? ['it has not shut down yet'] : [];
+    },
+  ).catch((error: unknown) => {
     tellDrained(cli, host);
     throw error;
   });
@@ -87,7 +91,7 @@ export async function awaitReturn(
 
 function tellDrained(cli: Cli, host: CellId): void {
   cli.warn(
-    `A reboot of ${host} was requested. It will be undrained automatically once it is back. If it does not reboot: skep host undrain ${host}`,
+    `A reboot of ${host} was requested. The host returns to service automatically once it is back online. If it does not reboot, cancel the drain: skep host undrain ${host}`,
   );
 }
 

@@ -99,7 +99,7 @@ async function report(cli: Cli, rebooted: readonly CellId[], rebooting: CellId |
   else if (rebooting === undefined) cli.print(nothingToDo);
   if (rebooting !== undefined)
     cli.warn(
-      `${rebooting} is shutting down, so this command will exit. The host will be undrained automatically once it is back. To check: skep status`,
+      `${rebooting} is shutting down, so this command will exit. The host returns to service automatically once it is back online. To check: skep status`,
     );
   else if (rebooted.length > 0)
     cli.note('Instances do not move back automatically. To redistribute them: skep rebalance');
@@ -226,7 +226,7 @@ async function planAgain(cli: Cli, agreed: RebootPlan, anyway: boolean): Promise
     host,
     late: 'is still waiting for the servers',
     limitMs: 60_000,
-    hint: 'see skep server ls',
+    hint: 'check the servers: skep server ls',
   };
   await untilNothingLeft(cli, wait, () => serverLacks(cli));
   const plan = await planOf(cli, host);
@@ -243,7 +243,7 @@ async function planAgain(cli: Cli, agreed: RebootPlan, anyway: boolean): Promise
 function refuseNewPause(agreed: RebootPlan, now: RebootPlan, isAnyway: boolean): void {
   const pause = now.pauses.find(({ guid }) => !agreed.pauses.some((known) => known.guid === guid));
   if (pause === undefined || isAnyway) return;
-  const message = `cannot reboot ${now.host}, because this downtime was not in the plan: ${pauseText(pause)}`;
+  const message = `cannot reboot ${now.host}, because that would cause downtime that was not in the plan: ${pauseText(pause)}`;
   throw new SkepError('InvalidStateTransition', message, {
     hint: `to review the new plan: skep host reboot ${now.host}`,
   });

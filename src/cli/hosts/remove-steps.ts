@@ -39,7 +39,7 @@ export async function emptyHost(
       .waitsFor;
   cli.note(`${host}: draining`);
   let hasBegun = false;
-  const hint = `see skep host drain --watch ${host}. To keep the host: skep host undrain ${host}`;
+  const hint = `follow the drain with 'skep host drain --watch ${host}'. To keep the host in the cluster: skep host undrain ${host}`;
   await untilNothingLeft(cli, { host, late: 'is still draining', limitMs: drainLimitMs, hint }, async () => {
     const waits = await step(hasBegun ? 'continue' : 'begin');
     hasBegun = true;
@@ -66,7 +66,7 @@ async function moveAway(
   const end = await followJob(cli, params, job?.kind === 'move' ? job.id : (await begin()).job);
   if (end.outcome === 'done') return cli.note(`${volume}: ${end.text}`);
   throw new SkepError('InvalidStateTransition', `failed to move volume ${volume}: ${end.text}`, {
-    hint: `see skep volume show ${volume}`,
+    hint: `for details: skep volume show ${volume}`,
   });
 }
 
@@ -74,7 +74,7 @@ const serversWait = (host: CellId) => ({
   host,
   late: 'is still waiting for the servers',
   limitMs: serversLimitMs,
-  hint: 'see skep server ls',
+  hint: 'check the servers: skep server ls',
 });
 
 /** Returns when the remaining servers are well, and a host that takes its place has its vote. */
@@ -135,7 +135,12 @@ export async function awaitRestarts(cli: Cli, host: CellId): Promise<void> {
 
 /** A host that is no longer a server gets the certificate of a cell, so the first try may conflict with that. */
 export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
-  const wait = { host, late: 'still has a certificate', limitMs: leaveLimitMs, hint: 'see skep cert ls' };
+  const wait = {
+    host,
+    late: 'still has a certificate',
+    limitMs: leaveLimitMs,
+    hint: 'check the certificates: skep cert ls',
+  };
   await untilNothingLeft(cli, wait, async () => {
     if (!(await removalPlan(cli, host, true)).isTrusted) return [];
     await cli.client
@@ -146,7 +151,7 @@ export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
 }
 
 export async function forgetHost(cli: Cli, host: CellId): Promise<void> {
-  const hint = `stop its agent, then: skep host forget ${host}`;
+  const hint = `stop the host's agent, then run: skep host forget ${host}`;
   await untilNothingLeft(cli, { host, late: 'is still connected', limitMs: leaveLimitMs, hint }, async () => {
     const { cell } = await removalPlan(cli, host, true);
     if (cell !== 'away') return cell === 'absent' ? [] : ['it is still registered'];

@@ -64,7 +64,7 @@ export function hostRmCommand(host: Host): Command {
     .addOption(
       new Option(
         '--anyway',
-        'continue even if this reduces fault tolerance or abandons the volumes of --every-cell services',
+        'continue even if this reduces fault tolerance, or leaves the volumes of --every-cell services behind on the host',
       ).formerly('--force'),
     )
     .option(
@@ -118,7 +118,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
 function refuseLeftData(plan: RemovalPlan): void {
   const obstacles = (plan.leavesData ?? []).map(({ text, hint }) => ({
     text,
-    hint: `${hint}. To abandon the data instead, add --leave-data`,
+    hint: `${hint}. To remove the host without moving this data, add --leave-data`,
   }));
   refuseObstacles({ ...plan, obstacles });
 }

@@ -118,7 +118,7 @@ const undoneOf = ({ network }: Survey, failures: readonly Refusal[]): Peer[] =>
   );
 
 function notFounded(): never {
-  throw new SkepError('Unavailable', 'skipped because the first server failed to install');
+  throw new SkepError('Unavailable', 'skipped because installation failed on the first server');
 }
 
 /** The key is on the founder before anything pins it. A run that was cut has left one, and its uploads fit only that. */

@@ -234,7 +234,7 @@ async function existing(
       : [options.via];
   const none = `cannot fetch the release for new hosts: no server in cluster ${clusterId} is reachable over SSH`;
   const hint =
-    'specify a server with --via USER@HOST, or create another cluster with --new. If all hosts are lost: skep host add --restore TARGET HOSTS';
+    'specify a server with --via USER@HOST, or create another cluster with --new. If all hosts are lost, restore from a backup: skep host add --restore TARGET HOSTS';
   const found = await fromAny(cli, visits, { clusterId, destinations, none, hint, ask });
   if (found.key !== undefined || found.server.facts.pinned === '') return found;
   // A cell that became a server by itself has no copy of the key.

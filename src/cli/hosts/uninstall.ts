@@ -40,7 +40,7 @@ export async function reachHost(cli: Cli, given: string, known: ExpectedHost): P
   const remote = await openRemote(cli, destination).catch((error: unknown) => {
     if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
     const other =
-      'Specify another SSH destination with skep host rm USER@ADDRESS. If the host is permanently gone: skep host rm NAME --no-uninstall';
+      "Specify another SSH destination with 'skep host rm USER@ADDRESS'. If the host is permanently gone, run: skep host rm NAME --no-uninstall";
     const hint = error.hint === undefined ? other : `${error.hint}. ${other}`;
     throw new SkepError(error.code, `ssh ${destination}: ${error.message}; nothing was changed`, { hint });
   });

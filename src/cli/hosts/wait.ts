@@ -69,7 +69,7 @@ export async function serverLacks(
     ...(leader === undefined ? ['the cluster has no leader'] : []),
     ...servers.flatMap(({ server, health, agentProblem }) => {
       if (except.includes(server)) return [];
-      if (health === 'learner') return `server ${server} has not caught up`;
+      if (health === 'learner') return `server ${server} has not caught up with the cluster state`;
       if (health === 'unknown') return `server ${server} is not a voting member`;
       return agentProblem === undefined ? [] : `the agent on server ${server} is not responding`;
     }),

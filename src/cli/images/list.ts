@@ -89,7 +89,7 @@ async function remove(cli: Cli, image: string, { cell }: CellFlag): Promise<numb
   );
   if (isData(cli)) await printData(cli, answer);
   cli.note(`Removed ${image} from ${answer.removed.join(', ')}.`);
-  return tellCells(cli, 'may still have it', answer.failed);
+  return tellCells(cli, 'may still have the image', answer.failed);
 }
 
 const pruneManual = `
@@ -134,6 +134,8 @@ async function prune(cli: Cli, { cell, plan }: PruneFlags): Promise<number> {
   if (isData(cli)) await printData(cli, removed);
   cli.note(`Removed ${plural(removed.length, 'image')}.`);
   if (removed.length === rows.length) return exitCode;
-  cli.warn('The remaining images may now be in use, or have multiple tags. To list them: skep image ls');
+  cli.warn(
+    'The remaining images were not removed, possibly because they are now in use or have multiple tags. To list them: skep image ls',
+  );
   return exitCodes.partial;
 }

@@ -96,7 +96,7 @@ function checkSource({ io }: Cli, source: ImageSource): void {
     const problem = imageProblem(source.image);
     if (problem !== undefined) throw new SkepError('InvalidRequest', `image "${source.image}" ${problem}`);
   } else if (source.file === '-' && io.stdin.isTTY === true) {
-    throw new SkepError('InvalidRequest', 'standard input is a terminal', {
+    throw new SkepError('InvalidRequest', 'cannot read an image archive from a terminal', {
       hint: 'specify a file, or run: docker save IMAGE | skep image load -',
     });
   }

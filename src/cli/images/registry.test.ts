@@ -89,7 +89,7 @@ test('the login of the longest path counts, and only a cell that runs an image o
   expect((await sourceFor('a/b'))?.login?.username).toBe('a/b');
   expect(await sourceFor('ab/web')).toMatchObject({ plainHttp: true, login: { username: 'ann' } });
   await expect(told('c-1', `${host}/a/web`)).rejects.toThrow('no workload on host');
-  expect((await skep(`registry set ${host}/a --plain-http`)).err).toContain('requires the password again');
+  expect((await skep(`registry set ${host}/a --plain-http`)).err).toContain('re-enter the password');
   await skep(`registry logout ${host}/a/b`);
   expect((await sourceFor('a/b'))?.login?.username).toBe('a');
   expect((await skep('registry ls -o name')).out).toBe(`${host}\n${host}/a\n`);
@@ -145,8 +145,8 @@ test('a key in the file of the CA is not stored', async () => {
 });
 
 test.each([
-  [`set ${host} --plain-http`, 'requires the password again'],
-  [`set ${host} --ca ca.pem`, 'requires the password again'],
+  [`set ${host} --plain-http`, 're-enter the password'],
+  [`set ${host} --ca ca.pem`, 're-enter the password'],
   [`set ${host} --ca junk.pem`, 'not a valid PEM certificate'],
   [`set ${host} --ca ca.pem --plain-http`, 'a CA cannot be used'],
   [`set ${host} --mirror ${host}`, 'its own mirror'],

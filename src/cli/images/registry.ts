@@ -106,7 +106,7 @@ async function loginOf(cli: Cli, flags: LoginFlags): Promise<RegistryChange['log
 
 function setCommand(host: Host): Command {
   const command = new Command('set')
-    .summary('set a private CA, plain HTTP or mirrors')
+    .summary("configure a registry's CA, plain HTTP or mirrors")
     .description('Changes how hosts connect to a registry. Settings you omit are unchanged.')
     .plannable()
     .action((registry: string, flags: SettingFlags) =>

@@ -196,7 +196,7 @@ async function readAll(
   if (!range.isSearch) for (const lrp of away.slice(0, notesMax)) cli.warn(`-- ${awayText(lrp)} --`);
   if (instances.length + away.length === 0 && lrps.length > 0 && !range.isSearch) {
     const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
-    cli.note(`No logs, because no instance has a container. For details: ${why}`);
+    cli.note(`No logs are available because no instance has a container. For details: ${why}`);
   }
   if (!range.isSearch && !previous) hintAtHistory(cli, range, instances);
   const failed = codes.filter((each) => each !== exitCodes.done);

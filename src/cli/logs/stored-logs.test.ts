@@ -189,7 +189,7 @@ describe('what is missing', () => {
     engine.set('there', lines(2, 4));
     const { code, out, err } = await skep(['logs', 'web', '--since', time(0), '--until', time(3)]);
     expect([code, numbersIn(out)]).toEqual([0, [1, 2, 3]]);
-    expect(err).toMatch(/logs on old from .* may be missing: it is running an older release/);
+    expect(err).toMatch(/logs on old from .* may be missing: it is running an older Skep version/);
   });
 
   test('what a full disk kept of an ended container comes from memory, and what it lost is named', async () => {

@@ -22,7 +22,7 @@ export function withAutoscaleFlags(command: Command): Command {
   return command
     .option(
       '--autoscale <min..max>',
-      'scale with load within a range, such as 2..10; a minimum of 0 scales to zero when idle',
+      'autoscale within this range of instances, such as 2..10; a minimum of 0 scales to zero when idle',
       parseRange,
     )
     .option('--requests <n>', 'autoscaling target, in requests per second per instance', (text) =>

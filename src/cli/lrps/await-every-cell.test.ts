@@ -37,7 +37,7 @@ test('says when no cell fits: status 5', async () => {
   await fitting();
   expect(await run.code).toBe(5);
   expect(run.err.text).toBe(
-    'No host is currently eligible for ship. It will start on any host that becomes eligible. To undo: skep rm ship\n',
+    'No host is currently eligible to run ship. The service will start on any host that becomes eligible. To undo: skep rm ship\n',
   );
   expect((await fixture.skep(['ps'])).out).toMatch(/ship +0\/0 +no eligible host/);
 });

@@ -27,7 +27,7 @@ export async function awaitEveryCell(cli: Cli, asked: Asked): Promise<number> {
   if (desired.instances > 0)
     return await awaitLrp(cli, { ...asked, guid, desired, wanted: desired.instances });
   cli.warn(
-    `No host is currently eligible for ${guid}. It will start on any host that becomes eligible. To undo: ${asked.takeBack}`,
+    `No host is currently eligible to run ${guid}. The service will start on any host that becomes eligible. To undo: ${asked.takeBack}`,
   );
   return exitCodes.unplaced;
 }

@@ -204,12 +204,14 @@ function tellOutcome(
         `Skep will retry with exponential backoff. For details: skep why ${guid}${saidSomething(last, guid)}`,
       );
       if (last?.instances.some((lrp) => endedByItself(lastCrash(lrp))))
-        cli.warn('Its process exited successfully. If it is meant to run only once, use: skep task run');
+        cli.warn(
+          'The container exited successfully. For a command that should run only once, use: skep task run',
+        );
       return exitCodes.failed;
     case 'unplaced':
       tell(outcome.lines);
       cli.warn(
-        `It will start as soon as there is capacity. For details: skep why ${guid}. To undo: ${takeBack}`,
+        `The service will start as soon as a host has enough capacity. For details: skep why ${guid}. To undo: ${takeBack}`,
       );
       return exitCodes.unplaced;
     case 'overruled':

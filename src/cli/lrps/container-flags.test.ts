@@ -44,7 +44,7 @@ test.each([
   ['--ulimit nofile=-1', 'use a number'],
   ['--ulimit nofile=9:1', 'must not exceed'],
   ['--ulimit core=0 --ulimit core=1', 'duplicate limits'],
-  ['--sysctl vm.max_map_count=1', 'Set others on the host'],
+  ['--sysctl vm.max_map_count=1', 'Set other sysctls on the host'],
   ['--shm-size 64', 'with a unit'],
   ['--hostname a/b', 'must be a host'],
   ['--tmpfs /a/..', 'must be a directory'],
@@ -76,7 +76,7 @@ test.each<[Partial<DesiredLrpInput>, string]>([
   [{ networkMode: 'none', ports: [80] }, 'cannot have ports'],
   [{ networkMode: 'host', service: { egress: [] } }, 'cannot restrict'],
   [{ networkMode: 'host', fixedPorts: [{ containerPort: 80, hostPort: 81 }] }, 'cannot map port 80 to 81'],
-  [{ service: { dnsrr: true } }, 'an address for each instance'],
+  [{ service: { dnsrr: true } }, 'an IP address for each instance'],
 ])('%j contradicts itself', async (fields, said) => {
   const { client, signal } = fixture.api;
   const body = { guid: 'web', image: 'app', ...fields };

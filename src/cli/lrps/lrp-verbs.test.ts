@@ -187,7 +187,7 @@ describe('stop and rm', () => {
     const { code, err } = await skep(['stop', 'web', '-d']);
     expect({ code, err }).toEqual({
       code: 0,
-      err: 'The definition of web is kept. To start it again: skep start web, or to restore the previous instance count: skep scale web 3\n',
+      err: 'The configuration of web was kept. To start the service again: skep start web, or to restore the previous instance count: skep scale web 3\n',
     });
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(0);
   });
@@ -256,12 +256,12 @@ describe('stop and rm', () => {
       puts: [{ key: restoredKey, value: encode('restored', restored) }, on('h2', 0), on('h3', 1)],
     });
     expect((await skep(['status'])).out).toMatch(
-      /^NOTE +restored at \d\d:\d\d UTC; unknown containers still running: 1 \(late\/0\); run skep rm late to stop them$/m,
+      /^NOTE +restored at \d\d:\d\d UTC; unknown containers still running: 1 \(late\/0\); run 'skep rm late' to stop them$/m,
     );
     expect(await skep(['why', 'late'])).toMatchObject({
       code: 3,
       err: expect.stringMatching(
-        /"late" is not in the restored state.*late\/0 on h2, late\/1 on h3\n.*skep rm late/,
+        /"late" is not in the restored cluster state.*late\/0 on h2, late\/1 on h3\n.*skep rm late/,
       ),
     });
     const run = start(['rm', 'late', '--yes']);

@@ -37,8 +37,12 @@ export function withPlacementFlags(command: Command): Command {
     )
     .option('--runtime <name>', 'OCI runtime to use; only hosts that have it are eligible')
     .option('--volume-driver <name>', 'require hosts with this volume driver (repeatable)', collect)
-    .option('--same-cell-as <name>', 'only use hosts that are running this service')
-    .option('--not-with <name>', 'exclude hosts that are running this service (repeatable)', collect);
+    .option('--same-cell-as <name>', 'only use hosts that are running the specified service')
+    .option(
+      '--not-with <name>',
+      'exclude hosts that are running the specified service (repeatable)',
+      collect,
+    );
 }
 
 export function withLrpPlacementFlags(command: Command): Command {

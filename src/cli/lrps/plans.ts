@@ -58,7 +58,7 @@ export async function printPlans<T>(
   }
   if (plans.filter(({ moves }) => moves.length > 0).length > 1)
     cli.note(
-      'Each service was planned separately. Together, they may need more capacity or be scheduled on different hosts.',
+      'These plans consider each service separately. Deployed together, the services may need more capacity or be scheduled on different hosts.',
     );
   return plans.every(({ unplaced }) => unplaced.length === 0) ? exitCodes.done : exitCodes.unplaced;
 }

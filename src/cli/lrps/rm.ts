@@ -114,7 +114,7 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
     );
     for (const route of routes)
       cli.warn(
-        `Route ${route} was kept, so a new service named ${guid} would receive its traffic. To change that, see: skep route --help`,
+        `Route ${route} was kept, so a new service named ${guid} would receive its traffic. To change or remove the route, see: skep route --help`,
       );
     if (volumes.length > 0) cli.note(volumesStay(volumes));
     if (flags.detach === true) cli.note(`${guid} is being removed.`);

@@ -30,7 +30,7 @@ export function parsePort(text: string): number {
     const [number] = text.split('/');
     throw new SkepError('InvalidRequest', `-p: ${text} requires a host port`, {
       field: '-p',
-      hint: `to publish it on every host: -p ${number}:${text}; for the cluster only: --expose ${text}`,
+      hint: `to publish the port on every host, use -p ${number}:${text}; to expose it only within the cluster, use --expose ${text}`,
     });
   }
   return port('-p', text);

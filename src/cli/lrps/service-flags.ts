@@ -34,7 +34,7 @@ export function withServiceFlags(command: Command): Command {
       'expose a port within the cluster only, such as 5432 or 53/udp (repeatable)',
       collect,
     )
-    .option('--service <name>', 'DNS name that other containers use (default: NAME)')
+    .option('--service <name>', 'DNS name that other containers use to reach the service (default: NAME)')
     .option('--alias <name>', 'additional DNS name (repeatable)', collect)
     .option('--name-instances', 'give each instance its own DNS name, such as 0.NAME');
   return withReachFlags(command);
@@ -45,7 +45,7 @@ export function withReachFlags(command: Command): Command {
     .option('--may-reach <app>', 'allow connections to another application (repeatable)', collect)
     .option(
       '--egress <rule>',
-      "allowed destination outside the cluster, such as tcp:10.0.0.0/8:443, or 'none' (repeatable)",
+      "allow outbound traffic to this destination outside the cluster, such as tcp:10.0.0.0/8:443, or 'none' (repeatable)",
       collect,
     );
 }
@@ -77,7 +77,7 @@ function publishedOf({ port = [], allowFrom }: ServiceFlags): PublishedPort[] | 
   if (allowFrom !== undefined && !publish.some(({ hostOnly }) => hostOnly !== true)) {
     throw new SkepError('InvalidRequest', '--allow-from requires a published port in the same command', {
       field: '--allow-from',
-      hint: 'add the port, such as -p 8080:80. Ports published with -p 80 or --host-port are open to everyone',
+      hint: 'add a published port, such as -p 8080:80. Ports published with -p 80 or --host-port accept connections from any address',
     });
   }
   if (publish.length === 0) return undefined;

@@ -55,7 +55,10 @@ test.each([
   [['--allow-from', '10.0.0.0/8', '-p', '80'], '--allow-from requires a published port'],
   [['-p', '8080:80', '--allow-from', 'lan'], '--allow-from: must be an IPv4 address or range such as'],
   [['--service', 'My DB'], '--service: may only contain lowercase letters'],
-  [['--egress', 'icmp:10.0.0.0/8:80'], '--egress: ports require tcp or udp'],
+  [
+    ['--egress', 'icmp:10.0.0.0/8:80'],
+    '--egress: ports can only be specified when the protocol is tcp or udp',
+  ],
 ])('refuses %j', async (flags, message) => {
   expect(await run(...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });

@@ -247,7 +247,7 @@ function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags)
 }
 
 const passwordNote = (name: string): string =>
-  `The value of ${name} is stored unencrypted, and operators can read it. To make it a secret, run skep secret set NAME, then use --secret NAME,env=${name}`;
+  `The value of ${name} is stored unencrypted, and operators can read it. To make it a secret, run 'skep secret set NAME', then use --secret NAME,env=${name}`;
 
 const namedMax = 3;
 

@@ -42,7 +42,7 @@ test('an update replaces the downloads or the commands, and no part of another t
   expect(after(before, { setup: next })).toEqual(serial(next, sh('make')));
   expect(after(before, {}, 'setup.download')).toEqual(sh('make'));
   expect(after(before, {}, 'setup.download', 'setup.run')).toBeNull();
-  expect(() => after(tried(before), { setup: next })).toThrow('cannot be partially changed with flags');
+  expect(() => after(tried(before), { setup: next })).toThrow('flags cannot change individually');
   expect(after(tried(before), { setup: next }, 'setup.download', 'setup.run')).toEqual(next);
 });
 
@@ -72,5 +72,5 @@ test('a plan has only the steps that differ, without the login and the query of 
 
 test('a set-up that could only change its own shell is refused', () => {
   for (const line of ['cd /tmp', 'export A=1', '. venv/bin/activate'])
-    expect(() => setupOf({ setup: [line] })).toThrow('has no effect on later steps');
+    expect(() => setupOf({ setup: [line] })).toThrow('has no effect on the commands');
 });

@@ -58,10 +58,14 @@ function parseSetup(text: string): RunStep {
   if (path === '') throw wrong('--setup', "a command such as 'pip install -r requirements.txt'");
   const isPlain = /^[\w./-]+( [\w ./:,=@%+-]*)?$/.test(text.trim());
   if (isPlain && ['cd', 'export', 'source', '.', 'umask'].includes(path))
-    throw new SkepError('InvalidRequest', `--setup: ${path} has no effect on later steps`, {
-      field: '--setup',
-      hint: `combine the commands, as in --setup '${path} … && make', or use --workdir or -e`,
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `--setup: ${path} has no effect on the commands that run after it`,
+      {
+        field: '--setup',
+        hint: `combine the commands, as in --setup '${path} … && make', or use --workdir or -e`,
+      },
+    );
   return isPlain ? { kind: 'run', path, args } : { kind: 'run', path: 'sh', args: ['-c', text] };
 }
 
@@ -95,7 +99,7 @@ export function changedSetup(
   if (!isPlainSetup(before) && replaced.size < 2)
     throw new SkepError(
       'InvalidRequest',
-      'its setup uses nested steps, which cannot be partially changed with flags',
+      'the existing setup uses nested steps, which flags cannot change individually',
       {
         hint: 'edit the original definition, or add --no-download --no-setup to replace the whole setup',
       },

@@ -132,7 +132,7 @@ async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: W
   const isSame = leavesEveryCell || before === (await countAtStart(cli, desired).catch(() => undefined));
   const back = isSame ? `skep start ${guid}` : `skep scale ${guid} ${before}`;
   const ways = isSame ? back : `skep start ${guid}, or to restore the previous instance count: ${back}`;
-  cli.note(`The definition of ${guid} is kept. To start it again: ${ways}`);
+  cli.note(`The configuration of ${guid} was kept. To start the service again: ${ways}`);
   if (flags.detach === true) return exitCodes.done;
   return await awaitLrp(cli, { guid, wanted: 0, desired, timeoutMs: flags.timeout, takeBack: back });
 }

@@ -69,6 +69,6 @@ export async function printNeighbours(cli: Cli, guid: string, at: number): Promi
   for (const { subject, verdict } of await storiesOf(cli, others, at)) {
     const command = storyCommand({ kind: 'lrp', name: subject, at });
     if (verdict === 'trouble')
-      cli.print(`${subject}, in the same application, had problems at that time: ${command}`);
+      cli.print(`${subject}, in the same application, had problems at that time. For details: ${command}`);
   }
 }

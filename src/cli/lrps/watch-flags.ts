@@ -24,13 +24,16 @@ export function withWatchFlags(command: Command): Command {
       '--auto-update <hours>',
       'automatically deploy newer images during this window, such as 02:00-05:00',
     )
-    .option('--rehearse-image', 'update only after the newer image has passed a rehearsal')
+    .option(
+      '--rehearse-image',
+      'update only after the newer image passes a rehearsal on a test copy of the application',
+    )
     .option('--time-zone <zone>', 'time zone for --auto-update, such as Europe/Berlin (default: local)');
 }
 
 export function withWatchResets(command: Command): Command {
   return command
-    .option('--no-watch-image', 'stop watching the image')
+    .option('--no-watch-image', 'stop checking the registry for newer images')
     .addOption(new Option('--no-rehearse-image').hideHelp())
     .addOption(new Option('--no-auto-update').hideHelp());
 }

@@ -61,7 +61,7 @@ export function whyCommand(host: Host): Command {
   const command = new Command('why')
     .description('Explains the state of a resource and diagnoses problems.')
     .argument('<name>', 'application, service, task, schedule, volume, route, host, NAME/INDEX or NAME:PORT')
-    .option('--from <app>', 'application that connects to NAME:PORT (default: default)')
+    .option('--from <app>', 'trace the connection to NAME:PORT from this application (default: default)')
     .option('--at <time>', 'explain what happened at this time')
     .addOption(
       new Option('--kind <kind>', 'resource type, if NAME is ambiguous; --at then defaults to now').choices(

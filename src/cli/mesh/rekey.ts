@@ -22,10 +22,12 @@ const lookEveryMs = 250;
 export function rekeyCommand(host: Host): Command {
   const command = new Command('rekey')
     .summary("rotate a host's WireGuard key")
-    .description('Generates a new WireGuard key on a host and waits for the cluster to receive it.')
+    .description(
+      'Generates a new WireGuard key pair on a host and waits for the cluster to receive the public key.',
+    )
     .argument('<host>', 'host name')
     .addOption(
-      new Option('--timeout <time>', 'how long to wait')
+      new Option('--timeout <time>', 'how long to wait for the key rotation')
         .argParser((text) => parseDurationMs('--timeout', text))
         .default(30_000, '30s'),
     )
@@ -52,7 +54,11 @@ async function rekey(cli: Cli, name: CellId, timeoutMs: number): Promise<undefin
     }
     await clock.sleep(lookEveryMs, signal);
   }
-  throw new SkepError('Timeout', `${name} still has its old key after ${formatDuration(timeoutMs)}`, {
-    hint: "the key will be rotated once the agent can reach a server's public IP. For details: skep doctor",
-  });
+  throw new SkepError(
+    'Timeout',
+    `${name} still has its old WireGuard key after ${formatDuration(timeoutMs)}`,
+    {
+      hint: "the key will be rotated once the agent can reach a server's public IP. For details: skep doctor",
+    },
+  );
 }

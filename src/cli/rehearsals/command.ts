@@ -25,22 +25,22 @@ const nameArgument = ['<name>', 'a rehearsal from `skep rehearsal ls`, or an app
 export function rehearsalCommand(host: Host): Command {
   const ls: Command = new Command('ls')
     .alias('list')
-    .summary('list rehearsals and drills')
-    .description('Lists rehearsals and drills, newest first.')
+    .summary('list rehearsals and restore drills')
+    .description('Lists update rehearsals and restore drills, newest first.')
     .argument('[application]', 'only list rehearsals for this application')
     .watchable()
     .action((domain: string | undefined) => runCli(host, ls, (cli) => list(cli, domain)));
   const show: Command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary('show the report for a rehearsal or drill')
-    .description('Shows the report for a rehearsal or drill, or its progress if it is still running.')
+    .description('Shows the report for a rehearsal or restore drill, or its progress if it is still running.')
     .argument(...nameArgument)
     .action((name: string) => runCli(host, show, (cli) => showOne(cli, name)));
   const rm: Command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('cancel a rehearsal or drill and remove its test copy')
     .description(
-      'Cancels a rehearsal or drill, or removes a test copy that was left running. The report is kept.',
+      'Cancels a rehearsal or restore drill, or removes a test copy of the application that was left running. The report is kept.',
     )
     .argument(...nameArgument)
     .plannable()
@@ -103,6 +103,7 @@ async function remove(cli: Cli, typed: string): Promise<undefined> {
   for (const note of ended.notes.slice(ending.notes.length)) cli.warn(`Warning: ${note}.`);
   cli.note(`Test copy ${id} ${phase === 'over' ? 'was already removed' : 'was removed'}.`);
   const left = rows.filter((one) => hasCopy(one) && one.application === typed && one.name !== id);
-  for (const one of left) cli.note(`${name} has another test copy: skep rehearsal rm ${one.name}`);
+  for (const one of left)
+    cli.note(`Another test copy of ${name} still exists. To remove it: skep rehearsal rm ${one.name}`);
   return undefined;
 }

@@ -18,7 +18,7 @@ export function planLines(plan: RehearsalPlan): string[] {
   const { application, services, volumes, room, pauses, pauseLimitMs, lastPauseMs, notes } = plan;
   const last = lastPauseMs === undefined ? '' : ` (last time ${tookText(lastPauseMs)})`;
   return [
-    `A test copy of ${application} will run, with access only to its own services:`,
+    `Skep will start an isolated test copy of ${application}, which can reach only its own services:`,
     ...services.map(
       ({ name, image, instances }) =>
         `  service ${name}: ${image}${instances > 1 ? `, ${instances} instances` : ''}`,

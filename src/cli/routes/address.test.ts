@@ -19,7 +19,7 @@ async function seed(...hosts: string[]): Promise<void> {
 
 test.each([
   ['10.0.0.11', 'is the address of host c-1'],
-  ['198.19.3.4', 'is in the service range'],
+  ['198.19.3.4', 'is in the service IP range'],
   ['127.0.0.2', 'is a loopback address'],
   ['2001:db8::1', 'must be IPv4'],
   ['10.0.0.99/24', 'must be a single IPv4 address'],

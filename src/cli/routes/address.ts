@@ -52,7 +52,9 @@ export function addressCommand(host: Host): Command {
       'network interface to use (default: chosen by each host)',
       checked(interfaceSchema),
     )
-    .addOption(new Option('--anyway', 'do not check that the address is free').formerly('--force'))
+    .addOption(
+      new Option('--anyway', 'do not check whether the address is already in use').formerly('--force'),
+    )
     .plannable()
     .action((address: string, flags: AddFlags) => runCli(host, adding, (cli) => add(cli, address, flags)));
   const listing: Command = new Command('ls')
@@ -115,7 +117,7 @@ async function settled(cli: Cli, address: string): Promise<AddressView> {
     },
   });
   if (view !== undefined) return view;
-  throw new SkepError('ResourceNotFound', `${address} was removed in the meantime`);
+  throw new SkepError('ResourceNotFound', `${address} was removed while this command was waiting`);
 }
 
 async function list(cli: Cli): Promise<undefined> {

@@ -36,7 +36,10 @@ export function frontCommand(host: Host): Command {
       '--proxy-protocol',
       'send client addresses to the existing proxy; it must accept the PROXY protocol',
     )
-    .option('--off', 'stop sharing the ports; routes then work only if the old proxy has released them')
+    .option(
+      '--off',
+      'stop sharing ports 80 and 443; routes work only once the old proxy stops listening on them',
+    )
     .details(manual)
     .plannable()
     .action((flags: FrontFlags) => runCli(host, command, (cli) => changeFront(cli, flags)));
@@ -52,7 +55,7 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
   else if (before.front !== undefined && rows.length > 0)
     await confirm(
       cli,
-      'On hosts where your existing proxy is still running, it will also receive all route traffic. Continue?',
+      "On hosts where your existing proxy is still running, it will also receive all traffic meant for Skep's routes. Continue?",
     );
   const front = off ? null : { ...(proxyProtocol && { proxyProtocol }) };
   warnAll(cli, (await client.call('setEdge', { body: { front } }, { signal })).notes);

@@ -101,9 +101,9 @@ export function portOfNew(
     return routePort ?? declared[0];
   const why =
     declared.length > 0
-      ? `the service exposes several: ${declared.join(', ')}`
+      ? `the service exposes multiple ports: ${declared.join(', ')}`
       : "the image's ports are unknown until an instance is running";
   throw new SkepError('InvalidRequest', `--route requires a port because ${why}`, {
-    hint: `specify one, for example: --route-port ${declared[0] ?? 80}`,
+    hint: `specify a container port, for example: --route-port ${declared[0] ?? 80}`,
   });
 }

@@ -121,7 +121,9 @@ test('an edge host of an older release serves no route without its login', async
   const { http2: _a, trustedProxies: _b, rewrite: _c, forwardAuth: _d, ...known } = routeSpecSchema.shape;
   const asItReads = z.array(z.object(known)).parse(edgeListOf(api.replica.state, edge).routes);
   expect(asItReads).toMatchObject([{ host: 'a.test', targets: [{ guid: 'web', weight: 0 }] }]);
-  expect(await skep('routes')).toContain('it is disabled on c-1 because its options require a newer release');
+  expect(await skep('routes')).toContain(
+    'the route is disabled on c-1 because its options require a newer Skep version',
+  );
   expect(await skep('route set a.test --no-forward-auth')).toMatch(/^done/);
 });
 
@@ -131,7 +133,7 @@ test.each(['rm auth -y -d', 'stop auth -d', 'scale auth 0 -d'])(
     await skep('route add a.test web --https off --forward-auth auth/check');
     expect(await skep(line.replace('auth', 'two'))).not.toContain('forward auth');
     expect(await skep(line)).toContain(
-      'auth provides forward auth for a.test. Without it, all requests there are denied',
+      'auth provides forward auth for a.test. Without this service, all requests to the affected routes are denied',
     );
   },
 );

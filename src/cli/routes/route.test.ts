@@ -111,7 +111,7 @@ test.each([
   ['a.test/a$/b blue', 'has an invalid path'],
   [':7400 blue', 'it is reserved for Skep'],
   [':5432 blue --htpasswd good', 'does not support passwords'],
-  ['a.test blue --htpasswd slow', 'too expensive'],
+  ['a.test blue --htpasswd slow', 'too much CPU time'],
   ['a.test blue --htpasswd plain', 'htpasswd -5'],
   ['a.test blue --htpasswd empty', 'no users found'],
   ['a.test blue --user ann --password-stdin', 'must be a single line'],

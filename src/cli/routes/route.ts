@@ -77,7 +77,7 @@ function addCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
     .summary('add a route')
-    .description('Adds a route. Fails if the name already routes to another service.')
+    .description('Adds a route. Fails if the route already exists and points to another service.')
     .argument('<route>', nameHelp)
     .argument('<service...>', targetHelp)
     .plannable()
@@ -170,7 +170,7 @@ function edgeCommand(host: Host): Command {
       'Shows or sets the edge hosts, which run HAProxy and receive the private keys for all routes.',
     )
     .argument('[host...]', 'complete list of edge hosts')
-    .option('--servers', 'use the servers as edge hosts (the initial setting)')
+    .option('--servers', "use the cluster's servers as edge hosts (the default)")
     .option(
       '--proxy-from <range>',
       'address range of load balancers that use the PROXY protocol (repeatable)',

@@ -99,7 +99,7 @@ async function saveHere(cli: Cli, file: string): Promise<number> {
   warnOfSecrets(cli, await secretsIn(backup));
   if (corrupt.length > 0) {
     cli.warn(
-      `skep: ${plural(corrupt.length, 'record')} cannot be read; skep backup verify ${file} lists them`,
+      `skep: ${plural(corrupt.length, 'record')} cannot be read; for details, run 'skep backup verify ${file}'`,
     );
   }
   return 0;
@@ -187,7 +187,9 @@ async function verifySecrets(
   const passphrase = flags.passphraseFile === undefined ? undefined : await readPassphrase(cli, flags);
   if (passphrase === undefined) {
     if (secrets?.ring.passphrase)
-      cli.note('The backup has a passphrase. To test yours, add --passphrase-file FILE');
+      cli.note(
+        'The secrets in this backup are protected by a passphrase. To test your passphrase, add --passphrase-file FILE',
+      );
   } else if (secrets === undefined)
     cli.note('The backup contains no secrets, so the passphrase was not tested.');
   else {

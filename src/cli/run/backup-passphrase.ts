@@ -43,11 +43,11 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined
   );
   cli.note('The passphrase is set. Skep does not store it, so keep it outside the cluster.');
   if (target === undefined) {
-    cli.note('It applies only to new backups. Create one now: skep backup save FILE');
+    cli.note('The passphrase applies only to new backups. To create one now: skep backup save FILE');
     return undefined;
   }
   cli.note(
-    `The new passphrase now unlocks ${target}. Keep the old passphrase too: you need it to decrypt the secrets in earlier backups.`,
+    `The new passphrase now decrypts the backup repository at ${target}. Keep the old passphrase too: you need it to decrypt the secrets in earlier backups.`,
   );
   return await backUpNow(cli, {});
 }
@@ -96,5 +96,5 @@ async function remove(cli: Cli): Promise<undefined> {
     "Remove the passphrase? Only this cluster's servers will be able to decrypt the secrets in new backups.",
   );
   await cli.client.call('setBackupPassphrase', { body: { lock: null } }, { signal: cli.signal });
-  cli.note('Removed the passphrase. It still applies to existing backups.');
+  cli.note('Removed the passphrase. Existing backups keep the passphrase they were created with.');
 }

@@ -46,8 +46,8 @@ export function toCommand(host: Host): Command {
     ),
   )
     .option('--passphrase-file <file>', 'read the passphrase from this file instead of prompting')
-    .option('--take-over', 'take over a target that belongs to another cluster')
-    .option('--plan', 'test the target and show the plan without applying it')
+    .option('--take-over', 'take over a backup target that belongs to another cluster')
+    .option('--plan', 'test the backup target and show the plan without applying it')
     .option('-d, --detach', 'do not wait for the first backup')
     .details(backupTexts.to)
     .action((text: string, flags: Flags) => runCli(host, command, (cli) => setTarget(cli, text, flags)));

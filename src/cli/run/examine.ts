@@ -193,7 +193,7 @@ async function serverGroup(
   if (record.apiAddress === '') return { name, checks: [unjoinedCheck(server)], offset: undefined };
   const apiAddress = addressFrom(record, all, cli.client.isOnHost);
   if (apiAddress === undefined) {
-    const value = 'it is behind NAT, so its etcd can only be checked from a host in the cluster';
+    const value = 'the server is behind NAT, so its etcd can only be checked from a host in the cluster';
     return {
       name,
       checks: [check('agent', 'unknown', value, 'run on a server: skep doctor')],

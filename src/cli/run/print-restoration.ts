@@ -23,7 +23,7 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
   const api = own.startsWith('[') ? `'${own}'` : own;
   const start = [
     '',
-    'Start the agent on this host. The other hosts reconnect automatically and adopt their containers:',
+    'Start the agent on this host. The other hosts then reconnect automatically and resume managing their running containers:',
     '  systemctl start skep',
   ];
   if (others.length === 0) return start;
@@ -42,9 +42,9 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
 }
 
 const trustWarnings = {
-  open: 'this backup was taken during a CA rotation. If the rotation has since finished, the other hosts trust only the new CAs. In that case, finish it again before you start the other servers: skep cert rotate-ca finish',
+  open: 'this backup was taken during a CA rotation. If the rotation has since finished, the other hosts trust only the new CAs. In that case, finish the rotation again before you start the other servers: skep cert rotate-ca finish',
   replaced:
-    'the CAs were rotated after this backup, so the old CAs are active again. On every other host, move the pki directory aside and rejoin with a new token. Each user needs a new context. Then rotate the CAs again: skep cert rotate-ca start',
+    'the CAs were rotated after this backup was taken, so the restore reactivated the old CAs. On every other host, rename the pki directory and rejoin with a new token. Create a new context for each user. Then rotate the CAs again: skep cert rotate-ca start',
 };
 
 export async function printRestoration(cli: Cli, config: AgentConfig, done: Restoration): Promise<void> {
@@ -63,7 +63,9 @@ export async function printRestoration(cli: Cli, config: AgentConfig, done: Rest
   for (const { key, reason } of skipped) cli.print(`skipped: ${key}: ${reason}`);
   if (unreadable.length > 0) {
     cli.print(`This host cannot decrypt ${namesText(unreadable)}.`);
-    cli.print(`New containers that need them cannot start. Set them again: ${howToSetAgain}`);
+    cli.print(
+      `New containers that need these values cannot start until you set the values again: ${howToSetAgain}`,
+    );
   }
   if (movedTo !== undefined) cli.print(`The previous cluster state was moved to ${movedTo}`);
   const until = new Date(restored.keepUntil).toISOString();

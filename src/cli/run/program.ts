@@ -19,7 +19,7 @@ export function checkVerb(verbs: readonly Verb[], verb: string | undefined): voi
   const names = verbs.map(({ name }) => name);
   if (verb === undefined || verb.startsWith('-') || names.includes(verb)) return;
   const meant = didYouMean(verb, [...names, 'help', ...otherNames(verbs).keys()]) ?? '';
-  const hint = wayForCommand(verb) ?? `${meant} 'skep --help' lists the commands`.trim();
+  const hint = wayForCommand(verb) ?? `${meant} run 'skep --help' to list the commands`.trim();
   throw new SkepError('InvalidRequest', `unknown command "${verb}"`, { hint });
 }
 

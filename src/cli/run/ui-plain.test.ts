@@ -86,6 +86,6 @@ test.each([
 
 test('only lists are watched', async () => {
   await expect(printed('pulses', true)).rejects.toMatchObject({
-    message: expect.stringMatching(/only with lists/),
+    message: expect.stringMatching(/requires a list view/),
   });
 });

@@ -50,9 +50,13 @@ export async function runPlain(options: PlainOptions): Promise<number> {
   const list = listOf(page);
   if (list !== undefined && watch) return await watchList(cli, list);
   if (watch)
-    throw new SkepError('InvalidRequest', `--watch works only with lists, and "${options.view}" is not one`, {
-      hint: `available lists: ${viewKinds.join(', ')}; to follow events: skep events -f`,
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `--watch requires a list view, but "${options.view}" is not a list`,
+      {
+        hint: `available lists: ${viewKinds.join(', ')}; to follow events: skep events -f`,
+      },
+    );
   if (list !== undefined) await printList(cli, list);
   else for (const line of await linesOf(cli, page)) await say(cli, line);
   return 0;
@@ -102,7 +106,7 @@ async function pageOf({ cli, view, yaml }: PlainOptions): Promise<Page> {
     const other = effect.do === 'open' ? effect.page : effect.do === 'dialog' ? effect.dialog : undefined;
     const command = other?.command({ now, cluster: '', size, settings }) ?? '';
     if (other !== undefined)
-      throw refused(view, command === '' ? 'skep --help lists the commands' : `use: ${command}`);
+      throw refused(view, command === '' ? "run 'skep --help' to list the commands" : `use: ${command}`);
     if (effect.do === 'flash') throw new SkepError('InvalidRequest', effect.text, { hint: effect.hint });
   }
   throw refused(view, `available views: ${viewKinds.join(', ')}, pulses, brain, 'describe NAME', 'why NAME'`);
@@ -215,7 +219,7 @@ async function watchList(cli: Cli, { kind, query }: List): Promise<number> {
       if (state !== 'connected') void say(cli, `no server is reachable, retrying: ${reason}`);
       else if (reason !== '') void say(cli, `${server}: data may be stale: ${reason}`);
     },
-    onMoved: (from, to) => void say(cli, `switched to ${to}: ${from} is not responding`),
+    onMoved: (from, to) => void say(cli, `switched to ${to} because ${from} is not responding`),
   });
   const reporter = createReporter(cli, kind);
   return await new Promise<number>((resolve, reject) => {

@@ -66,8 +66,16 @@ const duration = (flag: string) => (text: string) => parseDurationMs(flag, text)
 const withTimingFlags = (command: Command, defaults: readonly [zone: string, window: string]): Command =>
   command
     .option('--time-zone <zone>', `time zone, such as Europe/Berlin${defaults[0]}`)
-    .option('--time-limit <duration>', 'stop a run after this time; 0 for no limit', duration('--time-limit'))
-    .option('--start-within <duration>', `how late a run may start${defaults[1]}`, duration('--start-within'))
+    .option(
+      '--time-limit <duration>',
+      'maximum duration of each run; 0 for no limit',
+      duration('--time-limit'),
+    )
+    .option(
+      '--start-within <duration>',
+      `how long after its scheduled time a run may still start${defaults[1]}`,
+      duration('--start-within'),
+    )
     .option('--overlap', 'start a run even if the previous one is still running');
 
 const timingOf = ({ timeZone, startWithin, timeLimit, overlap }: TimingFlags) => ({
@@ -137,10 +145,10 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
     if (Object.keys(others).length > 0 || action?.dir !== undefined)
       throw refusal(
         '--in uses a running container, so --user is the only container option allowed',
-        'use --like for other settings',
+        'to set other container options, use --like instead of --in',
       );
     if (words.length === 0)
-      throw refusal('--in requires a command', `specify it after "--": --in ${inside} -- COMMAND`);
+      throw refusal('--in requires a command', `specify the command after "--": --in ${inside} -- COMMAND`);
     const [service, sidecar] = splitSidecar(inside);
     return { kind: 'in', service, sidecar, args: [...words], user: flags.user };
   }
@@ -185,7 +193,7 @@ function withImage(job: Job, image: string | undefined): Job {
   if (job.kind === 'image') return { ...job, task: { ...job.task, image } };
   throw refusal(
     `the job uses the same image as ${job.service}`,
-    `to change that: skep update ${job.service} --image IMAGE`,
+    `to change the image, update the service: skep update ${job.service} --image IMAGE`,
   );
 }
 

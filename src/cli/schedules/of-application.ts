@@ -14,9 +14,10 @@ export async function tellLostSchedules(
     (one) => !own.includes(one) && one.paused === undefined && guids.includes(serviceOf(one.job) ?? ''),
   );
   const names = (some: typeof own): string => some.map(({ name }) => name).join(', ');
-  if (own.length > 0) cli.note(`Its schedules and their results will also be removed: ${names(own)}`);
+  if (own.length > 0)
+    cli.note(`The application's schedules and their run history will also be removed: ${names(own)}`);
   if (left.length > 0)
     cli.warn(
-      `These schedules depend on its services and will fail: ${names(left)}. To pause one: skep schedule pause NAME`,
+      `These schedules depend on the application's services and will fail: ${names(left)}. To pause one: skep schedule pause NAME`,
     );
 }

@@ -63,7 +63,7 @@ export function schedulePauseCommand(host: Host): Command {
 }
 
 export function scheduleResumeCommand(host: Host): Command {
-  const description = 'Resumes a schedule from its next run. Runs that fell within the pause are skipped.';
+  const description = 'Resumes a paused schedule. Runs that were due while it was paused are skipped.';
   return steering(
     host,
     named('resume', 'resume a paused schedule', description),
@@ -73,14 +73,14 @@ export function scheduleResumeCommand(host: Host): Command {
 }
 
 export function scheduleRmCommand(host: Host): Command {
-  const description = 'Removes a schedule and its results. A run in progress continues.';
+  const description = 'Removes a schedule and its run history. A run in progress continues.';
   const command = named('rm', 'remove a schedule', description)
     .plannable()
     .aliases(['remove', 'delete'])
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const { application } = await getSchedule(cli, name);
-        await confirm(cli, `Remove schedule ${name} and its results?`);
+        await confirm(cli, `Remove schedule ${name} and its run history?`);
         const { running } = await cli.client.call(
           'removeSchedule',
           { params: { name } },
@@ -92,7 +92,7 @@ export function scheduleRmCommand(host: Host): Command {
           cli.warn(`A run is still in progress. To cancel it: skep task cancel ${task}`);
         if (application !== undefined)
           cli.warn(
-            `The next skep up for ${application} will recreate it unless you remove it from the Compose file.`,
+            `The next 'skep up' for ${application} will recreate the schedule unless you remove it from the Compose file.`,
           );
         return undefined;
       }),

@@ -71,7 +71,7 @@ function commandFor(host: Host, kind: SecretKind): Command {
 const withStoreFlags = (command: Command): Command =>
   command
     .option('--no-update', 'store the value without updating or signalling services')
-    .option('-d, --detach', 'do not wait for the updates');
+    .option('-d, --detach', 'do not wait for the affected services to finish updating');
 
 const parseVersion = (text: string): number => parseWhole('VERSION', text, 1, 999_999_999);
 
@@ -119,7 +119,7 @@ async function set(cli: Cli, id: SecretId, flags: SetFlags): Promise<number> {
   // The command before the pipe has probably failed.
   if (value.length === 0 && flags.allowEmpty !== true) {
     throw new SkepError('InvalidRequest', `the value of ${secretText(id)} is empty: nothing was changed`, {
-      hint: `${howToSet(id)}. If it should be empty, add --allow-empty`,
+      hint: `${howToSet(id)}. To store an empty value, add --allow-empty`,
     });
   }
   if (id.kind === 'secret' && /^[^\n]*\n$/.test(value.toString())) {
@@ -231,7 +231,7 @@ function removeCommand(host: Host, kind: SecretKind): Command {
         const versions = plural(secret.versions.length, 'version');
         await confirm(
           cli,
-          `Remove ${secretText(secret)} with ${versions}? Rollbacks that need it will fail.`,
+          `Remove ${secretText(secret)} and its ${versions}? You will not be able to roll services back to versions that use it.`,
         );
         await cli.client.call('removeSecret', requestFor(secret), { signal: cli.signal });
         cli.note(`Removed ${secretText(secret)}.`);

@@ -95,8 +95,8 @@ function withinLimit(id: SecretId, value: Buffer): Buffer {
     {
       hint:
         id.kind === 'file'
-          ? 'add large files to the image'
-          : 'add an encrypted copy to the image, and store its key as the secret',
+          ? 'include large files in the container image instead'
+          : 'add an encrypted copy of the file to the image, and store only the decryption key as a secret',
     },
   );
 }

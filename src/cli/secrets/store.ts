@@ -78,17 +78,17 @@ function tell(cli: Cli, id: SecretId, user: SecretUserView): number {
     for (const line of behindLines(id, user)) cli.warn(line);
     return exitCodes.failed;
   }
-  const watch = `To follow it: skep update --watch ${guid}`;
+  const watch = `To follow the update: skep update --watch ${guid}`;
   const lines = {
     current: `${guid} is using the new version.`,
-    signal: `${guid}: rewriting the file and sending the signal.`,
+    signal: `${guid}: updating the mounted file and sending the configured signal to its containers.`,
     due: `${guid} will be updated. ${watch}`,
     updating: `${guid} is being updated. ${watch}`,
     queued:
       user.why !== undefined
-        ? `${guid} will use it on its next run, because ${user.why}.`
+        ? `${guid} will use the new version on its next run, because ${user.why}.`
         : `${guid} will be updated after its current update or restart. ${watch}`,
-    task: `Task ${guid} keeps the version it started with.`,
+    task: `Task ${guid} will continue to use the version it started with.`,
   };
   cli.note(lines[state]);
   return exitCodes.done;

@@ -43,7 +43,7 @@ function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list servers and show fault tolerance')
-    .description('Lists the servers, and any that the cluster plans to add or remove automatically.')
+    .description("Lists the cluster's servers, including planned automatic additions and removals.")
     .details(listManual)
     .watchable()
     .action(() => runCli(host, command, list));

@@ -42,7 +42,7 @@ export function addCommand(host: Host): Command {
   const command = new Command('add')
     .alias('create')
     .summary('add a log sink and test it')
-    .description('Adds a log sink and sends it a test line from each host.')
+    .description('Adds a log sink and sends it a test message from each host.')
     .argument('[url]', 'URL to send logs to (default: read from standard input)')
     .option('--name <name>', 'name of the sink (default: syslog or loki)')
     .option('--from-file <file>', 'read the URL from this file')
@@ -77,6 +77,6 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   if (isData(cli)) await printData(cli, { ...sink, test });
   if (test === undefined || hasPassed(test)) return 0;
   cli.warn(`The sink was saved, and hosts will keep retrying. To test it again: skep sink test ${sink.name}`);
-  cli.warn(`To fix it: skep sink add URL --name ${sink.name} --replace`);
+  cli.warn(`To correct the sink's settings: skep sink add URL --name ${sink.name} --replace`);
   return 1;
 }

@@ -64,7 +64,7 @@ function notesOf({ name, cells }: SinkView, now: number): string[] {
     ),
     ...(older.length > 0 ? [`${olderText(older)}: skep upgrade`] : []),
     ...(unknown.length > 0
-      ? [`no report from ${cellsText(unknown)} yet. If this lasts more than 10 s, check: skep hosts`]
+      ? [`no delivery status from ${cellsText(unknown)} yet. If this lasts more than 10 s, run 'skep hosts'`]
       : []),
   ].map((text) => `${name}: ${text}`);
 }

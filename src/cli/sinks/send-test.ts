@@ -12,8 +12,8 @@ type TestResult = RouteOutput<'testSink'>;
 
 export function testCommand(host: Host): Command {
   const command = new Command('test')
-    .summary('send a test line from each host')
-    .description('Sends a test line from each host. Exits with status 1 if any delivery fails.')
+    .summary('send a test log message from each host')
+    .description('Sends a test log message from each host. Exits with status 1 if any delivery fails.')
     .argument('[names...]', 'sinks from `skep sink ls` (default: all)')
     .action((names: string[]) => runCli(host, command, (cli) => testAll(cli, names)));
   return withGlobals(command);
@@ -37,8 +37,8 @@ export async function sendTest(cli: Cli, name: string): Promise<TestResult> {
   const result = await cli.client.call('testSink', { params: { name } }, { signal: cli.signal });
   if (result.cells.length === 0) cli.warn(`Cannot test ${name}, because no hosts are connected.`);
   for (const [failure, cells] of Map.groupBy(result.cells, (cell) => cell.failure)) {
-    if (failure === undefined) cli.note(`${name} accepted the test line from ${cellsText(cells)}.`);
-    else cli.warn(`The test line from ${cellsText(cells)} to ${name} failed: ${failure}`);
+    if (failure === undefined) cli.note(`${name} accepted the test message from ${cellsText(cells)}.`);
+    else cli.warn(`Could not deliver the test message from ${cellsText(cells)} to ${name}: ${failure}`);
   }
   return result;
 }

@@ -88,7 +88,7 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
   const added = await skep(`sink add syslog://${syslog.host} --app shop`);
   expect([added.code, added.err]).toEqual([
     0,
-    expect.stringMatching(/duplicates.*\n.*accepted the test line from host a/),
+    expect.stringMatching(/duplicates.*\n.*accepted the test message from host a/),
   ]);
   cell.writes('for both');
   cell.writes('for Loki', 'blog');
@@ -96,7 +96,10 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
     const { out, err } = await skep('sink ls');
     expect(out).toMatch(/^loki .* all logs +failing +0\/1.*\nsyslog .* logs from shop +ok +1\/1/m);
     expect(err).toMatch(/^loki: failing on host a for <1 min: .* status 404/);
-    expect(syslog.messages.map(textIn)).toEqual([expect.stringContaining('test of sink syslog'), 'for both']);
+    expect(syslog.messages.map(textIn)).toEqual([
+      expect.stringContaining('test message for log sink syslog'),
+      'for both',
+    ]);
   });
   const { client, bbs, signal } = fixture.api;
   const state = JSON.stringify(await client.call('debugState', { query: {} }, { signal }));
@@ -125,10 +128,10 @@ test('an older cell is named, and an older server is a reason to wait', async ()
   const { code, err } = await skep('sink add syslog://logs.test');
   expect([code, err]).toEqual([
     1,
-    expect.stringContaining('host old is running an older release that cannot send logs'),
+    expect.stringContaining('host old is running an older release that cannot forward logs'),
   ]);
   expect((await skep('sink ls')).err).toBe(
-    'syslog: host old is running an older release that cannot send logs: skep upgrade\n',
+    'syslog: host old is running an older release that cannot forward logs: skep upgrade\n',
   );
   expect((await skep('status -o json')).out).toContain('"sink.older"');
   expect((await skep('debug newer')).out).toContain('Log sinks: syslog');
@@ -148,7 +151,7 @@ test('an older cell is named, and an older server is a reason to wait', async ()
 
 test.each([
   ['sink add syslog://logs.test', 'sink syslog already sends these logs'],
-  ['sink add syslog://other.test --name syslog', 'to change it, add --replace'],
+  ['sink add syslog://other.test --name syslog', 'add --replace'],
   ['sink add syslog://other.test --replace', 'specify the sink to replace'],
   ['sink add http://loki.test --tenant a\nb', 'letters, digits'],
   ['sink rm loki --yes', 'sink "loki" not found'],

@@ -54,7 +54,10 @@ export function eventsCommand(host: Host): Command {
       'number of recent events to show (default: 200, or all with --since)',
       (text) => parseWhole('-n', text, 1, eventsMax),
     )
-    .option('--request <id>', 'only show events caused directly or indirectly by this request')
+    .option(
+      '--request <id>',
+      'only show events caused directly or indirectly by the API request with this ID',
+    )
     .option('--app <name>', 'only show events for this application and its resources')
     .addOption(
       new Option('--host <name>', 'only show events for this host and its workloads').formerly('--cell'),

@@ -78,7 +78,7 @@ Example:
 export function taskRunCommand(host: Host): Command {
   const command = new Command('run')
     .summary('run a one-off task')
-    .description('Runs an image as a one-off task, at most once.')
+    .description('Runs a one-off task from an image. The task runs at most once.')
     .usage('[OPTIONS] (NAME IMAGE | [NAME] --like SERVICE) [-- COMMAND ARGUMENTS…]')
     .argument('[name]', 'task name (letters, digits, "_" and "-")')
     .argument('[image]', 'image to run, such as busybox:1.37')
@@ -219,7 +219,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
     // Without --like, scripts rely on the status of the command, as older releases gave it.
     if (code !== exitCodes.done || !isLike || output?.isDamaged !== true) return code;
     cli.warn(
-      'The command succeeded, but its output was altered or incomplete. To save or pipe a dump, add -i.',
+      'The command succeeded, but its output was altered or incomplete. To save or pipe the exact output, such as a database dump, add -i.',
     );
     return exitCodes.partial;
   }
@@ -254,7 +254,7 @@ export async function awaitTask(
     case 'unplaced':
       cli.warn(`${guid} cannot be scheduled: ${taskReason(end.task)}`);
       cli.warn(
-        `It will start as soon as there is capacity. For details: skep why ${guid}. To cancel it: skep task cancel ${guid}`,
+        `The task will start as soon as a host has enough capacity. For details: skep why ${guid}. To cancel it: skep task cancel ${guid}`,
       );
       return exitCodes.unplaced;
     case 'gone':

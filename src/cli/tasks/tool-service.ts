@@ -28,7 +28,7 @@ export async function prepareTool(cli: Cli, typed: string): Promise<string> {
   // It is a sidecar. Without a spec, the apply says what is wrong with the files.
   if (spec !== undefined && service === undefined) return typed;
   cli.note(
-    `${name} belongs to a profile. Skep will deploy it with no instances and use its configuration for the task.`,
+    `${name} belongs to a Compose profile. Skep will deploy the service with no instances and use its configuration for the task.`,
   );
   for (const { service: needed } of service?.dependsOn ?? [])
     if (!lrps.get(lrpNameOf(application, needed))?.instances)

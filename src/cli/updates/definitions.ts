@@ -50,7 +50,11 @@ export function earlierDefinition({ lrp, definitions }: History, number: number)
     newest?.failed === undefined
       ? ''
       : `; to see what the failed update changed: skep diff ${guid} ${newest.number}`;
-  throw new SkepError('ResourceNotFound', `${guid} has no successful definition before ${number}`, {
-    hint: `to list definitions: skep history ${guid}${failed}`,
-  });
+  throw new SkepError(
+    'ResourceNotFound',
+    `${guid} has no successfully deployed version before definition ${number}`,
+    {
+      hint: `to list definitions: skep history ${guid}${failed}`,
+    },
+  );
 }

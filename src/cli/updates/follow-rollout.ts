@@ -37,6 +37,6 @@ export async function followRollout(cli: Cli, rollout: Rollout): Promise<Rollout
   if (end?.rollout?.id === id) return end.rollout;
   const what =
     end === undefined || end.desired.removedAt !== undefined ? 'removed it' : `started another ${kind}`;
-  cli.warn(`${guid}: someone else ${what} while this command was waiting: skep events ${guid}`);
+  cli.warn(`${guid}: someone else ${what} while this command was waiting. For details: skep events ${guid}`);
   return undefined;
 }

@@ -96,7 +96,7 @@ test.each([
   [
     ['diff', 'web', '1'],
     3,
-    /web has no successful definition before 1\n {2}hint: to list definitions: skep history web\n/,
+    /web has no successfully deployed version before definition 1\n {2}hint: to list definitions: skep history web\n/,
   ],
   [['diff', 'web', 'x'], 2, /NUMBER: "x" is not a whole number/],
   [['history', 'nothing'], 3, /service "nothing" not found/],

@@ -28,7 +28,7 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
     );
   return command
     .optionsGroup('Rollout:')
-    .option('--message <text>', 'message to record in the history')
+    .option('--message <text>', 'message to record in the update history')
     .option('--plan', 'preview the changes without applying them')
     .option(
       '--max-parallel <n>',
@@ -36,7 +36,9 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
       (text) => parseWhole('--max-parallel', text, 1, rolloutAtOnceMax),
     )
     .addOption(
-      time(readyFlag, 'how long each replacement may take', defaults.updateTimeoutMs).formerly('--timeout'),
+      time(readyFlag, 'time limit for replacing each instance', defaults.updateTimeoutMs).formerly(
+        '--timeout',
+      ),
     )
     .addOption(
       time(
@@ -48,7 +50,7 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
     .addOption(
       time(
         '--watch-for',
-        'how long to monitor the service after the last replacement',
+        'how long to monitor the service for failures after the last instance is replaced',
         defaults.updateWatchMs,
       ),
     )

@@ -95,10 +95,10 @@ async function namesOf(cli: Cli, names: readonly string[], { stop }: Flags): Pro
 }
 
 const stopsFirstText = (guid: string, folders: readonly string[]): string =>
-  `An instance of ${guid} stops first so that its replacement can reuse the data in ${folders.join(', ')}. On a cordoned host, the data is left behind: skep volume kept`;
+  `An instance of ${guid} will stop before its replacement starts, so that the data in ${folders.join(', ')} can be reused. If its host is cordoned, the data stays on that host. To find it: skep volume kept`;
 
 const endsWatchText = (guid: string, from: number): string =>
-  `Warning: this restart ends the monitoring period for ${guid}, so its update will not roll back automatically. If it fails: skep rollback ${guid} ${from}`;
+  `Warning: restarting ${guid} ends the monitoring period of its last update, so that update will not roll back automatically. To roll it back manually: skep rollback ${guid} ${from}`;
 
 interface Options {
   readonly lrps: { readonly guid: ProcessGuid; readonly indexes?: number[] }[];
@@ -117,7 +117,7 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
   const tellWatches = (): void => watched.forEach((from, guid) => cli.warn(endsWatchText(guid, from)));
   if (flags.plan === true) {
     tellWatches();
-    const pace = `${flags.maxParallel} at a time. Replacements start first where possible. Instances that write to a volume stop first`;
+    const pace = `${flags.maxParallel} at a time. Where possible, each new instance starts before the old one stops. Instances that write to a volume stop before their replacements start`;
     return await printPlans(cli, lrps, ({ guid, indexes }) =>
       planEnd(cli, guid, `Skep would replace the following instances of ${guid}, ${pace}.`, indexes),
     );

@@ -38,9 +38,13 @@ export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: Upd
 /** A change has all sidecars whole, and a viewer got them without their values. */
 export function refuseHidden(guid: string, { sidecars }: UpdatedFields): void {
   if (sidecars?.some((one) => 'envHidden' in one) !== true) return;
-  throw new SkepError('Unauthorized', `viewers cannot make or preview changes to the sidecars of ${guid}`, {
-    hint: 'ask an operator',
-  });
+  throw new SkepError(
+    'Unauthorized',
+    `users with the viewer role cannot make or preview changes to the sidecars of ${guid}`,
+    {
+      hint: 'ask an operator',
+    },
+  );
 }
 
 export const beforeOfSidecar = (guid: string, name: string): SkepError =>

@@ -29,7 +29,7 @@ beforeEach(() => {
 
 test('the plan says whether there is a snapshot, and when the cell makes it', async () => {
   expect((await skep('update db -e A=1 --plan')).text).toContain(
-    'Takes a snapshot of data first. It is taken while the old instance is running.',
+    'Takes a snapshot of data first. The snapshot is taken while the old instance is still running.',
   );
   const { text } = await skep('update db -e A=1 --plan --no-snapshot');
   expect(text).toContain('the data of volume data cannot be rolled back');

@@ -87,8 +87,10 @@ export async function steerUpdate(
 }
 
 function steeredText(guid: string, order: Order, { done, of, from, to }: RolloutView): string {
-  if (order === 'continue') return `Resumed the update of ${guid}: skep update --watch ${guid}`;
-  if (order === 'abort') return `${guid} is rolling back to definition ${from}: skep update --watch ${guid}`;
+  if (order === 'continue')
+    return `Resumed the update of ${guid}. To follow its progress: skep update --watch ${guid}`;
+  if (order === 'abort')
+    return `${guid} is rolling back to definition ${from}. To follow its progress: skep update --watch ${guid}`;
   return `The update of ${guid} is paused: ${done} of ${of} running definition ${to}. To continue: skep resume ${guid}`;
 }
 

@@ -27,7 +27,9 @@ export function skipsWatch(cli: Cli, { until }: UntilFlag): boolean {
 
 export function tellWatch(cli: Cli, until: number, howToWatch: string): void {
   const left = Math.max(1, Math.round((until - cli.io.clock.now()) / 1_000)) * 1_000;
-  cli.note(`The cluster will monitor the new instances for ${formatDuration(left)}: ${howToWatch}`);
+  cli.note(
+    `The cluster will monitor the new instances for ${formatDuration(left)}. To follow the update: ${howToWatch}`,
+  );
   cli.note(
     'If a new instance fails, Skep rolls back automatically and reports it in skep status and in an alert.',
   );

@@ -79,7 +79,7 @@ export function updateOutcome(
     return { exit: exitCodes.done, result, advice: [steer] };
   }
   if (phase === 'paused') {
-    const result = `${guid}: the update is paused with ${done} of ${of} replaced: ${why}`;
+    const result = `${guid}: the update is paused with ${done} of ${of} instances replaced: ${why}`;
     return { exit: exitCodes.partial, result, advice: [...data, steer] };
   }
   const isHealthy = phase === 'watching' && now.turns.length === 0;

@@ -42,7 +42,7 @@ function snapshotLines(guid: string, { snapshots = [], snapshotsEarly }: Plan): 
   if (snapshots.length === 0) return [];
   const which =
     snapshots.length > stopsNamed ? `${snapshots.length} volumes` : escapeText(snapshots.join(', '));
-  const when = snapshotsEarly ? ' It is taken while the old instance is running.' : '';
+  const when = snapshotsEarly ? ' The snapshot is taken while the old instance is still running.' : '';
   return [
     `Takes a snapshot of ${which} first.${when} To roll back to it later: skep rollback ${guid} --data`,
   ];

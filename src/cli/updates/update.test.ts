@@ -116,7 +116,7 @@ describe('an update', () => {
     await eventually(() => expect(rollout()?.kind).toBe('restart'));
     await end(rollout() as Rollout);
     expect(await run.code).toBe(0);
-    expect(run.err.text).toContain('this restart ends the monitoring period for web');
+    expect(run.err.text).toContain('restarting web ends the monitoring period');
     expect(run.err.text).toContain('skep rollback web 1');
   });
 

@@ -121,13 +121,15 @@ export function updateCommand(host: Host): Command {
     .option('--sidecar-rm <name>', 'remove this sidecar (repeatable)', collect)
     .option('--label-rm <name>', 'remove this label (repeatable)', collect);
   withPolicyFlags(command)
-    .option('--canary <n>', 'replace this many instances, then wait for skep resume or skep cancel', (text) =>
-      parseWhole('--canary', text, 1, maxInstances),
+    .option(
+      '--canary <n>',
+      "replace this many instances, then wait for 'skep resume' or 'skep cancel'",
+      (text) => parseWhole('--canary', text, 1, maxInstances),
     )
     .addOption(
       new Option(
         '--before <command>',
-        'run this command once with the new image first; the update is cancelled if it fails or takes over 1h',
+        'run this command once with the new image before updating; the update is cancelled if the command fails or takes over 1h',
       ).argParser(parseScript),
     );
   withSteerFlags(command)

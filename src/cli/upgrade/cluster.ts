@@ -184,7 +184,7 @@ function explain(cli: Cli, order: UpgradeOrder, request: ClusterUpgrade): void {
   }
   if (etcd?.minor !== undefined) {
     cli.note(
-      `etcd will be upgraded to ${etcd.minor.target} after a backup. You can only undo this by restoring that backup.`,
+      `Skep will back up the cluster state, then upgrade etcd to ${etcd.minor.target}. You can only undo the upgrade by restoring that backup.`,
     );
   }
   for (const [at, step] of order.steps.entries()) cli.note(`step ${at + 1}: ${step.join(', ')}`);

@@ -69,17 +69,17 @@ export function upgradeCommand(host: Host): Command {
         .formerly('--check')
         .conflicts('rollback'),
     )
-    .option('--rollback', "return hosts running the file's version to their previous release")
+    .option('--rollback', "roll back hosts running the release file's version to their previous release")
     .addOption(
       new Option(
         '--anyway',
-        'with --rollback, continue even if the older release cannot read all records',
+        'with --rollback, continue even if the older release cannot read part of the cluster state',
       ).formerly('--force'),
     )
     .option('--local', 'upgrade only this host')
     .option(
       '--via <host>',
-      'SSH destination of a server, when upgrading without a file',
+      'SSH destination of a server, when upgrading without a release file',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
     .addOption(

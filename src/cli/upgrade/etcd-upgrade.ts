@@ -26,12 +26,15 @@ export function pendingServers(
       role !== 'voter' || !isReachable || isBehind === true || unreachablePeers !== undefined,
   );
   if (unhealthy !== undefined)
-    throw refusal(`server ${unhealthy.server} is not healthy`, 'fix it before upgrading etcd: skep status');
+    throw refusal(
+      `server ${unhealthy.server} is not healthy`,
+      'fix the server before upgrading etcd. For details: skep status',
+    );
 
   return rows.flatMap(({ server, etcdVersion }) => {
     if (etcdVersion === undefined)
       throw refusal(
-        'the servers are too old to report their etcd version',
+        'the servers are running an older Skep release that does not report the etcd version',
         'upgrade Skep first: skep upgrade',
       );
     if (minorOf(etcdVersion) === target) return [];

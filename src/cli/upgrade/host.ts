@@ -208,7 +208,7 @@ async function generationsOf(
 
 function restarted({ restarted: names }: InstancesOutcome, count: number): SkepError {
   const shown = someOf(names.map(escapeText), shownInstances);
-  const message = `${names.length} of ${plural(count, 'instance')} did not keep running: ${shown}`;
+  const message = `${names.length} of ${plural(count, 'instance')} did not stay running during the upgrade: ${shown}`;
   return new SkepError('InvalidStateTransition', message, {
     hint: 'the host is healthy and running the new release. To see what happened to the instances: skep events',
   });
@@ -224,7 +224,7 @@ function failed({ code, lines }: UpgradeReport, name: string): SkepError {
   const said = [...reason, ...lines.slice(-shownLines)].map((line) => `\n    ${escapeText(line)}`);
   const message = `install.sh on ${name} exited with status ${code}:${said.join('')}`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: 'the host is back on its previous release. Fix the cause, then run this command again',
+    hint: 'the host was rolled back to its previous release. Fix the cause, then run this command again',
   });
 }
 

@@ -14,15 +14,15 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
     'routes',
     'Routes',
     'These routes would be disabled, and clients could spoof forward auth headers on other routes.',
-    'Remove them, and any other routes to services that trust those headers: skep route rm NAME',
+    'Remove these routes, and any other routes to services that trust forward auth headers: skep route rm NAME',
   ],
   [
     'lrps',
     'Services',
     'These services would lose their DNS names, ports and routes, and would not be restarted.',
-    'Remove their applications and redeploy after the rollback. Volumes are kept: skep down NAME',
+    "Remove the affected applications with 'skep down NAME', which keeps their volumes, and redeploy them after the rollback.",
     'For a service created with skep run: skep rm NAME',
-    'If its last update used --no-snapshot, updating again without that flag may be enough.',
+    'If the service was last updated with --no-snapshot, updating it again without that flag may make it compatible with the older release.',
   ],
   [
     'tasks',
@@ -37,7 +37,7 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
   [
     'settings',
     'Settings',
-    'All cluster settings would be unreadable. Restore the default: skep settings requestWaitSeconds=60',
+    'The older release would be unable to read any cluster settings. Reset this setting to its default: skep settings requestWaitSeconds=60',
   ],
   ['https', 'HTTPS', 'Certificates would not be renewed. Remove the DNS provider: skep https dns --off'],
   [
@@ -52,7 +52,11 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
     'Followed repositories',
     'New commits would not be deployed. Stop following these repositories: skep app unfollow NAME',
   ],
-  ['others', 'Other records', 'The resources in these records would stop working.'],
+  [
+    'others',
+    'Other records',
+    'The resources defined by these records would stop working after the rollback.',
+  ],
 ];
 
 const linesOf = (records: NewerRecords): string[] =>
@@ -99,9 +103,9 @@ Example:
 export function debugNewerCommand(host: Host): Command {
   const command = new Command('newer')
     .summary('list records that an older release cannot read')
-    .description('Lists the records that an older release cannot read.')
+    .description('Lists the records in the cluster state that an older Skep release cannot read.')
     .addOption(
-      new Option('--before <release>', 'check against releases older than this one')
+      new Option('--before <release>', 'check compatibility with releases older than this version')
         .choices([...formatBefore.keys()])
         .default('0.2.0'),
     )

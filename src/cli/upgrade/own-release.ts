@@ -171,7 +171,8 @@ function keyOf(
     hint: "specify a host that has the key with --via USER@HOST. If the cluster was not created with 'skep host add', specify a release file",
     async ask(host) {
       const key = await pinnedKeyOn(host);
-      if (key === undefined) throw new Error('it has no signing key that matches its pinned public key');
+      if (key === undefined)
+        throw new Error('the host has no release signing key that matches its trusted public key');
       return { key, server: host };
     },
   });
@@ -201,7 +202,7 @@ function hostWith(
     clusterId,
     destinations,
     none: `cannot fetch etcd for linux-${arch}: no host with that architecture is reachable over SSH`,
-    hint: 'specify one with an additional --via USER@HOST',
+    hint: 'specify a host with that architecture by adding --via USER@HOST',
     ask: (host) =>
       host.facts.arch === arch
         ? Promise.resolve(host)

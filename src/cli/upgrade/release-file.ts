@@ -71,7 +71,7 @@ export async function openReleaseFile(path: string): Promise<ReleaseFile> {
   } catch (error) {
     throw new SkepError('InvalidRequest', `${path}: ${messageOf(error)}`, {
       field: 'FILE',
-      hint: 'specify a file built with npm run release: skep-VERSION-linux-ARCH.run',
+      hint: "specify a skep-VERSION-linux-ARCH.run file, as built by 'npm run release'",
       cause: error,
     });
   }

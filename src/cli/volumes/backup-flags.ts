@@ -57,7 +57,10 @@ export interface SourceFlags extends KeyFlags {
 
 export const withSourceFlags = (command: Command): Command =>
   withKeyFlags(
-    command.option('--from <target>', 'use another repository; its password is read from standard input'),
+    command.option(
+      '--from <target>',
+      'use a different backup repository; its password is read from standard input',
+    ),
   );
 
 /** The refusal does not repeat the text, because a wrong one often holds a password. */

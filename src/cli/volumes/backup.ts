@@ -80,15 +80,18 @@ export function volumeBackupCommand(host: Host): Command {
       '--after <command>',
       "command to run in the instance after each backup, even a failed one ('' to unset)",
     )
-    .option('--in <service>', 'service to run the commands in, if several write to the volume')
+    .option(
+      '--in <service>',
+      'service to run the --before and --after commands in, if several services write to the volume',
+    )
     .option('--verify', 'back up, then verify the entire repository')
     .option(
       '--drill',
       'test a restore by running the services on a copy of the latest backup; add --schedule to repeat the test',
     )
-    .option('--off', "disable backups, and remove the volume's target setting and stored password")
+    .option('--off', "disable backups, and remove the volume's backup target and stored repository password")
     .option('--on', "include the volume in cluster backups ('skep backup to') again")
-    .option('-d, --detach', 'do not wait for the backup')
+    .option('-d, --detach', 'do not wait for the backup to finish')
     .details(manual)
     .plannable()
     .action((text: string, flags: BackupFlags) => runCli(host, command, (cli) => backup(cli, text, flags)));

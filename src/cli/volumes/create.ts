@@ -40,10 +40,10 @@ export function volumeCreateCommand(host: Host): Command {
     .option('--opt <name=value>', 'driver option (repeatable)', collect)
     .addOption(new Option('--standby', 'keep a standby copy on another host').conflicts(['driver', 'opt']))
     .addOption(
-      new Option('--empty', 'start empty, even if data exists under the same name').conflicts([
-        'driver',
-        'opt',
-      ]),
+      new Option(
+        '--empty',
+        'create an empty volume, even if data already exists under the same name',
+      ).conflicts(['driver', 'opt']),
     )
     .details(manual)
     .plannable()

@@ -58,7 +58,7 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
 export function volumeCancelCommand(host: Host): Command {
   const command: Command = new Command('cancel')
     .alias('abort')
-    .summary('cancel a move, copy or other volume job')
+    .summary('cancel a move, copy or other volume operation')
     .description(
       'Cancels the job running on a volume. The data stays in its original location and the instances resume. A volume that is still waiting for lost data to be restored starts empty.',
     )

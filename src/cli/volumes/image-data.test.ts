@@ -56,7 +56,7 @@ test.each([
 ])('%s names it', async (line) => {
   await seedDb('container');
   expect(await said(line)).toContain(
-    `db will leave behind its data in ${path}. The host keeps that data for 7 days`,
+    `db will leave behind its data in ${path}. The host retains that data for 7 days`,
   );
 });
 
@@ -64,7 +64,7 @@ test('an update asks for it also when no cell answers', async () => {
   await seedDb('container');
   const { code, err } = await skep('update db -m 64 -dy');
   expect(err).toContain(`db will start without its data in ${path}`);
-  expect(err).toMatch(/keeps it for 7 days.*skep stop db.*skep volume kept ID --to VOLUME/);
+  expect(err).toMatch(/retains the data for 7 days.*skep stop db.*skep volume kept ID --to VOLUME/);
   expect(code).not.toBe(0);
 });
 

@@ -33,9 +33,9 @@ export function volumeKeptCommand(host: Host): Command {
     .description(
       'Lists the data that containers left in anonymous volumes, or converts it to a named volume.',
     )
-    .argument('[id]', 'ID from the list, or a prefix of it')
+    .argument('[id]', "anonymous volume ID from 'skep volume kept', or a prefix of that ID")
     .option('--to <volume>', 'convert the data to a new volume, given as NAME or APPLICATION/NAME')
-    .addOption(new Option('--rm', 'delete the data now').conflicts('to'))
+    .addOption(new Option('--rm', "delete the anonymous volume's data now").conflicts('to'))
     .details(manual)
     .plannable()
     .action((id: string | undefined, flags: Flags) =>

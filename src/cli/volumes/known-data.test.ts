@@ -95,7 +95,7 @@ describe('data of an earlier cluster', () => {
 
   test('the lists name it, and tell the data from its copies', async () => {
     expect((await skep('volumes')).err).toContain(
-      'data: found on a host, but not in the cluster state. See: skep volume use data',
+      'data: data for this volume exists on a host, but is not recorded in the cluster state. To list its copies: skep volume use data',
     );
     const { out } = await skep('status');
     for (const [what, id] of [
@@ -111,7 +111,7 @@ describe('data of an earlier cluster', () => {
   test('a volume that was only created is no choice, and another application is not meant', async () => {
     await done('volume create data --cell a');
     await refused('run db img:1 -d -v data:/d', 'would start empty');
-    expect((await skep('volume show data')).out).toContain('so it cannot be mounted');
+    expect((await skep('volume show data')).out).toContain('so the volume cannot be mounted');
     await done('run db img:1 -d --app shop -v data:/d');
   });
 

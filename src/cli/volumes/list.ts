@@ -54,7 +54,9 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
     if (worst !== undefined) cli.note(`${text}: ${worst.text}. See: skep volume show ${text}`);
   }
   for (const text of found.map(volumeText))
-    cli.note(`${text}: found on a host, but not in the cluster state. See: skep volume use ${text}`);
+    cli.note(
+      `${text}: data for this volume exists on a host, but is not recorded in the cluster state. To list its copies: skep volume use ${text}`,
+    );
 }
 
 export function volumeShowCommand(host: Host): Command {
@@ -81,7 +83,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ['Volume', volume.text],
     ...volumeFacts.map((fact) => [fact.label, (fact.long ?? fact.cell)(volume, now)]),
     ['Mounted by', volume.mountedBy.join(', ')],
-    ['Locked', hold && `${hold.text}. It cannot be mounted right now`],
+    ['Locked', hold && `${hold.text}. The volume cannot be mounted right now`],
     // Somebody may be looking at the screen. `-o json` has the password.
     [
       'Driver',

@@ -68,7 +68,7 @@ export async function moveVolume(
   const text = volumeText(params);
   const begun = await cli.client.call('moveVolume', { params, body: { cell } }, { signal: cli.signal });
   const { job, from, volumes } = begun;
-  const together = volumes.length > 1 ? ' They are mounted together.' : '';
+  const together = volumes.length > 1 ? ' These volumes are mounted together, so they move together.' : '';
   cli.note(`Moving ${volumes.join(', ')} from ${from} to ${cell}.${together}`);
   if (isDetached) {
     if (isData(cli)) await printData(cli, begun);
@@ -87,7 +87,7 @@ export async function moveVolume(
   if (!hasMoved) return exitCodes.failed;
   const asides = after.map((one) => `${one.text}@${one.epoch - 1}`);
   cli.note(
-    `An old copy remains on ${from}. When you no longer need it, free up the space: skep volume rm ${asides.join(' ')}`,
+    `The original data is retained on ${from}. To delete it when you no longer need it: skep volume rm ${asides.join(' ')}`,
   );
   return end.outcome === 'done' ? exitCodes.done : exitCodes.partial;
 }

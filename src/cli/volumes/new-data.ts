@@ -86,12 +86,16 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
         (readyAt === undefined && io.clock.monotonic() > giveUpAt),
     });
     if (behind.length > 0) {
-      cli.warn(`The new data is in place, but ${guid} also needs ${behind.join(', ')} on the same host.`);
+      cli.warn(
+        `The volume now contains the new data, but ${guid} also requires ${behind.join(', ')} on the same host.`,
+      );
       printWhy(cli, why);
       return exitCodes.failed;
     }
     if (hasCrashed || !isSteady) {
-      cli.warn(`The new data is in place, but ${guid} ${hasCrashed ? 'is crashing' : 'is not running yet'}.`);
+      cli.warn(
+        `The volume now contains the new data, but ${guid} ${hasCrashed ? 'is crashing' : 'is not running yet'}.`,
+      );
       printWhy(cli, why);
       return exitCodes.failed;
     }
@@ -119,5 +123,5 @@ async function volumesElsewhere({ client, signal }: Cli, id: VolumeId, guid: str
 
 export const allowMissingOption = [
   '--allow-missing',
-  "continue even if the new data has no files for one of the image's VOLUME paths",
+  "continue even if one of the image's VOLUME paths would be empty",
 ] as const;

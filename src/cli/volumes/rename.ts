@@ -42,6 +42,6 @@ async function rename(cli: Cli, from: string, to: string): Promise<undefined> {
   const { domain, name } = request.params;
   if (isInFile === true)
     cli.note(
-      `The last deployed Compose file for ${domain} refers to ${name}. Rename it there too, or skep up will reject the file.`,
+      `The last deployed Compose file for ${domain} refers to ${name}. Rename the volume in that file too, or 'skep up' will reject it.`,
     );
 }

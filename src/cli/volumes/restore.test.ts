@@ -11,9 +11,9 @@ test.each([
   [
     { lacks: ['pg'] },
     false,
-    /has no files for the image VOLUME pg, .* The volume was not changed; .*--allow-missing/,
+    /contains no data for the image's VOLUME path pg, .* The volume was not changed; .*--allow-missing/,
   ],
-  [{ lacks: ['pg'] }, true, /as data@1\. Warning: it has no files for the image VOLUME pg/],
+  [{ lacks: ['pg'] }, true, /as data@1\. Warning: it contains no data for the image's VOLUME path pg/],
   [{}, false, /as data@1$/],
 ])('the cell answers %j, and missing data is allowed: %s', async (answer, allowMissing, text) => {
   const { cells, put, volume } = await copyWorld();

@@ -52,7 +52,7 @@ export function volumeRestoreCommand(host: Host): Command {
       ),
     )
     .option(...allowMissingOption)
-    .option('-d, --detach', 'do not wait for the restore')
+    .option('-d, --detach', 'do not wait for the restore to finish')
     .details(manual)
     .plannable()
     .action((text: string, id: string | undefined, flags: RestoreFlags) =>

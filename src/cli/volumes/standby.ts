@@ -67,12 +67,15 @@ export function volumeStandbyCommand(host: Host): Command {
       ),
     )
     .addOption(
-      new Option('--host <name>', 'keep the copy on this host while it is available').formerly('--cell'),
+      new Option(
+        '--host <name>',
+        'keep the standby copy on this host as long as the host is available',
+      ).formerly('--cell'),
     )
     .addOption(
       new Option('--any-cell', 'choose the standby host automatically (undoes --host)').conflicts('cell'),
     )
-    .option('--now', 'sync now and wait for it to finish')
+    .option('--now', 'sync the standby copy now and wait for the sync to finish')
     .addOption(
       new Option('--off', 'disable and delete the standby copy').conflicts([
         'every',
@@ -153,7 +156,7 @@ export async function planStandby(cli: Cli, lrp: { guid: string } & Mounting): P
 export async function keepStandby(cli: Cli, guid: string): Promise<void> {
   const { volumes } = await cli.client.call('setLrpStandby', { params: { guid } }, { signal: cli.signal });
   cli.note(
-    `Skep will keep a standby copy of ${volumes.join(', ')} on another host. To see its age: skep volumes`,
+    `Skep will keep a standby copy of ${volumes.join(', ')} on another host. To see when it was last synced: skep volumes`,
   );
 }
 
@@ -211,5 +214,6 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
   if (isData(cli)) return await printData(cli, done).then(() => undefined);
   cli.print(`Failed over ${names} to ${done.to}.`);
   const { users } = await findVolume(cli, volumeText(params));
-  for (const { guid } of users) cli.note(`${guid} will start on that host. To watch it: skep why ${guid}`);
+  for (const { guid } of users)
+    cli.note(`${guid} will start on the standby host. To check its progress: skep why ${guid}`);
 }

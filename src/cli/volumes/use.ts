@@ -30,7 +30,7 @@ export function volumeUseCommand(host: Host): Command {
     .summary('switch a volume to a snapshot or an old copy')
     .description('Selects which copy of a volume is active.')
     .argument(...volumeArgument)
-    .argument('[id]', 'copy ID from the list')
+    .argument('[id]', "copy ID, as listed by 'skep volume use VOLUME'")
     .details(manual)
     .plannable()
     .action((text: string, set: string | undefined) =>
@@ -51,15 +51,16 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   );
   const [set] = alike;
   if (set === undefined || alike.length > 1) {
-    const hint = `use an ID from: skep volume use ${name}`;
+    const hint = `specify an ID listed by 'skep volume use ${name}'`;
     throw new SkepError('ResourceNotFound', `volume ${name} has no copy ${JSON.stringify(wanted)}`, { hint });
   }
   const sentences = [
     `Volume ${name} will switch to: ${set.text}.`,
     rows.some(({ kind }) => kind === 'current') &&
-      'The currently active copy, including all later writes, is kept as an old copy.',
-    users.length > 0 && `These will be restarted: ${users.join(', ')}.`,
-    awayHome !== undefined && `Its host ${awayHome} is unreachable and may still be writing.`,
+      "The volume's current data, including the latest writes, will be retained so that you can switch back.",
+    users.length > 0 && `These workloads will be restarted: ${users.join(', ')}.`,
+    awayHome !== undefined &&
+      `The volume's host, ${awayHome}, is unreachable, and its containers may still be writing to the volume.`,
   ].filter((sentence) => sentence !== false);
   // Where no data counts yet, nothing stops and nothing is set aside.
   const volume = await volumeIfAny(cli, params);
@@ -84,7 +85,7 @@ async function list(cli: Cli, name: string, rows: readonly SetRow[]): Promise<vo
   if (cli.format !== 'name')
     cli.note(
       isChoice
-        ? `To switch to one: skep volume use ${name} ID. To delete one: skep volume rm ${name}@ID`
+        ? `To switch to a copy: skep volume use ${name} ID. To delete a copy: skep volume rm ${name}@ID`
         : `Volume ${name} has no old copies.`,
     );
 }

@@ -21,7 +21,7 @@ const head = `# Save and exit the editor to see the plan. To cancel, exit withou
 export const fileOf = (spec: ApplicationSpec): string => head + exportApplication(spec);
 
 const file = 'compose.yaml';
-const why = 'local files are not available when editing. Use skep up';
+const why = "local files are not available when editing a deployed application. Use 'skep up' instead";
 
 /** An empty value in the place of a password or a tag would be such a surprise. */
 function refuseUnset(finding: Finding): Finding {
@@ -56,10 +56,13 @@ export function readFile(
     ...Object.entries(project.services).flatMap(([key, { build, 'x-skep': own }]) =>
       build === undefined && !(isObject(own) && 'build' in own)
         ? []
-        : refused(['services', key, 'build'], 'Images cannot be built when editing. Use skep up.'),
+        : refused(
+            ['services', key, 'build'],
+            "Images cannot be built when editing a deployed application. Use 'skep up' instead.",
+          ),
     ),
     ...(hasTraefikLabels(project)
-      ? refused(['services'], 'Traefik labels are supported only by skep up. Use x-skep.routes here.')
+      ? refused(['services'], "Traefik labels are supported only by 'skep up'. Use x-skep.routes here.")
       : []),
     ...(backups?.length
       ? refused(

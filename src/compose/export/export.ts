@@ -43,7 +43,7 @@ export function exportApplication(running: ApplicationSpec): string {
     const refusal = read.findings.find(({ severity }) => severity === 'refused');
     problem = refusal
       ? `${refusal.key}: ${refusal.text}`
-      : 'The file would not match the running application.';
+      : 'The exported file would not match the running application.';
   }
   throw new SkepError('Internal', `Cannot export ${spec.name} as a Compose file. ${problem}`);
 }

@@ -47,11 +47,14 @@ export function importProject(facts: DockerFacts, project: string): ImportedFile
     const mounts = mountsOf(draft, key, first, facts);
 
     const stays = mounts.hasFolder && facts.cellId !== undefined;
-    if (stays) draft.notes.add(`${key} uses a bind mount, so the file pins it to ${facts.cellId}.`);
+    if (stays)
+      draft.notes.add(
+        `${key} uses a bind mount, so the generated Compose file pins the service to host ${facts.cellId}.`,
+      );
     const sources = (one: Container): string => `${one.Mounts?.map(({ Source }) => Source).sort()}`;
     if (others.some((one) => sources(one) !== sources(first)))
       draft.notes.add(
-        `${key}: its containers use different volumes. The file uses the volumes from ${nameOf(first)}.`,
+        `${key}: its containers use different volumes. The generated Compose file uses the volumes from ${nameOf(first)}.`,
       );
     draft.sections.services.set(key, {
       ...configOf(draft, key, first, facts.images.get(first.Image) ?? {}),
@@ -200,7 +203,7 @@ function networksOf(draft: Draft, key: string, container: Container, facts: Dock
   for (const other of facts.containers)
     if (other.State.Running && hasNetworkOf(other, container) && projectOf(other) !== projectOf(container))
       draft.notes.add(
-        `${nameOf(other)} shares the network of ${key}, and will lose connectivity if you migrate only this file. Move it into this file first.`,
+        `${nameOf(other)} shares the network of ${key}, and will lose connectivity if you migrate only the services in this file. Add that container to this file first.`,
       );
   if (owner !== undefined && projectOf(owner) === projectOf(container))
     return { network_mode: `service:${serviceOf(owner)}` };

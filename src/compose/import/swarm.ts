@@ -242,7 +242,7 @@ function placementOf(draft: Draft, key: string, { Spec }: SwarmService, { cells,
       const cell = cells.find(({ nodeId }) => nodeId === ID)?.cellId;
       if (value !== undefined && cell !== undefined)
         draft.notes.add(
-          `Its placement depends on a Swarm node label. To set it: skep host label ${cell} ${shellWord(`${label}=${value}`)}`,
+          `A service's placement depends on a Swarm node label. To set the same label in Skep: skep host label ${cell} ${shellWord(`${label}=${value}`)}`,
         );
     }
   }

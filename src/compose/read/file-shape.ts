@@ -78,7 +78,7 @@ const include = fields(
 export const composeFile = fields(
   {
     version: (node, { report, path }) => {
-      report.say('note', node.place, path, 'This key has no effect, as with Compose.');
+      report.say('note', node.place, path, 'This key is ignored, as it is by Docker Compose.');
       return undefined;
     },
     name: text,

@@ -48,7 +48,7 @@ export class Files {
     const broken = /[^\P{Cc}\t\n\u0085]|\ufffd/u.exec(unix);
     if (!broken) return unix;
     const line = 1 + newlinesIn(unix.slice(0, broken.index));
-    const advice = 'Retype it and save the file as UTF-8.';
+    const advice = 'Retype the line and save the file as UTF-8.';
     return this.#report.refuse(
       { file, line },
       [],

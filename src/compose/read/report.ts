@@ -47,7 +47,7 @@ export class Report {
     if (this.#weight <= maxWeight) return;
     this.giveUp(
       place,
-      'The project expands to more than 300,000 values or 9 MB. Check for nested aliases, variables, ranges or includes.',
+      'The project expands to more than 300,000 values or 9 MB. Check for nested YAML aliases, variables, port ranges or includes.',
     );
   }
 }

@@ -84,7 +84,7 @@ function split(node: Text, context: Context): Node | undefined {
     return refuse(node, context, `The command ${what}${where}. Fix it, ${asList}.`);
   }
   if (splitter.operator !== '') {
-    const advice = `It is not run through a shell. Use sh -c "...", ${asList}.`;
+    const advice = `The command is not run through a shell. Use sh -c "...", ${asList}.`;
     warn(
       node,
       context,

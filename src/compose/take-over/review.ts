@@ -66,7 +66,7 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
     if (doomed !== undefined)
       throw refusal(
         `container ${nameOf(doomed)} was started with --rm, so stopping it would remove it and prevent a rollback`,
-        'stop it manually, then run: skep up',
+        'stop the container manually, then run: skep up',
       );
     const unplaced = plan.services.find(({ name }) => name === old.key)?.unplaced[0];
     if (unplaced !== undefined)
@@ -92,7 +92,7 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
       if (isAdopted && stranger !== undefined)
         throw refusal(
           `${stranger} is using Docker volume ${name} on ${cellId}, but is not part of this migration`,
-          'stop it first, or add it to the file',
+          'stop that container first, or add it to the Compose file',
         );
     }
   }
@@ -137,7 +137,7 @@ function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
   if (other === undefined || cells.length === 0 || homes.some(({ cellId }) => cells.includes(cellId))) return;
   throw refusal(
     `${titleOf(old)} writes to Docker volume ${mount.source}, but volume ${volumeText(other)} contains different data`,
-    `to use the Docker volume: skep volume rm ${volumeText(other)}. To keep the data in Skep: --empty ${entry.name}`,
+    `to use the Docker volume's data, delete the Skep volume with 'skep volume rm ${volumeText(other)}'. To keep the Skep volume's data instead, add --empty ${entry.name}`,
   );
 }
 
@@ -177,7 +177,7 @@ function refuseLeftData(
       : `the ${isVolume ? 'Docker volume' : 'directory'} ${source}`;
   throw refusal(
     `${titleOf(old)} stores ${target} in ${where}, but the new ${old.key} would start without that data`,
-    `${source === '' ? 'copy it into a volume' : 'add it to the file, as `skep import` does'}. To continue without it: --delete-data`,
+    `${source === '' ? 'copy the data into a named volume' : 'add the mount to the Compose file, as `skep import` does'}. To continue without the data, add --delete-data`,
   );
 }
 
@@ -212,9 +212,11 @@ export function takeOverLines(facts: TakeOverFacts): string[] {
   const { spec, own, left } = facts;
   const up = own.filter(({ isUp }) => isUp);
   const notes = (old: Old): string[] => [
-    ...(joinsNetwork(old) ? ['It stops before or together with the container whose network it shares'] : []),
+    ...(joinsNetwork(old) ? ['It is stopped no later than the container whose network it shares'] : []),
     ...(pinOf(old)
-      ? [`The constraint ${pinOf(old)} is added so that it can find its volume if you roll back`]
+      ? [
+          `Skep adds the constraint ${pinOf(old)} to the old service so that it restarts on the node with its volume if you roll back`,
+        ]
       : []),
     ...(old.containers.some(({ HostConfig }) => HostConfig.RestartPolicy?.Name === 'always')
       ? ['Its restart policy is changed to unless-stopped so that it does not start after a reboot']
@@ -247,7 +249,7 @@ function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
       .map(titleOf);
     return names.length === 0
       ? []
-      : `${names.join(', ')} refers to ${titleOf(old)}, and will no longer be able to resolve its name. Migrate it next, or connect it through a route or published port.`;
+      : `${names.join(', ')} refers to ${titleOf(old)}, whose name will no longer resolve after the migration. Migrate the dependent service next, or connect it through a route or published port.`;
   });
   const scattered = up.flatMap((old) =>
     old.service?.Spec.Mode?.Replicated &&
@@ -265,11 +267,11 @@ function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
       (mount) =>
         mount.kind === 'volume' && old.mounts.some((one) => !one.isVolume && one.target === mount.path),
     )
-      ? `the directories mounted by ${titleOf(old)} are copied. If you roll back, it will not see data written by its replacement.`
+      ? `the directories mounted by ${titleOf(old)} are copied into volumes. If you roll back, the old service will not see data written after the migration.`
       : [],
   );
   return [
-    ...(proxy ? [`${proxy.text}. If clients connect there, ${proxy.hint}`] : []),
+    ...(proxy ? [`${proxy.text}. If clients connect to those hosts, ${proxy.hint}`] : []),
     ...callers,
     ...older,
     ...scattered,

@@ -34,7 +34,7 @@ describe('paths', () => {
   test.each([
     [regex('-', '_'), /^8 warning .*only the first/],
     [regex('^/a|/b', '/c'), /^8 warning .*only the first/],
-    [regex('^/(a)', '/$1x'), /^8 warning .*no group \$1x/],
+    [regex('^/(a)', '/$1x'), /^8 warning .*no capture group \$1x/],
     [regex('^/a', '/b$0'), /^9 refused .*groups 1 to 9/],
     [regex('^/a', '/b?c=d'), /^9 refused The new path contains \?/],
     [regex('^/[[:alpha:]]', '/'), /^8 refused The expression has unsupported syntax/],
@@ -101,7 +101,7 @@ describe('a login service', () => {
     expect(routing(guarded + namesake, {}, stored('http://authelia')).routes).toMatchObject([
       { forwardAuth: { guid: 'authelia', port: 80, path: '/' } },
     ]);
-    expect(routing(guarded, {}, stored('')).said).toMatch(/refused .*Run skep up again/);
+    expect(routing(guarded, {}, stored('')).said).toMatch(/refused .*Run 'skep up' again/);
   });
 
   test('comes from the labels of version 1 too', () =>

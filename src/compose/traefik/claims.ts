@@ -47,7 +47,7 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
   // Requests that lose their router go to a wider route, which does not check them.
   const leaveOut = (why: string): Claim[] =>
     (entrances.some(({ effects }) => isGuarded(effects.fields))
-      ? spot.refuse(`This router restricts access, but cannot be converted to a route: ${why}.`)
+      ? spot.refuse(`This Traefik router restricts access, but cannot be converted to a Skep route: ${why}.`)
       : spot.warn(`No route is created for this router: ${why}.`)) ?? [];
   const rule = valueOf(settings, 'rule');
   if (!rule) return leaveOut('it has no rule, and Skep does not generate a default hostname');
@@ -106,7 +106,7 @@ const leadsToTraefik = ({ backend }: Router, backends: readonly Backend[]): bool
 
 function reportOwn({ settings, spot }: Router, definitions: Definitions): undefined {
   if (onlyToHttps(listOf(settings, 'middlewares'), definitions))
-    return spot.note('Routes redirect to HTTPS automatically, so this router is not needed.');
+    return spot.note('Skep routes redirect to HTTPS automatically, so this Traefik router is not needed.');
   return spot.warn(
     'This router points to Traefik itself, so no route is created. Remove it, and list routes with: skep routes',
   );
@@ -233,7 +233,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
       );
     else
       behindProxy.at.note(
-        'The route uses the last address that is not a trusted proxy as the client IP, even for clients that connect directly.',
+        'The route takes the client IP from the last X-Forwarded-For address that is not a trusted proxy. Clients that connect directly are identified by their own address.',
       );
     return trusts;
   }
@@ -258,7 +258,9 @@ function tcpFields(
   if (host === anyHost && endsTls) return 'a hostname is required for the certificate';
   if (host !== anyHost && !hasTls) return 'matching a hostname requires TLS, which this router does not use';
   const reserved =
-    port === 80 || (port === 443 && host === anyHost) ? 'HTTP routes use it' : whyReserved(port);
+    port === 80 || (port === 443 && host === anyHost)
+      ? 'the port is reserved for HTTP routes'
+      : whyReserved(port);
   if (reserved !== undefined) return `it cannot use port ${port}: ${reserved}`;
   return [
     {

@@ -64,7 +64,11 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
             `The port for entry point ${name} is not defined, so no route is created. ${giveSettings}`,
           ) ?? []
         );
-      return spot.refuse(`Entry point ${name} is not defined, and may be private. ${giveSettings}`) ?? [];
+      return (
+        spot.refuse(
+          `Traefik entry point ${name} is not defined, so Skep cannot tell whether it is meant to be public. ${giveSettings}`,
+        ) ?? []
+      );
     }
     const closed = valueOf(found, 'closed');
     if (closed !== undefined) {

@@ -53,7 +53,7 @@ export const headers: Apply = (settings, effects, at) => {
     else if (key === 'sslredirect') effects.toHttps = true;
     else if (key.startsWith('allowedhosts'))
       at(one).refuse(
-        'Routes do not support this host check. List the hostnames in the rule, and remove this setting.',
+        "Skep routes do not support this Host header check. List the allowed hostnames in the router's rule, and remove this setting.",
       );
     else if (/^(accesscontrol|addvaryheader)/.test(key))
       at(one).warn('Routes do not handle CORS. Handle it in the application.');

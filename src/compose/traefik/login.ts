@@ -45,7 +45,7 @@ const leftOut: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^authsigninurl$/,
-    'Denials from the forward auth service are passed to clients unchanged. Configure the redirect in that service.',
+    'When the forward auth service denies a request, its response is sent to the client unchanged. Configure the redirect in that service.',
   ],
   [
     /^max(response)?bodysize$/,
@@ -62,7 +62,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
       return at(one).refuse(`Routes do not support ${one.written}: did you mean "address"?`);
     else if (one.key === 'authresponseheadersregex')
       at(one).refuse(
-        'Routes need an explicit list of the headers to strip from client requests. List them in authResponseHeaders.',
+        'Skep routes do not support matching forward auth headers by regular expression. List the header names in authResponseHeaders.',
       );
     else
       at(one).refuse(
@@ -75,14 +75,14 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     voice.refuse('A route supports one forward auth service, but this router has two. Remove one.');
   if (effects.pathSteps.length > 0)
     voice.refuse(
-      'Routes run forward auth before rewriting the path, so the auth service sees a different path than with Traefik. Check its rules, and list this middleware first.',
+      "Skep runs forward auth before rewriting the path, so the auth service sees a different path than with Traefik. Check the auth service's rules, and list this middleware first.",
     );
   if ([...effects.requestHeaders.keys()].some((name) => name !== 'x-forwarded-proto'))
     voice.warn('Routes run forward auth before modifying headers. List this middleware first.');
   // An older release stored no address.
   if (address?.value === '' && address.spot === undefined)
     return voice.refuse(
-      'The forward auth address is not stored in the cluster. Run skep up again for the stack that defines this middleware.',
+      "The forward auth address is not stored in the cluster. Run 'skep up' again for the stack that defines this middleware.",
     );
   if (/^\w+:\/\/[^/]*@/.test(address?.value ?? ''))
     return voice.refuse(

@@ -16,7 +16,8 @@ import { besides, byName, isFalse, isTrue, listOf, type Settings, valueOf } from
 
 const basicAuth: Apply = (settings, { fields, requestHeaders }, at) => {
   for (const one of besides(settings, /^(users(\[\d+\])?|removeheader)$/)) {
-    if (one.key === 'realm') at(one).warn('The route name is used as the realm. Remove this setting.');
+    if (one.key === 'realm')
+      at(one).warn('Skep uses the route name as the basic authentication realm. Remove this setting.');
     else if (one.key === 'usersfile')
       at(one).refuse('Skep cannot read files inside the Traefik container. List the entries under "users".');
     else
@@ -28,10 +29,12 @@ const basicAuth: Apply = (settings, { fields, requestHeaders }, at) => {
     requestHeaders.set('authorization', { name: 'Authorization', value: '' });
   const voice = at(settings.find(({ key }) => /^users(\[|$)/.test(key)));
   if (fields.users !== undefined)
-    voice.refuse('A route supports one user list, but this router has two. Remove one.');
+    voice.refuse(
+      'A Skep route supports one list of basic authentication users, but this Traefik router has two. Remove one.',
+    );
   const lines = listOf(settings, 'users');
   if (lines.length === 0 && valueOf(settings, 'usersfile') === undefined)
-    voice.refuse('The user list is empty.');
+    voice.refuse('The list of basic authentication users is empty.');
   fields.users = lines.flatMap((line, index) => {
     const [name, written = ''] = cut(line, ':');
     // Traefik reads only the 60 characters that a hash of bcrypt has.
@@ -55,7 +58,8 @@ const basicAuth: Apply = (settings, { fields, requestHeaders }, at) => {
 const allowList: Apply = (settings, effects, at) => {
   const { fields } = effects;
   for (const one of besides(settings, /^sourcerange(\[\d+\])?$/)) {
-    if (one.key === 'rejectstatuscode') at(one).warn('Rejected addresses always receive status 403.');
+    if (one.key === 'rejectstatuscode')
+      at(one).warn('Clients blocked by the IP allowlist always receive HTTP status 403.');
     else if (
       (one.key === 'ipstrategy.depth' && one.value === '1') ||
       one.key.startsWith('ipstrategy.excludedips')
@@ -63,7 +67,7 @@ const allowList: Apply = (settings, effects, at) => {
       effects.behindProxy = { skips: listOf(settings, 'ipstrategy.excludedips'), at: at(one) };
     else
       at(one).refuse(
-        'Routes use the last address that is not a trusted proxy as the client IP. List every proxy in forwardedHeaders.trustedIPs, and set ipStrategy.depth=1.',
+        'Routes take the client IP from the last X-Forwarded-For address that is not a trusted proxy. List every proxy in forwardedHeaders.trustedIPs, and set ipStrategy.depth=1.',
       );
   }
   const voice = at(settings.find(({ key }) => key.startsWith('sourcerange')));
@@ -73,7 +77,8 @@ const allowList: Apply = (settings, effects, at) => {
   if (ranges.length === 0) voice.refuse('The IP allowlist is empty.');
   fields.allowFrom = ranges.filter((range) => {
     if (networkRange(range) !== undefined) return true;
-    if (isIpv6Range(range)) voice.warn(`Route allowlists support only IPv4, so ${range} is denied.`);
+    if (isIpv6Range(range))
+      voice.warn(`Route allowlists support only IPv4, so clients in ${range} will be denied access.`);
     else
       voice.refuse(
         `${JSON.stringify(range.slice(0, 60))} is not a valid IP address or CIDR range, such as 10.0.0.0/8.`,
@@ -97,7 +102,9 @@ const rateLimit: Apply = (settings, { fields }, at) => {
   }
   const most = Math.ceil(Math.max(perSecond, Number(valueOf(settings, 'burst')) || 1));
   if (most !== perSecond)
-    at().warn(`Routes do not support bursts, so each address can send ${most} requests every second.`);
+    at().warn(
+      `Skep routes have no separate burst limit, so the rate limit is set to ${most} requests per second per client address.`,
+    );
   fields.rateLimit = Math.min(most, fields.rateLimit ?? most);
 };
 
@@ -105,13 +112,16 @@ const buffering: Apply = (settings, { fields }, at) => {
   const most = Number(valueOf(settings, 'maxrequestbodybytes') ?? 0);
   if (most !== 0) fields.maxBodyBytes = most;
   const [other] = besides(settings, /^maxrequestbodybytes$/);
-  if (other) at(other).warn('Routes stream bodies without buffering. Only maxRequestBodyBytes applies.');
+  if (other)
+    at(other).warn(
+      'Skep routes stream request and response bodies without buffering. Only maxRequestBodyBytes applies.',
+    );
 };
 
 const redirectScheme: Apply = (settings, effects, at) => {
   const scheme = valueOf(settings, 'scheme') ?? (valueOf(settings, 'entrypoint') && 'https');
   if (scheme?.toLowerCase() === 'https') effects.toHttps = true;
-  else at().warn('Routes can redirect only to HTTPS, so this is ignored.');
+  else at().warn('Skep routes support only HTTP-to-HTTPS redirects, so this redirect is ignored.');
   if ((valueOf(settings, 'port') ?? '443') !== '443') at().warn('Routes always redirect to port 443.');
 };
 

@@ -68,7 +68,7 @@ export const replacePathRegex: Apply = (settings, effects, at) => {
     else if (number <= groups.length) return `$${number}`;
     else
       at().warn(
-        `The expression has no group ${all.slice(0, 40)}, so it expands to an empty string, as in Traefik.`,
+        `The regular expression has no capture group ${all.slice(0, 40)}, so the reference expands to an empty string, as in Traefik.`,
       );
     return '';
   });
@@ -87,7 +87,8 @@ export const stripPrefixRegex: Apply = (settings, { pathSteps }, at) => {
   const all = listed.length > 0 ? listed : listOf(settings, 'regex');
   const from = anyAtStart(all.map((one) => fromGo(one.slice(0, 2 * maxLength)).text.replace(/^\^/, '')));
   const result = all.length === 0 ? '"regex" is required.' : checked({ from, to: '' });
-  if (typeof result === 'string') at().warn(`${result} It is ignored, so instances receive the full path.`);
+  if (typeof result === 'string')
+    at().warn(`${result} The middleware is ignored, so instances receive the full path.`);
   else pathSteps.push({ rewrite: result });
 };
 

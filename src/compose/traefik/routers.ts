@@ -62,7 +62,7 @@ export function routersOf(labels: Labels): Found {
     (one) => !isOld(one) && !/^(enable$|(http|tcp)\.(routers|services|middlewares)\.)/.test(one.key),
   );
   for (const { key, spot } of rest) {
-    if (unneeded.test(key)) spot?.note('This label is not needed for routes.');
+    if (unneeded.test(key)) spot?.note('Skep does not need this Traefik label to create routes.');
     else if (key.startsWith('udp.')) spot?.warn('Routes do not support UDP. Publish the port under "ports".');
     else if (/mid+l?e?l?wares?$/.test(key))
       spot?.refuse(
@@ -193,7 +193,7 @@ export function reach({ owner, settings }: Backend): Reached | string {
         'Skep sets its own session cookie, which expires when the browser closes. Keep only sticky.cookie=true.',
       );
     else if (key.startsWith('healthcheck.'))
-      spot?.warn('Routes use the service\'s "healthcheck" instead of this check.');
+      spot?.warn('Skep uses the service\'s "healthcheck" instead of this Traefik health check.');
     else if (key === 'passhostheader' && isFalse(value))
       spot?.warn("Instances always receive the client's Host header.");
     else if (key.startsWith('loadbalancer.'))

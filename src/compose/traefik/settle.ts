@@ -67,7 +67,7 @@ function oneOf(claims: readonly Claim[]): Claim[] {
   }
   if (route.host === anyHost && https === 'redirect')
     spot.warn(
-      'A certificate cannot cover every hostname, so this route serves plain HTTP. Specify a hostname to use HTTPS.',
+      'This route matches any hostname, so it cannot have a TLS certificate and serves plain HTTP. Specify a hostname to use HTTPS.',
     );
   return [
     { ...first, route: { ...route, ...ofEntryPoints(same), https: route.host === anyHost ? 'off' : https } },

@@ -56,7 +56,7 @@ const leftOut: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^(providers\.)?(docker|swarm)\.constraints|^constraints/,
-    'Skep ignores constraints and creates public routes from all labels. Remove any routers that must stay private.',
+    "Skep ignores Traefik's provider constraints and creates public routes from all labels. Remove any routers that must stay private.",
   ],
 ];
 
@@ -90,7 +90,8 @@ export function staticRemarks(settings: Settings): Remark[] {
       );
   }
   const topics = [...new Set(needless.map(({ written }) => written.split('.')[0]))];
-  if (needless[0]) say(needless[0], 'note', `Edge hosts do not need settings for ${topics.join(', ')}.`);
+  if (needless[0])
+    say(needless[0], 'note', `These Traefik settings are not needed and are ignored: ${topics.join(', ')}.`);
   return [...remarks.values()];
 }
 
@@ -111,7 +112,9 @@ const topicOf = ({ key, written }: Setting): string =>
 
 function trustProblem({ key, value }: Setting): string | undefined {
   if (key.endsWith('.insecure'))
-    return isTrue(value) ? undefined : 'This must be true or false. Routes will not trust any proxy.';
+    return isTrue(value)
+      ? undefined
+      : 'This must be true or false. Until it is fixed, routes will not trust forwarded headers from any proxy.';
   const wrong = value
     .split(',')
     .find((one) => one.trim() !== '' && !ipRangeSchema.safeParse(one.trim()).success);
@@ -131,6 +134,6 @@ function timeRemark({ value }: Setting): [Remark['severity'], string] {
       ]
     : [
         'note',
-        'The longest of these values becomes the route timeout. It limits idle time, not total request time.',
+        'Skep uses the longest of these timeouts as the route timeout, which limits idle time rather than total request time.',
       ];
 }

@@ -133,7 +133,7 @@ describe('middlewares', () => {
       'r.b.middlewares=x',
       `m.x.basicauth.users=ann:${hash}`,
     );
-    expect(said).toMatch(/^7 refused This router restricts access/);
+    expect(said).toMatch(/^7 refused This Traefik router restricts access/);
   });
 
   test('a mistyped setting of a router stops the plan', () =>

@@ -204,7 +204,7 @@ function allClaims(enabled: readonly Labels[], project: Project, definitions: De
     if (claims.length > 5 * applicationLimits.routes) {
       return (
         router.spot.refuse(
-          `An application can have at most ${applicationLimits.routes} routes. Split the file.`,
+          `An application can have at most ${applicationLimits.routes} routes. Split the file into multiple applications.`,
         ) ?? []
       );
     }

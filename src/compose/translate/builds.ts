@@ -88,7 +88,7 @@ function commandBuild({ spot }: Member, { context }: Section, command: readonly 
   spot
     .at('x-skep', 'build', 'command')
     .note(
-      'skep up runs this command on your machine when the sources change, after asking for confirmation.',
+      "When the source files change, 'skep up' asks for confirmation and runs this command on your machine.",
     );
   return {
     command,

@@ -86,7 +86,9 @@ export function limitFields({ service, spot }: Member): Fields {
   if (shares > 1_024)
     spot
       .at('cpu_shares')
-      .warn('CPU shares are capped at the default of 1024. Lower the shares of other services instead.');
+      .warn(
+        'CPU shares are capped at the default of 1024. To prioritize this service, lower cpu_shares for the other services.',
+      );
   return {
     memoryMb: memoryOf(service),
     memoryReservationMb: mebibytes(reservations?.memory ?? service.mem_reservation) || undefined,
@@ -167,7 +169,7 @@ function gpusOf(request: DeviceRequest, spot: Spot): number | undefined {
     spot
       .at('device_ids')
       .warn(
-        'Specific GPUs cannot be selected; the host assigns as many as are listed here. Use count instead.',
+        'Specific GPUs cannot be selected. The host assigns one available GPU for each ID listed here. Use "count" instead.',
       );
   else if (count < 0) spot.warn('Each instance gets one GPU, not all GPUs on the host. For more, set count.');
   return ids.length || (count < 0 ? 1 : count);
@@ -256,6 +258,6 @@ function pullOf({ pull_policy: policy = 'missing', build }: Service, spot: Spot)
   if (!['missing', 'if_not_present', 'build'].includes(policy))
     spot
       .at('pull_policy')
-      .warn('Periodic pulls are not supported. To get a newer image, use skep up --pull.');
+      .warn("Periodic pulls are not supported. To get a newer image, run 'skep up --pull'.");
   return undefined;
 }

@@ -17,7 +17,7 @@ export function deployFields(job: Job, member: Member, isSticky: boolean): Field
     spot
       .at('deploy', 'replicas')
       .warn(
-        'A global service runs one instance on every host, so this number is ignored. Remove it, or change the mode.',
+        'A global service runs one instance on every host, so the replica count is ignored. Remove it, or change the mode.',
       );
   return {
     instances: isGlobal(service) ? 1 : replicasOf(service),
@@ -41,7 +41,7 @@ function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 're
     policy.condition === undefined ? spot.at('restart') : spot.at('deploy', 'restart_policy', 'condition');
   if (!/^(|no|none|always|any|unless-stopped|on-failure(:\d+)?)$/.test(condition))
     place.refuse(
-      'The policy must be no, always, unless-stopped or on-failure. Under deploy: none, any or on-failure.',
+      '"restart" must be no, always, unless-stopped or on-failure. "deploy.restart_policy.condition" must be none, any or on-failure.',
     );
   const isAwaited = members.some(
     (other) => other.service.depends_on?.[name]?.condition === 'service_completed_successfully',
@@ -77,7 +77,7 @@ function restartOf({ service, spot }: Member, retries: number): Fields['restart'
   const { delayMinMs, days, attempts: most } = restartLimits;
   const place = spot.at('deploy', 'restart_policy');
   if (delay > 0 && delay < delayMinMs)
-    place.at('delay').warn('The minimum delay of 1s is used instead. Specify 1s or more.');
+    place.at('delay').warn('This delay is below the minimum, so 1s is used instead. Specify 1s or more.');
   for (const [key, ms] of Object.entries({ delay, window }))
     if (ms > days * 86_400_000) return place.at(key).refuse(`The duration must be at most ${days} days.`);
   if (attempts > most)

@@ -130,7 +130,7 @@ function ownerOf({ uid, gid, mode }: FileUse, spot: Spot, content: SecretUse): P
   const owner = { uid: number(uid, 'uid') ?? content.uid, gid: number(gid, 'gid') ?? content.gid };
   if (content.folder) {
     if (mode !== undefined)
-      spot.at('mode').warn('Files in a directory keep their own modes. Set them with chmod.');
+      spot.at('mode').warn('Files in a mounted directory keep their own permissions. Set them with chmod.');
     return owner;
   }
   // With an owner, Skep's default would shut out all others.
@@ -172,7 +172,7 @@ function contentOf(
     return spot
       .at('content')
       .refuse(
-        'Stored secrets are interpolated only in environment variables, commands and health checks. Set the variable.',
+        'Secrets stored in the cluster are interpolated only in environment variables, commands and health checks. To use this variable here, set it in .env or in the shell.',
       );
   const isSecret =
     environment !== undefined || parts.some((part) => passwords.isSecret(part)) || holdsKeys('', content);

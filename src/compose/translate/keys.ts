@@ -80,7 +80,7 @@ const rows: readonly Row[] = [
   row(
     'refused',
     ofServices('isolation'),
-    'Skep runs standard Linux containers. For stronger isolation, set runtime.',
+    'Skep runs standard Linux containers. For stronger isolation, select another OCI runtime with "runtime".',
     'default',
     'process',
   ),
@@ -130,7 +130,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('cpu_count cpu_percent cpuset cpu_rt_period cpu_rt_runtime'),
-    'This is ignored: the container can use all CPUs, without real-time scheduling. To limit it, use cpus.',
+    'This option is ignored: the container can use all CPUs, without real-time scheduling. To limit CPU usage, set "cpus".',
     0,
   ),
   row(
@@ -154,7 +154,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('device_cgroup_rules'),
-    'Device cgroup rules are ignored. List each device under devices.',
+    'Device cgroup rules are ignored. List each device under "devices".',
   ),
   row(
     'warning',
@@ -166,7 +166,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('pull_refresh_after'),
-    'Periodic pulls are not supported. To get a newer image, use skep up --pull.',
+    "Periodic pulls are not supported. To get a newer image, run 'skep up --pull'.",
   ),
   row(
     'warning',
@@ -192,7 +192,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('deploy.rollback_config.failure_action'),
-    'A failed rollback always pauses. To continue it, use skep resume.',
+    "A rollback always pauses if it fails. To resume it, run 'skep resume'.",
     'pause',
   ),
   row(
@@ -220,7 +220,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     spelled('networks.*.ipam.{driver,config,options}'),
-    'Addresses are assigned from the serviceRange setting. To change the range, use skep settings.',
+    "IP addresses are assigned from the cluster's serviceRange setting. To change the range, use 'skep settings'.",
     'default',
   ),
   row(
@@ -236,7 +236,7 @@ const rows: readonly Row[] = [
     true,
   ),
   // A note is only for a key that does nothing under Compose either.
-  row('note', ofServices('develop attach'), 'This has no effect, as with docker compose up -d.'),
+  row('note', ofServices('develop attach'), "This option has no effect, as with 'docker compose up -d'."),
   row(
     'note',
     ofServices('volumes.consistency'),
@@ -311,7 +311,7 @@ export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
 }
 
 function reportEncrypted(spot: Spot, mesh: Earlier['mesh']): void {
-  const rule = 'Traffic between hosts is encrypted only if the cluster uses a mesh.';
+  const rule = 'Traffic between hosts is encrypted only if the cluster uses a WireGuard mesh network.';
   if (mesh === 'unasked') spot.warn(`${rule} To check your cluster, run skep up --plan.`);
   else if (mesh !== true)
     spot.refuse(

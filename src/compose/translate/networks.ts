@@ -77,7 +77,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
       member.spot
         .at('hostname')
         .warn(
-          `Other services cannot resolve its instances by this name. Use 0.${member.name}, 1.${member.name} and so on.`,
+          `Other services cannot resolve this service's instances by this name. Use 0.${member.name}, 1.${member.name} and so on.`,
         );
   }
   // The name servers know `NAME.NETWORK` only for the default network and shared ones.
@@ -183,7 +183,9 @@ export function networkFields(
   if (networkMode === undefined && mode !== 'default' && mode !== 'bridge' && !sharesNetwork(mode))
     spot
       .at('network_mode')
-      .refuse('This must be host, none, bridge or service:NAME. For another network, use networks.');
+      .refuse(
+        'network_mode must be host, none, bridge or service:NAME. To join another network, use "networks".',
+      );
   if (!['vip', 'dnsrr'].includes(deploy?.endpoint_mode ?? 'vip'))
     spot.at('deploy', 'endpoint_mode').refuse('This must be vip or dnsrr.');
   const hosts = (service.extra_hosts ?? []).map((line) => {

@@ -33,7 +33,7 @@ test.each(
     ['cap_add: [CHOWN, FLY]', 'cap_add[1]: "FLY" must be a capability'],
     ['dns_opt: ["a b"]', 'dns_opt[0]: "a b" must be a DNS option'],
     ['extra_hosts: ["db:nowhere"]', 'extra_hosts[0]: The address is not an IP address'],
-    ['logging: {driver: "a b"}', 'logging.driver: It must be a log driver'],
+    ['logging: {driver: "a b"}', 'logging.driver: It must be a logging driver'],
     [
       'security_opt: ["seccomp=./p.json"]',
       'security_opt[0]: Per-service seccomp profiles are not supported. Remove',

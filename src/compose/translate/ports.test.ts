@@ -43,7 +43,7 @@ test.each([
   ['ports: ["8000-8010:80"]', /^2 note .* port 8000/],
   ['ports: ["8000-8010:80"], scale: 2', /^2 warning .* specify only "80"/],
   ['ports: ["6881/udp"]', /^2 warning .* "6881:6881\/udp"/],
-  ['ports: ["127.0.0.1:53:53/udp"]', /^2 warning .* UDP is not forwarded from 127.0.0.1/],
+  ['ports: ["127.0.0.1:53:53/udp"]', /^2 warning .* UDP ports cannot be published on 127.0.0.1/],
   ['ports: ["127.0.0.1:7400:80"]', /^2 refused .* it is reserved for Skep/],
   ['ports: ["8000-8100"]', /^2 refused services.a.ports: This defines 101 ports without/],
   ['ports: ["21000-21300:21000-21300"]', /2 refused services.a.ports: This defines 301 ports/],

@@ -132,7 +132,7 @@ function addPort(
     if (protocol === 'tcp' && !hostOnly) return all.ports.push(containerPort) > 0;
     const line = `${hostOnly ? '127.0.0.1:' : ''}${containerPort}:${containerPort}/${protocol}`;
     return spot.warn(
-      `Host ports are assigned automatically only for TCP on all interfaces, so this port is reachable only by service name. Specify a host port, as in "${line}".`,
+      `This port is not published, because host ports are assigned automatically only for TCP on all interfaces. It is still reachable by service name. To publish it, specify a host port, as in "${line}".`,
     );
   }
   const isSeveral = Number(service.deploy?.replicas ?? service.scale ?? 1) > 1;
@@ -144,7 +144,7 @@ function addPort(
     spot.note(`The service is published on port ${hostPort}, the first in the range.`);
   if (hostOnly && protocol === 'udp')
     spot.warn(
-      'UDP is not forwarded from 127.0.0.1. Processes on the host can connect using the service name instead.',
+      'UDP ports cannot be published on 127.0.0.1. Processes on the host can connect using the service name instead.',
     );
   // Games and others have their ports in the range from which cells draw. On one host, as in Compose, they still work.
   const isDrawable = isChosen(hostPort) && mode !== 'host' && !hostOnly;

@@ -23,7 +23,9 @@ function loginOf({ service, ...login }: Login, services: Services, spot: Spot): 
   if (own !== undefined || service === undefined) return { guid: own?.member.guid, ...login };
   spot
     .at('forwardAuth', 'service')
-    .refuse('This service is not defined in the file. To refer to an external service, use guid: NAME.');
+    .refuse(
+      'This service is not defined in the file. To refer to a service defined elsewhere in the cluster, use "guid: NAME".',
+    );
   return undefined;
 }
 

@@ -41,13 +41,15 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
       );
     if (main !== undefined && schedule.in !== true)
       return (
-        place.refuse(`A new container would not share the network of ${main.name}. Add "in: true".`) ?? []
+        place.refuse(
+          `The job would run in a new container that does not share the network of ${main.name}. Add "in: true" to run it inside an existing instance.`,
+        ) ?? []
       );
     if (schedule.in === true && schedule.command === undefined)
       return place.refuse('A job that runs inside an instance requires a command.') ?? [];
     if (schedule.in !== true && job.members.some((one) => one.main === member))
       place.warn(
-        `The job runs in a new container, outside the network shared by ${member.name}, and bypasses any VPN on that network. Add "in: true".`,
+        `The job runs in a new container, outside the network shared by ${member.name}, and bypasses any VPN on that network. Add "in: true" to run it inside an existing instance.`,
       );
     const { schedule: cron, timeZone } = inUsualWords({
       schedule: schedule.cron,

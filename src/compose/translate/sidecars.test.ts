@@ -142,16 +142,22 @@ test('a circle, a container of another file, and too many are refused', () => {
 });
 
 test.each([
-  ['hostname: other', /warning services.b.hostname.*Set it on that service/],
-  ['dns: [192.0.2.1]', /warning services.b.dns.*Set it on that service/],
+  ['hostname: other', /warning services.b.hostname.*Set it on the main service/],
+  ['dns: [192.0.2.1]', /warning services.b.dns.*Set it on the main service/],
   ['deploy: {replicas: 3}', /warning services.b.deploy.replicas.*One sidecar runs in each instance of a/],
   ['restart: "no"', /warning services.b.restart.*restarts together with a/],
   ['x-skep: {schedules: {x: {cron: "0 0 * * *"}}}', /refused services.b.x-skep.schedules.*in: true/],
-  ['x-skep: {setup: {kind: run, path: touch}}', /refused services.b.x-skep.setup.*not support steps/],
-  ['x-skep: {main: {kind: run, path: serve}}', /refused services.b.x-skep.main.*not support steps/],
+  [
+    'x-skep: {setup: {kind: run, path: touch}}',
+    /refused services.b.x-skep.setup.*not support setup or action steps/,
+  ],
+  [
+    'x-skep: {main: {kind: run, path: serve}}',
+    /refused services.b.x-skep.main.*not support setup or action steps/,
+  ],
   [
     'x-skep: {lrp: {setup: {kind: run, path: touch}}}',
-    /refused services.b.x-skep.lrp.setup.*not support steps/,
+    /refused services.b.x-skep.lrp.setup.*not support setup or action steps/,
   ],
   ['x-skep: {lrp: {priority: 3}}', /warning services.b.x-skep.lrp.priority/],
   ['x-skep: {routes: [b.example.com]}', /refused services.b.x-skep.routes.*expose/],

@@ -73,14 +73,14 @@ export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>
       `At most ${sidecarsMax} services can share the network of ${main.name}. Attach the rest to a second service.`,
     );
   place.note(
-    `This service runs as a sidecar of ${main.name}. They start, stop and update together, and all restart if one crashes.${lrp['completes'] === 'may' ? ' It stays stopped if it exits with status 0, unless you set "restart: always".' : ''}`,
+    `This service runs as a sidecar of ${main.name}. They start, stop and update together, and all restart if one crashes.${lrp['completes'] === 'may' ? ' The sidecar is not restarted if it exits with status 0, unless you set "restart: always".' : ''}`,
   );
   warnOfSharedKeys(member, main, lrp);
   for (const field of stepFields.filter((one) => lrp[one] !== undefined))
     spot
       .at('x-skep', ...(field in member.extension.lrp ? ['lrp'] : []), field)
       .refuse(
-        `Sidecars do not support steps. Move them into its image or command, or into ${main.name} with a shared volume.`,
+        `Sidecars do not support setup or action steps. Move the steps into the sidecar's image or command, or run them in ${main.name} and share a volume.`,
       );
   return {
     ...Object.fromEntries(Object.entries(lrp).filter(([field]) => Object.hasOwn(sidecarShape, field))),
@@ -113,7 +113,9 @@ function warnOfSharedKeys(
     if (![undefined, textAt(main.service, path)].includes(textAt(service, path)))
       spot
         .at(...path)
-        .warn(`A sidecar inherits this from ${main.name}, so it is ignored here. Set it on that service.`);
+        .warn(
+          `Sidecars inherit this setting from their main service, ${main.name}, so it is ignored here. Set it on the main service.`,
+        );
   }
   const count = service.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas'];
   const isOwnCount = replicasOf(service) !== 1 && replicasOf(service) !== replicasOf(main.service);
@@ -140,7 +142,7 @@ function warnOfSharedKeys(
     spot
       .at('x-skep', 'watchImage')
       .warn(
-        "Only the main container's image is checked for updates. To update this sidecar's image, use skep up --pull.",
+        "Only the main container's image is checked for updates. To update this sidecar's image, run 'skep up --pull'.",
       );
 }
 

@@ -115,7 +115,9 @@ export class Volumes {
     const other = this.#all.get(volume.name);
     if (other === undefined) this.#all.set(volume.name, { volume, spot });
     else if (JSON.stringify(other.volume) !== JSON.stringify(volume))
-      spot.refuse(`This and ${other.spot.place.key} both map to volume ${volume.name}. Rename one of them.`);
+      spot.refuse(
+        `This entry and ${other.spot.place.key} both map to volume ${volume.name}. Rename one of them.`,
+      );
     return volume.name;
   }
 

@@ -49,8 +49,8 @@ function endCheck({ what, isAuthority, notAfter }: CertificateFact, now: number)
   const rotate = 'skep cert rotate-ca start   # containers keep running during the rotation';
   if (leftMs <= 0) {
     const remedy = isAuthority
-      ? 'skep cert rotate-ca --help; every host must rejoin with a token'
-      : 'the agent requests a new certificate automatically: journalctl -u skep | grep certificate_not_renewed. If the request is denied: skep host add root@HOST';
+      ? "every host must rejoin with a token; see 'skep cert rotate-ca --help'"
+      : "the agent requests a new certificate automatically. To check for errors, run 'journalctl -u skep | grep certificate_not_renewed'. If the request was denied, add the host again: skep host add root@HOST";
     return check(id, 'bad', `expired ${spanOf(-leftMs)} ago`, remedy);
   }
   const value = `valid for ${spanOf(leftMs)}`;
@@ -71,7 +71,7 @@ function clockChecks({ certificates }: HostCertificateFacts, now: number): Check
 function nameChecks({ name, certifiedName }: HostCertificateFacts): Check[] {
   if (name === certifiedName) return [];
   const value = `this host is configured as ${name}, but its certificate was issued to ${certifiedName ?? 'an unknown name'}`;
-  const remedy = `set "name: ${certifiedName ?? 'NAME'}", or move the pki directory aside and rejoin with a token`;
+  const remedy = `set "name: ${certifiedName ?? 'NAME'}" in the agent configuration, or rename the pki directory and rejoin with a token`;
   return [check('certificate.name', 'bad', value, remedy)];
 }
 
@@ -79,7 +79,7 @@ function addressChecks({ missingAddress }: HostCertificateFacts): Check[] {
   if (missingAddress === undefined) return [];
   const value = `the etcd certificate does not include address ${missingAddress}, so other members reject it`;
   const remedy =
-    'systemctl restart skep   # revert "address" first; the renewed certificate covers all of this host\'s addresses';
+    'systemctl restart skep   # first revert the "address" setting; the renewed certificate will cover all of this host\'s addresses';
   return [check('certificate.address', 'bad', value, remedy)];
 }
 
@@ -98,7 +98,12 @@ export function trustChecks(trust: Trust | undefined, now: number): Check[] {
   const value = `CA rotation has been in phase ${trust.phase} for ${spanOf(now - trust.at)}`;
   const verdict = now - trust.startedAt > rotationLateMs ? 'warn' : 'ok';
   return [
-    check('authorities', verdict, value, 'skep cert rotate-ca status; then finish or cancel the rotation'),
+    check(
+      'authorities',
+      verdict,
+      value,
+      "run 'skep cert rotate-ca status', then finish or cancel the rotation",
+    ),
   ];
 }
 
@@ -110,7 +115,7 @@ export function contextChecks(
   if (context === undefined) return [];
   const { endsAt, notBefore, renews } = context;
   const again =
-    'ask an admin for a new certificate (skep user add NAME …), then run: skep ctx add FILE. Once it has expired, you can also run: skep host add root@SERVER';
+    "ask an admin for a new certificate (skep user add NAME …), then run 'skep ctx add FILE'. If your certificate has already expired, you can also restore access over SSH: skep host add root@SERVER";
   if (notBefore > now) {
     const value = `your certificate is not valid for another ${spanOf(notBefore - now)}: this machine's clock is behind`;
     return [check('context', 'bad', value, 'timedatectl set-ntp true')];

@@ -87,7 +87,7 @@ export const unjoinedCheck = (server: string): Check =>
     'join',
     'warn',
     'this host has not finished joining as a server',
-    `open the etcd peer port (7402 by default) between it and the other servers. To cancel: skep server rm ${server}`,
+    `open the etcd peer port (7402 by default) between this host and the other servers. To cancel the join: skep server rm ${server}`,
   );
 
 /** About servers that have no problem. */
@@ -95,12 +95,12 @@ function wholeQuorum({ servers }: ClusterFacts): Check {
   const { voters, lost, spare } = votesOf(servers);
   // A server knows the health of the others only when Skep runs their etcd.
   if (lost.length > 0) return check('quorum', 'ok', 'the cluster has a leader; external etcd is not checked');
-  const value = `${voters} of ${voters} servers are healthy; the cluster can lose ${spare}`;
+  const value = `${voters} of ${voters} servers are healthy; the cluster can tolerate the failure of ${spare}`;
   if (voters === 2) {
     return check(
       'quorum',
       'warn',
-      `${value}: two servers are less reliable than one`,
+      `${value}: with two servers, the cluster loses quorum if either one fails`,
       'add a third server: skep agent --join HOST:7400',
     );
   }

@@ -46,7 +46,7 @@ export function etcdChecks(metrics: StoreMetrics, etcdBinary?: string): Check[] 
       alarms.length > 0 ? 'bad' : isWell ? 'ok' : 'unknown',
       alarms.join(', ') || (isWell ? 'none' : 'cannot be checked without quorum'),
       alarms.includes('CORRUPT')
-        ? 'its data is inconsistent with the other servers: run skep server rm HOST, then skep server add HOST'
+        ? "this server's etcd data is inconsistent with the other servers: run 'skep server rm HOST', then 'skep server add HOST'"
         : 'remove unused resources, wait five minutes, then run: skep server defrag',
     ),
   ];
@@ -68,7 +68,7 @@ function versionCheck(version: string, etcdBinary: string | undefined): Check {
 
 /** etcd counts in steps that double: 8 ms, 16 ms, 32 ms. Above one second, the time of an election, nothing works. */
 function fsyncCheck(p99Ms: number | undefined): Check {
-  if (p99Ms === undefined) return check('etcd.fsync', 'ok', 'not enough writes to measure yet');
+  if (p99Ms === undefined) return check('etcd.fsync', 'ok', 'not enough writes yet to measure disk latency');
   const value = `p99 fsync latency is ${p99Ms.toFixed(0)} ms`;
   return check(
     'etcd.fsync',
@@ -133,7 +133,7 @@ export function reachChecks(ways: readonly Reach[]): Check[] {
       'ports',
       'bad',
       `${what} at ${address}: ${problem}`,
-      `check that it is running and that the firewall allows port ${port}: nc -vz ${host} ${port}`,
+      `check that the host is running and that the firewall allows port ${port}: nc -vz ${host} ${port}`,
     );
   });
 }

@@ -39,7 +39,7 @@ export function checkBackup(
       `${path} contains unreadable records: ${first.key} (${first.reason})${others}`,
       {
         field: 'file',
-        hint: 'use --skip-corrupt to restore without them. To list them: skep backup verify FILE',
+        hint: 'use --skip-corrupt to restore without the corrupt records. To list them: skep backup verify FILE',
       },
     );
   }
@@ -47,7 +47,7 @@ export function checkBackup(
   throw new SkepError(
     'ResourceConflict',
     `${path} is a backup of cluster ${header.clusterId}, but this host belongs to ${known}`,
-    { hint: 'check that you are on the right host. Use --anyway to move it to that cluster' },
+    { hint: "check that you are on the right host. Use --anyway to move this host to the backup's cluster" },
   );
 }
 

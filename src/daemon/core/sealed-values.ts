@@ -61,13 +61,13 @@ function keyCheck({ server, ring, servers, closed }: KeyFacts): Check {
   if (closed.length > 0) {
     const remedy =
       holders.length > 0 && !holders.includes(server)
-        ? `start the agent on ${holders.join(' or ')} so that it can distribute the key`
+        ? `start the agent on ${holders.join(' or ')} so that it can distribute the secrets encryption key`
         : `restore a backup with its passphrase, or recreate the secrets: ${howToSetAgain}`;
     return check(id, 'bad', `server ${server} has no key to decrypt ${namesText(closed)}`, remedy);
   }
   const without = names.filter((name) => !holders.includes(name));
   if (without.length === 0) return check(id, 'ok', 'every server has the secrets encryption key');
-  if (holders.length === 0) return check(id, 'ok', 'no secrets depend on the lost key');
-  const remedy = 'check that its agent is running this release and that its disk is writable';
+  if (holders.length === 0) return check(id, 'ok', 'no secrets are encrypted with the lost key');
+  const remedy = "check that the server's agent is running this release and that its disk is writable";
   return check(id, 'warn', `the secrets encryption key is missing on server ${without.join(', ')}`, remedy);
 }

@@ -116,7 +116,7 @@ export function checkRestoredMesh({ mesh }: AgentConfig, hosts: readonly MeshHos
       : ['no mesh, but this host is configured for one', 'without --mesh'];
   throw new SkepError('InvalidRequest', `the cluster in the backup has ${has}`, {
     field: 'mesh',
-    hint: `restore it on a host that was installed ${hint}`,
+    hint: `restore the backup on a host that was installed ${hint}`,
   });
 }
 

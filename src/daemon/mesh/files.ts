@@ -48,7 +48,7 @@ export class MeshFiles {
     const place = read(this.#place, placeSchema);
     if (place !== undefined) return place;
     throw new SkepError('InvalidConfig', `${this.#place} cannot be read`, {
-      hint: 'recreate it with this host\'s address and the mesh range: {"address":"198.18.0.2","range":"198.18.0.0/16"}',
+      hint: 'recreate the file with this host\'s mesh address and the mesh range, for example: {"address":"198.18.0.2","range":"198.18.0.0/16"}',
     });
   }
 

@@ -82,7 +82,7 @@ export class MeshServers {
     const { clientOf, signal, list, name } = this.#options;
     const known = list().servers.toSorted((a, b) => Number(b.name === name) - Number(a.name === name));
     const addresses = [known.flatMap((one) => this.#addressesOf(one.name)?.outer ?? []), this.#outside ?? []];
-    let last: unknown = new SkepError('Unavailable', 'no server has an endpoint');
+    let last: unknown = new SkepError('Unavailable', 'no server has a WireGuard endpoint configured');
     for (const address of new Set(addresses.flat())) {
       try {
         return await clientOf(address).call('setMeshHost', { body }, { signal, deadlineMs: 2 * answerMs });

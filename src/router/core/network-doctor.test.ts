@@ -59,7 +59,9 @@ test('a kernel that cannot bind containers to their addresses is a warning, with
     {
       id: 'network.binding',
       verdict: 'warn',
-      value: expect.stringMatching(/NET_RAW is dropped by default: nft says: Operation not supported$/),
+      value: expect.stringMatching(
+        /NET_RAW capability is dropped by default: nft says: Operation not supported$/,
+      ),
       remedy: expect.stringContaining('CONFIG_NF_TABLES_BRIDGE'),
     },
   ]);

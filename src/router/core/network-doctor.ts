@@ -33,7 +33,7 @@ export interface NetworkProbe {
 /** @param unbound why the kernel refuses the rules that bind containers to their addresses */
 export function bindingChecks(unbound: string | undefined): Check[] {
   if (unbound === undefined) return [];
-  const what = `the kernel cannot prevent address spoofing by containers, so NET_RAW is dropped by default: ${unbound}`;
+  const what = `the kernel cannot prevent address spoofing by containers, so the NET_RAW capability is dropped by default: ${unbound}`;
   const remedy = "use a kernel with CONFIG_NF_TABLES_BRIDGE, such as Debian's, then restart the agent";
   return [check('network.binding', 'warn', what, remedy)];
 }
@@ -77,8 +77,8 @@ const rangeCheck = ({ range, foreignRoutes }: NetworkProbe): Check =>
       first === undefined ? 'ok' : 'bad',
       first === undefined
         ? range
-        : `a route on this host conflicts with the service range ${range}: ${first}`,
-      'remove that route, or change the range before creating any service with ports: skep settings serviceRange=10.66.0.0/16',
+        : `a network route on this host conflicts with the service IP range ${range}: ${first}`,
+      'remove the conflicting route, or change the service IP range before creating any service with ports: skep settings serviceRange=10.66.0.0/16',
     ),
   );
 
@@ -88,7 +88,7 @@ function rulesCheck({ hasRules, hasRouting }: NetworkProbe): Check {
     'systemctl restart skep-rules; journalctl -u skep -n 50   # the agent also reloads the rules automatically';
   const noRules = "Skep's firewall rules are missing, so services are unreachable from this host";
   const noRouting =
-    'routing rule 90 or 91 is missing, so flushing the firewall could expose containers to other machines';
+    "Skep's policy routing rule (ip rule 90 or 91) is missing, so flushing the firewall rules could expose containers to other machines";
   return asked(id, hasRules, (has) =>
     has
       ? asked(id, hasRouting, (isLocked) =>
@@ -118,7 +118,7 @@ const firewallCheck = ({ dropping, range }: NetworkProbe): Check =>
     return check(
       'network.firewall',
       'bad',
-      `chain ${name} in table ${family} ${table} drops connections to services`,
+      `nftables chain ${name} in table ${family} ${table} drops connections to services`,
       `nft insert rule ${family} ${table} ${name} ct mark and 0x1000 == 0x1000 accept   # to persist, add it to /etc/nftables.conf`,
     );
   });

@@ -28,7 +28,7 @@ export function programCheck(
 
     const version = 'found' in banner ? versionIn(banner.found) : 'an old version';
     const remedy =
-      'Skep applies updates automatically. If this lasts over a minute: journalctl -u skep -g program.update_failed';
+      'Skep switches to the new version automatically. If this takes more than a minute, check the log: journalctl -u skep -g program.update_failed';
     return check(id, 'warn', `${version} is still running, but ${file} has been replaced`, remedy);
   });
 }

@@ -173,7 +173,7 @@ async function launch(conf: string): Promise<number> {
       child.once('error', reject);
     });
     child.unref();
-    if (child.pid === undefined) throw new Error('dnsmasq has no pid');
+    if (child.pid === undefined) throw new Error('could not get the PID of dnsmasq');
     return child.pid;
   } finally {
     closeSync(said);

@@ -90,9 +90,9 @@ export class AddressKeeper implements Addresses {
     const { own, clock } = this.#options;
     const link = linkFor(wanted, await hostNetwork(own, signal));
     if (typeof link === 'string') return link;
-    if (isUp(wanted.address)) return 'it is already assigned to the host';
+    if (isUp(wanted.address)) return 'the address is already assigned to the host';
     const other = link.isNeighbour ? await neighbourAt(wanted.address, clock, signal) : undefined;
-    if (other !== undefined) return `it is in use by the machine with MAC address ${other}`;
+    if (other !== undefined) return `the address is in use by the machine with MAC address ${other}`;
     return await failureOf(this.#keepalived.requireInstalled());
   }
 

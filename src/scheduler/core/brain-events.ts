@@ -55,12 +55,12 @@ function linesOf(decision: Decision): Line[] {
         actualLine(
           'instance.suspect',
           decision.record,
-          `${because}; ${isBound(decision.record.value) ? 'waiting for the host to come back' : decision.record.value.presence === 'EVACUATING' ? 'it stays until its replacement is ready' : 'not replaced yet, because the host may come back'}`,
+          `${because}; ${isBound(decision.record.value) ? 'waiting for the host to reconnect' : decision.record.value.presence === 'EVACUATING' ? 'the instance is kept until its replacement is ready' : 'not replaced yet, because the host may reconnect'}`,
         ),
       ];
     case 'evacuate': {
       const what = renewals.has(decision.because.code)
-        ? 'its replacement starts first'
+        ? 'a replacement instance is started first'
         : whatFollows(decision);
       return [actualLine('instance.evacuating', decision.record, `${because}; ${what}`)];
     }

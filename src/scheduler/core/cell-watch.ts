@@ -51,7 +51,7 @@ export function cellEvents(known: KnownCells, state: ClusterState, now: Millis):
     const isUnheard = state.roster?.value.cells[cellId]?.awaitedSince !== undefined;
     const isDrained = state.cellSpecs.get(cellId)?.value.drain !== undefined && instances + tasks === 0;
     const what = isDrained
-      ? 'it went offline after being drained'
+      ? 'the host went offline after being drained'
       : isUnheard
         ? 'it has not connected since the restore or recovery'
         : 'it stopped responding';

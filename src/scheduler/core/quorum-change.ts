@@ -48,7 +48,7 @@ function addMove({ change, members, hosts, now }: ChangeInput): ChangeMove {
     if (member !== undefined) return done('it is a voting member, but is not responding');
     return failed(host === undefined ? 'the host is offline' : 'the host did not join in time');
   }
-  if (member?.isLearner === true) return { do: 'wait', why: 'it is catching up' };
+  if (member?.isLearner === true) return { do: 'wait', why: 'it is still syncing the cluster state' };
   if (host === undefined) return { do: 'wait', why: 'the host is offline' };
   if (!host.canServe) return failed('the host can no longer be a server');
   return host.serves ? { do: 'wait', why: 'it is starting' } : { do: 'order' };

@@ -155,7 +155,7 @@ function aboutLost(
   const at = since + serverReplaceAfterMs;
   const minutes = formatMinutes(serverReplaceAfterMs);
   if (voters.length > wantedServers) {
-    const reason = `unresponsive for ${minutes}, and ${wantedServers} servers are enough`;
+    const reason = `unresponsive for ${minutes}, and the cluster needs only ${wantedServers} servers`;
     return {
       at,
       text: `${server} is unresponsive and will be removed`,

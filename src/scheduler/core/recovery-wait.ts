@@ -16,6 +16,6 @@ export function recoveryWait(state: ClusterState, instance: ActualLrp | undefine
   if (instance === undefined || service === undefined) return undefined;
   return {
     cause: { code: 'recovery', wanted: [service] },
-    change: `see why it is not running: skep why ${service}. To start without it: skep stop ${instanceName(instance.guid, instance.index)}`,
+    change: `see why the dependency is not running: skep why ${service}. To skip waiting, stop the waiting instance so that Skep restarts it: skep stop ${instanceName(instance.guid, instance.index)}`,
   };
 }

@@ -119,7 +119,7 @@ test('a mute replaces the one of its target, notes a name that nothing has, and 
     ['a', 120_000],
   ]);
   expect((await unmute('typo')).ended).toMatchObject([{ target: 'typo' }]);
-  await expect(unmute('typo')).rejects.toThrow('no mute found for typo');
+  await expect(unmute('typo')).rejects.toThrow('no mute rule found for typo');
   expect((await unmute()).ended).toMatchObject([{ target: 'a' }]);
 });
 

@@ -76,7 +76,7 @@ async function twinOf(context: ApiContext, state: ClusterState, body: NewChannel
 function freeName(state: ClusterState, kind: string, twin: string | undefined): string {
   if (twin !== undefined) {
     throw new SkepError('ResourceExists', `channel ${twin} already uses this URL`, {
-      hint: `to change it, add: --name ${twin} --replace`,
+      hint: `to update that channel, add: --name ${twin} --replace`,
     });
   }
   let name = kind;
@@ -88,9 +88,13 @@ function checkedAddress(body: NewChannel) {
   const address = parseChannelUrl(body.url, body);
   if (address.kind === 'heartbeat' && (body.applications.length > 0 || body.severity === 'error')) {
     const hint = 'remove --app and --severity';
-    throw new SkepError('InvalidRequest', 'a heartbeat does not receive alerts, so it cannot have filters', {
-      hint,
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      'a heartbeat channel does not receive alerts, so it cannot have filters',
+      {
+        hint,
+      },
+    );
   }
   if (body.replace && body.name === undefined) {
     throw new SkepError('InvalidRequest', 'specify the channel to replace', {
@@ -119,11 +123,11 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
   const { revision, result } = await write(context, call, keys, ([record, stateRecord]) => {
     if (record !== undefined && !body.replace) {
       throw new SkepError('ResourceExists', `channel ${name} already exists`, {
-        hint: 'to change it, add --replace',
+        hint: 'to update the existing channel, add --replace',
       });
     }
     if (record === undefined && context.replica.state.alertChannels.size >= channelsMax) {
-      const hint = 'remove one: skep alert rm NAME';
+      const hint = 'remove a channel first: skep alert rm NAME';
       throw new SkepError('InvalidRequest', `a cluster can have at most ${channelsMax} channels`, { hint });
     }
     const id = decodeRecord('alertChannel', record)?.id ?? randomName(context.rng);

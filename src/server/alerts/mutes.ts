@@ -59,7 +59,7 @@ const muteAlerts: Handler<'muteAlerts'> = async (context, { body: { forMs, ...gi
     const others = mutesIn(context, record).filter((one) => one.target !== target);
     if (others.length >= mutesMax) {
       const hint = 'mute a whole application or a problem code instead';
-      throw new SkepError('InvalidRequest', `a cluster can have at most ${mutesMax} mutes`, { hint });
+      throw new SkepError('InvalidRequest', `a cluster can have at most ${mutesMax} mute rules`, { hint });
     }
     const message = `muted alerts until ${new Date(mute.until).toISOString()}${reason ? `: ${reason}` : ''}`;
     const events = auditEvents(context, call, target ?? 'alerts', message);
@@ -80,8 +80,8 @@ const unmuteAlerts: Handler<'unmuteAlerts'> = async (context, { query: { target 
     const all = mutesIn(context, record);
     const ended = all.filter((one) => target === undefined || one.target === target);
     if (ended.length === 0) {
-      const message = target === undefined ? 'nothing is muted' : `no mute found for ${target}`;
-      throw new SkepError('ResourceNotFound', message, { hint: 'to list mutes: skep alert ls' });
+      const message = target === undefined ? 'nothing is muted' : `no mute rule found for ${target}`;
+      throw new SkepError('ResourceNotFound', message, { hint: 'to list mute rules: skep alert ls' });
     }
     const left = put(mutesKey, { v: 1, mutes: all.filter((one) => !ended.includes(one)) });
     return {

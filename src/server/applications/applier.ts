@@ -184,7 +184,7 @@ async function withDataWarning(
   if (folders.length === 0) return step;
   return {
     ...step,
-    text: `its data in ${folders.join(', ')} is in an anonymous volume, which updates leave behind: mount a named volume or a tmpfs there`,
+    text: `its data in ${folders.join(', ')} is in an anonymous volume, which is not carried over by an update: mount a named volume or a tmpfs there`,
   };
 }
 

@@ -269,7 +269,7 @@ test('a new service says where its image keeps data that no volume holds', async
   for (const image of images) world.imageVolumes.set(image, ['/data']);
   const { apply } = await world.ended();
   expect(apply.steps.map(({ state, text }) => `${state}: ${text}`)).toEqual([
-    'done: its data in /data is in an anonymous volume, which updates leave behind: mount a named volume or a tmpfs there',
+    'done: its data in /data is in an anonymous volume, which is not carried over by an update: mount a named volume or a tmpfs there',
     'done: 1 of 1 ready',
     'done: 1 of 1 ready',
   ]);

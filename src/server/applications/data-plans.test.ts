@@ -82,7 +82,7 @@ test('the plan says how long a new standby copy will pause, and only once', asyn
   const { world, lines, other } = await running(false);
   const withCopy = shop('db:1', { volumes: [{ name: 'data', standby: {} }] });
   const text = await lines(withCopy);
-  expect(text).toContain('the pause takes about 17 s. This exceeds the limit of 5 s.');
+  expect(text).toContain('pauses the containers for about 17 s. This exceeds the limit of 5 s.');
   expect(text).toMatch(new RegExp(`"pauseLimitMs: 26000".*skep volume move shop/data ${other};`));
   await world.up(withCopy);
   expect(await lines({ ...withCopy, services: shop('db:2').services })).not.toContain('pause');

@@ -193,5 +193,5 @@ function choiceWarnings(state: ClusterState, pins: Pins, { members, unpinned, da
 function choiceText(group: readonly Service[], cellId: string, cells: readonly string[]): string {
   const names = listed(group.map(({ name }) => name));
   const paths = listed([...new Set(group.flatMap(({ lrp }) => writtenPaths(lrp)))]);
-  return `Skep chose ${cellId} from ${listed(cells)} for ${names}, and will keep using that host because of the data in ${paths}. If the data is on another host, specify it: x-skep: {lrp: {placement: {constraints: [${pinText('HOST')}]}}}`;
+  return `Skep chose host ${cellId} (out of ${listed(cells)}) for ${names}, and will keep using it because the data in ${paths} is local to that host. If your data is on another host, add a placement constraint: x-skep: {lrp: {placement: {constraints: [${pinText('HOST')}]}}}`;
 }

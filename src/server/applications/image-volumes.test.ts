@@ -42,7 +42,7 @@ test('it gets a volume that stays through an update, also when nobody can ask th
 test('an image that no cell has: the plan says what is at stake, and only an update adds the volume', async () => {
   const world = await worldWith(undefined);
   expect((await world.plan(shopOf())).warnings.join()).toContain(
-    'cannot check the image for db for VOLUME paths',
+    'cannot check which VOLUME paths the image for db declares',
   );
   await world.up(shopOf());
   world.imageVolumes.set('db:1', ['/data']);

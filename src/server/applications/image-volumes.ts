@@ -320,7 +320,7 @@ function unknownImageWarnings(all: readonly ServiceNeeds[]): string[] {
     .map(({ service }) => service.name);
   if (unknown.length === 0) return [];
   return [
-    `cannot check the image for ${unknown.join(', ')} for VOLUME paths: no reachable host has it yet. Data in a VOLUME that is not listed under \`volumes\` may be left behind when an instance is replaced`,
+    `cannot check which VOLUME paths the image for ${unknown.join(', ')} declares, because no reachable host has the image yet. Data in a VOLUME that is not listed under \`volumes\` may not be carried over when an instance is replaced`,
   ];
 }
 
@@ -329,6 +329,6 @@ function noVolumeWarnings(needs: ServiceNeeds): string[] {
   const paths = unkept(needs.separate ?? [], lrpWithMounts(needs));
   if (paths.length === 0) return [];
   return [
-    `${needs.service.name} stores data in an anonymous volume at ${paths.join(', ')}, and will start without it after an update or on another host. Save the data, then list the path under \`volumes\``,
+    `${needs.service.name} stores data in an anonymous volume at ${paths.join(', ')}, and will start without that data after an update or a move to another host. Back up the data, then list the path under \`volumes\``,
   ];
 }

@@ -195,7 +195,7 @@ export function keptWarnings(
   });
   const left = [...(only ? routes : [])]
     .filter((name) => !file.routes.some((route) => routeName(route) === name))
-    .map((name) => `route ${name} is kept, although it is not in the files`);
+    .map((name) => `route ${name} is kept, although it is not defined in the Compose files`);
   const open = (application && isApplying(application) ? application.apply.steps : [])
     .filter(({ state, action }) => state === 'waiting' && action !== 'keep')
     .filter(({ kind, name }) => only !== undefined && (kind === 'route' || !chosen.includes(name)))
@@ -203,6 +203,6 @@ export function keptWarnings(
       ({ kind, name }) =>
         `this cancels the deployment in progress, which has not yet reached ${kind} ${name}`,
     );
-  const way = only ? 'skep up without service names' : 'skep up with its profile';
+  const way = only ? "'skep up' without service names" : "'skep up' with the service's profile enabled";
   return [...values, ...ports, ...left, ...open].map((text) => `${text}. To fix this, run ${way}`);
 }

@@ -59,7 +59,7 @@ test('a plan warns when it removes the login service of a route that stays', asy
   const forwardAuth = { guid: 'shop_auth', path: '/check' };
   await world.call('addRoute', { body: { name: 'other.test', targets: [{ guid: 'sso' }], forwardAuth } });
   expect((await world.plan(buildShop([]))).warnings).toEqual([
-    'shop_auth provides forward auth for other.test. Without it, all requests there are denied',
+    'shop_auth provides forward auth for other.test. Without this service, all requests to the affected routes are denied',
   ]);
 });
 

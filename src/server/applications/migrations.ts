@@ -66,7 +66,7 @@ function afterStoreRestore(
     return { warning };
   }
   const repeats = (why: string): MigrationNote => ({
-    warning: `${name} may RUN AGAIN: ${why}. If it must not run twice, remove it from the file`,
+    warning: `${name} may RUN AGAIN: ${why}. If it must not run twice, remove it from the Compose file`,
     mayRepeat: true,
   });
   const [last] = runsOf(state, lrp.guid);

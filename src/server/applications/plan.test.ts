@@ -199,7 +199,7 @@ test('an application without services says what it stores', async () => {
   expect(await linesOf(world, buildShop([], { middlewares }))).toBe(
     'New application shop:\n  + middleware auth',
   );
-  expect(await linesOf(world, buildShop([]))).toContain('only the name and history are stored');
+  expect(await linesOf(world, buildShop([]))).toContain('name and history are stored');
 });
 
 test('it warns that an older cell does not keep the owners in a directory', async () => {

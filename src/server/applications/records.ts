@@ -36,7 +36,7 @@ export async function readRevision(
   const decoded = decode('revision', record.value);
   if (decoded.ok) return decoded.value;
   throw new SkepError('Internal', `revision ${number} of ${name} cannot be read: ${decoded.reason}`, {
-    hint: 'redeploy its file: skep up',
+    hint: 'redeploy the application from its Compose file: skep up',
   });
 }
 

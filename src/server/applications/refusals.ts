@@ -75,7 +75,7 @@ export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: R
     if (other.domain === spec.name && own?.services.some(({ guid }) => guid === lrp.guid)) continue;
     throw taken(
       `service ${name} would be named ${lrp.guid}, but a service with that name already exists outside ${spec.name}`,
-      `choose another name, or remove it first: skep rm ${lrp.guid}`,
+      `choose another name, or remove the existing service first: skep rm ${lrp.guid}`,
     );
   }
   for (const name of wantedRoutes) {

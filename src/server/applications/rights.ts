@@ -52,7 +52,7 @@ export function rightsWarnings(state: ClusterState, services: readonly ServiceCh
   const isRawMissed = unbound.length > 0 && expecting.some(({ lrp }) => lrp.networkMode === undefined);
   return [
     strict.length > 0 &&
-      `on ${listed(strict)}, services run with restricted privileges, so sudo, ping and sshd may fail. To use Docker's defaults, set cell.allowDockerRights to true there`,
+      `on ${listed(strict)}, services run with restricted privileges, so sudo, ping and sshd may fail. To use Docker's default privileges, set cell.allowDockerRights to true in the agent configuration`,
     isRawMissed &&
       `NET_RAW is dropped on ${listed(unbound)}, where IP spoofing protection is inactive, so ping may fail. To see why: skep doctor`,
     onHost.length > 0 &&

@@ -39,7 +39,7 @@ export async function changeRoutes(
       place: route,
       specOf(before, portsOf) {
         if (before === undefined || isOwnRoute(before, true, guids)) return checkedRoute(wanted, portsOf);
-        const message = `the route was taken by something else during the deployment, and now routes to ${targetsText(before)}`;
+        const message = `the route was changed outside this deployment while it was in progress, and now points to ${targetsText(before)}`;
         throw new SkepError('InvalidStateTransition', message);
       },
     };

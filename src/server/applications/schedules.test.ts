@@ -80,7 +80,7 @@ describe('in an application', () => {
       body: { cron: 'hourly', job: like, replace: true },
     });
     const { spec } = await world.call('getApplicationSpec', { params: { name: 'shop' } });
-    expect(notes).toEqual([expect.stringContaining('the next skep up for shop')]);
+    expect(notes).toEqual([expect.stringContaining("the next 'skep up' for shop")]);
     expect(spec.services[0]?.schedules).toMatchObject([
       { name: 'night', cron: 'hourly', command: ['report'] },
     ]);

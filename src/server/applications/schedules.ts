@@ -65,7 +65,7 @@ function refuseForeign(application: string, before: Schedule | undefined): void 
   const owner =
     before.application === undefined ? 'was created manually' : `belongs to ${before.application}`;
   throw new SkepError('ResourceExists', `schedule ${before.name} already exists and ${owner}`, {
-    hint: `rename it in the file, or remove the existing one: skep schedule rm ${before.name}`,
+    hint: `rename the schedule in the Compose file, or remove the existing one: skep schedule rm ${before.name}`,
   });
 }
 

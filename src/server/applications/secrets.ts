@@ -68,7 +68,7 @@ function versionsOf(state: ClusterState, name: string, { number, secrets }: Revi
     throw new SkepError(
       'ResourceNotFound',
       `revision ${number} requires version ${secret.version} of ${secretText(secret)}, which has been deleted`,
-      { hint: 'choose another revision, or run `skep up` with the old files' },
+      { hint: "choose another revision, or run `skep up` with that revision's Compose files" },
     );
   }
   return new Map(own.map((one) => [secretKey(one), one.version]));

@@ -78,7 +78,7 @@ export function sidecarWarnings(context: ApiContext, services: readonly ServiceC
     .flatMap(({ next }) => next?.sidecars ?? [])
     .filter((one) => context.images?.volumesOf(imageToRun(one)) === undefined)
     .map(({ name }) => name);
-  const unseen = `cannot check the image for sidecar ${unknown.join(', ')} for VOLUME paths: no reachable host has it yet. Data in a VOLUME that is not listed under \`volumes\` may be left behind when an instance is replaced`;
+  const unseen = `cannot check which VOLUME paths the image for sidecar ${unknown.join(', ')} declares, because no reachable host has the image yet. Data in a VOLUME that is not listed under \`volumes\` may not be carried over when an instance is replaced`;
   return [
     ...starting.flatMap(({ guid, next }) => sidecarNotes(context, guid, next)),
     ...(unknown.length > 0 ? [unseen] : []),

@@ -14,7 +14,7 @@ export function withPauses(prepared: Prepared): { volumes: VolumeChange[]; warni
     const { text, advice } = outlookOf(prepared, change) ?? {};
     if (advice !== undefined)
       warnings.push(
-        `syncing the standby copy of volume ${change.name} may exceed the pause limit. Try: ${advice.hint}`,
+        `syncing the standby copy of volume ${change.name} may require pausing containers for longer than the limit allows. Try: ${advice.hint}`,
       );
     return text === undefined ? change : { ...change, pause: `Each sync pauses the containers. ${text}` };
   });

@@ -151,7 +151,7 @@ export function outdatedWarnings(
     .filter(({ name }) => !changes.some((one) => one.name === name && one.folder !== undefined))
     .map(
       ({ name, fill }) =>
-        `${fill?.folder} has changed since volume ${name} was populated from it. Containers see only the volume. To replace all its data with the directory: skep up --refill ${name}`,
+        `${fill?.folder} has changed since it was copied into volume ${name}, and containers do not see these changes. To replace all data in the volume with the directory's contents: skep up --refill ${name}`,
     );
 }
 

@@ -14,7 +14,7 @@ import { serversOf } from './tokens.ts';
 const challenge: Handler<'challenge'> = async (context, _input, call) => {
   if (context.tickets === undefined || call.caller?.address !== undefined) {
     throw new SkepError('InvalidRequest', 'authentication tickets are only valid on the local socket', {
-      hint: 'use a client certificate over TCP',
+      hint: 'use a client certificate to authenticate over TCP',
     });
   }
   return context.tickets.challenge();

@@ -90,12 +90,17 @@ test('a host that an older release has forgotten is no problem', async () => {
 
 test.each([
   [{ renews: true }, 90, 15, undefined],
-  [{ renews: true }, 90, 13, 'it renews when they run any command with their context'],
+  [
+    { renews: true },
+    90,
+    13,
+    'their certificate renews automatically when they run any skep command with their context',
+  ],
   [
     { application: 'shop' },
     365,
     13,
-    'skep user revoke ann, then skep user add ann --role operator --app shop',
+    "'skep user revoke ann' and 'skep user add ann --role operator --app shop'",
   ],
   [{}, 4, 2, undefined],
   [{}, 4, 0.5, '--role operator --file FILE'],

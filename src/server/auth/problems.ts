@@ -27,7 +27,7 @@ export function caProblems(endsAt: Millis | undefined, now: Millis): FoundProble
   if (found === undefined) return [];
   const short = `the cluster's CA ${found.words}`;
   const text = `${short}, and hosts and users cannot connect without it`;
-  const way = { text: 'rotate it without stopping containers', command: ['cert', 'rotate-ca', 'start'] };
+  const way = { text: 'rotate the CA (containers keep running)', command: ['cert', 'rotate-ca', 'start'] };
   return [problem('certificate.authority', { ...found, short, text, ...advice(way) })];
 }
 
@@ -51,13 +51,13 @@ export function absenceProblems(listed: Listed, trust: TrustNow, now: Millis): F
   const why = whyNoReturn(listed, trust, now);
   const leftMs = returnEndOf(record) - now;
   const away = `${name} is down, and its certificate ${found?.words ?? 'is no longer valid'}`;
-  const add = `add it again (its data is preserved): ${addAgain(name)}`;
+  const add = `add the host again (its data is preserved): ${addAgain(name)}`;
   const orRemove = (text: string) => ({
     subject: name,
     ...advice(
       { text },
       {
-        text: 'remove it if it is permanently gone',
+        text: 'remove the host if it is permanently lost',
         command: ['host', 'rm', name, '--no-uninstall'],
         loses: 'its cluster membership',
       },
@@ -87,8 +87,8 @@ export function userProblems(user: User, now: Millis): FoundProblem[] {
   const flags = `${role} ${application === undefined ? '--file FILE' : `--app ${application}`}`;
   const hint =
     user.renews === true
-      ? 'it renews when they run any command with their context'
-      : `to extend access, replace their context or CI credentials: skep user revoke ${name}, then skep user add ${name} ${flags}`;
+      ? 'their certificate renews automatically when they run any skep command with their context'
+      : `to extend access, run 'skep user revoke ${name}' and 'skep user add ${name} ${flags}', then replace their context or CI credentials`;
   const draft = {
     subject: name,
     since: expiresAt - lateMs,

@@ -26,7 +26,7 @@ const failedReturns = new WeakMap<object, FailedJoins>();
 const returnHost: Handler<'returnHost'> = async (context, { body }, call) => {
   const { expired, address = '' } = call.caller ?? {};
   if (expired?.isHost !== true)
-    throw new SkepError('Unauthenticated', 'only a host with an expired certificate can request readmission');
+    throw new SkepError('Unauthenticated', 'only a host with an expired certificate can request to rejoin');
   const failed = failedReturns.get(context.bbs) ?? new FailedJoins();
   failedReturns.set(context.bbs, failed);
   failed.check(address, context.clock.monotonic());

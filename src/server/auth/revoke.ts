@@ -117,9 +117,13 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
     const isByName = found.some(({ name }) => name === which);
     const newest = host === undefined ? undefined : (JSON.parse(host.value) as { serial?: string }).serial;
     if (isByName && newest !== undefined && !serials.includes(newest)) {
-      throw new SkepError('ResourceConflict', `${which} renewed its certificate in the meantime`, {
-        hint: 'try again',
-      });
+      throw new SkepError(
+        'ResourceConflict',
+        `${which} renewed its certificate while the revocation was in progress`,
+        {
+          hint: 'try again',
+        },
+      );
     }
     const message = `revoked ${serials.length === 1 ? 'certificate' : 'certificates'} ${serials.join(', ')} of ${first.name}`;
     const line = putEvent(context, call, { type: 'auth.certificate', subject: first.name, message });

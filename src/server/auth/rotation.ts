@@ -233,7 +233,7 @@ function notYet(trust: Trust | undefined): SkepError {
 
 function stillUsed(names: readonly string[]): SkepError {
   return new SkepError('ResourceConflict', `the CAs being removed are still used by ${someOf(names, 10)}`, {
-    hint: 'wait for them to renew (`skep cert rotate-ca status`). With --anyway, they lose access and must rejoin with a token',
+    hint: 'wait for them to renew their certificates (see `skep cert rotate-ca status`). If you use --anyway, they lose access and must rejoin with a token',
   });
 }
 

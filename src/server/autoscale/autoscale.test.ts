@@ -66,7 +66,7 @@ async function asleep() {
 
 test('it says that it sleeps, and a request wakes it before the next look', async () => {
   const { report, after } = await asleep();
-  expect((await skep('ps')).out).toContain('asleep until the next request');
+  expect((await skep('ps')).out).toContain('scaled to zero until the next request');
   expect((await skep('why web')).out).toContain('request to shop.test wakes it');
   report('e2', 1);
   expect(await after(0.1)).toBe(1);
@@ -156,10 +156,10 @@ test.each([
   ['run new app --autoscale 0..1 --every-cell', 2, 'cannot both'],
   ['run new app --autoscale 0..1', 0, 'scale it to zero until it has a route'],
   ['update web -y --every-cell', 2, 'cannot both'],
-  ['update web -y --cpus 0.5', 2, 'would never scale up'],
+  ['update web -y --cpus 0.5', 2, 'would never trigger a scale-up'],
   ['update web -y --sleep-after 1m', 2, 'use --autoscale 0..5'],
-  ['scale web 6', 2, 'so it cannot have 6'],
-  ['scale web 4', 0, 'this number may change again'],
+  ['scale web 6', 2, 'so it cannot be scaled to 6'],
+  ['scale web 4', 0, 'instance count may change again'],
 ])('skep %s gets an answer with a reason', async (line, code, text) => {
   await skep('run web app -d --autoscale 2..5 --cpu-percent 70');
   expect(await skep(`${line} -d`)).toMatchObject({ code, err: expect.stringContaining(text) });

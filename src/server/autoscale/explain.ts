@@ -17,7 +17,7 @@ export function explainAutoscale(context: ApiContext, guid: ProcessGuid): string
   if (seen === undefined) return stoppedText(lrp);
   if (!isAsleep(lrp)) return [...awakeText(seen)].join('; ');
   const { routes, silentEdges } = seen;
-  if (routes.length === 0) return 'it will wake shortly, because its last route was removed';
+  if (routes.length === 0) return 'it will scale up from zero shortly, because its last route was removed';
   const deaf =
     silentEdges.length === 0
       ? ''
@@ -45,7 +45,7 @@ function* awakeText(seen: Situation): Generator<string> {
   const awake = whyAwake(seen);
   yield awake === undefined
     ? `it scales to zero after ${waitText(policy.sleepAfterMs)} without requests`
-    : `it stays awake, because ${awake}`;
+    : `it is not scaling to zero, because ${awake}`;
 }
 
 const stoppedText = ({ guid, autoscale }: DesiredLrp): string =>
@@ -65,9 +65,9 @@ export function* autoscaleNotes(
   const isNew = autoscaleText(before?.autoscale) !== autoscaleText(autoscale);
   if (instances === 0 && !isAsleep(next)) yield stoppedText(next);
   else if (before !== undefined && isAsleep(before) && next.generation !== before.generation) {
-    yield `${guid} is asleep. Skep will wake it to verify the new definition`;
+    yield `${guid} is scaled to zero. Skep will start it to verify the new definition`;
   } else if (!isNew && before?.instances !== instances) {
-    yield `${guid} uses autoscaling, so this number may change again. To keep it fixed: skep update ${guid} --no-autoscale`;
+    yield `${guid} uses autoscaling, so its instance count may change again. To disable autoscaling: skep update ${guid} --no-autoscale`;
   }
   if (!isNew) return;
   const sleeps = autoscale.min === 0;
@@ -75,7 +75,7 @@ export function* autoscaleNotes(
     yield noRouteNote(next);
   }
   if (sleeps && service?.publish !== undefined) {
-    yield `only requests through a route keep ${guid} awake. Its published ports are unavailable while it is asleep`;
+    yield `only requests through a route prevent ${guid} from scaling to zero. Its published ports are unavailable while it is scaled to zero`;
   }
 }
 

@@ -282,7 +282,7 @@ describe('a problem', () => {
     [
       'or an image that no cell has',
       (world) => runLrp(world, { image: `app:built-${'a'.repeat(16)}` }),
-      'no reachable host has it',
+      'no reachable host has the image',
     ],
   ])('names a volume %s, and the others are backed up', async (_name, spoil, text) => {
     const world = await shop();

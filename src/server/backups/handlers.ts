@@ -57,7 +57,7 @@ const startClusterBackup: Handler<'startClusterBackup'> = async (context, { body
     if (backup.run === undefined)
       return { ...backup, run: { id, since, by: call.actor, mustCheck: body.check, step: 'open' } };
     throw new SkepError('Busy', 'a cluster backup is already in progress', {
-      hint: 'to watch it: skep backup show',
+      hint: 'to see its progress: skep backup show',
     });
   });
   return { runId: id };

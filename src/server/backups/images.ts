@@ -137,7 +137,7 @@ export async function backUpImages(
   let snapshots = own.length === 0 ? [] : await snapshotsAt(context, repository, signal);
   for (const [id, same] of Map.groupBy(own, (one) => one.id ?? one.name)) {
     const names = same.map(({ name }) => name);
-    let failure = 'no reachable host has it';
+    let failure = 'no reachable host has the image';
     for (const { image, cellId } of same.flatMap(({ name, holders }) =>
       holders.map((cellId) => ({ image: name, cellId })),
     )) {

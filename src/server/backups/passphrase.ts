@@ -49,7 +49,7 @@ export async function lockToSet(
   if (old === undefined || isProved) return lock;
   throw new SkepError('InvalidRequest', 'incorrect passphrase for this cluster: nothing was changed', {
     field: 'passphrase',
-    hint: 'if you have lost it, set a new one first: skep backup passphrase',
+    hint: 'if you have lost the passphrase, set a new one first: skep backup passphrase',
   });
 }
 
@@ -77,7 +77,7 @@ export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (contex
   )
     throw new SkepError(
       'InvalidRequest',
-      `the passphrase also unlocks ${target}, so the request must include the matching passphrase`,
+      `the passphrase also decrypts the backups in ${target}, so the request must include the matching passphrase`,
       {
         field: 'passphrase',
       },
@@ -121,7 +121,7 @@ export async function recordLock(
 }
 
 export const unconfirmedLock =
-  "the cluster state was restored, so the target's passphrase may not decrypt the secrets. Set it again: skep backup passphrase";
+  'the cluster state was restored, so the backup passphrase may not decrypt the secrets. Set the passphrase again: skep backup passphrase';
 
 /**
  * A store restore reverts the keyring's lock, but not the target's key. This locks the secrets with the target's

@@ -34,7 +34,7 @@ export interface Target extends ClusterBackupKeys {
 
 export function noTarget(): SkepError {
   return new SkepError('ResourceNotFound', 'the cluster has no backup target', {
-    hint: 'set one: skep backup to TARGET',
+    hint: 'set a backup target: skep backup to TARGET',
   });
 }
 

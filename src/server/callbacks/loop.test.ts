@@ -233,7 +233,7 @@ test('without its own cell, one that its placement allows sends it, and never on
   broken.add('c');
   await ended(more);
   await clock.advance(5 * 60_000);
-  expect(task()?.callbackError).toBe('host c could not send it: its engine hangs');
+  expect(task()?.callbackError).toBe('host c could not send the callback: its engine hangs');
   broken.delete('d');
   await clock.advance(31_000);
   expect(posts.map(({ cellId }) => cellId)).toEqual(['d', 'c', 'd']);

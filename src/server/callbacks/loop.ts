@@ -102,7 +102,7 @@ async function send(
   cells: readonly CellId[],
   signal: AbortSignal,
 ): Promise<{ readonly end: RoundEnd; readonly cellId?: CellId }> {
-  let reason = 'no eligible host is available to send it';
+  let reason = 'no eligible host is available to send the callback';
   for (const cellId of cells) {
     try {
       const question = {
@@ -113,7 +113,7 @@ async function send(
       return { end: await askCell(context, cellId, 'callback', question, signal, cellDeadlineMs), cellId };
     } catch (error) {
       signal.throwIfAborted();
-      reason = `host ${cellId} could not send it: ${messageOf(error)}`;
+      reason = `host ${cellId} could not send the callback: ${messageOf(error)}`;
     }
   }
   return { end: { kind: 'unsent', reason } };

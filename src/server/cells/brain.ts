@@ -48,7 +48,7 @@ function refuseOtherRange(state: ClusterState, range: string): void {
   const message = `cannot change the range ${range}, because ${who} in it`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'serviceRange',
-    hint: 'the range can only be changed while no service has ports',
+    hint: 'the service IP range can only be changed while no service exposes ports',
   });
 }
 

@@ -30,7 +30,7 @@ const forgetCell: Handler<'forgetCell'> = async (context, { params: { id } }, ca
   const state = await currentState(context, call.signal);
   if (state.cells.has(id)) {
     throw new SkepError('InvalidStateTransition', `cannot forget host ${id} while it is connected`, {
-      hint: `run skep host drain ${id}, then stop its agent`,
+      hint: `run 'skep host drain ${id}', then stop the agent on that host`,
     });
   }
   const held = movableWork(state, id) - keptForVolumes(state, id);
@@ -250,7 +250,7 @@ async function mustFit(
       `${stuck.length > 0 ? 'for the others, ' : ''}use --move-volumes to move their volumes first`,
     );
   throw new SkepError('InsufficientResources', message, {
-    hint: `${[...remedies].join('; ')}; use --anyway to move the rest and leave these running until the deadline, or --force to stop everything`,
+    hint: `${[...remedies].join('; ')}; use --anyway to move the other workloads and leave these running until the drain times out, or --force to stop everything on the host`,
   });
 }
 

@@ -34,7 +34,7 @@ export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {
         ways: [
           { text: 'power them on, or check their network' },
           {
-            text: 'replace their instances if they are permanently gone',
+            text: 'if the hosts are permanently lost, reschedule their instances',
             command,
             loses: 'any containers still running there',
           },
@@ -87,7 +87,7 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
       const ways = [
         { text: startIt },
         {
-          text: 'forget it if it is permanently gone',
+          text: 'remove the host from the list if it is permanently lost',
           command,
           loses: 'its labels and host list entry',
         },

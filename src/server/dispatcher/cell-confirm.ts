@@ -207,7 +207,7 @@ function keptLines(
       .map(({ guid, index, definition }) =>
         line(
           instanceName(guid, index),
-          `, until you run skep rm ${guid}${definition === undefined ? '' : orUntilReplaced}`,
+          `, until you run 'skep rm ${guid}'${definition === undefined ? '' : orUntilReplaced}`,
         ),
       ),
     ...tasks.filter(({ attempt }) => !told.has(attempt)).map(({ guid }) => line(guid, '')),

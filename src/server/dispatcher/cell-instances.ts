@@ -79,7 +79,7 @@ const inDoubt = (name: string): Decision =>
   refuse(
     new SkepError(
       'Unavailable',
-      `cannot determine yet whether ${name} should run, because the restored state is older than the host's report`,
+      `cannot determine yet whether ${name} should run, because the restored cluster state is older than the host's status report`,
     ),
   );
 

@@ -196,7 +196,9 @@ async function register(context: CellContext, params: CellRequestParams<'registe
 async function heartbeat(context: CellContext, params: CellRequestParams<'heartbeat'>) {
   const lives = await extendLease(context, params.leaseId);
   if (lives && isPresentAs(context, params.revision)) return {};
-  const what = lives ? 'registration was written by another request or an older server' : 'lease has expired';
+  const what = lives
+    ? 'the host registration was written by another request or an older server'
+    : 'lease has expired';
   throw new SkepError('ResourceNotFound', `the ${what}: host ${context.cellId} must register again`);
 }
 

@@ -87,7 +87,7 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
         waiting.delete(id);
         stream.refuse(
           new SkepError('Unavailable', `host ${cellId} disconnected before opening the stream`, {
-            hint: 'try again once the host has reconnected: skep hosts',
+            hint: 'try again once the host has reconnected. To check its status: skep hosts',
           }),
         );
       }

@@ -104,7 +104,7 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
         throw wrong(
           'name',
           `a cluster can track at most ${followsMax} repositories`,
-          'remove one: skep app unfollow NAME',
+          'stop tracking another repository first: skep app unfollow NAME',
         );
       // The commits of another branch do not come after those of this one.
       const { head, current, isTag } =
@@ -165,7 +165,7 @@ function waitingDigest(follow: Follow): string {
 
 const movedOn = (name: string): SkepError =>
   new SkepError('InvalidStateTransition', `the branch has a newer commit for ${name}`, {
-    hint: `fetch it first: skep app sync ${name}`,
+    hint: `fetch the latest commit first: skep app sync ${name}`,
   });
 
 async function existing(context: ApiContext, name: string, signal: AbortSignal): Promise<Follow> {

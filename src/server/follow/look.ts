@@ -160,8 +160,8 @@ async function lookAtHead(looking: Looking): Promise<void> {
       throw error;
     const text =
       error.code === 'Unauthorized'
-        ? `it requires permissions that users of ${follow.name} do not have`
-        : 'the cluster rejected its plan';
+        ? `it requires more permissions than a user restricted to application ${follow.name} has`
+        : 'the cluster rejected its deployment plan';
     const details = detailsOf([[error.message, error.hint].filter(Boolean).join('; '), ...known.details]);
     await conclude(looking, { ...known, state: 'refused', text, details });
   }

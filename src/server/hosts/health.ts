@@ -47,7 +47,7 @@ export const getHostHealth: Handler<'getHostHealth'> = async (context, { params:
 
 function clientLacks(context: ApiContext, state: ClusterState, host: CellId): string[] {
   const off = state.cells.get(host)?.value.troubles?.some(({ code }) => code === 'network.off');
-  if (off === true) return ['service networking is unavailable on it'];
+  if (off === true) return ['service networking is unavailable on the host'];
   if (!edgeFactsOf(state, host).isEdge) return [];
   const edge = hostState(state, host, context.dispatcher.edge?.reports().get(host));
   const isDrained = state.cellSpecs.get(host)?.value.drain !== undefined;

@@ -56,7 +56,8 @@ function progressOf(
   record: ActualLrp,
 ): { staysFor?: string; doing: string } {
   if (record.retire !== undefined) return { doing: 'is stopping' };
-  if (state.everyCellLrps.has(guid)) return { staysFor: 'it is tied to its host', doing: 'will stop last' };
+  if (state.everyCellLrps.has(guid))
+    return { staysFor: 'it cannot be moved to another host', doing: 'will stop last' };
   if (runsOnce(state, record)) return { doing: 'is running to completion' };
   const ordinary = slot === 'ordinary' ? undefined : state.actual.get(guid)?.get(index)?.ordinary?.value;
   if (ordinary === undefined) return { doing: 'has not started moving' };

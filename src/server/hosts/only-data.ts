@@ -64,8 +64,8 @@ function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obst
 function keptData(state: ClusterState, host: CellId): Obstacle[] {
   const kept = state.cells.get(host)?.value.keptData;
   if (kept === undefined) return [];
-  const text = `it has data from previous containers: ${kept.newest}${andMore(kept.count - 1)}`;
-  return [{ text, hint: 'convert it to a named volume, or delete it: skep volume kept' }];
+  const text = `it has anonymous volumes left by previous containers: ${kept.newest}${andMore(kept.count - 1)}`;
+  return [{ text, hint: 'convert the data to a named volume, or delete it. To list it: skep volume kept' }];
 }
 
 const backups = (state: ClusterState, host: CellId): Obstacle[] =>

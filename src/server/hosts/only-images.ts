@@ -38,7 +38,8 @@ export async function imagesOnlyOn(
 ): Promise<string[]> {
   const { state } = context.replica;
   const able = [...state.cells].flatMap(([id, { value }]) => (value.knows?.includes(newFields) ? id : []));
-  if (!able.includes(host)) throw new SkepError('InvalidStateTransition', 'it runs an older release');
+  if (!able.includes(host))
+    throw new SkepError('InvalidStateTransition', 'it is running an older Skep version');
   const others = able.filter((id) => id !== host);
   const used = await inSlices(imagesInUse(state), context.clock, signal);
   const only: string[] = [];

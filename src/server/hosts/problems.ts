@@ -20,7 +20,11 @@ export function upkeepProblems({ cellSpecs, cells }: ClusterState): FoundProblem
 function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
   if (upkeep?.kind === 'reboot' && !isPresent) {
     const text = `${host} has not finished rebooting`;
-    return { short: `${host} is rebooting`, text, hint: 'if this takes too long, check its console' };
+    return {
+      short: `${host} is rebooting`,
+      text,
+      hint: "if the reboot takes too long, check the host's system console",
+    };
   }
   const [noun, verb] = upkeep?.kind === 'reboot' ? ['reboot', 'reboot'] : ['removal', 'rm'];
   return {
@@ -28,7 +32,7 @@ function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
     text: `${by} drained ${host} for ${noun}`,
     ...advice(
       {
-        text: 'if the command was interrupted, resume it',
+        text: 'if the command was interrupted, resume the reboot',
         command: ['host', verb, host],
         ...(verb === 'rm' && { loses: 'that host' }),
       },

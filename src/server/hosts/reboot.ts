@@ -92,13 +92,20 @@ async function askHost(
   if (presence === undefined)
     return { refusal: { text: 'it is down', hint: 'power it on, or check its network' } };
   if (!cellKnows(presence, capabilities.reboots))
-    return { refusal: { text: 'it runs an older release', hint: 'upgrade it first: skep upgrade' } };
+    return {
+      refusal: { text: 'it is running an older Skep version', hint: 'upgrade the host first: skep upgrade' },
+    };
   try {
     const { obstacle, ...answer } = await askCell(context, host, 'reboot', {}, signal, answerDeadlineMs);
     return { ...answer, ...(obstacle && { refusal: rebootObstacles[obstacle] }) };
   } catch (error) {
     signal.throwIfAborted();
-    return { refusal: { text: messageOf(error), hint: `see skep host show ${host}, then try again` } };
+    return {
+      refusal: {
+        text: messageOf(error),
+        hint: `check the host with 'skep host show ${host}', then try again`,
+      },
+    };
   }
 }
 
@@ -143,7 +150,7 @@ function otherReboot({ cellSpecs }: ClusterState, host: CellId): Obstacle | unde
     if (value.cellId === host || value.drain?.upkeep?.kind !== 'reboot') continue;
     return {
       text: `the reboot of ${value.cellId} started by ${value.drain.by} is still in progress`,
-      hint: `finish it with skep host reboot ${value.cellId}, or cancel it with skep host undrain ${value.cellId}`,
+      hint: `finish that reboot with 'skep host reboot ${value.cellId}', or cancel it with 'skep host undrain ${value.cellId}'`,
     };
   }
   return undefined;

@@ -129,7 +129,7 @@ function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['
     return state.cells.has(host)
       ? {
           text: `${text}, which cannot be moved to any other host`,
-          hint: `for details: skep host drain --plan ${host}. Move the volume with skep volume move ${name} HOST, or delete it with skep volume rm ${name}`,
+          hint: `run 'skep host drain --plan ${host}' for details. Move the volume with 'skep volume move ${name} HOST', or delete it with 'skep volume rm ${name}'`,
         }
       : {
           text: `${text}, and is down`,
@@ -145,7 +145,7 @@ function boundVolumes(state: ClusterState, host: CellId): { obstacle: Obstacle; 
     if (user === undefined) return [];
     const obstacle = {
       text: `it has the only copy of volume ${name}, which cannot be moved because ${user} runs on every host`,
-      hint: `to back up its data: skep volume backup ${name}. To leave it on the host, add --anyway`,
+      hint: `to back up the volume: skep volume backup ${name}. To remove the host and leave the data on it, add --anyway`,
     };
     return { obstacle, note: `volume ${name} will remain on the host, unavailable to the cluster` };
   });
@@ -169,7 +169,12 @@ async function imageObstacles(
   } catch (error) {
     signal.throwIfAborted();
     const text = `could not check whether it has the only copy of an image: ${messageOf(error)}`;
-    return [{ text, hint: `see skep host show ${host}. If the host is broken, power it off first` }];
+    return [
+      {
+        text,
+        hint: `check the host with 'skep host show ${host}'. If it has failed, power it off before removing it`,
+      },
+    ];
   }
 }
 
@@ -177,7 +182,7 @@ function edgeOf(state: ClusterState, host: CellId) {
   const facts = edgeFactsOf(state, host);
   const named = state.edge.settings?.value.hosts;
   const hosts = named?.includes(host) === true ? named.filter((other) => other !== host) : undefined;
-  const last = { text: 'it is the only edge host', hint: 'choose another one: skep route edge HOST' };
+  const last = { text: 'it is the only edge host', hint: 'choose another edge host: skep route edge HOST' };
   const address = state.cells.get(host)?.value.address ?? 'its address';
   return {
     hosts,
@@ -194,7 +199,7 @@ function copyNotes(state: ClusterState, host: CellId): string[] {
     .map(volumeText)
     .map(
       (name) =>
-        `volume ${name} will lose its standby copy on this host. Check it afterwards: skep volume show ${name}`,
+        `volume ${name} will lose its standby copy on this host. Check the volume after removing the host: skep volume show ${name}`,
     );
 }
 

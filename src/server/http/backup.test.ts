@@ -84,7 +84,7 @@ test('a store that cannot be read is refused with its reason; one that fails lat
   source = () => pages(40, new SkepError('Unavailable', 'etcd: no leader'));
   await download(join(folder, 'b'));
   await expect(verifyBackup(join(folder, 'b'), signal)).rejects.toThrow(
-    'the server could not finish it: etcd: no leader',
+    'the server could not finish writing it: etcd: no leader',
   );
 });
 

@@ -82,7 +82,10 @@ function localCaller({ tickets, isOpen, socketRoles }: IdentifyOptions, request:
   }
   if (isOpen)
     return { name: 'unix socket', roles: [], how: 'open', address: undefined, actor: 'unix socket' };
-  const why = ticket === undefined ? 'no ticket was provided' : 'the ticket is no longer valid';
+  const why =
+    ticket === undefined
+      ? 'no authentication ticket was provided'
+      : 'the authentication ticket is no longer valid';
   return nobody(undefined, `the local socket requires authentication: ${why}`);
 }
 

@@ -165,7 +165,7 @@ async function listenTcp(server: Server, { host, port }: ListenOptions): Promise
     if (code === 'EADDRINUSE') {
       throw new SkepError('ResourceConflict', `port ${port} on ${host} is in use by another process`, {
         field: 'port',
-        hint: `find it with \`ss -ltnp 'sport = :${port}'\` and stop it, or configure another port for this agent`,
+        hint: `find the process with \`ss -ltnp 'sport = :${port}'\` and stop it, or configure another port for this agent`,
         cause: error,
       });
     }

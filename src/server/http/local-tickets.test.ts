@@ -76,5 +76,5 @@ test('challenges and tickets run out, and leave no file', async () => {
 
 test('so many wait at most', () => {
   for (let i = 0; i < 256; i++) tickets.challenge();
-  expect(() => tickets.challenge()).toThrow(/too many commands/);
+  expect(() => tickets.challenge()).toThrow(/too many concurrent/);
 });

@@ -78,7 +78,7 @@ export function localTickets(options: TicketsOptions): Tickets {
     challenge() {
       sweep(clock.monotonic());
       if (waiting.size >= maxWaiting) {
-        throw new SkepError('Busy', 'too many commands are starting at once', { hint: 'try again' });
+        throw new SkepError('Busy', 'too many concurrent skep commands on this host', { hint: 'try again' });
       }
       const ticket = randomName(rng, ticketLength);
       const file = join(folder, randomName(rng));

@@ -253,7 +253,7 @@ async function prepareStream(
 /** The text for the event log. Undefined: this action changes nothing. */
 const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
   install: 'is installing another release',
-  rollback: 'is rolling back to the previous release',
+  rollback: 'is rolling back to the previous Skep version',
   check: 'is checking whether it can install another release',
   last: undefined,
 };

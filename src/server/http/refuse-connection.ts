@@ -175,7 +175,7 @@ export function refuseBadTls(server: TlsServer, refusals: RefusalLog): void {
 /** A client counts until it has shown a valid certificate. Without TLS it counts until its first request. */
 export function boundStrangers(server: Server, refusals: RefusalLog): void {
   const known = strangers((from) =>
-    note(refusals, 'Busy', from, 'too many unauthenticated connections: closed the oldest'),
+    note(refusals, 'Busy', from, 'too many unauthenticated connections; the oldest one was closed'),
   );
   server.on('connection', (connection: Socket) => known.add(connection));
   if (server instanceof TlsServer) {

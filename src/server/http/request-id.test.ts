@@ -62,7 +62,7 @@ test('a command names its request when nobody knows whether the change was made,
   const [read, change] = [await as('mine', 'task show job'), await as('mine', 'task run job app -d')];
   fixture.api.notReady = undefined;
   expect(read).toMatchObject({ code: 7, err: expect.not.stringContaining('mine') });
-  expect(change.err).toContain('  request: mine; see skep events --request mine');
+  expect(change.err).toContain("  request: mine; for details, run 'skep events --request mine");
 });
 
 test('an apply passes its id on to the leader, the brain and the reports of cells', async () => {

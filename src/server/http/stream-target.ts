@@ -96,7 +96,11 @@ function checkQuery(query: StreamQuery): void {
     refuse('exec requires a command', 'arg', 'specify the command after "--": skep exec web/0 -- sh');
   }
   if (kind === 'console' && watch && session === undefined) {
-    refuse('watching requires an existing session', 'session', 'specify a session from `skep console ls`');
+    refuse(
+      'watching a console requires an existing session',
+      'session',
+      'specify a session from `skep console ls`',
+    );
   }
   if (kind === 'upgrade' && !upgradeActionSchema.safeParse(arg[0]).success) {
     refuse(
@@ -109,7 +113,7 @@ function checkQuery(query: StreamQuery): void {
     refuse('an upgrade requires a host', 'cell', 'specify a host listed by skep hosts');
   }
   if (kind === 'doctor' && cell === undefined) {
-    refuse('doctor requires a host, not an instance', 'cell', 'specify the host: cell=host-a');
+    refuse("'skep doctor' requires a host, not an instance", 'cell', 'specify the host: cell=host-a');
   }
   if (cell === undefined) return;
   if (kind === 'console' && (arg.length > 0 || user !== undefined)) {
@@ -123,7 +127,7 @@ function checkQuery(query: StreamQuery): void {
     refuse(`${kind} requires an instance, not a host`, 'cell', 'use NAME/INDEX, such as web/0');
   }
   if (target !== '') {
-    refuse('cannot specify both a host and an instance', 'target', 'remove one of them');
+    refuse('cannot specify both a host and an instance', 'target', 'specify either a host or an instance');
   }
 }
 
@@ -139,7 +143,7 @@ function checkHostShell(state: ClusterState, cell: string, { mayEnterHost }: Str
 export function requireExecOptions(state: ClusterState, cellId: CellId): void {
   const { execOptions } = capabilities;
   if (cellKnows(state.cells.get(cellId)?.value, execOptions)) return;
-  const message = `host ${cellId} runs an older release that does not support ${execOptions.what}`;
+  const message = `host ${cellId} is running an older Skep version that does not support ${execOptions.what}`;
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: `skep upgrade`' });
 }
 
@@ -238,7 +242,7 @@ function notRunning(state: ClusterState, lrp: ActualLrp, now: Millis): SkepError
   const name = instanceName(lrp.guid, lrp.index);
   const { summary, hint } = explainInstance(state, lrp, undefined, now);
   return new SkepError('NotRunning', `${name} is not running: it ${withSpans(summary, now)}`, {
-    hint: hint ?? `wait for it to start: skep ps ${lrp.guid}`,
+    hint: hint ?? `wait for the instance to start. To check its status: skep ps ${lrp.guid}`,
   });
 }
 
@@ -263,7 +267,7 @@ function taskNotRunning(state: ClusterState, task: Task, now: Millis): SkepError
   const { summary, hint } = explainTask(state, task);
   const advice =
     task.state === 'PENDING'
-      ? 'wait for it to start: skep task ls'
+      ? 'wait for the task to start. To check its status: skep task ls'
       : 'tasks run only once, so start a new one';
   return new SkepError('NotRunning', `task "${task.guid}" is not running: it ${withSpans(summary, now)}`, {
     hint: hint ?? advice,

@@ -58,13 +58,13 @@ async function removeStaleSocket(path: string, log: Log): Promise<void> {
   if (!stat.isSocket()) {
     throw new SkepError('InvalidConfig', `${path} exists and is not a socket`, {
       field: 'socketPath',
-      hint: 'move it aside, or choose another socket path',
+      hint: 'move or rename the file, or choose another socket path',
     });
   }
   if (await answers(path)) {
     throw new SkepError('ResourceConflict', `another agent is listening on ${path}`, {
       field: 'socketPath',
-      hint: 'stop it first (`systemctl stop skep`), or use a separate socket and data directory',
+      hint: 'stop the other agent first (`systemctl stop skep`), or use a separate socket and data directory',
     });
   }
   unlinkSync(path);

@@ -162,6 +162,6 @@ function lossOf({ image, id }: PushRecord, needs: readonly Need[]): FoundProblem
       needs.map(({ by }) => by),
       3,
     )}`,
-    hint: `push it again from a machine that has it: skep image push ${image}`,
+    hint: `push the image again from a machine that has it: skep image push ${image}`,
   });
 }

@@ -34,7 +34,7 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
         reasons.push(`host ${cellId}: ${refusal}`);
       }
     }
-    throw new SkepError('ResourceNotFound', reasons[0] ?? 'no reachable host has it');
+    throw new SkepError('ResourceNotFound', reasons[0] ?? 'no reachable host has the image');
   };
   await wire
     .use(copy)

@@ -79,7 +79,7 @@ function cellsToAsk(state: ClusterState, only: CellId | undefined, capability: C
   const unable = cells.flatMap((cellId) => {
     const cell = state.cells.get(cellId)?.value;
     if (cell === undefined) return { cellId, why: 'it is down' };
-    return cellKnows(cell, capability) ? [] : { cellId, why: 'it is running an older release' };
+    return cellKnows(cell, capability) ? [] : { cellId, why: 'it is running an older Skep version' };
   });
   return { able: cells.filter((cellId) => !unable.some((one) => one.cellId === cellId)), unable };
 }
@@ -149,7 +149,7 @@ const removeImage: Handler<'removeImage'> = async (context, { body: { image, cel
 };
 
 function notFound(image: string, cell: CellId | undefined, [silent]: ImageList['silent']): SkepError {
-  const hint = '`skep image ls` lists the images';
+  const hint = 'list images with `skep image ls`';
   if (silent !== undefined)
     return new SkepError(
       'Unavailable',
@@ -195,7 +195,7 @@ async function refuseNeeded(
   if (!isPinned || (await readPushed(bbs, older, signal)).some(Boolean))
     throw refusal(
       `an earlier definition of ${who} uses it, and it may not be available from a registry`,
-      'a rollback would need it: skep history NAME',
+      'a rollback would need this image. To list earlier definitions: skep history NAME',
     );
 }
 

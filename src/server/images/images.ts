@@ -373,8 +373,8 @@ async function lostImageWarnings(
   for (const pushed of pushes) {
     if (pushed === undefined || (await isOnCells(context, state, pushed, signal, lostDeadlineMs))) continue;
     const way = isBuiltName(pushed.image)
-      ? 'Rebuild it by running skep up with the original sources'
-      : `Push it again: skep image push ${pushed.image}`;
+      ? "Rebuild the image by running 'skep up' with the original source files"
+      : `Push the image again: skep image push ${pushed.image}`;
     warnings.push(
       `no reachable host has image ${pushed.image}, so ${before.guid} cannot start with it. ${way}`,
     );

@@ -58,7 +58,7 @@ const logoutRegistry: Handler<'logoutRegistry'> = async (context, { params: { ho
   const { revision, result } = await write(context, call, [registryKey(host)], ([record]) => {
     const before = read(registrySchema, record);
     if (before?.username === undefined) {
-      const hint = '`skep registry ls` lists the configured registries';
+      const hint = 'list the configured registries with `skep registry ls`';
       throw new SkepError('ResourceNotFound', `not logged in to ${host}`, { hint });
     }
     // The settings of a path are only for its login.
@@ -83,7 +83,8 @@ function storing(context: ApiContext, call: Call, registry: Registry, deed: stri
 }
 
 async function sealedPut({ vault }: ApiContext, host: string, password: string, signal: AbortSignal) {
-  if (vault === undefined) throw new SkepError('Unavailable', 'this server cannot encrypt a password');
+  if (vault === undefined)
+    throw new SkepError('Unavailable', 'this server cannot encrypt the registry password');
   const key = loginKey(host);
   return { key, value: await vault.seal(key, new TextEncoder().encode(password), { signal }) };
 }
@@ -119,7 +120,7 @@ async function test(context: ApiContext, source: Source, signal: AbortSignal): P
     }
   }
   throw new SkepError('Unavailable', `nothing was saved: ${reason}`, {
-    hint: 'to save without testing, add --no-test',
+    hint: 'to save the registry settings without testing them, add --no-test',
   });
 }
 

@@ -37,7 +37,7 @@ const changeGrants: Handler<'changeGrants'> = async (
     const [missing] = textsOf(remove).filter((text) => !textsOf(before).includes(text));
     if (missing !== undefined)
       throw new SkepError('ResourceNotFound', `${name} has no grant for ${missing}`, {
-        hint: `to see its grants: skep user grant ${name}`,
+        hint: `to list the granted permissions: skep user grant ${name}`,
       });
     const lists = grantKinds.map((kind) => [
       kind,

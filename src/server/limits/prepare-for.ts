@@ -71,7 +71,7 @@ export async function prepareFor(
 const taken = (what: string, field?: string): SkepError =>
   new SkepError('ResourceExists', what, {
     field,
-    hint: 'choose another one, or ask an operator to run `skep up --plan` to see what is using it',
+    hint: 'change the conflicting value, or ask an operator to run `skep up --plan` to identify the conflict',
   });
 
 /** A refusal may name others. So the caller gets the one that a cluster without them gives, or else only the fact. */
@@ -101,9 +101,13 @@ function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
   const isOwn = (guid: string): boolean =>
     spec.services.some(({ lrp }) => lrp.guid === guid) || isOwnLrp(state, application, guid);
   const refusal = (text: string) =>
-    new SkepError('Unauthorized', `users of ${application} are not allowed to ${text}`, {
-      hint: 'remove it',
-    });
+    new SkepError(
+      'Unauthorized',
+      `users restricted to application ${application} are not allowed to ${text}`,
+      {
+        hint: 'remove it',
+      },
+    );
   const resolve = ({ kind, name }: Asked): Need[] => {
     if (kind === 'unknown') throw refusal(`set the field ${name}`);
     if (kind === 'secret' || kind === 'file')

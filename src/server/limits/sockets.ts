@@ -70,7 +70,7 @@ async function limitedImport(context: ApiContext, query: Query, signal: AbortSig
   if (filled.get(id.name) || (await entryReader(context, signal)(id))?.fill) return query;
   throw new SkepError(
     'Unauthorized',
-    `users of ${id.domain} are not allowed to replace the data in volume ${volumeText(id)}`,
+    `users restricted to application ${id.domain} are not allowed to replace the data in volume ${volumeText(id)}`,
     {
       hint: 'ask a cluster operator, or import into a new volume',
     },

@@ -53,7 +53,7 @@ export async function* cellAnswer(
 }
 
 const unreadable = (): SkepError =>
-  new SkepError('Unavailable', "this release cannot parse the host's response");
+  new SkepError('Unavailable', "this Skep version cannot parse the host's response");
 
 function throwRefusal(text: string): void {
   const control = controlSchema.safeParse(parsed(text)).data;

@@ -17,7 +17,7 @@ export interface CellsToAsk {
 }
 
 const awayText = 'the host that stores them is down';
-const removedText = 'the host that stores them was removed from the cluster';
+const removedText = 'the host that stores the logs was removed from the cluster';
 
 export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   const { since: from, until: to } = query;
@@ -31,7 +31,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   for (const [cellId, { value }] of state.cells) {
     if (!isWanted(cellId)) continue;
     const text =
-      'it is running an older release that does not keep logs from earlier containers: skep upgrade';
+      'it is running an older Skep version that does not keep logs from previous containers. To upgrade: skep upgrade';
     if (cellKnows(value, capabilities.logSearch)) asked.push({ cellId, present: present.get(cellId) ?? [] });
     else if (mayHaveLines(cellId)) missing.push({ reason: 'older', cellId, from, to, text });
   }

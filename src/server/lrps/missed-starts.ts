@@ -84,7 +84,7 @@ const keepRestored = ({ guid }: DesiredLrp) => ({
 });
 
 const otherMount = (lrp: DesiredLrp, used: WrittenPlace): MissedStart => ({
-  text: `the cluster state was restored, but ${lrp.guid} wrote to ${used.volume === undefined ? 'host directory' : 'volume'} ${used.source} at ${pathIn(used)} after that backup, so it will not start without that data`,
+  text: `the cluster state was restored from a backup taken before ${lrp.guid} wrote to ${used.volume === undefined ? 'host directory' : 'volume'} ${used.source} at ${pathIn(used)}. Skep will not start the service without that data`,
   ...advice({ text: 'repeat the skep up or skep update that added this mount' }, keepRestored(lrp)),
 });
 
@@ -136,6 +136,10 @@ export function missedStartProblems(state: ClusterState, now: Millis): FoundProb
     const lrp = state.desired.get(guid)?.value;
     const missed = lrp && wantedInstances(lrp) > 0 ? missedStart(state, lrp, now, last) : undefined;
     if (missed === undefined) return [];
-    return problem('lrp.older', { ...missed, subject: guid, short: `${guid} is older than its data` });
+    return problem('lrp.older', {
+      ...missed,
+      subject: guid,
+      short: `the definition of ${guid} is older than its data`,
+    });
   });
 }

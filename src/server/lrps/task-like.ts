@@ -53,9 +53,9 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
   if (desired.rehearsal !== undefined)
     throw new SkepError(
       'InvalidRequest',
-      `${service} is part of a rehearsal, and a task could escape its isolation`,
+      `${service} is part of a rehearsal, and a task could bypass the rehearsal's isolation`,
       {
-        hint: `run the command inside it: skep exec ${service}`,
+        hint: `run the command inside a running instance: skep exec ${service}`,
       },
     );
   if (named !== undefined && named > 0 && !isWanted(desired, named))
@@ -67,7 +67,7 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
   const lrp = (isRunning && lrpOf(state, instance)) || lrpToStart(state, desired, index, instance);
   refuseOlderTask(state, lrp, now);
   const lastCell = cellId ?? cellOfIndex(desired, index) ?? (instance && lastCellOf(instance));
-  const hint = `run the command inside an instance with skep exec ${service}, or schedule it with --in ${service}`;
+  const hint = `run the command inside an instance with 'skep exec ${service}', or create a schedule with '--in ${service}'`;
   // During an update that adds a VPN, the instance may not have it yet.
   if (like.allowBypass !== true)
     for (const one of [lrp, desired]) refuseBypass('the task', one, { hint, field: 'allowBypass' });

@@ -213,7 +213,7 @@ function refuseLostResult({ resultFile, tmpfs }: TaskSpec): void {
   const message = `the result file ${resultFile} would be lost, because tmpfs ${mount.path} is discarded when the task exits`;
   throw new SkepError('InvalidRequest', message, {
     field: 'resultFile',
-    hint: 'write it to another directory',
+    hint: 'write the result file to a directory outside the tmpfs',
   });
 }
 

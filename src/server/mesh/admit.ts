@@ -22,10 +22,14 @@ export function placeInMesh(
     throw noMesh();
   }
   if (wish === undefined) {
-    throw new SkepError('InvalidRequest', `this cluster uses a mesh, but ${name} is not configured for it`, {
-      field: 'mesh',
-      hint: 'run install.sh with --mesh, and add --endpoint ADDRESS if other hosts can reach this one',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      `this cluster uses a WireGuard mesh network, but ${name} is not configured for it`,
+      {
+        field: 'mesh',
+        hint: 'run install.sh with --mesh, and add --endpoint ADDRESS if other hosts can reach this one',
+      },
+    );
   }
   // The founder writes its record a moment after its start. Until then, its address looks free.
   if (!replica.state.meshHosts.has(server as CellId))

@@ -97,10 +97,12 @@ test('the answer names each cell that is away, older, silent, wrong in time or h
   expect(missing.map(({ code, text }) => `${code}: ${text}`)).toEqual([
     'away: gone has been down since 2026-11-02T08:05:00.000Z, so its metrics are unavailable',
     'silent: metrics from mute are missing: it did not respond within 4 s',
-    expect.stringMatching(/^clock: the clock on ahead is .* ahead, which shifts its metrics$/),
+    expect.stringMatching(
+      /^clock: the clock on ahead is .* ahead, which skews the timestamps of its metrics$/,
+    ),
     'gap: ahead: it cannot write',
-    'older: first is running an older release that does not store metrics: skep upgrade',
-    'older: last is running an older release that does not store metrics: skep upgrade',
+    'older: first is running an older Skep version that does not store metrics. To upgrade: skep upgrade',
+    'older: last is running an older Skep version that does not store metrics. To upgrade: skep upgrade',
   ]);
 });
 

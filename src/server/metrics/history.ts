@@ -48,7 +48,7 @@ export async function metricHistory(
       `the query would return ${points} data points, but the maximum is ${pointsMax}`,
       {
         field: 'stepMinutes',
-        hint: 'use a longer interval or a shorter period',
+        hint: 'use a longer interval or a shorter time range',
       },
     );
   }
@@ -158,12 +158,16 @@ const forgottenSince = ({ events, cells }: ClusterState, { since }: Period): Mis
 const older = (cell: CellId): Missing => ({
   cell,
   code: 'older',
-  text: `${cell} is running an older release that does not store metrics: skep upgrade`,
+  text: `${cell} is running an older Skep version that does not store metrics. To upgrade: skep upgrade`,
 });
 
 function missingOn(cell: CellId, { gaps, now }: CellHistory, answeredAt: Millis): Missing[] {
   const skew = `${spanOf(Math.abs(now - answeredAt))} ${now > answeredAt ? 'ahead' : 'behind'}`;
-  const clock = { cell, code: 'clock', text: `the clock on ${cell} is ${skew}, which shifts its metrics` };
+  const clock = {
+    cell,
+    code: 'clock',
+    text: `the clock on ${cell} is ${skew}, which skews the timestamps of its metrics`,
+  };
   return [
     ...(Math.abs(now - answeredAt) > skewMaxMs ? [clock] : []),
     ...gaps.map((gap) => ({ cell, code: 'gap', text: `${cell}: ${gap}` })),
@@ -197,7 +201,7 @@ const getMetricHistory: Handler<'getMetricHistory'> = async (context, { query },
   const message = `service, task, schedule or host "${name}" not found, and no metrics match that name in this period`;
   const hint =
     didYouMean(name, [...state.desired.keys(), ...state.cells.keys()]) ??
-    'to list names: skep top --all --since 24h';
+    'to list the names that have metrics: skep top --all --since 24h';
   throw new SkepError('ResourceNotFound', message, { field: 'name', hint });
 };
 

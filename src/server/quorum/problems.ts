@@ -12,7 +12,7 @@ export function storeFullProblems(statuses: ServerHealth['statuses']): FoundProb
       short: 'etcd is full',
       text: 'etcd has reached its storage quota. Containers keep running, but the cluster cannot apply changes or replace instances',
       ...advice({
-        text: 'remove unused resources, wait five minutes, then defragment',
+        text: 'remove unused resources, wait five minutes, then defragment etcd',
         command: ['server', 'defrag'],
       }),
     }),

@@ -66,7 +66,9 @@ const addServer: Handler<'addServer'> = async (context, { params: { server } }, 
   const isThere = isServer || presence !== undefined;
   refuseAdding(server, isThere ? { isServer, serving: presence?.serving } : undefined, rows.length);
   const even =
-    rows.length % 2 === 1 ? `; ${rows.length + 1} servers tolerate no more failures than ${rows.length}` : '';
+    rows.length % 2 === 1
+      ? `; ${rows.length + 1} servers provide no more fault tolerance than ${rows.length}`
+      : '';
   return await ask(context, call, { kind: 'add', server, reason: `requested manually${even}` });
 };
 
@@ -221,7 +223,9 @@ function standbyOf(
   const whyFar = (host: string): string | undefined => {
     const far =
       links && rows.find((row) => row.isReachable && links.directMs(host, row.server) === undefined);
-    return far && `it has no healthy direct connection to ${far.server}: skep mesh paths ${host}`;
+    return (
+      far && `it has no healthy direct connection to ${far.server}. For details: skep mesh paths ${host}`
+    );
   };
   const servers = new Set(rows.map(({ server }) => server));
   const hosts = [...state.cells.values()].filter(({ value }) => !servers.has(value.cellId));

@@ -56,7 +56,7 @@ export function draftOf(subject: Subject, name: string): Draft {
   const { drilled } = subject;
   if (drilled && ![...volumes.values()].some((one) => one?.id === drilled.id)) {
     volumes.set(drilled.name, drilled);
-    notes.push('no running service uses the volume, so the drill only verifies the files');
+    notes.push('no running service uses the volume, so the restore drill only verifies the restored files');
   }
   const left = subject.services.flatMap((one) => (subject.completed.has(one.name) ? one.name : []));
   if (left.length > 0)

@@ -44,7 +44,7 @@ export function drawnName({ rng }: ApiContext, application: string): string {
 export function refuseMore(state: ClusterState, application: string): void {
   const open = rehearsalsOf(state).filter(({ phase }) => phase !== 'over');
   const own = open.filter((one) => one.application === application);
-  const hint = 'wait for one to finish, or remove one: skep rehearsal ls';
+  const hint = 'wait for a rehearsal to finish, or remove one. To list them: skep rehearsal ls';
   if (own.length >= rehearsalLimits.perApplication)
     throw new SkepError('Busy', `${application} already has ${own.length} rehearsals`, { hint });
   if (open.length >= rehearsalLimits.atOnce)
@@ -57,7 +57,7 @@ export function refuseWithoutAddresses({ cells }: ClusterState): void {
     'InvalidStateTransition',
     'service networking is not available on any host, so a test copy cannot be isolated from the live services',
     {
-      hint: 'a host requires Docker and an IPv4 address other than 127.0.0.1. For details: skep doctor',
+      hint: 'service networking requires a host with Docker and an IPv4 address other than 127.0.0.1. For details: skep doctor',
     },
   );
 }

@@ -29,7 +29,7 @@ export function hostState(state: ClusterState, cellId: CellId, report: EdgeRepor
 }
 
 export const tooOld =
-  'a route is disabled on this host because its options require a newer release. Run: skep upgrade';
+  'a route is disabled on this host because its options require a newer Skep version. Run: skep upgrade';
 
 /** The host closes them without knowing why: see `closedForOlder`. */
 function unknownRoutes({ cells, edge }: ClusterState, cellId: CellId): EdgeGap[] {

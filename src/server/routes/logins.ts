@@ -40,7 +40,7 @@ export function refuseForeignLogins(state: ClusterState, spec: ApplicationSpec):
       });
     const lrp = state.desired.get(guid)?.value;
     if (lrp === undefined || !isLiving(state, guid))
-      throw refusal('which is not running', 'start it first, or check its name with `skep ps`');
+      throw refusal('which is not running', 'start the service first, or check its name with `skep ps`');
     if (!containerPortsOf(state, lrp).all.includes(port))
       throw refusal(
         `which does not expose port ${port}`,
@@ -49,7 +49,7 @@ export function refuseForeignLogins(state: ClusterState, spec: ApplicationSpec):
     if (lrp.networks?.some((one) => networks.includes(one.name)) || isPublic(state, login)) continue;
     throw refusal(
       `which is not accessible from ${spec.name}`,
-      `join one of its shared networks, or add a route for its login page: skep route add HOST ${withPort(guid, port)}`,
+      `join a network that the auth service shares, or add a route for its login page: skep route add HOST ${withPort(guid, port)}`,
     );
   }
 }

@@ -92,7 +92,7 @@ export function refuseTaken(
     .filter((port) => !isInFront || !isWebPort(port))
     .map((hostPort) => ({ hostPort, protocol: 'tcp' as const }));
   const hintFor = (port: number): string =>
-    `stop that process, or choose other edge hosts: skep route edge HOST…${isWebPort(port) ? ' If it is a proxy that other sites still need: skep route front' : ''}`;
+    `stop that process, or choose other edge hosts: skep route edge HOST…${isWebPort(port) ? ' If that process is a reverse proxy that other sites still need, put Skep in front of it: skep route front' : ''}`;
   return refuseListeners(
     context,
     hosts.filter((host) => canBeEdge(state, host)),
@@ -150,7 +150,7 @@ export function refuseLostPort(
       'InvalidRequest',
       `${next.guid} would no longer expose port ${login.port}, which route ${name} uses for forward auth`,
       {
-        hint: `keep it with --expose ${login.port} until you change the route's port: skep route set ${name} --forward-auth ${next.guid}:PORT/PATH`,
+        hint: `keep the port exposed with '--expose ${login.port}' until you change the route's forward auth port: skep route set ${name} --forward-auth ${next.guid}:PORT/PATH`,
       },
     );
   }
@@ -163,7 +163,7 @@ export function refuseLostPort(
       'InvalidRequest',
       `${next.guid} would no longer expose port ${port}, which route ${routeName(route)} uses`,
       {
-        hint: `keep it with --expose ${port} until you change the route's port: skep route set ${name} --port PORT`,
+        hint: `keep the port exposed with '--expose ${port}' until you change the route's port: skep route set ${name} --port PORT`,
       },
     );
   }

@@ -144,7 +144,7 @@ export function refuseSameServerName(
       `port 443 of ${route.host} is already in use by route ${routeName(other)}`,
       {
         field: 'name',
-        hint: 'remove that route, or set --https off on the HTTP route',
+        hint: "remove that route, or set '--https off' on the HTTP route",
       },
     );
   }

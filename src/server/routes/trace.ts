@@ -109,7 +109,7 @@ async function loginSteps(context: ApiContext, route: Route, { signal }: Call): 
   if (lrp === undefined || problem !== undefined) {
     const hint = isLiving(state, guid)
       ? `skep why ${guid}`
-      : `start it, or run: skep route set ${routeName(route)} --forward-auth SERVICE/PATH`;
+      : `start the auth service, or choose another one: skep route set ${routeName(route)} --forward-auth SERVICE/PATH`;
     return [{ ok: false, text: problem ?? '', hint }];
   }
   const steps = await traceInstances(context, lrp, port, signal);
@@ -128,7 +128,13 @@ async function targetSteps(
   if (lrp === undefined || !isLiving(state, guid)) {
     const ok = !served(state, route).targets.includes(target);
     const text = `${guid} was removed${ok ? ', so its traffic goes to the other services' : ''}`;
-    return [{ ok, text, hint: `recreate it, or run: skep route set ${routeName(route)} SERVICE` }];
+    return [
+      {
+        ok,
+        text,
+        hint: `recreate the service, or point the route to another one: skep route set ${routeName(route)} SERVICE`,
+      },
+    ];
   }
   if (isAsleep(lrp)) return [{ ok: true, text: `${guid}: ${asleepWords}` }];
   if (lrp.instances === 0 && lrp.everyCell !== true)
@@ -144,8 +150,8 @@ const errorSteps = ({ targets, http2, protocol }: RouteView): TraceStep[] =>
     if (!traffic?.errorRate) return [];
     const percent = Math.min(100, Math.ceil((100 * traffic.errorRate) / traffic.rate));
     const otherVersion = http2
-      ? 'If it only supports HTTP/1.1, set --no-http2 on the route'
-      : 'If it only supports HTTP/2, as with gRPC, set --http2 on the route';
+      ? 'If the service only supports HTTP/1.1, set --no-http2 on the route'
+      : 'If the service only supports HTTP/2 (for example, gRPC), set --http2 on the route';
     return {
       ok: false,
       text: `${percent}% of recent requests to ${guid} failed`,

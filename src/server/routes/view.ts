@@ -57,14 +57,14 @@ function whyClosed(
   gaps: readonly (readonly [CellId, readonly EdgeGap[]])[],
 ): string | undefined {
   if (route.host === anyHost && state.edge.settings?.value.front !== undefined)
-    return 'hostnames without their own route go to the existing proxy until you run: skep route front --off';
+    return 'requests for hostnames without a route are forwarded to the existing proxy until you run: skep route front --off';
   for (const [cellId, own] of gaps) {
     const gap = own.find((one) => closes(one, route));
     if (gap === undefined) continue;
     if (gap.reason === tooOld)
-      return `it is disabled on ${cellId} because its options require a newer release`;
+      return `the route is disabled on ${cellId} because its options require a newer Skep version`;
     return gap.port === undefined
-      ? `HAProxy on ${cellId} rejected its configuration`
+      ? `HAProxy on ${cellId} rejected the route's configuration`
       : `port ${gap.port} is already in use on ${cellId}`;
   }
   return undefined;
@@ -90,7 +90,9 @@ export function routeViewer(
   );
   const known = (rows: readonly Traffic[]) => (working.length === 0 ? undefined : total(rows));
   const noEdge =
-    edgeHosts(state).length === 0 ? 'no edge host is available' : 'no edge host has reported it as working';
+    edgeHosts(state).length === 0
+      ? 'no edge host is available'
+      : 'no edge host has reported the route as working';
   const gaps = edgeHosts(state).map((cellId) => {
     const { gaps: all = [] } = hostState(state, cellId, reports.get(cellId));
     return [cellId, all.filter(({ certificate }) => certificate === undefined)] as const;

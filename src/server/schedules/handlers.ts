@@ -76,7 +76,7 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   const lacks = job.kind === 'like' ? specLike(state, { ...job, guid: name as TaskGuid }, now).notes : [];
   const check = (before: Schedule | undefined): void => {
     if (before !== undefined && replace !== true) {
-      const hint = `to change it: skep schedule set ${name}, or add --replace`;
+      const hint = `to change the existing schedule, run 'skep schedule set ${name}' or add --replace`;
       throw new SkepError('ResourceExists', `schedule "${name}" already exists`, { field: 'name', hint });
     }
     if (ifChangedAt !== undefined && before?.changedAt !== ifChangedAt) throw changedMeanwhile(name);
@@ -85,7 +85,7 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   const { application } = result;
   const unclear = unclearTimesOf(result);
   const notes = [
-    application && `the next skep up for ${application} will reset it to match the Compose file`,
+    application && `the next 'skep up' for ${application} will reset this schedule to match the Compose file`,
     unclear && lineOf(unclear),
     isLineInOneWord(argsOf(job))
       ? "its command is a single argument containing spaces, and is not run through a shell. To use a shell: -- sh -c 'COMMAND'"

@@ -40,7 +40,7 @@ async function atThree() {
   };
 }
 
-const stopped = { attempt: 'a', failureReason: 'shop_web/0 stopped before the command started' };
+const stopped = { attempt: 'a', failureReason: 'shop_web/0 stopped before the command began' };
 const cause = { code: 'task-cell-lost' } as const;
 
 test.each([stopped, { cause, failureReason: moveText(cause) }])(

@@ -91,7 +91,7 @@ export function refuseTooMany({ schedules }: ClusterState, added: number): void 
   const count = schedules.size + added;
   if (added === 0 || count <= scheduleLimits.schedules) return;
   const message = `the cluster would have ${count} schedules (the limit is ${scheduleLimits.schedules})`;
-  throw new SkepError('TooLarge', message, { hint: 'remove some first: skep schedule rm NAME' });
+  throw new SkepError('TooLarge', message, { hint: 'remove unused schedules first: skep schedule rm NAME' });
 }
 
 /** Throws when the cluster could never run it. */

@@ -17,7 +17,7 @@ function choiceOf({ schedule, timeZone }: Calendar, set: Setters): Sentence | un
   const meanings = twoMeanings(schedule);
   if (meanings !== undefined)
     return {
-      text: `"${schedule}" runs on more days than it would in cron, where both day fields must match`,
+      text: `"${schedule}" runs on more days than it would in cron, which would require both the day of the month and the day of the week to match`,
       ...advice(
         set.schedule('to keep the current days', meanings.asStored),
         set.schedule('to match cron', meanings.asInCron),

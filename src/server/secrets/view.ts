@@ -42,7 +42,9 @@ function progressOf(
   if (dueSecrets(state, lrp).includes(secret)) {
     if (rollout !== undefined) return { state: 'queued' };
     const isLater = wayToNewVersion(state, lrp) === 'later';
-    return isLater ? { state: 'queued', why: 'a new version does not trigger a rerun' } : { state: 'due' };
+    return isLater
+      ? { state: 'queued', why: 'a new version does not cause the service to run again' }
+      : { state: 'due' };
   }
   if (rollout !== undefined && versions.includes(newest.number))
     return { state: 'updating', update: rollout.id };

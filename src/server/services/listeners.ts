@@ -73,7 +73,7 @@ function ipv6Notes(ports: readonly WantedPort[], hosts: readonly CellId[]): stri
   const external = ports.filter(({ hostOnly }) => !hostOnly).map(({ port }) => `${port}`);
   if (external.length === 0 || hosts.length === 0) return [];
   return [
-    `published ports are IPv4 only, so port ${namesText(external)} is not reachable over IPv6 on ${namesText(hosts)}. Routes support both: skep route add --help`,
+    `published ports are IPv4 only, so port ${namesText(external)} is not reachable over IPv6 on ${namesText(hosts)}. For IPv6, use a route instead: skep route add --help`,
   ];
 }
 

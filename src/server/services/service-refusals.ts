@@ -98,7 +98,11 @@ function refuseContradiction(lrp: Reached): void {
     throw new SkepError('InvalidRequest', message, { field, hint });
   };
   if (service?.dnsrr === true && service.nameInstances !== true)
-    refuse('service.dnsrr', 'dnsrr requires an address for each instance', 'also set service.nameInstances');
+    refuse(
+      'service.dnsrr',
+      'DNS round-robin (dnsrr) requires an IP address for each instance',
+      'also set service.nameInstances',
+    );
   if (networkMode === 'none' && (hasPorts(lrp) || lrp.networks !== undefined))
     refuse(
       'networkMode',

@@ -48,7 +48,7 @@ async function refuseTwin(context: ApiContext, state: ClusterState, body: NewSin
     const { url, tenant } = (await knownTarget(context, name, signal)) ?? {};
     if (isDeepStrictEqual([url, tenant, applications], [body.url, body.tenant, body.applications])) {
       throw new SkepError('ResourceExists', `sink ${name} already sends these logs to this URL`, {
-        hint: `to change it, add: --name ${name} --replace`,
+        hint: `to update that sink, add: --name ${name} --replace`,
       });
     }
   }
@@ -63,7 +63,7 @@ function nameOf({ sinks }: ClusterState, { name, replace }: NewSink, kind: strin
   }
   if (name !== undefined && !replace && sinks.has(name)) {
     throw new SkepError('ResourceExists', `sink ${name} already exists`, {
-      hint: 'to change it, add --replace',
+      hint: 'to update the existing sink, add --replace',
     });
   }
   let free = kind;
@@ -92,11 +92,11 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   const sealed = await sealedPut(context, targetKey(name), text, call.signal);
   const { revision } = await write(context, call, [sinkKey(name), { unique: 'sinks' }], ([record]) => {
     if (!isDeepStrictEqual(decodeRecord('sink', record), before)) {
-      const hint = 'check it with `skep sink ls`, then try again';
+      const hint = 'check the sink with `skep sink ls`, then try again';
       throw new SkepError('ResourceConflict', `sink ${name} was just changed by someone else`, { hint });
     }
     if (before === undefined && context.replica.state.sinks.size >= sinksMax) {
-      const hint = 'remove one: skep sink rm NAME';
+      const hint = 'remove a log sink first: skep sink rm NAME';
       throw new SkepError('InvalidRequest', `a cluster can have at most ${sinksMax} sinks`, { hint });
     }
     const message = `${before ? 'replaced' : 'added'} the sink ${shown} for ${linesText(applications)}`;
@@ -117,14 +117,17 @@ const testSink: Handler<'testSink'> = async (context, { params: { name } }, call
   const target = await targetOf(context, sink, call.signal);
   const older = new Set(olderCells(state).map(({ cellId }) => cellId));
   const asked = [...state.cells.keys()].filter((cellId) => !older.has(cellId));
-  const questions = toEach(asked, { target, text: `test of sink ${name}, sent by ${call.actor}` });
+  const questions = toEach(asked, {
+    target,
+    text: `test message for log sink ${name}, sent by ${call.actor}`,
+  });
   const { answers, silent } = await askCells(context, 'sinkTest', questions, call.signal, testDeadlineMs);
   const cells = [
     ...answers.map(({ cellId, answer }) => ({ cellId, ...answer })),
     ...silent.map(({ cellId, why }) => ({ cellId, failure: `no result from the host: ${why}` })),
     ...[...older].map((cellId) => ({
       cellId,
-      failure: 'the host is running an older release: skep upgrade',
+      failure: 'the host is running an older Skep version. To upgrade: skep upgrade',
     })),
   ].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
   const arrived = cells.filter(({ failure }) => failure === undefined).length;

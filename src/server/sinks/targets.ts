@@ -50,6 +50,6 @@ export async function targetOf(
   if (sealed?.id === id && sealed.version === version) return sinkTargetSchema.parse(sealed);
   if (sealed !== undefined) throw new SkepError('Unavailable', `sink ${name} has just been replaced`);
   throw new SkepError('Unavailable', `the server cannot decrypt the URL of sink ${name}`, {
-    hint: `set it again: skep sink add URL --name ${name} --replace`,
+    hint: `set the URL again: skep sink add URL --name ${name} --replace`,
   });
 }

@@ -89,7 +89,7 @@ test('what the cell of an instance that starts says stands in the answer, by the
   );
   expect(why?.instances[0]).toMatchObject({
     doing: pulling,
-    hint: expect.stringContaining('there is progress'),
+    hint: expect.stringContaining('it makes progress'),
   });
   expect(why?.instances[0]?.silence).toBeUndefined();
 });
@@ -131,12 +131,12 @@ test.each<[string, Answer | undefined, string]>([
   [
     'is newer',
     says({ ...pulling, phase: 'dreaming' }),
-    'could not get details from host a: its response is not supported by this release',
+    'could not get details from host a: its response is not supported by this Skep version',
   ],
   [
     'sends no JSON',
     { channel: 'stdout', text: '{' },
-    'could not get details from host a: its response is not supported by this release',
+    'could not get details from host a: its response is not supported by this Skep version',
   ],
 ])('a cell that %s takes nothing from the answer, and that is said', async (_name, answer, silence) => {
   const { why } = await ask([starting(0, 'a')], undefined, answer === undefined ? {} : { a: answer });

@@ -91,7 +91,7 @@ test('a leader whose member has lost the majority leads no more', async () => {
 test('one silent server of three is no lost quorum', async () => {
   const { healths, leader, problems } = await answerOf(says({ a: 'a', c: 'a' }));
   expect({ healths, leader }).toEqual({ healths: ['leader', 'unknown', 'follower'], leader: 'a' });
-  expect(problems.join()).toContain('etcd is not responding on b (1 of 3 servers): one more failure');
+  expect(problems.join()).toContain('etcd is not responding on b (1 of 3 servers): one more server failure');
 });
 
 const member = (server: string, learner = false): Member => ({
@@ -107,7 +107,7 @@ test('a voter whose join failed is counted and named, although it has no record'
   const { healths, problems } = await answerOf(says({ a: 'a', b: 'a', c: 'a' }), undefined, { members });
   expect(healths).toEqual(['leader', 'follower', 'follower', 'unknown']);
   expect(problems[0]).toBe(
-    'etcd is not responding on d (1 of 4 servers): one more failure would break quorum. If d is permanently gone: skep server rm d',
+    'etcd is not responding on d (1 of 4 servers): one more server failure would cause a loss of quorum. If d is permanently gone: skep server rm d',
   );
 });
 
@@ -125,7 +125,9 @@ test('a server whose store answers but is cut off from the others has no vote, t
     return new Map([...all].map(([id, one]) => [id, { ...one, keepsUp: id !== 'a' }]));
   });
   expect([healths, asked]).toEqual([['unknown', 'follower', 'follower'], [true]]);
-  expect(problems[0]).toContain('a is isolated from the other servers (1 of 3 servers): one more failure');
+  expect(problems[0]).toContain(
+    'a is isolated from the other servers (1 of 3 servers): one more server failure',
+  );
 });
 
 test('a majority that follows a slow leader is not told to recover', async () => {

@@ -59,7 +59,7 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
       ...state.schedules.keys(),
       ...state.cells.keys(),
     ];
-    const hint = didYouMean(name, names) ?? 'to find past names: skep events';
+    const hint = didYouMean(name, names) ?? 'to find the names of removed resources: skep events';
     const kind = asked === undefined ? 'service, task, schedule or host' : storyKindWord(asked);
     const message = `no record of ${kind} "${name}"`;
     throw new SkepError('ResourceNotFound', message, { field: 'name', hint });

@@ -93,7 +93,7 @@ test('a server of an older release would undo it, so it is refused and the serve
   await put('host-b');
   expect(await refusal(begin({ guid: web }))).toMatchObject({
     code: 'InvalidStateTransition',
-    message: 'server host-b is running an older release that would undo the restart',
+    message: 'server host-b is running an older Skep version that would undo the restart',
   });
   await put('host-b', { knows: [rolloutRecords] });
   await begin({ guid: web });

@@ -72,7 +72,7 @@ function describe({ indexes }: RestartRequest, desired: DesiredLrp, atOnce: numb
 function refuseOldServers(state: ClusterState): void {
   const older = olderServer(state, capabilities.rollouts);
   if (older === undefined) return;
-  const message = `server ${older} is running an older release that would undo the restart`;
+  const message = `server ${older} is running an older Skep version that would undo the restart`;
   throw new SkepError('InvalidStateTransition', message, {
     hint: 'upgrade it first: `skep upgrade`. Until then, `skep stop NAME/INDEX` replaces one instance',
   });
@@ -83,7 +83,7 @@ function refuseTwice(lrps: readonly RestartRequest[]): void {
   if (twice === undefined) return;
   throw new SkepError('InvalidRequest', `service "${twice.guid}" is specified twice`, {
     field: 'lrps',
-    hint: 'specify it once, with all indexes',
+    hint: 'specify the service once, with all the instance indexes to restart',
   });
 }
 

@@ -20,6 +20,6 @@ export function unfinishedTask(
   const message = `the pre-update command of the current update has not finished: task ${before?.task}`;
   throw new SkepError('ResourceConflict', message, {
     field: 'before',
-    hint: `wait for it, or cancel it: skep task cancel ${before?.task}`,
+    hint: `wait for the task to finish, or cancel it: skep task cancel ${before?.task}`,
   });
 }

@@ -133,8 +133,8 @@ function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateR
 function refuseCanary(desired: DesiredLrp, { canary }: UpdateRequest): void {
   const wanted = wantedInstances(desired);
   if (canary === undefined || canary < wanted) return;
-  const message = `${desired.guid} has ${wanted === 1 ? 'one instance' : `${wanted} instances`}, so a canary of ${canary} would leave none on the old definition`;
-  const hint = wanted > 1 ? `use ${wanted - 1} or fewer` : 'update it without a canary';
+  const message = `${desired.guid} has ${wanted === 1 ? 'one instance' : `${wanted} instances`}, so a canary count of ${canary} would leave no instances on the old definition`;
+  const hint = wanted > 1 ? `use ${wanted - 1} or fewer` : 'update the service without a canary';
   throw new SkepError('InvalidRequest', message, { field: 'canary', hint });
 }
 
@@ -147,7 +147,7 @@ export function goesOn(state: ClusterState, running: Rollout): SkepError {
   const hint =
     change === undefined
       ? `wait for it to finish, or cancel it: \`skep cancel ${guid}\``
-      : `to watch it: skep update --watch ${guid}. To supersede it with your change, add --take-over`;
+      : `to follow its progress: skep update --watch ${guid}. To replace it with your update, add --take-over`;
   return new SkepError('ResourceConflict', `${what} is in progress: ${done} of ${of} instances replaced`, {
     hint,
   });

@@ -297,7 +297,7 @@ describe('a command before it', () => {
   test('never runs beside another one. Who takes over waits for it', async () => {
     await begin(migrated);
     const third: UpdateRequest = { change: { image: 'web:3' }, takeOver: true };
-    const refused = { hint: 'wait for it, or cancel it: skep task cancel web-before-2' };
+    const refused = { hint: 'wait for the task to finish, or cancel it: skep task cancel web-before-2' };
     expect(await refusal(begin({ ...third, before: ['migrate'] }))).toMatchObject(refused);
     expect(await refusal(planned({ ...third, before: ['migrate'] }))).toMatchObject(refused);
     await begin(third);

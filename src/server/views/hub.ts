@@ -163,7 +163,7 @@ export class ViewHub {
   enter(): () => void {
     if (this.#views >= viewsMax) {
       throw new SkepError('Busy', `this server has reached its limit of ${viewsMax} open views`, {
-        hint: 'close an unused terminal, or use another server: --server HOST:PORT',
+        hint: 'close an unused Skep terminal UI session, or use another server: --server HOST:PORT',
       });
     }
     this.#views += 1;
@@ -245,7 +245,7 @@ export class ViewHub {
       if (held.listeners.size === 0) this.#drop(held);
     }
     if (!isFull()) return;
-    const message = `this server is at capacity, with ${this.#held.size} sorted lists (${this.#rows()} rows) open for other terminals`;
+    const message = `this server is at capacity: other clients have ${this.#held.size} sorted views (${this.#rows()} rows) open`;
     throw new SkepError('Busy', message, {
       hint: 'clear the filter or sort order, close other views, or use another server: --server',
     });

@@ -140,7 +140,7 @@ export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
   if (own === undefined) return;
   throw refusal(
     `${next.guid} cannot switch to or from one instance per host: its "${own.volume}" volumes would get new names and start empty`,
-    'run it under a new name, and transfer the data with `skep volume export` and `skep volume import`',
+    'create the service under a new name, and transfer the data with `skep volume export` and `skep volume import`',
   );
 }
 
@@ -170,7 +170,7 @@ export function ensureVolume(
     const loses =
       existing.driver === undefined ? 'which deletes its data' : 'which does not delete its files';
     throw new SkepError('ResourceExists', `volume ${text} already exists ${has}`, {
-      hint: `choose another name, or remove it first, ${loses}: skep volume rm ${text}`,
+      hint: `choose another name, or remove the existing volume first, ${loses}: skep volume rm ${text}`,
     });
   }
 

@@ -32,13 +32,13 @@ function requireHomeWithData(state: ClusterState, volume: Volume): CellId {
   const { home, data, isNew } = volume;
   const text = volumeText(volume);
   if (home === undefined || isNew === true)
-    throw refusal(`volume ${text} has no data yet`, 'try again after a container has used it');
+    throw refusal(`volume ${text} has no data yet`, 'try again after a container has mounted the volume');
   if (hasSet(state, { cellId: home, id: data })) return home;
   const copy = standbyCopyOf(volume);
   const hint =
     copy && hasSet(state, copy)
       ? `to fail over to its standby copy: skep volume takeover ${text}`
-      : `see: skep volume show ${text}`;
+      : `for details: skep volume show ${text}`;
   throw refusal(
     `volume ${text} is on ${home}, which ${state.cells.has(home) ? 'cannot find its data' : 'is down'}`,
     hint,
@@ -112,7 +112,11 @@ function letBeginEmpty(volume: Volume, actor: string, now: number): Volume | und
   const failed = volume.ended?.['restore'] ?? cutOff;
   if (failed === undefined) return undefined;
 
-  const restore = { ...failed, outcome: 'cancelled', text: `${actor} set it to start empty` } as const;
+  const restore = {
+    ...failed,
+    outcome: 'cancelled',
+    text: `${actor} set the volume to start empty`,
+  } as const;
   return { ...idle, ended: { ...volume.ended, restore } };
 }
 

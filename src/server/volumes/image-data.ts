@@ -86,7 +86,10 @@ export async function directoriesWithData(
   const answers = await Promise.all(running.map(([cellId, image]) => lookup.held([cellId], image, signal)));
   const images = answers.flatMap((held) => [...held.values()].flatMap((image) => image ?? []));
   if (running.length > 0 && images.length === 0) {
-    throw new SkepError('Unavailable', 'no host reported whether its containers have data');
+    throw new SkepError(
+      'Unavailable',
+      "no host reported whether the service's containers have data in anonymous volumes",
+    );
   }
   const declared = images.flatMap(({ volumes }) => volumes);
   return await directoriesAtStake(context, lrp, declared, signal);
@@ -102,7 +105,7 @@ export async function whyDataNeedsPerson(
   if (directories.length > 0)
     return `the new container would start without the anonymous volume data in ${directories.join(', ')}`;
   const [left] = mountedDataLeft(context.replica.state, lrp, lrp);
-  return left && `${left}. To keep it on its host: skep update ${lrp.guid} --sticky`;
+  return left && `${left}. To keep the service on its current host: skep update ${lrp.guid} --sticky`;
 }
 
 /**
@@ -163,7 +166,7 @@ export function imageDataNotes(state: ClusterState): string[] {
       ...(at('container').length > 0 ? [unkeptText(guid, at('container'))] : []),
       ...at('joining').map(
         (path) =>
-          `${guid}'s data in ${path} will move into the parent volume on the next start: skep restart ${guid}`,
+          `${guid}'s data in ${path} will be moved into the volume mounted at a parent path the next time the service starts. To restart it now: skep restart ${guid}`,
       ),
     ];
   });
@@ -225,7 +228,7 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
   const text = `its backups and copies do not include ${of}'s anonymous volume at ${path}`;
   const hint =
     place === 'joining'
-      ? `to include that data, run skep restart ${of}, then create a new backup. Earlier backups remain incomplete`
+      ? `to include that data, run 'skep restart ${of}', then create a new backup. Earlier backups remain incomplete`
       : 'mount a volume at that directory';
   const ways =
     place === 'joining'
@@ -250,7 +253,7 @@ export function refuseOlderHome(state: ClusterState, volumes: readonly Volume[],
     if (joined === undefined) continue;
     throw new SkepError(
       'InvalidStateTransition',
-      `host ${cellId} is running an older release, so ${joined.of} would not find its data for ${joined.path} in volume ${volumeText(volume)} there`,
+      `host ${cellId} is running an older Skep version, so on that host ${joined.of} would not find its data for ${joined.path} in volume ${volumeText(volume)}`,
       { hint: 'upgrade it first: `skep upgrade`' },
     );
   }

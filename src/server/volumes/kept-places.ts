@@ -26,7 +26,7 @@ export async function keptPlaces(
   const unknown = silent.find(({ cellId }) => keepers.includes(cellId));
   if (unknown !== undefined) {
     const message = `could not check whether host ${unknown.cellId} has data for ${lrp.guid}: ${unknown.why}`;
-    throw new SkepError('Unavailable', message, { hint: `see: skep host show ${unknown.cellId}` });
+    throw new SkepError('Unavailable', message, { hint: `for details: skep host show ${unknown.cellId}` });
   }
   return answers.flatMap(({ cellId, answer }) =>
     answer.flatMap(({ heir, path }): InstancePlace[] => {

@@ -13,14 +13,14 @@ export function laterStateProblem(state: ClusterState, volume: Volume): VolumePr
   const name = volumeText(volume);
   const problem = (seen: string, hint: string): VolumeProblem => ({
     severity: 'error',
-    text: `the cluster state was restored, and ${later.cellId} ${seen}, so it cannot be mounted`,
+    text: `the cluster state was restored, and ${later.cellId} ${seen}, so the volume cannot be mounted`,
     hint,
   });
   if (renamedSet([later], volume) === undefined)
-    return problem('has a newer version of it', `choose the active copy: skep volume use ${name}`);
+    return problem('has a newer version of this volume', `choose the active copy: skep volume use ${name}`);
   const commands = [...stopCommands(state, volume), `skep volume rename ${name} ${later.labelled}`];
   return problem(
-    `has it under the name ${later.labelled}`,
+    `has this volume under the name ${later.labelled}`,
     `to repeat the rename: ${commands.join(' && ')}; or to keep this name: skep volume use ${name} ${later.id}`,
   );
 }

@@ -150,7 +150,7 @@ function problemOf(volume: Volume, later: LaterWriter): VolumeProblem {
   const restore = {
     text: 'switch to an older copy',
     command: ['volume', 'restore', volumeText(volume)],
-    loses: 'the writes since the backup',
+    loses: 'data written since the backup',
   };
   return {
     severity: 'error',

@@ -53,7 +53,9 @@ export function refuseTarget(
 ): void {
   const why = whyNoTarget(replica.state, to);
   if (why !== undefined)
-    throw new SkepError('InvalidStateTransition', `host ${to} ${why}`, { hint: `see: skep host show ${to}` });
+    throw new SkepError('InvalidStateTransition', `host ${to} ${why}`, {
+      hint: `for details: skep host show ${to}`,
+    });
   refuseOlderHome(replica.state, volumes, to);
   const [owners] = volumes.flatMap((volume) => whyOtherOwners(replica.state, volume, to) ?? []);
   if (owners !== undefined)

@@ -32,7 +32,7 @@ function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
     ),
     ...folders.map(
       (source) =>
-        `each host has its own ${source}, and an instance can start on any host that allows it. Use --sticky to keep it on one host, or use a volume, which can be moved and copied`,
+        `each host has its own ${source}, and an instance can start on any host that allows this bind mount. Use --sticky to keep the instance on one host, or use a named volume, which Skep can move and copy`,
     ),
   ];
 }

@@ -93,7 +93,7 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   const found = foundSets(state, volume);
   const data = earlierData(found, volume);
   if (data !== undefined) {
-    const text = `${data.cellId} has data for it from a previous cluster, so it cannot be mounted`;
+    const text = `${data.cellId} has data for this volume from a previous cluster, so the volume cannot be mounted`;
     return [
       {
         severity: 'error',
@@ -133,7 +133,7 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
   const last =
     backup?.last === undefined
       ? 'no backup exists yet'
-      : `the last one is ${calmSpan(now - backup.last.at)} old`;
+      : `the latest backup is ${calmSpan(now - backup.last.at)} old`;
   const text = `its backup is ${calmSpan(now - dueAt)} overdue, and ${last}`;
   return [
     {

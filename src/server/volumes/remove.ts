@@ -67,7 +67,7 @@ function refuseInUse(state: ClusterState, volume: Volume): void {
 }
 
 function removalText({ home, data, adopted }: Volume, isLost: boolean): string {
-  if (isLost) return `removed as lost, abandoning its data on ${home}`;
+  if (isLost) return `removed because it was declared lost; its data on ${home} was abandoned`;
   // An adopted Docker volume stays on its cell.
   return home && adopted?.set !== data ? `removed with its data on ${home}` : 'removed';
 }

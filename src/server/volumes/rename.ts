@@ -56,7 +56,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
 
   refuseBusy(volume);
   if (hold !== undefined)
-    throw conflict(`volume ${text} is locked: ${hold.text}`, `see: skep volume show ${text}`);
+    throw conflict(`volume ${text} is locked: ${hold.text}`, `for details: skep volume show ${text}`);
 }
 
 /**
@@ -74,7 +74,7 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
   if (taken.backup !== undefined && taken.backup.ofCluster === undefined)
     throw conflict(
       `volume ${text} is empty, but replacing it would delete the stored password for its backups in ${taken.backup.target}`,
-      `first run: skep volume backup ${text} --off`,
+      `disable the volume's backups first: skep volume backup ${text} --off`,
     );
 }
 

@@ -241,14 +241,14 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
     return warn('its standby copy is on the same host', { text: 'add or uncordon a host' });
   if (!hasTarget(state, volume)) {
     const [owners] = [...state.cells.keys()].flatMap((cellId) => whyOtherOwners(state, volume, cellId) ?? []);
-    const text = `${stands}, and no other host can store one`;
+    const text = `${stands}, and no other host can store a standby copy`;
     return owners === undefined
       ? warn(text, { text: 'add or uncordon a host' })
       : warn(`${text}; ${owners}`, { text: 'add or uncordon a host with the same userns-remap setting' });
   }
   if (copy !== undefined && !hasSet(state, copy))
     return warn(`its standby copy on ${copy.cellId} is unavailable`, {
-      text: 'Skep will create a new one. To do so now',
+      text: 'Skep will create a new standby copy. To create it now',
       command: run('--now'),
     });
   if (standby.failed !== undefined) {
@@ -290,11 +290,11 @@ function lateness(volume: Volume, standby: Standby, now: Millis) {
   const lateMs = now - Math.max(copy === undefined ? nextAt : copy.at + everyMs, since);
   if (copy && pause && nextAt > now && lateMs > Math.min(everyMs, graceMs.waiting))
     return {
-      why: `, but the sync interval is ${spanOf(everyMs)}. Skep is syncing less often because the last pause took ${secondsText(pause.ms)}`,
+      why: `, but the sync interval is ${spanOf(everyMs)}. Skep is syncing less often because the last sync paused containers for ${secondsText(pause.ms)}`,
       ways: [
         { text: 'sync it now', command: ['volume', 'standby', name, '--now'] },
         {
-          text: 'accept the longer interval',
+          text: 'accept the longer sync interval',
           command: ['volume', 'standby', name, '--every', `${Math.ceil((nextAt - copy.at) / 60_000)}m`],
         },
       ],

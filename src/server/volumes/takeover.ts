@@ -83,7 +83,7 @@ function requireCopy(state: ClusterState, volume: Volume, named: Volume): DataSe
   if (!hasSet(state, copy))
     throw refusal(
       `${subject} has a standby copy on ${copy.cellId}, but it is unavailable`,
-      `see: skep host show ${copy.cellId}`,
+      `for details: skep host show ${copy.cellId}`,
     );
   return copy;
 }
@@ -173,7 +173,7 @@ async function confirmCopy(
   await askCell(context, cellId, 'setReady', set, signal, readyDeadlineMs).catch((error: unknown) => {
     throw refusal(
       `host ${cellId} could not confirm that it has a copy of ${volumeText(volume)}: ${messageOf(error)}`,
-      `see: skep host show ${cellId}`,
+      `for details: skep host show ${cellId}`,
     );
   });
 }

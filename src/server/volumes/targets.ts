@@ -49,14 +49,14 @@ export function refuseFixed(state: ClusterState, volume: Volume): void {
   const text = volumeText(volume);
   if (volume.driver !== undefined) {
     throw new SkepError('InvalidRequest', `volume ${text} uses a driver, so its data is stored externally`, {
-      hint: 'any host can mount it directly; copy it on the storage server',
+      hint: "any host can mount this volume directly; to copy its data, use the storage server's own tools",
     });
   }
   const bound = everyCellUser(state, volume);
   if (bound === undefined) return;
   throw new SkepError(
     'InvalidRequest',
-    `volume ${text} is tied to its host because ${bound} runs on every host`,
+    `volume ${text} must stay on its host because ${bound} runs on every host`,
     {
       hint: `to back up its data elsewhere: skep volume backup ${text}`,
     },

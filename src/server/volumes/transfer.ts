@@ -247,7 +247,8 @@ export class Transfer {
           await this.#toReceiver(message);
           free(message);
         } else if (message.kind === 'went') this.#bytes += message.bytes;
-        else if (message.kind === 'pass') this.#text = `copying while in use, pass ${++this.#passes}`;
+        else if (message.kind === 'pass')
+          this.#text = `copying data while the volume is in use, pass ${++this.#passes}`;
         else if (['run', 'end', 'flush'].includes(message.kind)) await this.#toReceiver(message);
         else return oneOf(message, answers);
         this.#job.progress(this.#text + this.#way, this.#bytes);

@@ -225,7 +225,7 @@ function refuseAway({ cells }: ClusterState, volume: Volume, { id, cellId }: Dat
   if (cellId !== volume.home) {
     const message = `the snapshot of volume ${text} is on ${cellId}, but the volume has since moved to ${volume.home}`;
     throw new SkepError('InvalidStateTransition', message, {
-      hint: `move it back first: skep volume move ${text} ${cellId}`,
+      hint: `move the volume back first: skep volume move ${text} ${cellId}`,
     });
   }
   if (!cells.has(cellId)) throw new SkepError('Unavailable', `volume ${text} is on ${cellId}, which is down`);
@@ -279,7 +279,7 @@ export function snapshotOutlook(
 }
 
 const toSnapshot = (text: string, guid: string): Advice =>
-  advice({ text, command: ['rollback', guid, '--data'], loses: 'the writes since the update started' });
+  advice({ text, command: ['rollback', guid, '--data'], loses: 'data written since the update started' });
 
 /** Advises a backup from before the update. A restore takes the newest one, and a later one holds the damage too. */
 function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
@@ -287,7 +287,7 @@ function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
   const lastAt = volume.backup?.last?.at;
   return advice(
     lastAt !== undefined && lastAt < updatedAt
-      ? { text, command: ['volume', 'restore', name], loses: 'the writes since the backup' }
+      ? { text, command: ['volume', 'restore', name], loses: 'data written since the backup' }
       : { text: `${text} from before the update`, command: ['volume', 'backups', name] },
   );
 }

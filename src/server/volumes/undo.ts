@@ -62,7 +62,7 @@ export const switchKind: JobKind<'switch'> = {
   atOnce: 16,
   async run(job) {
     const { set, leastEpoch } = job.job;
-    const stoppedAt = await stopUsers(job, 'it is switching to another copy');
+    const stoppedAt = await stopUsers(job, 'the volume is being switched to another copy');
     const [old] = job.volumes;
     await requireReady(job, old, set, false);
 

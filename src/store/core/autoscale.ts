@@ -15,7 +15,7 @@ export function refuseAutoscale({ guid, autoscale, everyCell, instances, cpuMill
   if (everyCell === true) {
     throw refusal(
       `${guid} cannot both autoscale and run one instance on every host`,
-      'turn one off with `skep update` and --no-autoscale or --no-every-cell',
+      'disable one of these modes by running `skep update` with --no-autoscale or --no-every-cell',
     );
   }
   if (min > max) throw refusal(`the range ${min}..${max} is empty`, `put the minimum first: ${max}..${min}`);
@@ -27,14 +27,14 @@ export function refuseAutoscale({ guid, autoscale, everyCell, instances, cpuMill
   }
   if (cpuPercent !== undefined && cpuMilli > 0 && cpuPercent * upAbove >= cpuMilli / 10) {
     throw refusal(
-      `each instance of ${guid} is limited to ${cpuMilli / 10}% of a core, so a target of ${cpuPercent}% would never scale up`,
+      `each instance of ${guid} is limited to ${cpuMilli / 10}% of a CPU core, so a CPU target of ${cpuPercent}% would never trigger a scale-up`,
       `use --cpu-percent ${Math.ceil(cpuMilli / 15)}, or raise --cpus`,
     );
   }
   if (instances > 0 && instances !== withinRange(autoscale, instances)) {
     throw refusal(
-      `${guid} autoscales within ${min}..${max} instances, so it cannot have ${instances}`,
-      `use --autoscale ${Math.min(min, instances)}..${Math.max(max, instances)}, or set a fixed number: skep update ${guid} --no-autoscale -n ${instances}`,
+      `${guid} autoscales between ${min} and ${max} instances, so it cannot be scaled to ${instances}`,
+      `use '--autoscale ${Math.min(min, instances)}..${Math.max(max, instances)}', or set a fixed instance count: skep update ${guid} --no-autoscale -n ${instances}`,
       'instances',
     );
   }

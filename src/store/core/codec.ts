@@ -53,7 +53,7 @@ function wholeRoute(json: unknown): unknown {
 /** For a caller that writes records of any kind. */
 export function encodeAt(key: string, value: RecordValue): string {
   const kind = parseKey(key)?.kind;
-  if (kind === undefined) throw new Error(`${key} is not the key of a record`);
+  if (kind === undefined) throw new Error(`${key} is not a valid record key`);
   return encode(kind, value);
 }
 

@@ -41,7 +41,7 @@ const known: readonly Known[] = [
     pattern: /address already in use/,
     code: 'Unavailable',
     says: 'an etcd port is already in use',
-    hint: 'stop the process that is using it, or configure different etcd ports',
+    hint: 'stop the process that is using the port, or configure different etcd ports',
   },
   {
     pattern: /cannot assign requested address/,
@@ -71,7 +71,7 @@ const known: readonly Known[] = [
     pattern: /permanently removed from the cluster/,
     code: 'InvalidConfig',
     says: 'this server was removed from the cluster',
-    hint: 'to bring it back, empty the data directory and rejoin; or run it without the server role (--server=false)',
+    hint: 'to make this host a server again, empty the data directory and rejoin the cluster. Otherwise, run the agent without the server role (--server=false)',
     isRemoved: true,
   },
   {

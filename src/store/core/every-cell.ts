@@ -20,6 +20,6 @@ export function refuseScaling({ guid, everyCell }: Pick<DesiredLrp, 'guid' | 'ev
   const message = `${guid} runs one instance on every eligible host, so it cannot be scaled`;
   throw new SkepError('InvalidRequest', message, {
     field: 'instances',
-    hint: `use placement tags to select the hosts. To set a fixed number: skep update ${guid} --no-every-cell -n N`,
+    hint: `use placement tags to select the hosts. To set a fixed instance count: skep update ${guid} --no-every-cell -n N`,
   });
 }

@@ -121,7 +121,7 @@ test('the hold advises only what is possible, and a drill calls no host lost', (
   const backup = { ...backupDefaults, target: 's3:nas/all', since: 1, last };
   const [bare, saved] = [buildVolume('data', old), buildVolume('data', old, { backup })];
   expect(movedVolume(saved)?.hold?.text).toContain('lost with old. Restore it, or');
-  expect(movedVolume(bare)?.hold?.text).toContain('lost with old. Import data with skep volume import, or');
+  expect(movedVolume(bare)?.hold?.text).toContain("lost with old. Import data with 'skep volume import', or");
   const put = { key: volumeKey(saved), value: encode('volume', saved) };
   const drilled = onNewHosts(put, { ...move, drillOf: 'living' }, 1)?.value;
   expect(drilled).toContain('the restore drill has no data for this volume');

@@ -83,7 +83,7 @@ function lackOf(volume: Volume, home: string | undefined, { drillOf }: Moving) {
     return { reason, text: reason };
   }
   const reason = `its data was lost with ${home ?? 'its host'}`;
-  const way = volume.backup?.last === undefined ? 'Import data with skep volume import' : 'Restore it';
+  const way = volume.backup?.last === undefined ? "Import data with 'skep volume import'" : 'Restore it';
   return {
     reason,
     text: `${reason}. ${way}, or start empty: skep volume cancel ${volumeText(volume)}`,

@@ -33,7 +33,7 @@ export function refuseOlderHosts(state: ClusterState, capability: Capability, wh
   if (older === undefined) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `${older} is running an older release that does not support ${what}`,
+    `${older} is running an older Skep version that does not support ${what}`,
     {
       hint: 'upgrade it first: `skep upgrade`',
     },

@@ -29,7 +29,7 @@ function endApply(application: Application, now: Millis): Application {
   const { apply, history } = application;
   if (apply.endedAt !== undefined) return application;
 
-  const text = `${reason} before this finished. Run the command again if you still need it`;
+  const text = `${reason} before this operation finished. Run the command again if you still need it`;
   const steps = apply.steps.map(
     (step): Step =>
       step.state === 'waiting' || step.state === 'going' ? { ...step, state: 'failed', text } : step,
@@ -65,7 +65,7 @@ function cancelJob(volume: Volume, now: Millis): Volume {
 
   // A cancellation would let a new volume start empty, so it is held until a person chooses.
   const name = volumeText(volume);
-  const text = `${reason} while the volume was being populated. Select its data: skep volume use ${name}. Or start empty: skep volume cancel ${name}`;
+  const text = `${reason} while the volume was being populated. To choose which copy to use: skep volume use ${name}. To start with an empty volume: skep volume cancel ${name}`;
   return { ...idle, hold: { text, since: now } };
 }
 

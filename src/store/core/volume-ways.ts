@@ -27,14 +27,14 @@ export function waysWithoutHome(
       loses: `the writes since ${whenText(copy.at)}`,
     });
   else if (copy && !holder && copy.cellId !== volume.home)
-    ways.push({ text: `bring back host ${copy.cellId}, which has a copy from ${whenText(copy.at)}` });
+    ways.push({ text: `reconnect host ${copy.cellId}, which has a copy from ${whenText(copy.at)}` });
   const cell = restoringCell(state, volume);
   const last = volume.backup?.last;
   if (cell !== undefined)
     ways.push({
       text: 'restore a backup',
       command: ['volume', 'restore', name, ...(cell === volume.home ? [] : ['--cell', cell])],
-      loses: `the writes since the backup${last === undefined ? '' : ` from ${whenText(last.at)}`}`,
+      loses: `data written since the backup${last === undefined ? '' : ` from ${whenText(last.at)}`}`,
     });
   const command = ['volume', 'rm', '--lost', name];
   return [...ways, { text: 'discard its data and start empty', command, loses: 'all its data' }];

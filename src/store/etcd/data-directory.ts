@@ -106,7 +106,7 @@ export async function probeDiskWrite(dataDir: string): Promise<SkepError | undef
       'Unavailable',
       `cannot write to etcd's data directory ${dataDir}: ${messageOf(error)}`,
       {
-        hint: `free up space or make it writable (df -h ${dataDir}); etcd restarts automatically`,
+        hint: `free up disk space (check with 'df -h ${dataDir}') or make the directory writable; etcd restarts automatically`,
         cause: error,
       },
     );

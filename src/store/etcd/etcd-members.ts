@@ -196,7 +196,7 @@ function refuseAdd(members: readonly Member[], server: string, peerUrl: string):
   const there = members.find((member) => member.peerUrls.includes(peerUrl));
   if (there) {
     throw new SkepError('ResourceExists', `server ${there.server} already has the address ${peerUrl}`, {
-      hint: `use its name, or remove ${there.server} first`,
+      hint: `use the existing server's name, or remove ${there.server} first`,
     });
   }
   if (members.some((member) => member.server === server)) {
@@ -214,7 +214,7 @@ function refuseAdd(members: readonly Member[], server: string, peerUrl: string):
       'Busy',
       `${learner.server || learner.peerUrls[0]} is still joining; servers join one at a time`,
       {
-        hint: 'try again when it has joined; if it cannot join, remove it using the name shown above',
+        hint: 'try again when that server has joined; if it cannot join, remove it using the name shown above',
       },
     );
   }
@@ -255,7 +255,7 @@ const refusals: readonly Refusal[] = [
     pattern: /too many learner members/,
     code: 'Busy',
     says: 'another server is still joining; servers join one at a time',
-    hint: 'try again when it has joined',
+    hint: 'try again when that server has joined',
   },
   {
     pattern: /can only promote a learner member which is in sync/,

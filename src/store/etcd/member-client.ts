@@ -84,7 +84,7 @@ function once<Request, Response>(
 
 const hints = {
   late: 'etcd needs a quorum to respond: check `skep status` and etcd.log',
-  failed: 'check that etcd is running there, and see etcd.log in its data directory',
+  failed: 'check that etcd is running on that server, and see etcd.log in its data directory',
 };
 
 // The status of one member. A call costs a millisecond of CPU time, so a caller may accept an older answer.

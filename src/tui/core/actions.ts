@@ -42,7 +42,7 @@ const table = {
   problems: { hint: 'problems', help: 'Show problems by cause, with suggested fixes', keys: ['!'] },
   setTime: {
     hint: 'time',
-    help: 'View logs, charts and diagnostics at a past time',
+    help: 'View logs, charts and diagnostics from an earlier time',
     keys: ['@'],
   },
   escape: { hint: 'back', help: 'Clear the filter or marks, then go back', keys: ['escape'] },
@@ -125,7 +125,7 @@ const table = {
   fold: { hint: 'fold', help: 'Collapse or expand the branch', keys: ['|'], pages: ['tree'] },
   markRange: {
     hint: 'mark range',
-    help: 'Mark all rows from the last marked one to here',
+    help: 'Mark all rows from the last marked row to the cursor',
     keys: ['V', 'ctrl-space'],
     pages: tables,
   },
@@ -209,7 +209,7 @@ const table = {
   },
   why: {
     hint: 'why',
-    help: 'Explain its state, or the selected event',
+    help: "Explain the selected resource's state or event",
     keys: ['W'],
     pages: ofRows,
   },
@@ -222,13 +222,13 @@ const table = {
   },
   owner: {
     hint: 'owner',
-    help: 'Go to its service',
+    help: "Go to the selected row's service",
     keys: ['J'],
     pages: ofRows,
   },
   cellOf: {
     hint: 'host',
-    help: 'Go to its host, with load and workloads',
+    help: 'Show the host, with its load and workloads',
     keys: ['o'],
     pages: ofRows,
   },
@@ -273,7 +273,7 @@ const table = {
   },
   attach: {
     hint: 'attach',
-    help: "Watch its main process, or another user's console",
+    help: "Watch the main process or another user's console",
     keys: ['a'],
     pages: ofRows,
     right: 'console',
@@ -318,7 +318,7 @@ const table = {
   ...menuActions,
   delete: {
     hint: 'remove',
-    help: 'Remove it; asks first',
+    help: 'Remove the selection after confirmation',
     keys: ['ctrl-d'],
     pages: ofRows,
     changes: true,
@@ -363,7 +363,7 @@ const table = {
   wrap: { hint: 'wrap', help: 'Toggle line wrapping', keys: ['w'], pages: texts },
   follow: {
     hint: 'follow',
-    help: 'Pause or resume following; no lines are lost',
+    help: 'Pause or resume following logs; no lines are lost',
     keys: ['Z'],
     pages: ['logs'],
   },

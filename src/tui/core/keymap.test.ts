@@ -80,7 +80,7 @@ describe('changes of the operator', () => {
     expect(keymapOf({ panes: ['ctrl-^', 'f9'] }).keymap.keysOf('panes')).toEqual(['ctrl-^', 'f9']);
     for (const panes of [[], ['p'], ['f9'], ['ctrl-m'], ['ctrl-left']]) {
       const { keymap, problems } = keymapOf({ panes });
-      expect(problems).toEqual([expect.stringContaining('panes: the first key is the console prefix')]);
+      expect(problems).toEqual([expect.stringContaining('panes: the first key listed is the prefix')]);
       expect(keymap.keysOf('panes')).toEqual(['ctrl-]']);
     }
   });

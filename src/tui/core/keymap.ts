@@ -79,7 +79,7 @@ export function keymapOf(changes: KeyChanges = {}): { keymap: Keymap; problems: 
 /** The first key of `panes` is the prefix of the panes. It must be a key that can lead out of a console. */
 function prefixProblem(action: ActionId, [first]: readonly string[]): string | undefined {
   if (action !== 'panes' || (first !== undefined && controlByteOf(first) !== undefined)) return undefined;
-  return `panes: the first key is the console prefix, so it must be a Ctrl key such as ctrl-^, not ${first ?? 'none'}`;
+  return `panes: the first key listed is the prefix for console shortcuts, so it must be a Ctrl combination such as ctrl-^ (got ${first ?? 'none'})`;
 }
 
 /**

@@ -15,7 +15,7 @@ function cell(i: number): ViewRow {
   const state = { 4: 'engine down', 8: 'draining', 10: 'cordoned', 13: 'lost' }[i] ?? 'ready';
   const reason =
     {
-      4: 'the engine is not responding: connect ECONNREFUSED /run/docker.sock',
+      4: 'the container engine is not responding: connect ECONNREFUSED /run/docker.sock',
       8: 'drained by uid 0 on host-01: kernel upgrade',
       10: 'cordoned by uid 1000 on host-02: disk replaced on Monday',
       13: 'its agent is down, with 11 instances and 0 tasks',
@@ -252,8 +252,8 @@ export const clusterStatus: Status = {
     worstZones: [{ name: 'rack-2', unplaced: 418, reason: 'no host has enough memory' }],
   },
   problems: [
-    'server host-03 is not responding: one more failure would break quorum',
-    'host-04: the engine is not responding: connect ECONNREFUSED /run/docker.sock',
+    'server host-03 is not responding: one more server failure would cause a loss of quorum',
+    'host-04: the container engine is not responding: connect ECONNREFUSED /run/docker.sock',
     'host-13 is down: its agent is down',
   ],
 };

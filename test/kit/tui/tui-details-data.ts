@@ -130,7 +130,7 @@ const task = {
 
 const standing: PlacementScores = {
   summary:
-    'host host-11 would be a better choice now: it runs fewer instances of the service. It stays on host-03 until it is rescheduled',
+    'host host-11 would be a better choice now: it runs fewer instances of the service. The instance stays on host-03 until it is rescheduled',
   rules: ['tag ssd', 'max per host 4', 'spread by rack'],
   cells: 27,
   candidates: 21,

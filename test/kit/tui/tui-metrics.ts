@@ -42,7 +42,7 @@ export function metricData(want: Want, change: Partial<MetricHistory> = {}): rea
       {
         cell: 'host-e',
         code: 'older',
-        text: 'host-e is running an older release that does not store metrics: skep upgrade',
+        text: 'host-e is running an older Skep version that does not store metrics. To upgrade: skep upgrade',
       },
     ],
     marks: [

@@ -12,14 +12,14 @@ export interface StoredLine {
 }
 
 const gapTexts = {
-  rotated: 'the container engine deleted them before Skep had read them',
-  removed: 'the container was removed before Skep had read them',
-  secrets: 'the host could not fetch the secrets needed to mask them',
+  rotated: 'the container engine deleted the lines before Skep could read them',
+  removed: 'the container was removed before Skep could read its log',
+  secrets: 'the host could not fetch the secrets to mask in the log',
   disk: 'the host could not write them to disk',
-  restart: 'the agent stopped before it had stored them',
+  restart: 'the agent stopped before it could store the lines',
   engine: 'the container engine restarted and may have lost buffered lines',
   damaged: 'a log file is damaged',
-  deleted: 'the host deleted them to stay within its log retention limits',
+  deleted: 'the host deleted the lines to stay within its log retention limits',
 } as const;
 
 export type GapReason = keyof typeof gapTexts;

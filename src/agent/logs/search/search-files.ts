@@ -223,7 +223,7 @@ async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFil
 
 function deletedOf({ query, deleted, cellId }: SearchJob, filled: readonly string[]): MissingLogs[] {
   const { since = 0, until = Infinity } = query;
-  const text = 'the host deleted them to stay within its log retention limits';
+  const text = 'the host deleted the lines to stay within its log retention limits';
   const found = new Map<string, MissingLogs>();
   for (const log of deleted) {
     if (log.lastAt <= since || log.firstAt > until || filled.includes(tailGroup(query, log))) continue;

@@ -27,6 +27,7 @@ export const searchInProcess: RunSearch = async (job, options) => {
     input,
   });
   if (status === 0) return;
-  const why = status < 0 ? 'it was killed, or ran out of memory' : /^\w*Error\b.*/m.exec(stderr)?.[0];
+  const why =
+    status < 0 ? 'the search process was killed or ran out of memory' : /^\w*Error\b.*/m.exec(stderr)?.[0];
   throw new SkepError('Internal', `the search failed on the host: ${why ?? `status ${status}`}`);
 };

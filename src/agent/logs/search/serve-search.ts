@@ -127,7 +127,7 @@ function expiredOf({ since, until }: LogSearch, cellId: string, keptMs: number, 
 
 function ownerlessOf(query: LogSearch, cellId: string, logs: readonly StoredLog[]): MissingLogs[] {
   const { since = -Infinity, until = Infinity } = query;
-  const text = `cannot tell which container a damaged log belongs to: skep logs --host ${cellId}`;
+  const text = `cannot determine which container a damaged log belongs to. To view the host's logs: skep logs --host ${cellId}`;
   return logs
     .filter((log) => !hasOwner(log) && !isAsked(query, log) && log.firstAt <= until && log.lastAt >= since)
     .map(({ firstAt: from, lastAt: to }) => ({ reason: 'damaged', cellId, from, to, text }));

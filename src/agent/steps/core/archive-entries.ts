@@ -43,11 +43,11 @@ export class ArchiveCheck {
   admit({ name, type, size, mode, target = '' }: ArchiveEntry): ArchiveEntry | undefined {
     const path = this.#pathOf(name);
     this.#count(type === 'file' ? size : 0);
-    if (type === 'sparse') throw wrong(name, 'is a sparse file: pack it without --sparse');
+    if (type === 'sparse') throw wrong(name, 'is a sparse file: recreate the archive without --sparse');
     if (!['file', 'directory', 'symlink', 'link'].includes(type))
       throw wrong(name, 'is not a file, directory or link');
     if (path === '' && type === 'directory') return undefined;
-    if (path === '') throw wrong(name, 'points outside the directory');
+    if (path === '') throw wrong(name, 'points outside the destination directory');
     const linked = type === 'link' ? this.#pathOf(target, name) : target;
     // GNU tar stores a file or a link that is named twice as a hard link to itself.
     if (type === 'link' && linked === path && this.#types.has(path)) return undefined;
@@ -55,7 +55,7 @@ export class ArchiveCheck {
       throw wrong(name, 'is a hard link to a file that is not in the archive');
     // A symbolic link may lead anywhere, as those of a Python venv do, because nothing is written through it.
     if (type === 'symlink' && (target === '' || !isUsable(target)))
-      throw wrong(name, 'has an invalid target');
+      throw wrong(name, 'has an invalid link target');
     this.#note(name, path, type === 'link' ? 'file' : type);
     // The user must be able to fill a directory, and no file gets the setuid bit.
     const rights = (mode & 0o777) | (type === 'directory' ? 0o700 : 0);
@@ -65,7 +65,8 @@ export class ArchiveCheck {
   #pathOf(text: string, name = text): string {
     if (!isUsable(text)) throw wrong(name, 'has an invalid name');
     const parts = text.split('/').filter((part) => part !== '' && part !== '.');
-    if (text.startsWith('/') || parts.includes('..')) throw wrong(name, 'points outside the directory');
+    if (text.startsWith('/') || parts.includes('..'))
+      throw wrong(name, 'points outside the destination directory');
     return parts.join('/');
   }
 

@@ -128,12 +128,16 @@ export async function inPasses<T>(
   }
 
   const needs = `reading the changes takes about ${secondsText(Math.max(passMs, limitMs))}`;
-  throw new SkepError('Timeout', `the pause limit of ${limitMs / 1_000} s is too short: ${needs}`, {
-    hint: 'increase --pause-limit, choose a quieter time, or move the volume to a host with XFS or btrfs',
-  });
+  throw new SkepError(
+    'Timeout',
+    `containers may only be paused for ${limitMs / 1_000} s, which is too short: ${needs}`,
+    {
+      hint: 'increase --pause-limit, choose a time with fewer writes, or move the volume to a host with XFS or btrfs',
+    },
+  );
 }
 
 export const pauseTooShort = (limitMs: number): SkepError =>
   new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {
-    hint: 'increase --pause-limit, or choose a quieter time',
+    hint: 'increase --pause-limit, or choose a time with fewer writes',
   });

@@ -19,7 +19,7 @@ export function volumeDirectoryCheck(folder: Found<VolumeDirectoryFacts>): Check
   const { path, isReadOnly, freeBytes, canSnapshot } = folder.found;
   if (isReadOnly) {
     const remedy =
-      'mount it read-write. Under systemd, keep cell.volumeDir out of /home, /root, /usr and /etc';
+      'mount the file system read-write. Under systemd, cell.volumeDir must be outside /home, /root, /usr and /etc';
     return check(id, 'bad', `${path} is read-only for the agent`, remedy);
   }
   const snapshots = canSnapshot

@@ -55,7 +55,7 @@ export function placeCopy(source: Side, target: Side): Placement {
   if (source.kind === 'file' && meansDirectory(target.typed))
     refuse(
       `directory ${target.typed} does not exist`,
-      'create it first, or remove the trailing slash to copy to a file',
+      'create the directory first, or remove the trailing slash to copy to a file',
     );
   const parts = partsOf(target.path);
   return { directory: `/${parts.slice(0, -1).join('/')}`, name: parts.at(-1) ?? '' };

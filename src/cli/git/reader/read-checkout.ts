@@ -164,7 +164,7 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
     top
       .at('services', service, 'build')
       .refuse(
-        'Git deployments cannot build images. Build the image in CI, and push it to a registry or with `skep image push`. Then set image to its tag and remove build.',
+        'Git deployments cannot build images. Build the image in CI, then push it to a registry or upload it with `skep image push`. In the Compose file, set "image" to its tag and remove "build".',
       );
   for (const { volume } of backups)
     top

@@ -43,7 +43,7 @@ export function mendingOf(
       'ResourceExists',
       `${destination} is locked out, and the name ${name} is in use by another host`,
       {
-        hint: `if it has just reconnected, run the command again. Otherwise, remove the other host first: skep host rm ${name}`,
+        hint: `if the host you are adding has just reconnected, run the command again. Otherwise, remove the other host first: skep host rm ${name}`,
       },
     );
   }

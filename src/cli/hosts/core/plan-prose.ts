@@ -65,7 +65,7 @@ export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
       'Required Debian packages, such as nftables, HAProxy and restic, will also be installed on new hosts.',
     ...(facts.etcds ?? []).map(({ version, from }) => `The release includes etcd ${version} from ${from}.`),
     (facts.etcds ?? []).some(({ version }) => isEndOfLife(version)) &&
-      `Warning: this etcd no longer receives security updates. ${facts.cluster === undefined ? 'To use a newer one, add --etcd FILE.' : 'To upgrade it, see `skep doctor`.'}`,
+      `Warning: this etcd version no longer receives security updates. ${facts.cluster === undefined ? 'To use a newer etcd version, add --etcd FILE.' : 'For instructions on upgrading etcd, run `skep doctor`.'}`,
     fresh.length > 0 && facts.allowsReboot && 'New hosts will allow reboots with `skep host reboot`.',
     keepers.length > 0 &&
       `The upgrade signing key will be stored on ${names(keepers)}, readable only by root.`,
@@ -83,7 +83,7 @@ export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
     hasMesh &&
       facts.cluster === undefined &&
       open.length > 0 &&
-      'If the hosts share a private network or VPN, you can select it with --address instead of using a mesh. This cannot be changed later.',
+      'If the hosts share a private network or VPN, you can select it with --address instead of using a WireGuard mesh. The mesh cannot be enabled or disabled later.',
     !hasMesh &&
       open.length > 0 &&
       `Warning: service traffic will be sent unencrypted to the public IPs of ${names(open)}. If the hosts share a private network or VPN, select it with --address.${facts.cluster === undefined ? ' Otherwise, remove --no-mesh.' : ''}`,

@@ -129,7 +129,7 @@ test('a public host founds a mesh', () => {
     'both --name office --install-docker --mesh --join rented:7400 --token -',
   ]);
   expect(planLines(plan, told).join('\n')).toContain('goes through a WireGuard mesh');
-  expect(planLines(plan, told).join('\n')).toContain('instead of using a mesh');
+  expect(planLines(plan, told).join('\n')).toContain('instead of using a WireGuard mesh');
 });
 
 test('before the cluster exists, each host is checked as a founder, which needs an endpoint', () =>
@@ -226,7 +226,7 @@ test('only the founder gets the range, and only a run that was cut may name it a
   const words = wordsOf(planHosts(spread, undefined, options), 'rented:7400');
   expect(words.map((one) => one.includes('--mesh-range 10.213.0.0/16'))).toEqual([true, false, false]);
   const cluster = meshOf(['a'], []);
-  expect(() => planHosts(offices, cluster, options)).toThrow('the mesh range cannot be changed');
+  expect(() => planHosts(offices, cluster, options)).toThrow("the mesh network's IP range cannot be changed");
   const founder = bare('a', '', { cluster: 'c1', name: 'a' });
   expect(planHosts([founder, ...offices], cluster, options).hosts).toHaveLength(3);
 });

@@ -118,11 +118,14 @@ function refusalOf(
   }
   const requested = options.addresses.get(destination);
   if (facts.cluster === '' && (requested ?? facts.addresses[0]) === undefined)
-    return refuse('it has no IP address', 'assign one, or set up the host with install.sh');
+    return refuse(
+      'it has no IP address',
+      'assign the host an IP address, or set it up manually with install.sh',
+    );
   if (requested !== undefined && isLoopback(requested) && (all.length > 1 || clusterId !== undefined))
     return refuse(
       `other hosts cannot reach it at ${requested}`,
-      'set --address to an IP on its network, or omit the flag',
+      "set --address to an IP address on the host's network, or omit the flag",
     );
   return undefined;
 }
@@ -166,7 +169,7 @@ function refuseMisfits({ mesh, addresses }: HostPlanOptions, hasMesh: boolean): 
   }
   if (!hasMesh && [...addresses.values()].includes(behindNat)) {
     throw new SkepError('InvalidRequest', 'without a mesh, every host must be directly reachable', {
-      hint: 'specify its address with --address HOST=IP',
+      hint: "specify the host's address with --address HOST=IP",
     });
   }
 }
@@ -188,7 +191,7 @@ export function planHosts(
   const { meshRange } = options;
   // A run that was cut names the range again, and with it the founder.
   if (meshRange !== undefined && cluster !== undefined && fresh.length === all.length) {
-    throw new SkepError('InvalidRequest', 'the mesh range cannot be changed', {
+    throw new SkepError('InvalidRequest', "the mesh network's IP range cannot be changed", {
       hint: 'remove --mesh-range, or create another cluster with --new',
     });
   }

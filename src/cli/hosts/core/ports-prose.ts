@@ -124,7 +124,7 @@ export function providerLines({ peers, range, absent }: Network): string[] {
     const isAll = group.length === peers.length && peers.length > 3;
     return [ports, isAll ? 'all hosts' : listOf(group.map(({ host }) => host.name)), ...rest];
   });
-  const more = absent.length === 0 ? '' : `, and ${absent.length} more: see skep hosts`;
+  const more = absent.length === 0 ? '' : `, and ${absent.length} more: see 'skep hosts'`;
   const hosts = `Cluster hosts: ${listOf(addresses.flatMap((one) => one ?? []))}${more}.`;
   return [
     "Your provider's firewall must allow SSH and these ports:",
@@ -140,7 +140,7 @@ function triedLine({ tried }: Network): string[] {
   const waiting = made.filter(({ to }) => to.getsRules).map(({ to }) => to);
   const again =
     waiting.length === 0 ? '' : ` Ports on ${namesOf(waiting)} will be retested after the rules are added.`;
-  return [`Ports between ${hosts}: ok, packets arrived at ${listOf(made.map(portOf))}.${again}`];
+  return [`Ports between ${hosts}: ok, test packets were received on ${listOf(made.map(portOf))}.${again}`];
 }
 
 function hereLines({ closedHere }: Network): string[] {

@@ -117,6 +117,6 @@ test('the plan lists the new rules of each firewall, and warns of a port that ma
       7454/tcp                          member, a, b  cluster hosts  failure detection
       20000-32767/tcp, 20000-32767/udp  member, a, b  cluster hosts  services
       80/tcp, 443/tcp                   member, a, b  anywhere       routes
-      Cluster hosts: 10.0.0.3, 10.0.0.1, 10.0.0.2, and 1 more: see skep hosts."
+      Cluster hosts: 10.0.0.3, 10.0.0.1, 10.0.0.2, and 1 more: see 'skep hosts'."
   `);
 });

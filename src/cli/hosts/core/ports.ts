@@ -102,7 +102,7 @@ function meshPorts(from: Peer, to: Peer): Port[] {
   const isNear = from.address !== undefined && !isPublicIp(from.address);
   if (!isPublicIp(to.address ?? '') && !isNear && !to.isServer) return [];
   const { ports, endpoint } = to.facts;
-  const loss = isPublicIp(to.address ?? '') || isNear ? undefined : 'they need a relay to reach it';
+  const loss = isPublicIp(to.address ?? '') || isNear ? undefined : 'traffic to that host must be relayed';
   return [
     { protocol: 'udp', port: ports.mesh, outerPort: splitPort(endpoint)?.port, loss },
     { protocol: 'tcp', port: ports.api, loss: to.isServer ? loss : noServer },

@@ -31,7 +31,7 @@ export function rebootLines(plans: readonly RebootPlan[], own: string | undefine
       `${place + 1}. ${host}${uptimeMs === undefined ? '' : `, up for ${formatDuration(uptimeMs)}`}${neededFor === undefined ? '' : ` (required by ${neededFor})`}`,
       ...[
         ...(moves === 0 ? [] : [`${plural(moves, 'instance')} will move to other hosts`]),
-        ...(tasks === 0 ? [] : [`the reboot will wait for ${plural(tasks, 'task')}`]),
+        ...(tasks === 0 ? [] : [`the reboot will wait for ${plural(tasks, 'task')} to finish`]),
         ...pauses.map(pauseText),
         ...notes,
         ...(host === own

@@ -128,7 +128,7 @@ export function sshFailure(destination: string, said: string, hasBegun: boolean)
     return refuse(
       'unknownKey',
       'unknown SSH host key',
-      `connect once to verify and accept it: ssh ${host} true`,
+      `connect once to verify and accept the host key: ssh ${host} true`,
     );
   }
   if (/Permission denied \(.*(password|keyboard-interactive)/.test(said)) {

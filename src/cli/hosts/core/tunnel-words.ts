@@ -60,7 +60,7 @@ export function noWayThrough(login: string, address: string, said: string): Skep
   if (said.includes('Session open refused'))
     return refuse(
       'sshd has reached its session limit',
-      'set AllowTcpForwarding local on that host, or increase MaxSessions',
+      'in sshd_config on that host, set "AllowTcpForwarding local" or increase MaxSessions',
     );
   const reason = /connect: (.*)/.exec(said)?.[1];
   if (reason !== undefined)
@@ -75,7 +75,7 @@ export function noWayThrough(login: string, address: string, said: string): Skep
 export function noLogin(failures: ReadonlyMap<string, SkepError>): SkepError {
   const reasons = [...failures].map(([login, { message }]) => `${login}: ${message}`);
   const first = [...failures.values()][0]?.hint;
-  const other = 'To use other hosts: skep ctx set --ssh USER@HOST';
+  const other = 'To tunnel through other SSH hosts: skep ctx set --ssh USER@HOST';
   return new SkepError(
     'Unavailable',
     `this context requires SSH, but the login failed: ${reasons.join('; ')}`,

@@ -125,7 +125,7 @@ export async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<R
         `it belongs to cluster ${facts.cluster}, but a restore requires new hosts`,
         {
           hint: isDrillCluster(facts.cluster)
-            ? `omit this host, or remove the drill: skep host wipe ${shellWord(destination)}`
+            ? `omit this host, or remove the restore drill from it: skep host wipe ${shellWord(destination)}`
             : `omit this host, or delete its Skep data (volumes are kept): ssh -t ${shellWord(destination)} ${purgeCommand}`,
         },
       ),
@@ -169,7 +169,7 @@ async function refuseVolumes(cli: Cli, hosts: readonly Visited[], begun: Recover
     const [set] = (await remote.must(setsScript)).split('/set.json');
     if (set?.trim())
       throw new SkepError('InvalidStateTransition', `it has volume data in ${set}`, {
-        hint: 'a drill requires hosts that can be wiped. Omit this host, or move the data elsewhere',
+        hint: 'a restore drill requires hosts that can be wiped. Omit this host, or move its data elsewhere',
       });
   });
   stopAt(cli, refusals);

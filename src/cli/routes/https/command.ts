@@ -127,10 +127,11 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
   cli.note(`Saved ${saved.name}. It is valid for ${saved.hosts.join(', ')} until ${dateOf(saved.notAfter)}.`);
   if (saved.lacksIssuer)
     cli.warn(
-      "The issuer's certificate is missing, so clients may reject this one. If you have a chain file, run the command again with all files.",
+      "The issuer's certificate is missing from the chain, so clients may reject your certificate. If you have a chain file, run the command again and include it.",
     );
   const row = (await rowsOf(cli)).find(({ name }) => name === saved.name);
-  if (row?.state === 'unused') cli.note('It is not currently used by any route: skep https ls -o wide');
+  if (row?.state === 'unused')
+    cli.note('No route currently uses this certificate. For details: skep https ls -o wide');
   // An edge host knows a certificate by the hosts of the routes that it serves.
   return await edgeInForce(cli, { certificates: row?.hosts ?? [] });
 }

@@ -39,7 +39,7 @@ export function dnsCommand(host: Host): Command {
       '--no-dns-check',
       "skip the DNS propagation check; use this if the servers cannot reach the zone's DNS servers",
     )
-    .option('--off', 'delete the provider and its variables')
+    .option('--off', 'delete the DNS provider and its stored environment variables')
     .details(manual)
     // The usual refusal would repeat a token.
     .allowExcessArguments()
@@ -101,7 +101,7 @@ async function save(cli: Cli, dns: DnsProvider): Promise<undefined> {
     `Saved. Skep will use DNS challenges via ${dns.name} for wildcards, and for other hostnames if the HTTP challenge fails.`,
   );
   cli.note(
-    'lego must be installed on every server. The credentials are not tested until the first certificate request: skep https ls',
+    'lego must be installed on every server. The credentials are not tested until the first certificate request. To check the result: skep https ls',
   );
 }
 

@@ -37,7 +37,7 @@ async function importFile(cli: Cli, path: string): Promise<number> {
       hint: 'Skep obtains a certificate for each route once its hostname points to an edge host',
     });
   cli.note(
-    'Matching routes will use these certificates, and Skep will renew them automatically: skep https ls',
+    'Matching routes will use these certificates, and Skep will renew them automatically. To list them: skep https ls',
   );
   return await edgeInForce(cli, { certificates: rows.flatMap(({ imported }) => imported) });
 }
@@ -52,7 +52,7 @@ async function importOne(cli: Cli, { label: entry, ...pair }: StoredCertificate)
     if (imported.length > 0) cli.note(`Imported ${imported.join(', ')}: valid until ${until}.`);
     if (kept.length > 0)
       cli.note(
-        `Skipped ${kept.join(', ')}: the existing certificate is custom or valid for at least as long.`,
+        `Skipped ${kept.join(', ')}: the existing certificate was added manually or is valid for at least as long as the imported one.`,
       );
     return { entry, imported, kept };
   } catch (error) {

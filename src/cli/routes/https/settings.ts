@@ -22,7 +22,7 @@ export function setCommand(host: Host): Command {
   const command = new Command('set')
     .summary('show or change certificate issuer settings')
     .description(
-      'Changes the settings you specify, then prints all settings. Repeat an option to set a list, which replaces the previous one.',
+      'Changes the settings you specify, then prints all settings. Repeat an option to specify multiple values, which replace its current values.',
     )
     .option('--email <address>', 'contact email address to give to the CA')
     .option('--no-email', 'remove the contact email address')
@@ -36,7 +36,7 @@ export function setCommand(host: Host): Command {
     .option('--no-internal-for', 'clear the list of --internal-for domains')
     .option(
       '--nat-address <address>',
-      'NAT address that forwards to the edge hosts but is only reachable from outside',
+      'external NAT address that forwards to the edge hosts but cannot be reached from inside your network',
       more,
     )
     .option('--no-nat-address', 'clear the list of NAT addresses')
@@ -85,7 +85,7 @@ const settingLines = ({
 
 export function rootCommand(host: Host): Command {
   const command = new Command('root')
-    .summary('print the root certificate for internal names')
+    .summary('print the root certificate for internal hostnames')
     .description("Prints the certificate of Skep's CA for internal names. Browsers must trust it.")
     .option('--replace', 'create a new CA, if the current key is lost or compromised')
     .plannable()
@@ -97,7 +97,7 @@ async function printRoot(cli: Cli): Promise<undefined> {
   const { root } = await cli.client.call('getHttpsSettings', {}, { signal: cli.signal });
   if (root === undefined) {
     throw new SkepError('ResourceNotFound', 'the cluster has no CA for internal hostnames yet', {
-      hint: 'it is created when you add the first internal route: skep route add wiki.internal SERVICE',
+      hint: 'the CA is created when you add the first route with an internal hostname: skep route add wiki.internal SERVICE',
     });
   }
   if (isData(cli)) await printData(cli, { root });
@@ -107,10 +107,10 @@ async function printRoot(cli: Cli): Promise<undefined> {
 async function replaceRoot(cli: Cli): Promise<undefined> {
   await confirm(
     cli,
-    'Clients will reject all internal certificates until they trust the new root certificate. Replace it?',
+    'Clients will reject all internal certificates until they trust the new root certificate. Replace the CA?',
   );
   await cli.client.call('setHttpsSettings', { body: { root: null } }, { signal: cli.signal });
   cli.note(
-    'Reissuing all internal certificates. Afterwards, install the new root certificate on your clients: skep https root',
+    'Reissuing all internal certificates. Afterwards, install the new root certificate on your clients. To print it: skep https root',
   );
 }

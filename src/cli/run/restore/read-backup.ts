@@ -240,7 +240,7 @@ async function storeOf({ target, login }: Target, reading: Reading): Promise<Rep
       'InvalidRequest',
       `new hosts can only read backups under ${backupFolder}, not in ${target}`,
       {
-        hint: `mount it at ${backupFolder}/NAME on each host, and specify that directory`,
+        hint: `mount the backup directory at ${backupFolder}/NAME on each host, and specify that path`,
       },
     );
   const passphrase = await reading.passphrase();
@@ -263,9 +263,13 @@ async function backupsAt(target: string, store: Repository, restic: RemoteRestic
   });
   const all = backupsIn(taggedIn(listed));
   if (all.length > 0) return all;
-  throw new SkepError('ResourceNotFound', `${target} has no complete backup: the first one did not finish`, {
-    hint: "if you have a file from 'skep backup save', specify that instead",
-  });
+  throw new SkepError(
+    'ResourceNotFound',
+    `${target} has no complete backup because the first backup did not finish`,
+    {
+      hint: "if you have a file from 'skep backup save', specify that instead",
+    },
+  );
 }
 
 const choices = (all: readonly Tagged[]): string =>

@@ -44,7 +44,7 @@ async function runStep(cli: Cli): Promise<undefined> {
   switch (step?.step) {
     case undefined:
       throw new SkepError('InvalidRequest', 'the input is not a valid restore step for this release', {
-        hint: 'use the same Skep release that installed this host',
+        hint: 'use the same Skep release that is installed on this host',
       });
     case 'show':
       return await show(cli, step);

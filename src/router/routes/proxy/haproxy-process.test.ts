@@ -100,7 +100,7 @@ test('a reload that fails is told as that', async ({ signal }) => {
 });
 
 test.for([
-  ['kill -KILL $$', 'was killed. This host may be out of memory: journalctl -k'],
+  ['kill -KILL $$', 'was killed. This host may be out of memory. To check the kernel log: journalctl -k'],
   ['echo no library >&2; exit 127', 'exited with status 127: no library'],
 ])('a check that ends by `%s` says so', async ([script, told], { signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));

@@ -204,7 +204,7 @@ export class HaproxyProcess {
       if (!(error instanceof ProgramError)) throw error;
       const { code, stderr } = error;
       if (code === 'ENOENT')
-        throw new Error('haproxy is not installed: apt-get install haproxy', { cause: error });
+        throw new Error('haproxy is not installed. To install it: apt-get install haproxy', { cause: error });
       const complaint = /^\[ALERT\].*? : (?:config : )?(.*)/m.exec(stderr)?.[1];
       if (complaint !== undefined) return complaint;
       // It has not run at all.
@@ -238,8 +238,10 @@ export class HaproxyProcess {
 
 /** For a HAProxy that has failed without an alert. */
 export function howItEnded({ code, signal, isLate, stderr }: ProgramError): string {
-  if (isLate) return `timed out after ${startMs / 1_000} s. This host may be overloaded: uptime`;
-  if (signal === 'SIGKILL') return 'was killed. This host may be out of memory: journalctl -k';
+  if (isLate)
+    return `timed out after ${startMs / 1_000} s. This host may be overloaded. To check its load: uptime`;
+  if (signal === 'SIGKILL')
+    return 'was killed. This host may be out of memory. To check the kernel log: journalctl -k';
   const last = stderr.split('\n').findLast((line) => line.trim() !== '' && !line.startsWith('[NOTICE]'));
   return `exited with ${signal ?? `status ${String(code)}`}${last === undefined ? '' : `: ${last}`}`;
 }

@@ -325,7 +325,7 @@ describe('settings', () => {
 test("a refusal for memory names what Swarm's containers take", () => {
   const cell = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 }, swarmMb: 512 });
   expect(refusals(auction([cell], [lrp('web', 0, {})]))[0]?.change).toBe(
-    "free 5 MiB memory on a, or reduce the request by that amount. Swarm's containers use 512 MiB memory on a",
+    'free 5 MiB memory on a, or reduce the request by that amount. Docker Swarm containers use 512 MiB memory on a',
   );
 });
 

@@ -226,7 +226,7 @@ describe('refusals', () => {
         lacks: '5 MiB disk, 510 MiB memory',
         missing: { diskMb: 5, memoryMb: 510 },
       },
-      change: 'request less (B has 100 MiB memory in total), or add a larger host',
+      change: 'request fewer resources (B has 100 MiB memory in total), or add a larger host',
     });
   });
   test('speak of a slot, not of megabytes, when only a slot is missing', () => {

@@ -10,9 +10,10 @@ const textOf = ({ attribute, isEqual, value }: Constraint): string =>
   `${attribute} ${isEqual ? '==' : '!='} ${value}`;
 
 function factOf(cell: AuctionCell, { attribute }: Constraint): string {
-  if (attribute === 'node.role') return cell.isServer === true ? 'it is a server' : 'it is not a server';
+  if (attribute === 'node.role')
+    return cell.isServer === true ? 'it is a server' : 'the host is not a server';
   const value = valueOn(cell, attribute);
-  return value === undefined ? 'it has no such label' : `it has ${value}`;
+  return value === undefined ? 'the host does not have this label' : `it has ${value}`;
 }
 
 function changeOf({ cellId }: AuctionCell, one: Constraint, { rules }: Work): string {

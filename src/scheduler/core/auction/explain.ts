@@ -206,7 +206,7 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
   if (beyond.length > 0) {
     // The work is larger than the whole cell, so freeing room there cannot help.
     const all = beyond.map(([name]) => amountText([name, seat.cell.capacity[name]])).join(', ');
-    const change = `request less (${seat.cell.cellId} has ${all} in total), or add a larger host`;
+    const change = `request fewer resources (${seat.cell.cellId} has ${all} in total), or add a larger host`;
     return [...parts, change].join('; and ') + swarmText(seat.cell, shortage);
   }
   const amounts = shortage.map(amountText).join(', ');
@@ -222,7 +222,7 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
 
 function swarmText({ cellId, swarmMb }: AuctionCell, shortage: Shortage): string {
   if (!swarmMb || !shortage.some(([name]) => name === 'memoryMb')) return '';
-  return `. Swarm's containers use ${amountText(['memoryMb', swarmMb])} on ${cellId}`;
+  return `. Docker Swarm containers use ${amountText(['memoryMb', swarmMb])} on ${cellId}`;
 }
 
 /** A cell that could take the work if an operator undid a cordon or a drain. */

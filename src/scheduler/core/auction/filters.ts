@@ -134,7 +134,7 @@ const home: Filter = {
     lacks: {
       'own-cell': `this instance, which is assigned to ${homeOf(work)}`,
       home: `its data, which is on ${homeOf(work)}`,
-      target: `the reservation for its move, which is on ${homeOf(work)}`,
+      target: `the capacity reserved for its move, which is on ${homeOf(work)}`,
     }[homeCode(work)],
     change: `bring host ${homeOf(work)} back`,
   }),
@@ -188,7 +188,7 @@ const maxPerCell: Filter = {
   cause: ({ guid, rules }) => ({ code: 'max-per-cell', wanted: [guid], count: rules.maxPerCell }),
   lack: (_seat, { guid, rules }) => ({
     lacks: `a free slot for "${guid}" (limit: ${rules.maxPerCell} per host)`,
-    change: `add a host, or allow more than ${rules.maxPerCell} per host`,
+    change: `add a host, or raise the instance limit of ${rules.maxPerCell} per host`,
   }),
 };
 

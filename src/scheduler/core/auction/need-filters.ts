@@ -39,7 +39,7 @@ const sidecars: Filter = {
   passes: ({ cell }) => cell.runsSidecars === true,
   cause: () => ({ code: 'sidecars' }),
   lack: ({ cell }) => ({
-    lacks: 'a release that supports sidecars',
+    lacks: 'a Skep version that supports sidecars',
     change: `upgrade ${cell.cellId}: skep upgrade`,
   }),
 };
@@ -50,7 +50,7 @@ const steps: Filter = {
   passes: ({ cell }) => cell.runsSteps === true,
   cause: () => ({ code: 'steps' }),
   lack: ({ cell }) => ({
-    lacks: 'a static busybox, or a release that supports steps',
+    lacks: 'a static busybox binary, or a Skep version that supports steps',
     change: `apt-get install busybox-static on ${cell.cellId}, or upgrade it`,
   }),
 };

@@ -19,7 +19,7 @@ describe('an instance', () => {
     const standing = scorePlacement(state, web, 0, builtAt);
     expect(standing).toMatchObject({ cells: 3, candidates: 3, rules: [] });
     expect(standing?.summary).toBe(
-      'a is still the best host. Compared with c: the hosts have equal scores, and it comes first alphabetically',
+      'a is still the best host. Compared with c: the hosts have equal placement scores, and its name comes first alphabetically',
     );
     expect(standing?.ranking.map(({ cellId, inZone, isHere }) => [cellId, inZone, isHere])).toEqual([
       ['a', 0, true],
@@ -35,7 +35,7 @@ describe('an instance', () => {
       cells: ['a', 'b'],
     });
     expect(scorePlacement(state, web, 1, builtAt)?.summary).toBe(
-      'host b would be a better choice now: it runs fewer instances of the service. It stays on a until it is rescheduled',
+      'host b would be a better choice now: it runs fewer instances of the service. The instance stays on a until it is rescheduled',
     );
   });
   test('with rules lists them, and only cells that obey them compete', () => {
@@ -46,7 +46,7 @@ describe('an instance', () => {
       cells: [buildCell('a', { optionalTags: ['gpu'] }), 'b'],
     });
     expect(scorePlacement(state, web, 0, builtAt)).toMatchObject({
-      summary: 'no other host can run it',
+      summary: 'no other host can run this instance',
       rules: ['tag gpu', 'max per host 1', 'host port 80'],
       candidates: 1,
     });

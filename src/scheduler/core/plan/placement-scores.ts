@@ -150,9 +150,9 @@ function summarise(hereId: CellId, here: RankedCell | undefined, ranked: readonl
     return `it could not be scheduled on host ${hereId} again: its constraints or the host's capacity have changed`;
   }
   if (best !== here) {
-    return `host ${best.cellId} would be a better choice now: ${advantage(best, here)}. It stays on ${hereId} until it is rescheduled`;
+    return `host ${best.cellId} would be a better choice now: ${advantage(best, here)}. The instance stays on ${hereId} until it is rescheduled`;
   }
-  if (second === undefined) return 'no other host can run it';
+  if (second === undefined) return 'no other host can run this instance';
   return `${hereId} is still the best host. Compared with ${second.cellId}: ${advantage(here, second)}`;
 }
 
@@ -161,7 +161,8 @@ function advantage(winner: RankedCell, loser: RankedCell): string {
   if (loser.crashes !== undefined && winner.crashes === undefined) {
     return `it crashed ${loser.crashes} times on ${loser.cellId} in the last five minutes`;
   }
-  if (loser.label === '' && winner.label !== '') return 'it has the label that instances are spread by';
+  if (loser.label === '' && winner.label !== '')
+    return 'it has the label used to spread instances across hosts';
   if ((winner.inLabel ?? 0) !== (loser.inLabel ?? 0)) {
     return `"${winner.label}" has fewer instances of the service (${winner.inLabel} vs. ${loser.inLabel})`;
   }
@@ -171,13 +172,13 @@ function advantage(winner: RankedCell, loser: RankedCell): string {
   const [a, b] = [winner.terms, loser.terms];
   if (a.locality !== b.locality) return 'it runs fewer instances of the service';
   const names = {
-    starting: 'fewer containers are starting there',
+    starting: 'fewer containers are starting on that host',
     fill: 'it has more free capacity',
     binPack: 'it comes first in bin-packing order',
   };
   const byGain = (['starting', 'fill', 'binPack'] as const).toSorted((x, y) => a[x] - b[x] - (a[y] - b[y]));
   const [most] = byGain;
   if (winner.score === loser.score || most === undefined)
-    return 'the hosts have equal scores, and it comes first alphabetically';
+    return 'the hosts have equal placement scores, and its name comes first alphabetically';
   return names[most];
 }

@@ -113,8 +113,9 @@ export function loseSummary(loss: {
 }
 
 export function rebalanceSummary(moves: number, before: number, after: number): string {
-  if (moves === 0) return `no move would improve the balance (imbalance ${before.toFixed(3)})`;
-  return `${plural(moves, 'move')} would reduce the imbalance from ${before.toFixed(3)} to ${after.toFixed(3)}`;
+  if (moves === 0)
+    return `moving instances would not improve the balance (imbalance score: ${before.toFixed(3)})`;
+  return `${plural(moves, 'move')} would reduce the imbalance score from ${before.toFixed(3)} to ${after.toFixed(3)}`;
 }
 
 interface PlayedUpdate extends Omit<Played, 'displaced'> {
@@ -140,7 +141,7 @@ export function updateSummary(
   const more = added > 0 ? `; ${added} more would start` : '';
   if (outdated === 0) return `no instance of ${next.guid} would be replaced${more}`;
   const turns = outdated === 1 ? '' : `, ${Math.min(atOnce, outdated)} at a time`;
-  const stops = stopFirst.length === 0 ? '' : `; ${stopFirst.length} would stop before the new one starts`;
+  const stops = stopFirst.length === 0 ? '' : `; ${stopFirst.length} would be stopped before being replaced`;
   const waits =
     canary === undefined ? '' : `; after replacing ${canary}, the update would wait for your approval`;
   return `${plural(outdated, 'instance')} of ${next.guid} would be replaced${turns}${stops}${more}${waits}`;

@@ -90,7 +90,7 @@ function* limitWarnings(state: ClusterState, { next }: UpdateQuestion): Generato
 const neverText = ({ message, nearest }: Refusal): string => {
   const lacks =
     nearest === undefined ? '' : `; the closest match is ${nearest.cellId}, which lacks ${nearest.lacks}`;
-  return `no host could run it, even when empty: ${message}${lacks}`;
+  return `no host could run it, even with no other workloads: ${message}${lacks}`;
 };
 
 /** Its neighbours stay known, because rules may name them. */

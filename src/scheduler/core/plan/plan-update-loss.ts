@@ -25,7 +25,7 @@ export function* survivalOf(
   const hasHome = lrpToPlace(state, question.next, 0).storage?.volumes[0] !== undefined;
   const until = hasHome
     ? 'until the host is back or you fail over to a standby copy'
-    : 'until it restarts elsewhere';
+    : 'until it restarts on another host';
   if (before.size === 1) {
     return {
       cell: false,

@@ -88,7 +88,7 @@ test.each<[string, Fixture, string[]]>([
   expect(firsts(outcome)).toEqual(expected);
   expect(moves(outcome)).toEqual(['0 c1>c1', '1 c2>c2']);
   expect(outcome.summary).toBe(
-    '2 instances of web would be replaced, 1 at a time; 2 would stop before the new one starts',
+    '2 instances of web would be replaced, 1 at a time; 2 would be stopped before being replaced',
   );
   expect(outcome.survives?.cell).toBe(false);
 });
@@ -148,7 +148,7 @@ test('limits that no cell can meet', () => {
   expect(outcome).toMatchObject({ moves: [], stopFirst: [] });
   expect(outcome.warnings).toEqual([
     expect.stringMatching(
-      /^no host could run it, even when empty: insufficient resources: memory; the closest match is c2/,
+      /^no host could run it, even with no other workloads: insufficient resources: memory; the closest match is c2/,
     ),
   ]);
 });

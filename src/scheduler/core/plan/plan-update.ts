@@ -210,9 +210,9 @@ function* placeInstead(play: Play, waiting: readonly Waiting[], isStuck: boolean
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  'no-room': 'no host has capacity for both',
+  'no-room': 'no host has capacity for both the old and the new instance',
   'host-ports': 'its host port is not free on any other host',
-  'devices-in-use': 'no host has enough devices for both',
+  'devices-in-use': 'no host has enough devices for both the old and the new instance',
   'max-per-cell': 'every other host is at the per-host instance limit',
 };
 

@@ -79,7 +79,7 @@ function roomFor(cell: AuctionCell, need: Resources, name: ResourceName): number
 
 /** What every cell lacks when it is as full as possible. */
 function lackIn(cells: readonly AuctionCell[], need: Resources): string {
-  if (cells.length === 0) return 'no usable host is left';
+  if (cells.length === 0) return 'no schedulable hosts remain';
   const short = resourceNames.filter((name) =>
     cells.every((cell) => roomFor(cell, need, name) <= roomOn(cell, need)),
   );

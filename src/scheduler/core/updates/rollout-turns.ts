@@ -101,7 +101,10 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
   }
   const older = olderServer(state, capabilities.rollouts);
   if (older !== undefined) {
-    return problemOf('older-server', `server ${older} runs an older release that cannot replace instances`);
+    return problemOf(
+      'older-server',
+      `server ${older} is running an older Skep version that does not support replacing instances`,
+    );
   }
   const before = after && state.rollouts.get(after.guid)?.value;
   if (before !== undefined && before.id === after?.id) {

@@ -15,7 +15,7 @@ const knowsMounts: Filter = {
   passes: ({ cell }) => cell.storage !== undefined,
   cause: () => ({ code: 'mounts' }),
   lack: ({ cell }) => ({
-    lacks: 'a release that supports mounts',
+    lacks: 'a Skep version that supports mounts',
     change: `upgrade ${cell.cellId}: skep upgrade`,
   }),
 };
@@ -75,7 +75,7 @@ const volumeHome: Filter = {
     const volume = work.storage?.home?.volume ?? freshOf(work)[0];
     return {
       lacks: `volume ${volume}, which is on ${homeAt(seat, work)}`,
-      change: `move it: skep volume move ${volume} ${seat.cell.cellId}`,
+      change: `move the volume: skep volume move ${volume} ${seat.cell.cellId}`,
     };
   },
 };

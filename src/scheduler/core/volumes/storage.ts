@@ -100,7 +100,7 @@ function waitForRepair(state: ClusterState, ids: readonly VolumeId[]): Storage['
   const unread = ids.find((id) => state.corrupt.has(volumeKey(id)));
   if (unread === undefined) return undefined;
   const cause = { code: 'volume-unreadable', wanted: [volumeText(unread)] } satisfies Cause;
-  return { cause, change: 'repair the record; see `skep status` for details' };
+  return { cause, change: 'repair the record in the cluster state; see `skep status` for details' };
 }
 
 function waitForHold(records: readonly Volume[]): Storage['wait'] {
@@ -110,7 +110,7 @@ function waitForHold(records: readonly Volume[]): Storage['wait'] {
   const look =
     held.job === undefined && held.isNew === true
       ? 'choose which data to use. To see the options'
-      : 'wait for it to finish. To see the progress';
+      : 'wait for the volume operation to finish. To see its progress';
   return { cause, change: `${look}: skep volume show ${volumeText(held)}` };
 }
 
@@ -124,7 +124,7 @@ function waitForOneHome(state: ClusterState, records: readonly Volume[]): Storag
   const [stays, goes] = isLost(state, first.home) ? [apart, first] : [first, apart];
   const change = isLost(state, goes.home)
     ? remedyOf(state, goes)
-    : `move them to the same host: skep volume move ${volumeText(goes)} ${stays.home}`;
+    : `move the volumes to the same host: skep volume move ${volumeText(goes)} ${stays.home}`;
   return { cause: { code: 'volumes-apart', said }, change };
 }
 
@@ -189,7 +189,7 @@ function waitForOldWriter(state: ClusterState, work: LrpWork, old: ActualLrp, is
     ...(said && { said }),
   } satisfies Cause;
   const change = isAway
-    ? `bring host ${cellId} back; or make sure that it is powered off, then run: skep host forget ${cellId}`
+    ? `bring host ${cellId} back online. Alternatively, make sure that it is powered off, then run: skep host forget ${cellId}`
     : `wait until the old ${instanceName(old.guid, old.index)} has stopped`;
   return { ...work, storage: { ...storage, wait: { cause, change }, text: `${storage.text}${change}` } };
 }

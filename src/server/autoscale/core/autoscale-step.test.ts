@@ -71,7 +71,9 @@ test('a number from an operator lasts a whole period', () => {
 });
 
 test('it wakes when its last route is gone', () => {
-  expect(told({ min: 0 }, 0, () => ({ routes: [] }))).toEqual(['0 woken because its last route was removed']);
+  expect(told({ min: 0 }, 0, () => ({ routes: [] }))).toEqual([
+    '0 scaled up from zero because its last route was removed',
+  ]);
 });
 
 test.each([0, 0.1, 0.3, 0.5])(

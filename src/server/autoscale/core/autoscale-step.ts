@@ -105,7 +105,7 @@ const silence = ({ silentEdges }: Situation): string | undefined =>
 
 /** Why it would not sleep even without requests. */
 export function whyAwake(seen: Situation): string | undefined {
-  if (seen.routes.length === 0) return 'it has no route, so no request could wake it';
+  if (seen.routes.length === 0) return 'it has no route, so no request could scale it up from zero';
   if (seen.isReplacing) return replacing;
   // Sleep would hide that it is broken, or end a long pull.
   return seen.readyBelow === 0 ? 'instance 0 is not ready' : silence(seen);
@@ -130,7 +130,9 @@ export function whyNotFewer(seen: Situation): string | undefined {
 
 function wake({ routes, usedRoute }: Situation): Step | undefined {
   if (usedRoute !== undefined) return { to: 1, text: `woken by a request to ${usedRoute}` };
-  return routes.length === 0 ? { to: 1, text: 'woken because its last route was removed' } : undefined;
+  return routes.length === 0
+    ? { to: 1, text: 'scaled up from zero because its last route was removed' }
+    : undefined;
 }
 
 function sleep({ policy }: Situation, { at, idleSince = at }: Watch): Step | undefined {

@@ -33,8 +33,8 @@ const foreignProblem = ({ target, foreignSince }: ClusterBackup): FoundProblem =
     short: 'another cluster owns the backup target',
     text: `another cluster has taken over ${target}, probably during a restore. This cluster no longer creates or removes backups`,
     ...advice(
-      { text: 'if that cluster has replaced this one, power off these hosts' },
-      { text: 'choose another target with `skep backup to`, or add --take-over to reclaim this one' },
+      { text: "if that cluster has replaced this one, power off this cluster's hosts" },
+      { text: 'run `skep backup to TARGET` with another target, or with --take-over to reclaim this one' },
     ),
   });
 
@@ -75,7 +75,7 @@ function lateProblem(backup: ClusterBackup, now: number): FoundProblem | undefin
   const dueAt = dueTimes.get(backup);
   if (dueAt === undefined || now - dueAt < lateMs[run === undefined ? 'waiting' : 'begun']) return undefined;
   const before =
-    last === undefined ? 'no backup exists yet' : `the last one is ${calmSpan(now - last.at)} old`;
+    last === undefined ? 'no backup exists yet' : `the latest backup is ${calmSpan(now - last.at)} old`;
   return problem('backup.late', {
     since: dueAt,
     short: 'cluster backup is overdue',
@@ -149,7 +149,7 @@ function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now
 
 function whyNoBackup(backup: ClusterBackup | undefined): string {
   if (backup === undefined) return 'to back them up: skep backup to TARGET';
-  if (backup.foreignSince !== undefined) return 'another cluster owns the target';
+  if (backup.foreignSince !== undefined) return 'another cluster owns the backup target';
   return backup.localTo === undefined
     ? 'the target has no backups yet'
     : `their backups are stored on ${backup.localTo}`;

@@ -108,6 +108,6 @@ export function activityText(state: ClusterState, run: BackupRun, now: number): 
     case 'store':
       return 'backing up images and the cluster state';
     case 'tidy':
-      return 'removing old backups and running any scheduled check';
+      return 'removing old backups and running an integrity check if one is due';
   }
 }

@@ -77,7 +77,7 @@ export function decideCommit(
   if (!isFirst || approvesFirst === true) return { state: 'applying' };
   return {
     state: 'waiting',
-    text: 'it is the first commit, and would change the running application',
+    text: 'it is the first commit to be deployed from Git, and would change the running application',
     isHarmless: true,
   };
 }

@@ -32,8 +32,11 @@ const known: readonly (readonly [RegExp, string])[] = [
     /certificate (verification|problem)/i,
     "the Git server's certificate is not trusted. If it is signed by a private CA, run `skep app follow` again with --ca FILE",
   ],
-  [/exec: git: not found|command .git.: No such/, 'git is not installed: apt-get install git'],
-  [/ssh: not found|command .ssh-key\w+.: No such/, 'ssh is not installed: apt-get install openssh-client'],
+  [/exec: git: not found|command .git.: No such/, 'git is not installed. To install it: apt-get install git'],
+  [
+    /ssh: not found|command .ssh-key\w+.: No such/,
+    'ssh is not installed. To install it: apt-get install openssh-client',
+  ],
 ];
 
 export function gitReason(stderr: string): string {

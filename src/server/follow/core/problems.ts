@@ -62,7 +62,7 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
         ...draft,
         short: `a commit for ${name} needs approval`,
         ...advice({
-          text: 'review and approve its plan',
+          text: "review and approve the commit's deployment plan",
           command: ['app', 'approve', name],
           loses: 'anything the plan removes',
         }),

@@ -89,13 +89,13 @@ async function readFiles(
     .catch((error: unknown) => {
       // Another try would hold up the readers of other applications again.
       if (!(error instanceof SkepError) || error.code !== 'Timeout') throw error;
-      throw new SkepError('TooLarge', `could not read its files: ${error.message}`);
+      throw new SkepError('TooLarge', `could not read the commit's files: ${error.message}`);
     });
   if (status === 0) return checkoutAnswerSchema.parse(JSON.parse(output));
   if (stderr.includes('heap out of memory'))
-    throw new SkepError('TooLarge', 'ran out of memory while reading its files');
+    throw new SkepError('TooLarge', "ran out of memory while reading the commit's files");
   const why = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? `status ${status}`;
-  throw new SkepError('Unavailable', `the process that reads the files failed: ${gitReason(why)}`);
+  throw new SkepError('Unavailable', `the process reading the commit's files failed: ${gitReason(why)}`);
 }
 
 async function hostKeysOf(session: Session, url: string) {
@@ -112,7 +112,7 @@ async function hostKeysOf(session: Session, url: string) {
       'Unavailable',
       `no SSH server is responding on ${host} port ${port}${stderr ? `: ${gitReason(stderr)}` : ''}`,
       {
-        hint: "it must be reachable from the cluster's servers",
+        hint: "the Git server must be reachable from the cluster's servers",
       },
     );
   return keys.sort().map((key) => {

@@ -70,7 +70,7 @@ function majorityRisks(host: string, voters: readonly Voter[]): Obstacle[] {
   const effect = 'so the cluster could not apply changes or replace instances until it is back';
   if (voters.length > 2) {
     const text = `quorum would be lost without it and ${someOf(silent, 3)}, ${effect}`;
-    return [{ text, hint: 'bring the unresponsive servers back first: skep server ls' }];
+    return [{ text, hint: 'bring the unresponsive servers back online first. To list them: skep server ls' }];
   }
   const text = `it is ${others.length === 0 ? 'the only server' : 'one of only two servers'}, ${effect}`;
   return [{ text, hint: 'use three servers to keep quorum during a reboot' }];
@@ -79,7 +79,7 @@ function majorityRisks(host: string, voters: readonly Voter[]): Obstacle[] {
 export function edgeRisks(host: string, { isEdge, others, held }: EdgeFacts): Obstacle[] {
   if (isEdge && others === 0) {
     const text = 'no other edge host is up, so all routes would be down';
-    return [{ text, hint: `add one: skep route edge ${host} OTHER` }];
+    return [{ text, hint: `add another edge host: skep route edge ${host} OTHER` }];
   }
   return held
     .filter(({ hasHeir }) => !hasHeir)

@@ -46,7 +46,7 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
     'no cell answers',
     { held: held({}), found: { reason: 'silent' } },
     [
-      'could not get image web:2 from the registry: silent. Instances can start only on a host that has the image or can pull it: skep image ls',
+      'could not get image web:2 from the registry: silent. Instances can start only on a host that has the image or can pull it. To see which hosts have it: skep image ls',
     ],
   ],
   [
@@ -78,7 +78,7 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
     'nobody says what runs now',
     { after: pinned, running: [undefined] },
     [
-      'the hosts running web did not respond. If it has data in an anonymous volume, the new instances will start without it. To check, run the command again when they respond',
+      'the hosts running web did not respond. If the service has data in an anonymous volume, the new instances will start without that data. To check, run the command again when the hosts are reachable',
     ],
   ],
 ])('warnings: %s', (_, facts, warnings) => {

@@ -67,7 +67,7 @@ export function outlookOf(facts: OutlookFacts): ImageOutlook {
     after.imageDigest === undefined ? nowhere(facts) : undefined,
     unfit(facts),
     isUnknown
-      ? `the hosts running ${facts.guid} did not respond. If it has data in an anonymous volume, the new instances will start without it. To check, run the command again when they respond`
+      ? `the hosts running ${facts.guid} did not respond. If the service has data in an anonymous volume, the new instances will start without that data. To check, run the command again when the hosts are reachable`
       : undefined,
   ];
   return {
@@ -101,12 +101,12 @@ function differing({ after, held }: OutlookFacts): string | undefined {
 function nowhere({ after, held, found }: OutlookFacts): string | undefined {
   const isSomewhere = [...held.values()].some((image) => image !== undefined);
   if (!isSomewhere && isBuiltName(after.image))
-    return `image ${after.image} is not on any host yet. To build it, run skep up from its source directory`;
+    return `image ${after.image} is not on any host yet. To build it, run 'skep up' from its source directory`;
   if (isSomewhere || found === undefined || 'digest' in found) return undefined;
   if (found.isUnanswered === true) return notPinned(after.image);
   const why = `could not get image ${after.image} from the registry: ${found.reason}`;
   return held.size === 0
-    ? `${why}. Instances can start only on a host that has the image or can pull it: skep image ls`
+    ? `${why}. Instances can start only on a host that has the image or can pull it. To see which hosts have it: skep image ls`
     : `image ${after.image} is not on any host, and is not available from its registry: ${found.reason}`;
 }
 

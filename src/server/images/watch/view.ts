@@ -95,8 +95,10 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
 function dataText(state: ClusterState, lrp: DesiredLrp, { mounts = [], number, failed }: Definition) {
   const written = mounts.filter(({ readOnly }) => readOnly !== true).map(({ path }) => path);
   const history = lookAt('history', lrp.guid);
-  if (failed?.neverRan === true) return { text: '. It never ran, so no data was changed', ...history };
-  if (written.length === 0) return { text: '. Any data it wrote elsewhere was not rolled back', ...history };
+  if (failed?.neverRan === true)
+    return { text: '. The new image never ran, so no data was changed', ...history };
+  if (written.length === 0)
+    return { text: '. Any data that the new image wrote to other locations was not rolled back', ...history };
   return {
     text: `. The data was not rolled back: the new image may have changed files in ${written.join(' and ')}`,
     ...(dataReturnAdvice(state, lrp, number) ?? history),

@@ -21,7 +21,7 @@ export function pathProblems(map: PathMap, servers: ReadonlySet<string>): FoundP
         problem(code, { subject: path.hosts.join(':'), short: `${pathName(path)} ${words}`, ...say(path) }),
       ),
       linesMax,
-      (count) => `${count} more paths: skep mesh paths`,
+      (count) => `${count} more network paths. To list them: skep mesh paths`,
     );
   const betweenServers = paths.filter(
     (path) => path.state === 'relayed' && path.hosts.every((name) => servers.has(name)) && !isExplained(path),
@@ -37,7 +37,7 @@ export function pathProblems(map: PathMap, servers: ReadonlySet<string>): FoundP
     ...ofPaths('mesh.servers', betweenServers, 'servers need a relay', ({ hosts: [a, b], via }) => ({
       text: `servers ${a} and ${b} can only reach each other through ${via}, which is a single point of failure`,
       ...advice(
-        { text: 'configure an endpoint for one of them' },
+        { text: 'set mesh.endpoint on one of these servers' },
         {
           text: 'make another host a server instead',
           command: ['server', 'rm', b],

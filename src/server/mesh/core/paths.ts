@@ -121,7 +121,7 @@ export class PathMap {
       if (!isAlone || !missing.some((other) => other.endpoint && !this.#alone.has(other.name)))
         return undefined;
       return {
-        text: `${name} cannot reach any endpoint, although other hosts can: its network blocks UDP`,
+        text: `${name} cannot reach any mesh endpoint, although other hosts can: its network blocks UDP`,
         hint: `allow outbound UDP from ${name} to ${someNames(missing.flatMap((other) => other.endpoint ?? []))}`,
       };
     }

@@ -40,12 +40,12 @@ export function refuseAdding(host: string, candidate: Candidate | undefined, mem
   if (candidate.serving?.can !== true) {
     const why = candidate.serving?.reason ?? 'its agent is too old to be promoted automatically';
     throw new SkepError('InvalidRequest', `${host} cannot be a server: ${why}`, {
-      hint: 'fix this on the host (set "server: auto" and restart its agent), then try again',
+      hint: 'fix this on the host (set "server: auto" in its configuration and restart its agent), then try again',
     });
   }
   if (memberCount >= defaults.serversMax) {
     throw new SkepError('InvalidRequest', `the cluster already has the maximum of ${memberCount} servers`, {
-      hint: 'remove one first: skep server rm NAME',
+      hint: 'remove a server first: skep server rm NAME',
     });
   }
 }
@@ -68,7 +68,7 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
   const { left, reachable, needed, isSafe } = withoutVoter(voters, server);
   if (left === 0) {
     throw new SkepError('InvalidRequest', `cannot remove ${server} because it is the only server`, {
-      hint: 'add another one first: skep server add HOST',
+      hint: 'add another server first: skep server add HOST',
     });
   }
   if (!isSafe) {
@@ -78,7 +78,7 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
     const why = `${silent.join(', ')} ${silent.length === 1 ? 'is' : 'are'} unresponsive or disconnected`;
     const message = `${why}. Without ${server}, ${reachable} of ${left} servers would be healthy, but quorum requires ${needed}`;
     throw new SkepError('InsufficientResources', message, {
-      hint: 'start, reconnect or remove the unhealthy servers first. If most servers are permanently gone: skep server recover',
+      hint: 'start, reconnect or remove the unhealthy servers first. If most servers are permanently lost, run: skep server recover',
     });
   }
   const after = lossesSurvived(left) - (left - reachable);
@@ -86,7 +86,7 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
   if (force || isCovered || after >= before) return;
   const message = `going from ${voters.length} servers to ${left} would reduce the number of tolerated failures from ${before} to ${after}`;
   throw new SkepError('InsufficientResources', message, {
-    hint: 'add another server first with skep server add HOST, or use --anyway',
+    hint: "add another server first with 'skep server add HOST', or use --anyway",
   });
 }
 
@@ -97,7 +97,7 @@ export function refuseCuttingOff(server: string, voters: readonly Voter[]): void
   if (!isSafe || reachable >= majorityOf(voters.length)) return;
   const message = `nothing was revoked: ${server} would be disconnected from the mesh immediately, and the cluster would lose quorum`;
   throw new SkepError('InsufficientResources', message, {
-    hint: `run skep server rm ${server} first, then try again`,
+    hint: `run 'skep server rm ${server}' first, then try again`,
   });
 }
 

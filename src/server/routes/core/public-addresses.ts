@@ -108,7 +108,7 @@ export function addressRefusal(
   owners: ReadonlyMap<string, string>,
 ): string | undefined {
   if (owners.has(address)) return `${address} is the address of host ${owners.get(address)}`;
-  const ranges = { ...reserved, [serviceRange]: `is in the service range ${serviceRange}` };
+  const ranges = { ...reserved, [serviceRange]: `is in the service IP range ${serviceRange}` };
   const found = Object.entries(ranges).find(([range]) => ipv4Overlaps(ipv4Range(range), ipv4Range(address)));
   return found && `${address} ${found[1]}`;
 }

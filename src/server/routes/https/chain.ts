@@ -31,7 +31,10 @@ export function readCertificates(text: string, field: string): X509Certificate[]
 
 function readKey(text: string): KeyObject {
   if (text.includes('ENCRYPTED'))
-    throw refusal('the key is protected by a passphrase', 'remove it: openssl pkey -in KEY -out NEW-KEY');
+    throw refusal(
+      'the key is protected by a passphrase',
+      'remove the passphrase: openssl pkey -in KEY -out NEW-KEY',
+    );
   try {
     return createPrivateKey(text);
   } catch {
@@ -53,7 +56,7 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   if (leaf === undefined)
     throw refusal(
       'the key does not match the certificate',
-      'use the key that the certificate was requested with',
+      'use the private key that belongs to this certificate',
     );
   const [notBefore, notAfter] = [+leaf.validFromDate, +leaf.validToDate];
   if (notAfter <= now)
@@ -61,7 +64,7 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   if (notBefore > now + 300_000)
     throw refusal(
       `the certificate is not valid before ${leaf.validFrom}`,
-      "add it once it is valid, or check the server's clock",
+      "add the certificate once it is valid, or check the server's clock",
     );
   const chain = new Set([leaf]);
   for (const last of chain) for (const each of all) if (last.checkIssued(each)) chain.add(each);
@@ -94,6 +97,6 @@ function hostsOf({ subjectAltName = '' }: X509Certificate): string[] {
   if (hosts.length > 0) return [...new Set(hosts)].sort().sort((a, b) => a.length - b.length);
   throw refusal(
     'the certificate has no hostname in its subjectAltName, so browsers will reject it',
-    'with openssl req, add: -addext subjectAltName=DNS:HOST',
+    "if you generate the certificate with 'openssl req', add: -addext subjectAltName=DNS:HOST",
   );
 }

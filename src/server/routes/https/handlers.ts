@@ -85,7 +85,7 @@ const renewRouteCertificate: Handler<'renewRouteCertificate'> = async (
     const before = decodeRecord('routeCertificate', record) ?? { v: 1, name };
     if (before.held?.source === 'own')
       throw new SkepError('InvalidRequest', `Skep cannot renew ${name} because it is a custom certificate`, {
-        hint: 'replace it: skep https add FILE KEY',
+        hint: 'replace the certificate: skep https add FILE KEY',
       });
     const attempt = before.attempt && { ...before.attempt, retryAt: 0, reason: undefined };
     const line = changed(context, call, name, 'requested a new certificate');

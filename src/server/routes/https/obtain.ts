@@ -113,7 +113,7 @@ export async function planOrder(
   const { server, clock } = context;
   const accountKey = await openSealed(context, sealedKeys.thumbprint, signal);
   if (accountKey === undefined)
-    throw new Error(`server ${server} cannot decrypt the ACME account key: skep doctor`);
+    throw new Error(`server ${server} cannot decrypt the ACME account key. For details: skep doctor`);
   const replaces = held?.source === settings.directory ? await renewalIdOf(context, host, signal) : undefined;
   const order = { host, settings, accountKey, replaces };
   const dns = await dnsProof(context, settings, signal);
@@ -158,7 +158,7 @@ async function checkName(
 ): Promise<string | undefined> {
   const cells = edgeHosts(state).flatMap((cellId) => state.cells.get(cellId)?.value ?? []);
   const edges = cells.map(({ address }) => address);
-  if (edges.length === 0) return 'no edge host is available for the HTTP challenge: skep routes';
+  if (edges.length === 0) return 'no edge host is available for the HTTP challenge. For details: skep routes';
   const addresses = (await acme.addresses(host)).flatMap((address) =>
     natAddresses.includes(address) ? edges : address,
   );

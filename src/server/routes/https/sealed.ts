@@ -9,7 +9,7 @@ import { replicaDeadlineMs } from '../../context.ts';
 type Keeping = Pick<CellContext, 'bbs' | 'vault'>;
 
 export async function sealedPut({ vault }: Keeping, key: string, pem: string, signal: AbortSignal) {
-  if (vault === undefined) throw new SkepError('Unavailable', 'this server cannot encrypt a key');
+  if (vault === undefined) throw new SkepError('Unavailable', 'this server cannot encrypt private keys');
   return { key, value: await vault.seal(key, new TextEncoder().encode(pem), { signal }) };
 }
 
@@ -38,5 +38,5 @@ export async function certificateForCell(context: CellContext, { name }: { reado
   const used = certificateOfHost(replica.state, name);
   const pem = used && (await openSealed(context, sealedKey('certificate', used), signal));
   if (pem !== undefined) return { pem };
-  throw new SkepError('Unavailable', `this server has no key for certificate ${name}`);
+  throw new SkepError('Unavailable', `this server has no private key for certificate ${name}`);
 }

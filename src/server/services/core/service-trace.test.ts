@@ -45,7 +45,7 @@ test('a name leads to the instances that are ready', () => {
     'ok db is service shop-db in application Shop, at 198.19.1.5',
     'ok containers in application Shop are allowed to connect',
     'ok shop-db/0 on host-0 is accepting connections',
-    'ok shop-db/1 on host-1 is running but not ready | see why: skep why shop-db/1',
+    'ok shop-db/1 on host-1 is running but not ready | for details: skep why shop-db/1',
   ]);
 });
 
@@ -76,7 +76,12 @@ test('the name of one instance means only this one', () => {
 
 test.each<[string, string, Partial<TraceFacts>, RegExp]>([
   ['a name that nobody has', 'cache:6379', {}, /^no service cache not found in application Shop/],
-  ['an LRP without ports', 'worker:80', {}, /service worker has no ports: skep update worker --expose PORT/],
+  [
+    'an LRP without ports',
+    'worker:80',
+    {},
+    /service worker exposes no ports\. To expose one: skep update worker --expose PORT/,
+  ],
   ['a name of another application', 'db:5432', { from: 'web' }, /with that name: db\.shop\.skep\.internal/],
   ['no right', 'db.shop:5432', { from: 'web' }, /^no containers in application web are not allowed/],
   [
@@ -89,7 +94,7 @@ test.each<[string, string, Partial<TraceFacts>, RegExp]>([
     'a port of a Compose file',
     'db:99',
     { services: [{ ...db, guid: 'Shop_db' as ProcessGuid }] },
-    /\| add it to the Compose file: expose: \[99\/tcp\]$/,
+    /\| add the port to the Compose file: expose: \[99\/tcp\]$/,
   ],
   ['the wrong protocol', 'db:5432/udp', {}, /^no no instance exposes port 5432\/udp/],
   [

@@ -133,7 +133,11 @@ function unknownName(name: string, { services, portless, from }: TraceFacts): Tr
   const [first = ''] = name.split('.');
   const text = `service ${name} not found in application ${from}`;
   if (portless.has(first)) {
-    return { ok: false, text, hint: `service ${first} has no ports: skep update ${first} --expose PORT` };
+    return {
+      ok: false,
+      text,
+      hint: `service ${first} exposes no ports. To expose one: skep update ${first} --expose PORT`,
+    };
   }
   const elsewhere = services.find((one) => one.names.includes(first));
   if (elsewhere !== undefined) {
@@ -163,8 +167,8 @@ function reachStep(service: ServiceView, { services, from, mayReach }: TraceFact
   const text = `containers in application ${from} are not allowed to connect to services in ${application}`;
   const hint =
     publish.length === 0
-      ? `start the client with --may-reach ${application}`
-      : `start the client with --may-reach ${application}, or use published port ${publish[0]?.hostPort} on any host`;
+      ? `start the client service with '--may-reach ${application}'`
+      : `start the client service with '--may-reach ${application}', or connect to published port ${publish[0]?.hostPort} on any host`;
   return { ok: false, text, hint };
 }
 
@@ -183,7 +187,7 @@ export function instanceSteps(
   const serves = (one: ListedInstance): boolean =>
     one.ports.some((open) => open.containerPort === port && open.protocol === protocol);
   const serving = asked.filter(serves);
-  const why = `see why: skep why ${index === undefined ? guid : instanceName(guid, index)}`;
+  const why = `for details: skep why ${index === undefined ? guid : instanceName(guid, index)}`;
   if (asked.length === 0) {
     return [{ ok: false, text: `none of its ${wanted} instances is running`, hint: why }];
   }
@@ -202,7 +206,7 @@ export function instanceSteps(
     const missing = `${port}/${protocol}`;
     // The next `skep up` would take a change by hand back.
     const hint = guid.startsWith(`${application}_`)
-      ? `add it to the Compose file: expose: [${missing}]`
+      ? `add the port to the Compose file: expose: [${missing}]`
       : `skep update ${guid} --expose ${missing}`;
     const text = `no instance exposes port ${port}/${protocol}; available ports: ${[...ports].join(', ') || 'none'}`;
     return [{ ok: false, text, hint }];
@@ -216,7 +220,11 @@ export function instanceSteps(
   );
   for (const one of waiting) {
     const text = `${instanceName(guid, one.index)} on ${one.cell} is running but not ready`;
-    steps.push({ ok: ready.length > 0, text, hint: `see why: skep why ${instanceName(guid, one.index)}` });
+    steps.push({
+      ok: ready.length > 0,
+      text,
+      hint: `for details: skep why ${instanceName(guid, one.index)}`,
+    });
   }
   return steps;
 }
@@ -246,7 +254,7 @@ function listenStep(
   const inside = listens.find((where) => where.endsWith(`:${port}`));
   if (inside !== undefined) {
     const text = `${who} only listens on ${inside}, which is unreachable from outside the container`;
-    return { ok: false, text, hint: `configure it to listen on 0.0.0.0:${port}` };
+    return { ok: false, text, hint: `configure the service to listen on 0.0.0.0:${port}` };
   }
   const others = listens.filter((where) => !where.includes(':')).slice(0, 8);
   const hint =

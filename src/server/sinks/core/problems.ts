@@ -19,7 +19,7 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   const broken = cells.filter(({ failure }) => failure?.isLasting);
   const [first] = broken.flatMap(({ failure }) => failure ?? []).sort((a, b) => a.since - b.since);
   if (first !== undefined) {
-    const text = `sink ${name} (${shown}) is failing on ${cellsText(broken)}: ${first.reason}`;
+    const text = `log sink ${name} (${shown}) is failing on ${cellsText(broken)}: ${first.reason}`;
     const draft = {
       since: first.since,
       short: `sink ${name} is failing`,
@@ -57,7 +57,7 @@ function older({ name, cells }: SinkView): FoundProblem[] {
   return [
     problem('sink.older', {
       subject: name,
-      short: `some hosts cannot send to sink ${name}`,
+      short: `some hosts cannot send logs to sink ${name}`,
       text,
       ...justRun('upgrade the hosts', 'upgrade'),
     }),

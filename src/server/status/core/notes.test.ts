@@ -11,7 +11,7 @@ describe('notes', () => {
     [
       'of LRPs that the state does not have',
       [lrp('late', 1), lrp('late', 0), lrp('b', 0)],
-      [`${still} 3 (b/0, late/0, late/1); run skep rm b late to stop them`],
+      [`${still} 3 (b/0, late/0, late/1); run 'skep rm b late' to stop them`],
     ],
     [
       'of an LRP that is wanted: nobody is told to remove it',
@@ -22,7 +22,7 @@ describe('notes', () => {
       'of both',
       [lrp('late', 0), lrp('web', 0, true)],
       [
-        `${still} 2 (late/0, web/0); run skep rm late to stop 1 of them; containers belonging to existing services will stop once replaced`,
+        `${still} 2 (late/0, web/0); run 'skep rm late' to stop 1 of them; containers belonging to existing services will stop once replaced`,
       ],
     ],
     ['a task, which ends by itself', [{ guid: 'job', isWanted: false }], [`${still} 1 (job)`]],

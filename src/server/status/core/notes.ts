@@ -40,7 +40,7 @@ function endsOf(strays: readonly UnknownContainer[]): string[] {
   const names = guids.length > namedMax ? 'NAME' : guids.join(' ');
   const whose = unwanted.length === strays.length ? 'them' : `${unwanted.length} of them`;
   return [
-    ...(guids.length === 0 ? [] : [`run skep rm ${names} to stop ${whose}`]),
+    ...(guids.length === 0 ? [] : [`run 'skep rm ${names}' to stop ${whose}`]),
     ...(strays.some(({ isWanted }) => isWanted)
       ? ['containers belonging to existing services will stop once replaced']
       : []),

@@ -65,7 +65,7 @@ test('a kill for memory after an update, of a service that was removed since', (
       db/0  peak memory 30M of 64M, peak CPU 12%
       04:10:00  backup: started
 
-    How Skep responded, and later events
+    Skep's actions and subsequent events
       04:12:06  web/0 started on a
       04:14:00  web/0 crashed: out of memory
       04:14:01  the update to definition 2 that bob asked for has failed
@@ -190,7 +190,7 @@ test('a state from before the oldest event is missing, with the reason', () => {
   const others = Array.from({ length: 8_000 }, () => event('02:00:00', 'brain.elected', 's'));
   const { page } = tell([...others, runs('08:00:00')], '03:12:00');
   expect(page).toContain('State at 03:12:00: unknown.');
-  expect(page).toContain('only has events since 02:00:00, because the oldest are dropped');
+  expect(page).toContain('only has events since 02:00:00, because the oldest events are pruned');
   expect(tell([...others, runs('08:00:00')], '02:05:00').verdict).toBe('unknown');
 });
 

@@ -99,7 +99,7 @@ function missingEvents(context: StoryContext): string[] {
   const isCut =
     oldestAt !== undefined &&
     (isBeforeEvents(context) || (context.areEventsCut && lacksState && !hasBeginning));
-  const why = context.areEventsCut ? ', because the oldest are dropped' : '';
+  const why = context.areEventsCut ? ', because the oldest events are pruned' : '';
   return [
     ...(isCut ? [`earlier events: the cluster only has events ${sinceText(oldestAt)}${why}`] : []),
     ...(gap && isRestore(gap)

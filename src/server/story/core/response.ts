@@ -47,7 +47,7 @@ function restartText(
       ({ type }) => type === 'instance.running' || (type === 'instance.recovered' && !isGone),
     );
     if (first === undefined) return undefined;
-    if (first.type === 'instance.recovered') return 'kept it until its host came back';
+    if (first.type === 'instance.recovered') return 'kept the instance until its host came back online';
     if (first.cellId === incident.cellId) return 'restarted it when the host came back';
     return `started a replacement on ${first.cellId}`;
   }

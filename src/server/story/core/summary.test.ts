@@ -85,7 +85,7 @@ test.each(['03:11:00', '03:12:00'])('at %s a power cut is the loss of the host, 
   expect(page).toContain('\n  web/0 lost its host a at 03:10:00.');
   expect(page).toContain('Scheduling failed at 03:09:59: web/0 cannot be scheduled: no cell has tag b.');
   expect(page).toContain('web/0 recovered after 1 min 33 s');
-  expect(page).not.toContain('kept it');
+  expect(page).not.toContain('kept the instance');
 });
 
 test('the page of a lost host says what stayed down, and promises no replacement', () => {

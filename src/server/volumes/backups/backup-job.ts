@@ -99,7 +99,7 @@ function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) 
   const named = commandsLrp(state, volume, settings);
   const { instanceGuid, lrp } = running.find((one) => one.lrp.guid === named.service) ?? {};
   if (instanceGuid === undefined || lrp === undefined)
-    return { writers, note: '; no instance was running, so the commands were skipped' };
+    return { writers, note: '; no instance was running, so the backup commands were skipped' };
   const sidecar = named.sidecar ?? containersMounting(lrp, volume)[0]?.sidecar;
   return { writers, commands: { instanceGuid, sidecar, before, after }, note: '' };
 }

@@ -52,7 +52,7 @@ function settingsOf(volume: Volume): VolumeBackup {
   if (volume.backup !== undefined) return volume.backup;
   const text = volumeText(volume);
   throw new SkepError('ResourceNotFound', `volume ${text} has no backup target`, {
-    hint: `set one: skep volume backup ${text} --to TARGET`,
+    hint: `set a backup target: skep volume backup ${text} --to TARGET`,
   });
 }
 
@@ -65,7 +65,7 @@ function refuseSharedTarget(state: ClusterState, volume: Volume, target: string)
       `${target} is already the backup target for volume ${volumeText(other)}`,
       {
         field: 'target',
-        hint: 'each volume requires its own repository',
+        hint: 'each volume requires its own backup repository',
       },
     );
   }
@@ -96,7 +96,9 @@ async function tryRepository(
     : undefined;
 
   const warnings = [
-    ...(found === undefined ? ['the volume is not on a host yet, so the target was not tested'] : []),
+    ...(found === undefined
+      ? ['the volume is not assigned to a host yet, so the backup target was not tested']
+      : []),
     ...(!isSame && found?.backups.length
       ? [`the target already contains ${found.backups.length} backups`]
       : []),
@@ -330,8 +332,8 @@ async function backupsFor(
   throw new SkepError('ResourceNotFound', `${cell} found no repository at ${repository.target}`, {
     hint:
       owner && owner !== cell
-        ? `it was on ${owner}: add --host ${owner}`
-        : 'check the path, and that its disk is mounted',
+        ? `the repository was on host ${owner}: add --host ${owner}`
+        : 'check that the path is correct and its disk is mounted',
   });
 }
 

@@ -146,7 +146,7 @@ export function refuseDriver(volume: Volume | undefined): void {
   if (volume?.driver === undefined) return;
   const message = `volume ${volumeText(volume)} uses a driver, so its data is stored externally`;
   throw new SkepError('InvalidRequest', message, {
-    hint: 'back it up and restore it on the storage server',
+    hint: 'back up and restore this volume directly on the storage server',
   });
 }
 

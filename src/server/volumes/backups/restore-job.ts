@@ -53,7 +53,7 @@ export function receivingCell(state: ClusterState, volume: Volume, wanted: CellI
     const best = cellForData(state, volume);
     if (best !== undefined) return best;
     throw new SkepError('InsufficientResources', 'no host is accepting new workloads', {
-      hint: 'specify one with --host HOST',
+      hint: 'specify a host with --host HOST',
     });
   }
 
@@ -191,8 +191,8 @@ function refuseMissing({ job }: Running, lacks: readonly string[] = []): void {
   if (lacks.length === 0 || job.allowMissing === true) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `${sourceText(job)} has no files for the image VOLUME ${clipReason(lacks.join(', '))}, so that directory would be empty. The volume was not changed`,
-    { hint: `to continue anyway, add --allow-missing to skep volume ${job.kind}` },
+    `${sourceText(job)} contains no data for the image's VOLUME path ${clipReason(lacks.join(', '))}, so that directory would be empty. The volume was not changed`,
+    { hint: `to continue anyway, rerun 'skep volume ${job.kind}' with --allow-missing` },
   );
 }
 
@@ -249,6 +249,6 @@ function warningsText(volume: Volume, { lacks = [], owners }: z.infer<typeof com
   const missing =
     lacks.length === 0
       ? ''
-      : `. Warning: it has no files for the image VOLUME ${clipReason(lacks.join(', '))}, so that directory starts empty. To roll back: skep volume use ${volumeText(volume)}`;
+      : `. Warning: it contains no data for the image's VOLUME path ${clipReason(lacks.join(', '))}, so that directory will be empty. To roll back: skep volume use ${volumeText(volume)}`;
   return owners === undefined ? missing : `${missing}. Warning: ${owners}`;
 }

@@ -32,7 +32,10 @@ export function removeDialog({ name, shown, kind }: ChannelView, all: readonly C
     danger: true,
     fields: [],
     parts: () => ({
-      changes: say(`Nothing more will be sent to ${shown}`, isLast ? `After this, ${noChannelText}` : ''),
+      changes: say(
+        `No more notifications will be sent to ${shown}`,
+        isLast ? `After this, ${noChannelText}` : '',
+      ),
       undo: say('skep alert add URL; you will need to enter the URL again'),
     }),
     act: () => [call('remove', 'removeAlertChannel', { params: { name } }, true)],
@@ -55,7 +58,8 @@ export const muteDialog = (initial: string): Page =>
         id: 'time',
         label: 'for',
         initial: '1h',
-        problem: (text) => (deadlineOf(text) ? undefined : 'use 30m, 2h, 7d or similar, up to 30d'),
+        problem: (text) =>
+          deadlineOf(text) ? undefined : 'use a duration such as 30m, 2h or 7d (maximum 30d)',
       },
       {
         id: 'target',
@@ -68,7 +72,7 @@ export const muteDialog = (initial: string): Page =>
       changes: say(
         target
           ? `New alerts for ${target} will be muted`
-          : 'All new alerts will be muted. To narrow this, enter an application, service, host or volume',
+          : 'All new alerts will be muted. To mute only some, enter an application, service, host or volume',
         'Unresolved problems are reported when the mute expires',
       ),
       undo: say(words('unmute', target)),

@@ -90,7 +90,7 @@ function muteRow(mute: Mute, { now }: PageContext): Row {
 
 const keys: Keys = {
   testChannel: 'select a channel to test it',
-  delete: 'select a channel or a mute to remove it',
+  delete: 'select a channel or mute rule to remove it',
   muteAlerts: asks(() => muteDialog('')),
   // The command runs in a pane and asks for the URL there, so no page ever holds one.
   newChannel: () => [{ do: 'prompt', text: 'alert add ' }],
@@ -130,6 +130,6 @@ export const alertsPage = (filter: string): Page =>
 export const alertsCommand: Command = {
   names: ['alerts', 'alert ls'],
   takes: '[/filter]',
-  help: 'Firing alerts, channels and mutes',
+  help: 'Firing alerts, channels and mute rules',
   run: ({ filter = '' }) => [{ do: 'open', page: alertsPage(filter) }],
 };

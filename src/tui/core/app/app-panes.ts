@@ -18,7 +18,7 @@ import { startPrompt } from './app-prompt.ts';
 
 export function enterPanes(model: AppModel): AppModel {
   if (model.workspace.panes.length > 0) return { ...model, inPanes: true };
-  return flashed(model, 'info', 'no open consoles', 'use ":shell" to open one for the selected row');
+  return flashed(model, 'info', 'no open consoles', 'use ":shell" to open a console for the selected row');
 }
 
 export function openConsole(

@@ -82,7 +82,10 @@ function setTime({ words, model, shell }: CommandInput): readonly Effect[] {
   try {
     const at = Math.round(shell.parseTime('at', text, { now, offsetMinutes }));
     if (at < 0 || at > now) return warn(`${text} is not between 1970 and now`);
-    return [...set({ at }), ...inform('read-only while viewing the past', 'press @ and Enter for live data')];
+    return [
+      ...set({ at }),
+      ...inform('read-only while viewing the past', 'press @, then Enter, for live data'),
+    ];
   } catch (error) {
     return warn(messageOf(error));
   }
@@ -124,7 +127,7 @@ function goToContext({ words: [name], model }: CommandInput): readonly Effect[] 
   const others = contexts.filter((each) => each !== context);
   const hint =
     others.length === 0
-      ? 'add another with `skep ctx add FILE`'
+      ? 'add another context with `skep ctx add FILE`'
       : `use ":ctx NAME" to switch to ${others.join(', ')}`;
   if (name === undefined) return inform(`cluster ${context}, via server ${connection.server}`, hint);
   if (name === context) return inform(`already using ${context}`, hint);

@@ -187,7 +187,7 @@ export const commands: readonly Command[] = [
     help: 'Routes with requests, errors and certificates',
     run: ({ words, filter, pages }) => open(pages.routes(words, filter)),
   },
-  { ...listCommand('routes', ['route-data'], 'guid'), help: 'Service route data for external routers' },
+  { ...listCommand('routes', ['route-data'], 'guid'), help: 'Routing metadata for external load balancers' },
   listCommand('services', ['services', 'svc'], 'domain'),
   ...pageCommands,
   ...thingCommands,

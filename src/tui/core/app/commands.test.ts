@@ -82,7 +82,7 @@ test.each([
   ['scale 4', 'applies to a service, not a host', 'press . for actions'],
   ['why web api', 'does not accept "api"', ':why [NAME]'],
   ['set wide on off', 'does not accept "off"', ':set'],
-  ['pulses web', 'does not accept "web"', 'it takes no arguments'],
+  ['pulses web', 'does not accept "web"', 'this command takes no arguments'],
 ])(':%s is answered with what is wrong', (line, text, hint) => {
   const { flash, stack } = run(line).model;
   expect(flash?.text).toContain(text);

@@ -151,7 +151,7 @@ function surplus(
 ): readonly Effect[] | undefined {
   const { takes, flags = [] } = command;
   const name = nameOf(command);
-  const usage = takes === '' ? 'it takes no arguments' : `:${name} ${takes}`;
+  const usage = takes === '' ? 'this command takes no arguments' : `:${name} ${takes}`;
   const flag = words.find((word) => word.startsWith('-') && !flags.includes(word));
   if (flag !== undefined) return warn(`":${name}" does not accept "${flag}"`, usage);
   if (filter !== undefined && !takes.includes('/filter'))

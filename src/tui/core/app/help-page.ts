@@ -56,7 +56,7 @@ const pageList = {
   volumes: 'Volumes, copies and backups',
   routes: 'Routes, traffic and certificates',
   schedules: 'Schedules and their runs',
-  alerts: 'Alerts, channels and mutes',
+  alerts: 'Alerts, channels and mute rules',
   secrets: 'Secrets and files',
   cells: 'Hosts and their load',
   lrps: 'Services and other long-running processes',

@@ -18,13 +18,13 @@ export function lockOf({ readOnly, at }: Settings): Refusal | undefined {
   if (readOnly)
     return {
       message: 'read-only mode: nothing was changed',
-      hint: 'use ":ro" to turn it off',
+      hint: 'use ":ro" to leave read-only mode',
       brief: 'disabled in read-only mode',
     };
   if (at === undefined) return undefined;
   return {
     message: 'viewing the past: nothing was changed',
-    hint: 'press @ and Enter for live data',
+    hint: 'press @, then Enter, for live data',
     brief: 'disabled while viewing the past',
   };
 }

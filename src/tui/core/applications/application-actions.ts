@@ -7,7 +7,7 @@ export const applicationActions = {
   openApps: { hint: 'applications', help: 'Go to applications', keys: ['5'] },
   editApp: {
     hint: 'edit',
-    help: 'Edit its Compose file; shows the plan first',
+    help: 'Edit the Compose file; shows the plan first',
     keys: ['e'],
     pages: ofRows,
     changes: true,

@@ -144,7 +144,7 @@ export function drawing(view: ApplicationView, { size, glyphs }: RowsContext): O
   const above = [
     `o: uses the service at the end of the line   ${glyphs.severity.ok}: instance   #: volume`,
     numbers.length === 0 ? '' : `hosts: ${numbers.join(' ')}`,
-    wires.hidden === 0 ? '' : `${wires.hidden} connections do not fit. All connections are listed below.`,
+    wires.hidden === 0 ? '' : `${wires.hidden} connections do not fit in the diagram. All are listed below.`,
   ];
   return { above: above.filter(Boolean).map((text) => ({ text, role: 'dim' })), columns, rows };
 }

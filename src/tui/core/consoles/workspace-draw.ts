@@ -125,7 +125,7 @@ function drawMessage(workspace: Workspace, screen: PaneScreen, canvas: Canvas, t
   if (message === '') return;
   const prefix = prefixName(workspace);
   const isPaused = state === 'open' && screen.isInputPaused === true;
-  const resume = isPaused ? `Check for lost input, then press ${prefix} r to resume` : '';
+  const resume = isPaused ? `Input may have been lost; press ${prefix} r to resume` : '';
   const keys = state === 'ended' ? `Enter: close, ${prefix} r: restart` : resume;
   const role: Role = (state === 'open' && !isPaused) || state === 'ended' ? 'badge' : 'badgeDanger';
   const room = Math.max(1, canvas.columns - 1);

@@ -42,7 +42,7 @@ const splitMin = { columns: 24, rows: 8 } as const;
 export const paneCommands: readonly PaneCommand[] = [
   {
     keys: ['q'],
-    help: 'return to the pages, leaving panes open',
+    help: 'return to the main view, leaving panes open',
     run: (workspace) => ({ ...only(workspace), leave: true }),
   },
   {
@@ -51,7 +51,7 @@ export const paneCommands: readonly PaneCommand[] = [
     run: (workspace) => ({ ...only(workspace), asks: true }),
   },
   { keys: ['d'], help: 'detach; the console stays open for 10 minutes', run: detach },
-  { keys: ['x'], help: 'close the console and its pane; asks first', run: askToEnd },
+  { keys: ['x'], help: 'close the console and pane after confirmation', run: askToEnd },
   {
     keys: ['|'],
     help: 'split: open another shell to the right',
@@ -90,7 +90,7 @@ export const paneCommands: readonly PaneCommand[] = [
   resize('K', 'up'),
   resize('J', 'down'),
   { keys: ['['], help: 'scroll and search: / n N; q to quit', run: scroll },
-  { keys: ['='], help: 'toggle sending input to all panes in the tab; asks first', run: typeToAll },
+  { keys: ['='], help: 'toggle input to all panes in the tab, with confirmation', run: typeToAll },
   {
     keys: ['r'],
     help: 'reconnect, resume paused input, or restart a closed console',

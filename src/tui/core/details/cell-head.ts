@@ -92,7 +92,7 @@ function reasonOf(
 ): string {
   const order = spec?.drain ?? spec?.cordon;
   const parts = [
-    !engine.ok && `the engine is not responding: ${engine.reason ?? 'unknown reason'}`,
+    !engine.ok && `the container engine is not responding: ${engine.reason ?? 'unknown reason'}`,
     order && `${order.reason || 'no reason given'}, ${order.by} ${roughSpan(now - order.at)} ago`,
     stats?.problem,
   ];

@@ -55,7 +55,7 @@ export function cannotLandLines(
   const obstacles = obstacleLines(cell, context);
   const tags = requiredTagsOf(cell.presence);
   const { rootless } = cell.presence;
-  const takes = rootless === undefined ? 'Schedulable for any workload that fits.' : rootlessText(rootless);
+  const takes = rootless === undefined ? 'Accepts any workload it has capacity for.' : rootlessText(rootless);
   return [
     ...(obstacles.length === 0 ? [{ text: takes, role: 'ok' as const }] : obstacles),
     ...(tags.length === 0
@@ -77,7 +77,7 @@ function obstacleLines({ presence, spec }: CellView, context: PageContext): read
   const { engine } = presence;
   if (!engine.ok)
     lines.push({
-      text: `Unschedulable: the engine is not responding: ${engine.reason ?? 'unknown reason'}`,
+      text: `Unschedulable: the container engine is not responding: ${engine.reason ?? 'unknown reason'}`,
       role: 'bad',
     });
   const drained = spec?.drain?.doneAt === undefined ? 'being drained' : 'drained';

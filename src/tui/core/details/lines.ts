@@ -136,7 +136,7 @@ function shortfallLines({ shortfall, instances, task }: Why, { now }: PageContex
   const { name, memoryMb, cells, more } = shortfall;
   const since = instances.find(isRefused)?.actual.since ?? task?.task.createdAt ?? now;
   const isShort = cells.every(({ missingMemoryMb }) => missingMemoryMb !== 0);
-  const needs = `It needs ${formatMb(memoryMb)} of memory${isShort ? ', and no host has that much free' : ''}.`;
+  const needs = `It needs ${formatMb(memoryMb)} of memory${isShort ? ', and no host has that much free capacity' : ''}.`;
   const helps = helpLines(shortfall);
   const width = Math.max(...helps.map(([change]) => widthOf(change)));
   return [

@@ -83,7 +83,7 @@ describe('why', () => {
   test('an instance is where it is: scores with the best first, its own cell told', () => {
     const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 0 })));
     expect(screen).toContain(
-      '21 of 27 hosts eligible, ranked by label spread, zone spread, then lowest score:',
+      '21 of 27 hosts eligible, ranked by spread across label values, then across zones, then lowest placement score:',
     );
     expect(screen).toMatch(/host-11 +1000\.412/);
     expect(screen).toMatch(/host-05 \(here\) +2000\.881/);
@@ -111,11 +111,13 @@ describe('why', () => {
       want: 'largest',
       data: { kind: 'view', message: { ...message, start: 0, rows } },
     });
-    expect(driver.screen()).toContain('Schedulable for any workload that fits.');
+    expect(driver.screen()).toContain('Accepts any workload it has capacity for.');
     expect(driver.screen()).toMatch(/huge: +20G per instance/);
     expect(driver.screen()).not.toContain('small');
     driver.send(answer('cell', cellViewOf('host-04')));
-    expect(driver.screen()).toContain('Unschedulable: the engine is not responding: connect ECONNREFUSED');
+    expect(driver.screen()).toContain(
+      'Unschedulable: the container engine is not responding: connect ECONNREFUSED',
+    );
     driver.send(answer('cell', cellViewOf('host-10')));
     expect(driver.screen()).toContain('Unschedulable: cordoned, requested 9m ago');
   });

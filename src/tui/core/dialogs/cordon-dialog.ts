@@ -58,9 +58,9 @@ export function uncordonDialog(targets: readonly Target[]): Page {
         ...say(isOpen ? 'nothing: already schedulable' : 'new workloads can be scheduled there again'),
         ...(draining === 0
           ? []
-          : [{ text: 'cancels the drain; remaining workloads stay', role: 'warn' as const }]),
+          : [{ text: 'cancels the drain; remaining workloads are not moved', role: 'warn' as const }]),
       ],
-      keeps: say('moved instances stay where they are; use skep rebalance to spread them out'),
+      keeps: say("instances do not move back; use 'skep rebalance' to redistribute them"),
       survives: survivesLines(status),
       undo: say(`skep host ${draining === 0 ? 'cordon' : 'drain'} ${cells.join(' ')}`),
     }),

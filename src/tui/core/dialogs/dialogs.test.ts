@@ -342,7 +342,7 @@ describe('cells', () => {
 describe('restart', () => {
   test('asks once and leaves the rest to the server', () => {
     const driver = drivePage(restartDialog([lrp('web', 5), lrp('db', 1)]));
-    expect(driver.screen()).toContain('6 instances. Replacements start first');
+    expect(driver.screen()).toContain('6 instances. Where possible');
     expect(driver.screen()).toContain('An instance that writes to a volume stops first');
     driver.press('ctrl-u');
     driver.type('2');

@@ -28,14 +28,14 @@ export function drainDialog(targets: readonly Target[]): Page {
         label: 'deadline',
         initial: '1h',
         problem: (text) =>
-          deadlineOf(text) === undefined ? 'use a duration such as 90s or 2h, or none' : undefined,
+          deadlineOf(text) === undefined ? 'enter a duration such as 90s or 2h, or "none"' : undefined,
       },
       {
         id: 'parallel',
         label: 'at a time',
         initial: 'all',
         problem: (text) =>
-          parallelOf(text) === undefined ? 'use all, or a number from 1 to 10000' : undefined,
+          parallelOf(text) === undefined ? 'enter "all" or a number from 1 to 10000' : undefined,
       },
     ],
     typed: () => (cells.length > 1 ? typedFor(targets) : undefined),
@@ -91,7 +91,8 @@ function afterMoves(plan: Plan): Plan {
 
 /** The same drain, with the offer to move the volumes first. */
 function withMoves(spec: ActionSpec, first: Plan): ActionSpec {
-  const problem = (text: string) => (text === 'move' || text === 'stay' ? undefined : 'enter move or stay');
+  const problem = (text: string) =>
+    text === 'move' || text === 'stay' ? undefined : 'enter "move" or "stay"';
   const seenWith = (values: Values, seen: Seen): Seen =>
     isMoved(values) && seen.plan ? { ...seen, plan: afterMoves(seen.plan) } : seen;
   return {

@@ -112,7 +112,7 @@ const asked = (state: State, calls: readonly CallEffect[]): Turn => ({
 const failed = ({ title, isDraining }: State, reason: string): Turn => ({
   page: refusalPage(
     title,
-    `${isDraining ? 'The volumes were moved, but a drain failed' : 'The drain was not started, and other volume moves continue'}: ${reason}`,
+    `${isDraining ? 'The volumes were moved, but a drain failed' : 'The drain was not started. Other volume moves will continue'}: ${reason}`,
   ),
 });
 

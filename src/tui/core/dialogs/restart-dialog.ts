@@ -83,9 +83,9 @@ function replacedLines(total: number | undefined): readonly Line[] {
   const what =
     total === undefined ? 'all instances' : total === 1 ? 'one instance' : `${grouped(total)} instances`;
   return say(
-    `${what}. Replacements start first where possible`,
+    `${what}. Where possible, new instances start before old ones stop`,
     'An instance that writes to a volume stops first, causing downtime',
-    'The restart continues if you close this terminal, and stops if a new instance fails',
+    'The restart continues if you close this terminal. It stops if a new instance fails',
   );
 }
 

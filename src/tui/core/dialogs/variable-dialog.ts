@@ -43,7 +43,7 @@ function variableSpec({ desired: { guid, env } }: LrpView, pages: PageFactories)
   });
   const names = env.map(({ name }) => name);
   const known = say(
-    names.length === 0 ? 'No variables are set' : `Current variables: ${someOf(names, namesMax)}`,
+    names.length === 0 ? 'No environment variables are set' : `Current variables: ${someOf(names, namesMax)}`,
   );
   return {
     ...spec,

@@ -6,7 +6,7 @@ import { ofRows } from '../page-groups.ts';
 export const forwardActions = {
   forward: {
     hint: 'forward',
-    help: 'Forward a local port to it',
+    help: 'Forward a local port to the selected workload',
     keys: ['F'],
     pages: ofRows,
     right: 'console',

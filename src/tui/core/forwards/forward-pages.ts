@@ -152,7 +152,7 @@ export const forwardCommands: readonly Command[] = [
   {
     names: ['forward'],
     takes: '[NAME | NAME/INDEX | task:GUID] [[LOCAL:]PORT…]',
-    help: 'Forward local ports to it until you quit the UI',
+    help: 'Forward local ports to a workload until you quit the UI',
     run: ({ words: [name, ...ports] }) => {
       if (name === undefined) return [{ do: 'action', action: 'forward' }];
       const to = { target: name.replace(/^task:/, ''), task: name.startsWith('task:') };

@@ -55,7 +55,7 @@ function withData({ want, newIn }: Source<unknown>, facts: Facts, id: string, da
   const { [id]: _, ...answers } = facts.answers;
   const older =
     newIn &&
-    `The server is running an older release that does not support ${newIn}. To upgrade: skep upgrade`;
+    `The server is running an older Skep version that does not support ${newIn}. To upgrade: skep upgrade`;
   // A server that lacks one of the other routes has no such things.
   const problem = id === want?.id ? (older ?? problemText(data.error)) : '';
   return { answers, problems: { ...facts.problems, [id]: problem } };

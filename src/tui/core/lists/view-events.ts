@@ -288,7 +288,7 @@ function showAction(state: ViewState, action: ActionId, context: PageContext): V
             do: 'flash',
             level: 'info',
             text: settings.wide
-              ? 'showing the columns that fit'
+              ? 'showing only the columns that fit on screen'
               : 'showing all columns: scroll with Left and Right',
           },
         ],

@@ -27,7 +27,7 @@ export interface LineLayout {
 export function shownText(text: string): string {
   const untabbed = text.replaceAll('\t', tab);
   if (untabbed.length <= lineMaxLength) return untabbed;
-  return `${untabbed.slice(0, lineMaxLength - 60)} … ${text.length} characters: press Ctrl-S to save all`;
+  return `${untabbed.slice(0, lineMaxLength - 60)} … ${text.length} characters: press Ctrl-S to save the full text`;
 }
 
 /** How many rows a line takes. */

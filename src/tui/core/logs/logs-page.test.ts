@@ -243,7 +243,7 @@ test('marks and notes stay whatever is filtered; what is saved is whole and as i
       .texts()
       .map((row) => row.trim())
       .join(''),
-  ).toContain('20001 characters: press Ctrl-S to save all');
+  ).toContain('20001 characters: press Ctrl-S to save the');
   const saved = world.page.lines(world.context);
   expect(saved[0]).toBe(`2026-11-21T12:00:00.000Z web/0 cell-1 | x${'y'.repeat(20_000)}`);
   expect(saved[2]).toContain('mark 13:00:00.000');

@@ -70,7 +70,7 @@ function pageOf(state: State): Page {
     crumb: `metrics(${name})`,
     title: `metrics of ${name}`,
     filter: '',
-    noFilter: 'press Tab to change the period',
+    noFilter: 'press Tab to change the time range',
     typing: false,
     wants: [poll(id, 'getMetricHistory', { query }, everyMs)],
     actions: () => ['metricSpan', 'left', 'right', 'pageUp', 'pageDown', 'top', 'bottom', 'escape'],
@@ -136,7 +136,7 @@ export function cursorOf({ at, charts }: Pick<State, 'at' | 'charts'>, history: 
 function notesOf({ history, error }: State, context: PageContext): TextLine[] {
   const isOlder = error?.code === 'ResourceNotFound' && error.field === undefined;
   const problem = isOlder
-    ? 'The server is running an older release that does not store metrics: skep upgrade'
+    ? 'The server is running an older Skep version that does not store metrics. To upgrade: skep upgrade'
     : error && problemText(error);
   const more = history?.more ? [`the ${history.more} instances using the least CPU are not included`] : [];
   const missing = history?.missing.map(({ text }) => withLocalTimes(text, context)) ?? [];

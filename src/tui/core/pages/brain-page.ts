@@ -55,7 +55,7 @@ export function storeFacts({ server, own, problem, members }: StoreMetrics): rea
 
 function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreMetrics['own']>): Omit<Fact, 'key'> {
   if (fsyncP99Ms === undefined && commitP99Ms === undefined)
-    return { text: 'too few to measure latency yet', role: 'dim' };
+    return { text: 'too few samples to measure latency', role: 'dim' };
   const said = [
     ...(fsyncP99Ms === undefined ? [] : [`fsync ${rounded(fsyncP99Ms)}`]),
     ...(commitP99Ms === undefined ? [] : [`commit ${rounded(commitP99Ms)}`]),

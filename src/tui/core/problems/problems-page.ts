@@ -61,7 +61,7 @@ function problemRow(problem: Problem, parent: string | undefined, context: PageC
     ],
     keys: {
       ...(subject === undefined && {
-        enter: 'select one of the fixes below it',
+        enter: 'select one of the fixes listed under this problem',
         copy: copies(text, 'the problem'),
       }),
       muteAlerts: asks(() => muteDialog(name || code)),

@@ -14,7 +14,9 @@ const targetsField = (initial: string): Field => ({
   label: 'services',
   initial,
   problem: (text) =>
-    text.split(/ +/).every(parseRouteTarget) ? undefined : 'use web, web:8080, or blue=90 green=10',
+    text.split(/ +/).every(parseRouteTarget)
+      ? undefined
+      : 'enter a target such as "web", "web:8080" or "blue=90 green=10"',
 });
 
 const asTyped = ({ targets }: RouteView): string =>
@@ -32,7 +34,8 @@ export const addRouteDialog = (guids: readonly string[]): Page =>
         id: 'name',
         label: 'route',
         initial: '',
-        problem: (text) => (/^\S+$/.test(text) ? undefined : 'use shop.example.com, or :5432 for TCP'),
+        problem: (text) =>
+          /^\S+$/.test(text) ? undefined : 'enter a hostname (shop.example.com) or a TCP port (:5432)',
       },
       targetsField(guids.join(' ')),
     ],

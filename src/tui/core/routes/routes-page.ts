@@ -53,7 +53,7 @@ export const routesPage = (guids: readonly string[], filter = ''): Page =>
           .filter(({ targets }) => guids.length === 0 || targets.some(({ guid }) => guids.includes(guid)))
           .map(routeRow)
           .sort(brokenFirst),
-        none: 'No routes. Press + to add one. For external routers, see :route-data.',
+        none: 'No routes. Press + to add one. For external load balancers, see :route-data.',
         keys: { addRoute: asks(() => addRouteDialog(guids)) },
       }),
     },

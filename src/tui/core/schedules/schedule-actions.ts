@@ -3,7 +3,7 @@
 import { change } from '../action.ts';
 
 export const scheduleActions = {
-  runJob: change(['X'], 'run now', 'Run the scheduled job now; asks first'),
-  pauseJob: change(['Z'], 'pause', 'Pause the schedule; asks first'),
-  resumeJob: change(['u'], 'resume', 'Resume the schedule; asks first'),
+  runJob: change(['X'], 'run now', 'Run the scheduled job now, after confirmation'),
+  pauseJob: change(['Z'], 'pause', 'Pause the schedule after confirmation'),
+  resumeJob: change(['u'], 'resume', 'Resume the schedule after confirmation'),
 } as const;

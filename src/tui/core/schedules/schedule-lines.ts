@@ -9,7 +9,7 @@ export function scheduleLines(schedule: ScheduleView): TextLine[] {
   const bad = lastBadRun(schedule);
   return [
     ...(bad ? [{ text: runText(timeZone, bad), role: 'bad' as const }] : []),
-    ...(obstacle ? [{ text: `It cannot run now: ${obstacle}`, role: 'warn' as const }] : []),
+    ...(obstacle ? [{ text: `The job cannot run now: ${obstacle}`, role: 'warn' as const }] : []),
     { text: `Job: ${jobText(job)}` },
     { text: `When: ${cron} (${timeZone})   Next: ${nextText(schedule)}` },
     { text: `Rules: ${rulesText(schedule)}` },

@@ -38,8 +38,8 @@ export function scheduleDialog(word: keyof typeof orders, { name, job }: Schedul
   const changes = {
     run: `Runs the job now ${job.kind === 'image' ? 'from ' : ''}${jobText(job)}`,
     pause: `No new runs will start. ${stays}`,
-    resume: 'It resumes at its next scheduled time',
-    rm: `Its run history is deleted. ${stays}`,
+    resume: 'The job will run at its next scheduled time',
+    rm: `The schedule's run history is deleted. ${stays}`,
   };
   return question({
     title: `${verb} schedule ${name}`,
@@ -143,7 +143,7 @@ export const runsPage = (name: string, pages: PageFactories): Page =>
       above: scheduleLines(schedule),
       columns: runColumns,
       rows: schedule.runs.map((run) => runRow(schedule.timeZone, run, pages)),
-      none: 'It has not run yet.',
+      none: 'This job has not run yet.',
       thing: scheduleThing(schedule),
     }),
     command: `skep schedule show ${name}`,

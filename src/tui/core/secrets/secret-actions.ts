@@ -12,7 +12,7 @@ export const secretActions = {
   },
   returnSecret: {
     hint: 'roll back',
-    help: 'Roll back to the selected version; asks first',
+    help: 'Roll back to the selected version after confirmation',
     keys: ['B'],
     pages: ['secrets'],
     changes: true,

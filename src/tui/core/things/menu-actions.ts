@@ -9,7 +9,7 @@ export const menuActions = {
   rehearse: change([], 'rehearse', 'Test a Compose file or backup on an isolated copy'),
   copyFrom: { ...change([], 'copy from', 'Copy a file from the container'), right: 'console' },
   copyTo: { ...change([], 'copy to', 'Copy a local file into the container'), right: 'console' },
-  exportVolume: change([], 'export', 'Export its data to a local tar file'),
+  exportVolume: change([], 'export', 'Export the volume to a local tar file'),
   reboot: change([], 'reboot', 'Drain and reboot the host'),
   takeWay: change([], 'plan', 'Show the plan for this fix'),
   label: change([], 'label', 'Set or remove host labels'),

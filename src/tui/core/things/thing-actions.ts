@@ -195,7 +195,7 @@ const hostShell =
   (entry: ThingEntry<Host>): ThingEntry<Host> =>
   (thing, acting) => {
     const { name, values } = thing;
-    if (values['state'] === 'lost') return `${name} is down: press W to see fixes`;
+    if (values['state'] === 'lost') return `${name} is down: press W for suggested fixes`;
     return values['hostShell'] === false ? problemText(hostShellIsOff(name)) : entry(thing, acting);
   };
 

@@ -40,6 +40,6 @@ export function updateNote(kind: ViewKind, { key }: ViewRow, { status }: Known):
   const { done, of, phase } = update;
   const count = `${done} of ${of}`;
   if (phase === 'returning') return `rolling back: ${count} reverted`;
-  const waits = phase === 'paused' || phase === 'canary' ? '; waiting for you to resume' : '';
+  const waits = phase === 'paused' || phase === 'canary' ? '; waiting for you to resume the update' : '';
   return `${count} updated${waits}`;
 }

@@ -20,7 +20,7 @@ export const updateActions = {
   },
   updateProgress: {
     hint: 'update',
-    help: 'Show its update, with old and new side by side',
+    help: 'Show the update, comparing old and new versions',
     keys: ['R'],
     pages: ofRows,
   },
@@ -46,7 +46,7 @@ export const updateActions = {
   },
   undoData: {
     hint: 'roll back data',
-    help: 'Roll back to the selected definition and its data; asks first',
+    help: 'Roll back to the selected definition and its data after confirmation',
     keys: ['ctrl-u'],
     pages: ['history'],
     changes: true,

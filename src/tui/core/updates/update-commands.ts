@@ -18,7 +18,7 @@ export const updateCommands: readonly Command[] = [
   {
     names: ['updates'],
     takes: '[NAME]',
-    help: 'Show the current or last update, with old and new side by side',
+    help: 'Show the current or last update, comparing old and new versions',
     run: ({ words: [name], model, pages }) => {
       const guid = name === undefined ? latestUpdate(model) : guidOf(name);
       if (guid !== undefined) return open(pages.update(guid));

@@ -6,7 +6,7 @@ export const volumeActions = {
   takeOver: change(
     ['t'],
     'fail over',
-    'Fail over to the standby copy when the home host is down; asks first',
+    'Fail over to the standby copy if the home host is down, after confirmation',
   ),
   cancelJob: change(['z'], 'cancel', 'Cancel the move, sync, backup or restore in progress'),
   moveVolume: change(['ctrl-g'], 'move', 'Move the volume and its instances to another host'),
@@ -17,6 +17,6 @@ export const volumeActions = {
   restore: change(
     ['B'],
     'restore',
-    'Restore the latest backup, or the selected backup or old copy; asks first',
+    'Restore the selected backup or old copy (default: latest backup) after confirmation',
   ),
 } as const;

@@ -92,7 +92,7 @@ function moveQuestion(title: string, volume: VolumeView, left: RouteOutput<'list
         mountedBy.length === 0 ? '' : `${mountedBy.join(', ')}: down while the final changes are copied`,
       ),
       keeps: say(`the old data on ${home} as ${text}@${epoch}, until you remove it`),
-      undo: say(`rolls back if a step fails; later: skep volume move ${text} ${home}`),
+      undo: say(`rolls back if a step fails. To move it back later: skep volume move ${text} ${home}`),
     }),
     act: ({ cell = '' }) => [call('move', 'moveVolume', { params: idOf(volume), body: { cell } }, true)],
     command: ({ cell }) => `skep volume move ${text} ${cell || 'HOST'}`,
@@ -114,13 +114,13 @@ export function standbyDialog(volume: VolumeView): Page {
         label: 'every',
         initial,
         problem: (typed) =>
-          (deadlineOf(typed) ?? 0) >= 10_000 ? undefined : 'use 5m, 2h or similar, at least 10s',
+          (deadlineOf(typed) ?? 0) >= 10_000 ? undefined : 'enter a duration such as 5m or 2h (minimum 10s)',
       },
       {
         id: 'cell',
         label: 'on host',
         initial: chosen,
-        problem: (typed) => (/^\S+$/.test(typed) ? undefined : 'enter a host name, or any'),
+        problem: (typed) => (/^\S+$/.test(typed) ? undefined : 'enter a host name or "any"'),
       },
     ],
     parts: () => ({
@@ -151,7 +151,11 @@ export function standbyOffDialog(volume: VolumeView): Page {
     typed: () => (isLast ? text : undefined),
     parts: {
       changes: [
-        ...say(copy ? `This deletes the standby copy of ${text} on ${copy.cellId}` : 'No copy will be made'),
+        ...say(
+          copy
+            ? `This deletes the standby copy of ${text} on ${copy.cellId}`
+            : 'No standby copy will be created',
+        ),
         ...warnings(isLast ? [`Its home host ${home} is down. This may be the only remaining copy`] : []),
       ],
       undo: say(`to create a new copy: skep volume standby ${text}`),
@@ -221,7 +225,7 @@ export const cancelDialog = (volume: VolumeView): Page =>
     verb: 'Cancel it',
     parts: {
       changes: say(`cancels the ${jobText(volume)}`),
-      keeps: say('Its data stays in place, and its instances resume'),
+      keeps: say("The volume's data stays in place, and its instances resume"),
     },
     call: call('cancel', 'cancelVolumeJob', { params: idOf(volume) }, true),
     command: `skep volume cancel ${volume.text}`,

@@ -10,7 +10,7 @@ import type { Saved } from './saved.ts';
 
 /** What the user agrees to. */
 export const drillConsequenceLines = ({ drillLacks }: Saved): string[] => [
-  'This is a restore drill. It only reads from the target and does not contact the live cluster.',
+  'This is a restore drill. It only reads from the backup target and does not contact the live cluster.',
   "  Containers can reach only each other and publish no ports. Routes use certificates from the drill's own CA.",
   '  Schedules, alerts, log sinks, Git deployments, floating IPs, users and backups are disabled.',
   ...drillLacks.map((text) => `  ${text}`),
@@ -36,7 +36,7 @@ export function drillFaultLines(
     const { data } = plan.volumes.find((one) => volumeText(one) === volume) ?? {};
     if (data === undefined || !('lack' in data)) return `Volume ${volume} has no data: ${text}.`;
     const cancel = `skep volume cancel ${shellWord(volume)} ${contextFlag(context)}`;
-    return `Volume ${volume} has no data: ${data.lack}. To start with an empty volume, run ${cancel}, then run this command again.`;
+    return `Volume ${volume} has no data: ${data.lack}. To start with an empty volume, run '${cancel}', then run this command again.`;
   };
   return [
     ...failures,

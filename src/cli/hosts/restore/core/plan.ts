@@ -191,7 +191,7 @@ function planImages({ saved, hosts, begun }: PlanInput, free: Free): RestorePlan
         'InvalidStateTransition',
         `image ${name} is built for ${image.platform} and cannot be loaded on any of the new hosts`,
         {
-          hint: `specify at least one ${image.platform} host that can access the target. Nothing was changed`,
+          hint: `specify at least one ${image.platform} host that can access the backup target. Nothing was changed`,
         },
       );
     // Any cell may need it. After a cut, the cells that have it would count it twice.
@@ -270,7 +270,7 @@ function takeRoom(hosts: readonly NewHost[], volumes: readonly SavedVolume[], fr
   }
   if (hosts.length === 0)
     throw new SkepError('InvalidStateTransition', `none of these hosts can store ${names}`, {
-      hint: 'specify all hosts in the restore. If the target is a directory, mount it on each of them',
+      hint: 'specify all hosts that are part of the restore. If the backup target is a directory, mount it on each host',
     });
   const left = hosts.map((host) => `${host.name} has ${formatBytes(Math.max(0, free.get(host) ?? 0))}`);
   throw new SkepError(

@@ -35,7 +35,7 @@ function placeOf({ hosts, state }: Part): string {
   const names = hosts.join(', ');
   if (state === undefined) return names || 'the servers';
   if (state === 'restoring') return `${names} (restoring)`;
-  return state === 'empty' ? 'started empty on request' : `${names || 'a host'} (already restored)`;
+  return state === 'empty' ? 'started empty, as requested' : `${names || 'a host'} (already restored)`;
 }
 
 /** What comes back. */
@@ -82,10 +82,12 @@ function skippedLines(plan: RestorePlan): string[] {
   });
   if (lines.length === 0) return [];
   return [
-    'Warning: these newer backups are skipped, either because of --at or to keep volumes that are mounted together consistent:',
+    "Warning: these volume backups are skipped, because they are newer than the --at time or inconsistent with the service's other volumes:",
     ...lines,
     ...(plan.move.drillOf === undefined
-      ? ['These backups are exempt from retention. To restore one later: skep volume restore VOLUME ID']
+      ? [
+          'The retention policy will not delete these backups. To restore one later: skep volume restore VOLUME ID',
+        ]
       : []),
   ];
 }
@@ -111,7 +113,7 @@ export function restoreLines(saved: Saved, plan: RestorePlan, example: string, n
     ...Object.entries(plan.move.heirs).map(([old, heir]) =>
       old === heir
         ? `The new ${heir} replaces the old one and inherits its labels.`
-        : `${heir} replaces ${old} in constraints and inherits its labels.`,
+        : `${heir} replaces ${old} in placement constraints and inherits that host's labels.`,
     ),
     ...plan.misfits.map((misfit) => misfitText(misfit, example)),
     ...unbound.map(
@@ -144,9 +146,9 @@ export function consequenceLines(saved: Saved): string[] {
     saved.users.length > 0 &&
       `These users will regain access, even if it was revoked after the backup: ${saved.users.join(', ')}.`,
     saved.snapshot !== undefined &&
-      'The new cluster takes ownership of the target and stores these credentials for its backups.',
+      'The new cluster takes ownership of the backup target and stores the credentials you provided for future backups.',
     saved.newer > 0 &&
-      `The target has ${plural(saved.newer, 'newer backup')}. After the restore, Skep creates a new backup, which becomes the default for future restores. Retention may then delete older ones.`,
+      `The backup target has ${plural(saved.newer, 'newer backup')}. After the restore, Skep creates a new backup, which becomes the default for future restores. The retention policy may then delete earlier backups.`,
   ];
   return lines.filter((line) => line !== false);
 }
@@ -199,15 +201,15 @@ export function choreLines(saved: Saved, plan: RestorePlan, { servers, edge }: O
   const { siteNames, publicAddresses, users, follows, snapshot } = saved;
   const lines = [
     publicAddresses.length > 0 &&
-      `Make sure your network routes ${publicAddresses.join(', ')} to the new hosts: skep address ls`,
+      `Make sure your network routes ${publicAddresses.join(', ')} to the new hosts. To list the floating IPs: skep address ls`,
     siteNames.length > 0 &&
       `${publicAddresses.length > 0 ? 'Otherwise, point' : 'Point'} the DNS records for ${someOf(siteNames, namedMax)} to ${someOf(edge, 5)}.`,
     plan.remapped.length > 0 &&
-      `Before the next skep up, update the constraints for ${someOf(plan.remapped, namedMax)} to use the new hosts.`,
+      `Before the next 'skep up', update the placement constraints for ${someOf(plan.remapped, namedMax)} to use the new hosts.`,
     ...follows.map((name) => `Git deployments for ${name} are paused until you run: skep app resume ${name}`),
     users.length > 0 && `Other users must run: skep ctx set --address ${servers[0]}`,
     snapshot === undefined && 'Set up full cluster backups: skep backup to TARGET',
-    'If someone else may have the old disks, rotate the CAs: skep cert rotate-ca start',
+    "If someone else may have access to the old hosts' disks, rotate the CAs: skep cert rotate-ca start",
   ];
   return lines.filter((line) => line !== false);
 }

@@ -22,7 +22,7 @@ test('a message says what, why, the last lines and the next command', () => {
     message: `Exited with status 1; next try at 2026-03-01 03:06 UTC
 Affected: shop-web; shop-db
 Since 2026-03-01 03:00 UTC
-2 more alerts arrived at the same time: skep alert ls
+2 more alerts arrived at the same time. For details: skep alert ls
 
 Last log lines:
   starting
@@ -44,7 +44,7 @@ test('the end of a problem says what it was, asks for nothing, and wakes nobody'
   expect(ntfy(anAlert({ state: 'resolved', lastLines: [] }))).toMatchObject({
     title: 'Resolved: shop-web is down',
     message: expect.stringMatching(
-      /^Resolved\. It started 5 min ago\.\nOriginal problem: Exited with status 1\n\nSkep, /,
+      /^Resolved\. The problem started 5 min ago\.\nOriginal problem: Exited with status 1\n\nSkep, /,
     ),
     priority: 2,
   });

@@ -52,11 +52,11 @@ export function partsOf(message: AlertMessage, share = 1): Parts {
   const reason = withTimes(cleanText(message.text, room(1_000)), utc).trim();
   const facts = [
     // Not "it lasted": a problem must stay away for a while before it counts as over.
-    since !== undefined && isOver ? `Resolved. It started ${spanOf(at - since)} ago.` : '',
+    since !== undefined && isOver ? `Resolved. The problem started ${spanOf(at - since)} ago.` : '',
     isOver && reason !== '' && message.code !== 'alert.many' ? `Original problem: ${reason}` : reason,
     clipped(affectedText(message), room(1_000)),
     since !== undefined && !isOver ? `Since ${utc(since)}` : '',
-    more > 0 ? `${plural(more, 'more alert')} arrived at the same time: skep alert ls` : '',
+    more > 0 ? `${plural(more, 'more alert')} arrived at the same time. For details: skep alert ls` : '',
   ];
   const hint = isOver ? '' : (message.hint ?? '');
   const sender = `server ${cleanLine(message.server, 64)} in cluster ${cleanLine(message.cluster, 64)}`;
