@@ -128,7 +128,9 @@ test('a cluster without applications begins with the LRPs, and so does an operat
 
 test.each(['apps', 'volumes'])('%s says that the server is older', (command) => {
   const error = { code: 'ResourceNotFound', message: 'no such path' } as const;
-  expect(open(command, { data: () => [{ kind: 'broken', error }] }).screen()).toContain('an older release');
+  expect(open(command, { data: () => [{ kind: 'broken', error }] }).screen()).toContain(
+    'an older Skep version',
+  );
 });
 
 test.each(['volumes|G', 'volumes|G k', 'volumes shop/db', 'apps shop'])('%s counts no seconds', (line) => {

@@ -59,7 +59,9 @@ test('the cursor shows the values of a step, and nothing for one that nobody mea
 
 test('a task does not count the instances of an LRP with its name', () => {
   const { screen } = open('', { home: (pages) => pages.metrics({ kind: 'task', name: 'auth' }) });
-  expect(screen).toMatch(/No metrics found for auth in the last hour\.\s+host-e is running an older release/);
+  expect(screen).toMatch(
+    /No metrics found for auth in the last hour\.\s+host-e is running an older Skep version/,
+  );
 });
 
 test('an older server is named as the reason', () => {
