@@ -38,7 +38,6 @@ export interface PauseOutlook {
 const limitText = (ms: number): string => `${ms / 1_000} s`;
 
 /** Stored job results are matched against this message, so its wording must not change. */
-// Stored text from other releases is compared with this, so do not reword it.
 export const ranOutText = (limitMs: number): string => `the pause reached its limit of ${limitText(limitMs)}`;
 
 export const declinedText = (expectedMs: number, limitMs: number): string =>

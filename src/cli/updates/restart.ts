@@ -95,7 +95,7 @@ async function namesOf(cli: Cli, names: readonly string[], { stop }: Flags): Pro
 }
 
 const stopsFirstText = (guid: string, folders: readonly string[]): string =>
-  `An instance of ${guid} will stop before its replacement starts, so that the data in ${folders.join(', ')} can be reused. If its host is cordoned, the data stays on that host. To find it: skep volume kept`;
+  `An instance of ${guid} will stop before its replacement starts, so that the data in ${folders.join(', ')} can be reused. If its host is cordoned, the replacement starts on another host without that data. To find the old data: skep volume kept`;
 
 const endsWatchText = (guid: string, from: number): string =>
   `Warning: restarting ${guid} ends the monitoring period of its last update, so that update will not roll back automatically. To roll it back manually: skep rollback ${guid} ${from}`;

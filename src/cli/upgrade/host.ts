@@ -224,7 +224,7 @@ function failed({ code, lines }: UpgradeReport, name: string): SkepError {
   const said = [...reason, ...lines.slice(-shownLines)].map((line) => `\n    ${escapeText(line)}`);
   const message = `install.sh on ${name} exited with status ${code}:${said.join('')}`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: 'the host was rolled back to its previous release. Fix the cause, then run this command again',
+    hint: 'the host remains on the release it was running. Fix the cause, then run this command again',
   });
 }
 

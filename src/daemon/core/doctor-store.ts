@@ -46,7 +46,7 @@ export function etcdChecks(metrics: StoreMetrics, etcdBinary?: string): Check[] 
       alarms.length > 0 ? 'bad' : isWell ? 'ok' : 'unknown',
       alarms.join(', ') || (isWell ? 'none' : 'cannot be checked without quorum'),
       alarms.includes('CORRUPT')
-        ? "this server's etcd data is inconsistent with the other servers: run 'skep server rm HOST', then 'skep server add HOST'"
+        ? "a server's etcd data is inconsistent with the others. Every server reports this alarm, so check etcd.log to find the affected one. Then run 'skep server rm HOST' and 'skep server add HOST'"
         : 'remove unused resources, wait five minutes, then run: skep server defrag',
     ),
   ];

@@ -197,7 +197,7 @@ async function heartbeat(context: CellContext, params: CellRequestParams<'heartb
   const lives = await extendLease(context, params.leaseId);
   if (lives && isPresentAs(context, params.revision)) return {};
   const what = lives
-    ? 'the host registration was written by another request or an older server'
+    ? 'host registration was written by another request or an older server'
     : 'lease has expired';
   throw new SkepError('ResourceNotFound', `the ${what}: host ${context.cellId} must register again`);
 }

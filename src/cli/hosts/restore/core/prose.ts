@@ -82,7 +82,7 @@ function skippedLines(plan: RestorePlan): string[] {
   });
   if (lines.length === 0) return [];
   return [
-    "Warning: these volume backups are skipped, because they are newer than the --at time or inconsistent with the service's other volumes:",
+    'Warning: these newer volume backups are skipped, either because of --at or to keep volumes that are mounted together consistent:',
     ...lines,
     ...(plan.move.drillOf === undefined
       ? [
