@@ -57,7 +57,7 @@ function progressOf(
 ): { staysFor?: string; doing: string } {
   if (record.retire !== undefined) return { doing: 'is stopping' };
   if (state.everyCellLrps.has(guid))
-    return { staysFor: 'it cannot be moved to another host', doing: 'will stop last' };
+    return { staysFor: 'it runs one instance per host', doing: 'will stop last' };
   if (runsOnce(state, record)) return { doing: 'is running to completion' };
   const ordinary = slot === 'ordinary' ? undefined : state.actual.get(guid)?.get(index)?.ordinary?.value;
   if (ordinary === undefined) return { doing: 'has not started moving' };
