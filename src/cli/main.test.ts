@@ -42,7 +42,7 @@ describe('usage', () => {
     [['logs', 'web', '--stream', 'in'], /--stream: "in" is not one of out, err/],
     [['logs', 'web', '-n'], /-n, --lines <n> requires a value/],
     [['status', 'web', 'now'], /skep status takes no arguments, but got "web" "now"/],
-    [['scale', 'web', '1', '2'], /skep scale takes at most 2 arguments, but also got "2"/],
+    [['scale', 'web', '1', '2'], /skep scale takes at most 2 arguments; unexpected: "2"/],
     [['task', 'lss'], /unknown command "task lss"\n {2}hint: did you mean ls\?/],
     [['token', 'create'], /--role is missing: one of server, cell/],
     [['user', 'add', 'eve', '--role', 'boss', '--file', 'f'], /"boss" is not one of viewer, operator, admin/],

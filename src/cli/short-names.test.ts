@@ -102,7 +102,7 @@ test('stop asks, and goes against the dependencies; start brings the numbers of 
     code: 2,
     err: expect.stringContaining('Stop shop_db, shop_web?'),
   });
-  expect((await skep('stop --yes -d')).err).toMatch(/shop_web is kept.*shop_db is kept/s);
+  expect((await skep('stop --yes -d')).err).toMatch(/shop_web was kept.*shop_db was kept/s);
   expect(['shop_db', 'shop_web', 'alone'].map((guid) => lrp(guid)?.instances)).toEqual([0, 0, 1]);
   expect((await skep('restart')).err).toContain('no service in shop is running');
   expect((await skep('start -d')).err).toMatch(/Scaling shop_db to 1 instance.*Scaling shop_web to 2/s);
@@ -121,7 +121,7 @@ test('start of a service starts what it depends on, and nothing else', async () 
 });
 
 test('stop names start, and so does each command that needs an instance', async () => {
-  expect((await skep('stop web -d')).err).toMatch(/To start it again: skep start shop_web\n/);
+  expect((await skep('stop web -d')).err).toMatch(/To start the service again: skep start shop_web\n/);
   await fixture.seed({ desired: [buildDesired({ guid: 'shop_idle', domain: 'shop', instances: 0 })] });
   for (const line of ['exec idle id', 'cp idle:/etc/hosts .', 'forward idle :80'])
     expect((await skep(line)).err, line).toMatch(/shop_idle is stopped\n.*skep start shop_idle/);

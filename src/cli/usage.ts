@@ -81,7 +81,7 @@ function reasonOf(command: Command, code: string, said: string): string {
 function surplusOf(command: Command): string {
   const takes = command.registeredArguments.length;
   const surplus = command.args.slice(takes).map((word) => JSON.stringify(word));
-  const most = takes === 0 ? 'no arguments, but got' : `at most ${plural(takes, 'argument')}, but also got`;
+  const most = takes === 0 ? 'no arguments, but got' : `at most ${plural(takes, 'argument')}; unexpected:`;
   return `${pathOf(command)} takes ${most} ${surplus.join(' ')}`;
 }
 

@@ -153,7 +153,7 @@ describe('a drain', () => {
     await b.clock.advance(59_000);
     expect(evacuating(b)?.retire).toBeUndefined();
     await b.clock.advance(2_000);
-    expect(evacuating(b)?.retire?.reason).toContain('deadline');
+    expect(evacuating(b)?.retire?.reason).toContain('timed out draining');
     expect(events(b.state, 'task.completed')).toEqual(['job: failed: cell was drained before completion']);
   });
 

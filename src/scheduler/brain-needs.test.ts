@@ -55,7 +55,7 @@ test.each([
   [where('node.role==manager'), { serving: { can: true, is: true } }, 'with node.role==manager'],
   [where('node.labels.Disk == ssd', 'node.labels.x != 1'), { labels: { Disk: 'SSD' } }, 'Disk == ssd and'],
   [where('node.platform.arch == aarch64', 'node.hostname != a'), { arch: 'arm64' }, 'aarch64'],
-  [{ setup: { kind: 'run' as const } }, { alsoKnows: ['step-tools'] }, 'a static busybox'],
+  [{ setup: { kind: 'run' as const } }, { alsoKnows: ['step-tools'] }, 'a statically linked busybox'],
   [{ service: { egress: [] } }, { knows: [serviceAddresses] }, 'service networking'],
 ])('%j waits with a reason until a cell offers it', async (asked, offered, said) => {
   const cells = ['a', 'b'].map((id) =>

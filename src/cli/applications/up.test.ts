@@ -65,7 +65,7 @@ test('the plan and --check end with the lines for agent.yaml, until a cell has t
 test('after the time is over or Ctrl-C, it says that the cluster goes on', async () => {
   expect(await up('--yes --timeout 1s')).toMatchObject({
     code: 6,
-    err: expect.stringMatching(/web +waiting.*the deployment of shop continues: skep apps shop/s),
+    err: expect.stringMatching(/web +waiting.*the deployment of shop continues.*: skep apps shop/s),
   });
   expect((await fixture.skep(['apps'])).out).toMatch(/shop +changing .*0 of 1 steps completed/);
   const down = fixture.start(['down', 'shop', '--yes']);

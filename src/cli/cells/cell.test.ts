@@ -148,9 +148,7 @@ describe('drain', () => {
     await eventually(() => expect(run.err.text).toContain('web/0 is healthy on b'));
     await fixture.api.seed({ deletes: [actualKey(web, 0, 'evacuating')] });
     expect(await run.code).toBe(0);
-    expect(run.err.text).toContain(
-      'web/0 has stopped; it is now running on b\na is drained: 1 instance moved.\n',
-    );
+    expect(run.err.text).toContain('web/0 has moved to b\na is drained: 1 instance moved.\n');
   });
 
   test('Ctrl-C stops the watching only and says how to come back; --monitor does, from any terminal', async () => {

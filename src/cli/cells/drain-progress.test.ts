@@ -61,7 +61,7 @@ describe('from look to look', () => {
     ]);
     expect(reporter.lines(view([row(0, 'healthy', { to: 'c' })]))).toEqual([
       'web/0 is healthy on c',
-      'web/1 has stopped; it is now running on b',
+      'web/1 has moved to b',
     ]);
     reporter.lines(view([]));
     expect(reporter.verdict(view([]))).toEqual({ text: 'a is drained: 2 instances moved.', exit: 0 });

@@ -104,7 +104,7 @@ export class DrainReporter {
     this.#rows.delete(name);
     if (last?.to !== undefined) {
       this.#moved += 1;
-      return `${name} has stopped; it is now running on ${last.to}`;
+      return `${name} has moved to ${last.to}`;
     }
     // Only the deadline or --force stops an instance without a replacement.
     if (last?.state === 'stopping' && last.isLast !== true) this.#cut.push(name);

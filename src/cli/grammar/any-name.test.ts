@@ -103,7 +103,7 @@ test.each([
   ['restart h3', 3, 'to reboot it: skep host reboot h3'],
   ['stop shop/data -y', 3, 'that mount the volume: skep stop shop_db'],
   ['cancel dum', 3, 'did you mean "dump"'],
-  ['pause web', 3, 'skep stop shop_web stops its instances'],
+  ['pause web', 3, "use 'skep stop shop_web' to stop"],
   ['events --app shpo', 3, 'did you mean "shop"'],
   ['down --plan -y', 11, 'removes  shop_web'],
   ['ui --plain -o json', 0, 'Use a list command instead, such as: skep ps -o json'],

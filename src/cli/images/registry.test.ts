@@ -98,7 +98,10 @@ test('the login of the longest path counts, and only a cell that runs an image o
 test('a login for a path waits until no cell has an older release', async () => {
   await fixture.seed({ cells });
   const run = loginAt(`${host}/a`, 'ann', 'x', '--no-test');
-  expect([(await run.code) === 0, run.err.text]).toEqual([false, expect.stringContaining('older release')]);
+  expect([(await run.code) === 0, run.err.text]).toEqual([
+    false,
+    expect.stringContaining('older Skep version'),
+  ]);
 });
 
 test('a terminal does not show the password, and another cell tests it when the first is cut off', async () => {

@@ -111,7 +111,7 @@ describe('run and scale', () => {
     expect(run.err.text).toMatch(
       /insufficient resources: memory; the closest match is c-1, which lacks 1 GiB/,
     );
-    expect(run.err.text).toMatch(/as soon as there is capacity.*To undo: skep rm huge/);
+    expect(run.err.text).toMatch(/as soon as a host has enough capacity.*To undo: skep rm huge/);
   });
 
   test('scaled to more than fits: what takes it back is the number before, not the removal of what runs', async () => {

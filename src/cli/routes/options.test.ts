@@ -116,7 +116,7 @@ test('an edge host of an older release serves no route without its login', async
   await skep('route add a.test web --https off --forward-auth auth/check');
   await seed({ cells: [olderCell] });
   expect(await skep('route add b.test web --forward-auth auth/')).toContain(
-    'c-1 is running an older release',
+    'c-1 is running an older Skep version',
   );
   const { http2: _a, trustedProxies: _b, rewrite: _c, forwardAuth: _d, ...known } = routeSpecSchema.shape;
   const asItReads = z.array(z.object(known)).parse(edgeListOf(api.replica.state, edge).routes);

@@ -81,10 +81,7 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
     response.writeHead(url.startsWith('/good') ? 204 : 404).end(url),
   );
   const wrong = await skep(`sink add http://ann:s3cret@${loki.host}/s3cret-path --tenant s3cret-team`);
-  expect([wrong.code, wrong.err]).toEqual([
-    1,
-    expect.stringMatching(/from host a to loki failed: .* status 404/),
-  ]);
+  expect([wrong.code, wrong.err]).toEqual([1, expect.stringMatching(/from host a to loki: .* status 404/)]);
   const added = await skep(`sink add syslog://${syslog.host} --app shop`);
   expect([added.code, added.err]).toEqual([
     0,

@@ -78,7 +78,7 @@ describe('how an update ended', () => {
     [
       { phase: 'paused', done: 1 },
       9,
-      'web: the update is paused with 1 of 3 replaced: an operator paused it',
+      'web: the update is paused with 1 of 3 instances replaced: an operator paused it',
     ],
     [
       { phase: 'ended', endedAt: 1, done: 3, problem: crashed },

@@ -193,7 +193,7 @@ describe('an update', () => {
     [
       'paused',
       9,
-      /^web: the update is paused with 0 of 2 replaced: the new web\/0 crashed/m,
+      /^web: the update is paused with 0 of 2 instances replaced: the new web\/0 crashed/m,
       /skep resume web/,
     ],
   ])('%s: status %i', async (how, status, said, advice) => {

@@ -236,7 +236,7 @@ describe('a rename', () => {
     ],
     ['already exists', () => seedVolumes(buildVolume('orders', undefined, { driver: nfs }))],
     [
-      'host b is running an older release',
+      'host b is running an older Skep version',
       () => fixture.seed({ cells: [volumeCell('b', { knows: ['definitions', volumeRecords] })] }),
     ],
   ])('is refused: %s', async (said, prepare) => {

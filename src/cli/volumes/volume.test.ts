@@ -106,7 +106,7 @@ describe('mounts', () => {
   test('an older cell is named', async () => {
     await fixture.seed({ cells: [volumeCell('old', { knows: ['definitions'] })] });
     for (const line of ['run db img:1 -v a:/x', 'task run t img:1 -v /srv:/x', 'volume create data'])
-      await refused(line, 'host old is running an older release');
+      await refused(line, 'host old is running an older Skep version');
   });
 
   test('two applications may not write to the same storage', async () => {
@@ -163,7 +163,7 @@ test('why offers the takeover with the age of the copy', async () => {
   await seedVolumes(buildVolume('data', 'gone', { sets: [set('copy', 'standby', 'b')] }));
   await fixture.seed({ actual: [buildActual({ guid: 'db', placementError })] });
   const text = (await skep('why db')).out.replace(/\s+/g, ' ');
-  expect(text).toContain('fail over to the copy on b from 4 min ago: skep volume takeover data');
+  expect(text).toContain('fail over to the copy on b, last synced 4 min ago: skep volume takeover data');
 });
 
 test('a lost cell can be forgotten although an instance waits for its volume', async () => {
@@ -223,7 +223,12 @@ describe('rm', () => {
     );
     await refused('volume rm data -y', 'in use by db/0', 'when it has stopped');
     await fixture.seed({ actual: [buildActual({ guid: 'db' })] });
-    await refused('volume rm data', 'deletes 1G of data on a', 'the copy on b from 4 min ago', '--yes');
+    await refused(
+      'volume rm data',
+      'deletes 1G of data on a',
+      'the copy on b, last synced 4 min ago',
+      '--yes',
+    );
     expect(discards()).toEqual([]);
     expect((await skep('volume rm data -y')).code).toBe(0);
     expect([state().volumes.all.size, discards()]).toEqual([0, ['a set-data', 'b copy', 'b old']]);

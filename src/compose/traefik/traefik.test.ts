@@ -190,7 +190,9 @@ describe('what other files define', () => {
     expect(routing(service('web', [rule, 'r.a.entrypoints=vpn']), files).said).toMatch(
       /refused .*only on 10.0.0.1/,
     );
-    expect(web(rule, 'r.a.entrypoints=vpn').said).toMatch(/^7 refused Entry point vpn is not defined/);
+    expect(web(rule, 'r.a.entrypoints=vpn').said).toMatch(
+      /^7 refused Traefik entry point vpn is not defined/,
+    );
   });
 
   test('options of TLS that ask for a certificate stop the plan', () => {

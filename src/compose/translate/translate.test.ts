@@ -369,7 +369,7 @@ describe('data and files', () => {
     [
       'volumes: [v:/v]',
       'volumes: {v: , w: {name: v}}',
-      '3 refused volumes.w: This and volumes.v both map to volume v',
+      '3 refused volumes.w: This entry and volumes.v both map to volume v',
     ],
     ['secrets: [s]', 'secrets: {s: {file: gone}}', '3 refused secrets.s.file: gone does not exist'],
   ])('%s %s', (keys, rest, expected) => expect(said(keys, rest, { disk })).toContain(expected));

@@ -256,7 +256,7 @@ export const agentConfigSchema = z.strictObject({
       message: 'requires both "certFile" and "keyFile"',
     })
     .optional(),
-  /** etcd binary to run, overriding the bundled one. Default: the one on the agent's `PATH`. */
+  /** etcd binary to run. Default: the bundled one, or else the one on the agent's `PATH`. */
   etcdBinary: absolutePath.optional(),
   /** Container engine address. Defaults to `DOCKER_HOST`, then Docker's socket, then Podman's. */
   dockerHost: z

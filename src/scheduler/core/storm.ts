@@ -133,7 +133,7 @@ export function stormEvents(before: Roster | undefined, after: Roster, now: Mill
     known.delete(storm.zone);
   }
   for (const { zone } of known.values()) {
-    const text = `the mass host failure in zone ${zone} is over: replacing the instances that are still lost`;
+    const text = `the outage in zone ${zone} is over: replacing the instances that did not recover`;
     events.push(event('brain.storm', now, zone, text));
   }
   return events;

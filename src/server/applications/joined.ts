@@ -52,7 +52,7 @@ export async function hasJoined(
     'InvalidStateTransition',
     `${name} would start with an empty ${path}, but volume ${text} contains ${owner}'s data for that path`,
     {
-      hint: `to transfer the data to ${name}, deploy ${target.name} once with the volume mounted only by a single instance of ${name}. To start without the data, list ${path} under \`volumes\``,
+      hint: `to transfer the data to ${name}, mount the volume only in that service, set its replicas to 1 and deploy ${target.name}. To start without the data, list ${path} under \`volumes\``,
     },
   );
 }

@@ -189,7 +189,7 @@ test('it refuses what does not fit together, and what others own', async () => {
   for (const [spec, message] of cases) await expect(world.plan(spec)).rejects.toThrow(message);
   await world.server.put(presenceKey('old' as CellId), encode('presence', buildCell('old')));
   await expect(world.plan(buildShop([web]))).rejects.toThrow(
-    'host old is running an older release that does not support applications',
+    'host old is running an older Skep version that does not support applications',
   );
 });
 

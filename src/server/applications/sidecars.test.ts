@@ -99,7 +99,7 @@ test('a cell of an older release keeps new sidecars out, and gets no instance th
   for (const id of ['a', 'b']) await makeOlder(world, id);
   await expect(
     world.call('desireLrp', { body: { guid: 'other', image: 'web', sidecars: [vpn] } }),
-  ).rejects.toThrow(/older release that does not support sidecars/);
+  ).rejects.toThrow(/older Skep version that does not support sidecars/);
   await world.call('updateLrp', { params: { guid }, query: {}, body: { instances: 1 } });
   await world.pass(2_000);
   expect(instance()?.placementError?.cause?.code).toBe('sidecars');

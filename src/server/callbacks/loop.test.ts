@@ -250,7 +250,7 @@ test.each<[string, Partial<TaskInput>, CellPresence?]>([
   ['interactive', { interactive: true }],
   ['no network', { networkMode: 'none' }],
   ['static busybox', {}, without('step-tools')],
-  ['older release', {}, without('callbacks')],
+  ['older Skep version', {}, without('callbacks')],
 ])('a callback is refused: %s', async (said, more, cell = knowingCell('a')) => {
   const { message } = await refusal((await fixture([], [cell])).desire(more));
   expect(message).toContain(said);

@@ -255,14 +255,14 @@ describe('labels', () => {
 
   test('wait for older hosts, as constraints, health checks and shared networks do', async () => {
     await seed({ cells: [buildCell('b', { knows: undefined })] });
-    await expect(label({ set: { disk: 'ssd' } })).rejects.toThrow('older release');
+    await expect(label({ set: { disk: 'ssd' } })).rejects.toThrow('older Skep version');
     for (const more of [
       { placement: { constraints: ['node.role==worker'] } },
       { healthcheck: {} },
       { networks: [{ name: 'n' }] },
     ]) {
       const body = { guid: 'web', image: 'nginx', ...more };
-      await expect(server.client.call('desireLrp', { body }, limits)).rejects.toThrow('older release');
+      await expect(server.client.call('desireLrp', { body }, limits)).rejects.toThrow('older Skep version');
       expect(
         JSON.parse(encode('desired', { ...buildDesired(), ...desiredLrpSpecSchema.parse(body) })),
       ).toMatchObject({

@@ -135,7 +135,7 @@ export function reachProblems(
   return present
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([cellId, askers]) => {
-      const hint = `check the network and firewall on ${cellId}, and run on that host: skep doctor`;
+      const hint = `check the network and firewall on ${cellId}, then run on ${cellId}: skep doctor`;
       if (askers === undefined) {
         const text = `other hosts cannot reach ${cellId}, so they are not sending traffic to its instances`;
         const short = `${cellId} is unreachable`;

@@ -160,7 +160,7 @@ async function lookAtHead(looking: Looking): Promise<void> {
       throw error;
     const text =
       error.code === 'Unauthorized'
-        ? `it requires more permissions than a user restricted to application ${follow.name} has`
+        ? `it requires more permissions than have been granted to application ${follow.name}`
         : 'the cluster rejected its deployment plan';
     const details = detailsOf([[error.message, error.hint].filter(Boolean).join('; '), ...known.details]);
     await conclude(looking, { ...known, state: 'refused', text, details });

@@ -298,7 +298,7 @@ describe('refusals', () => {
       presenceKey('old' as CellId),
       encode('presence', buildCell('old', { knows: [], alsoKnows: [] })),
     );
-    await expect(add('hourly', { job: inside })).rejects.toThrow('host old is running an older release');
+    await expect(add('hourly', { job: inside })).rejects.toThrow('host old is running an older Skep version');
   });
 });
 

@@ -108,7 +108,7 @@ test('older releases leave an LRP with secrets alone, and an older cell holds ne
   await run();
   expect((await fixture.api.bbs.read([desiredKey(guid)], fixture.api)).records[0]?.value).toContain('"v":2');
   await fixture.seed({ cells: ['old'] });
-  await expect(set('two')).rejects.toThrow('host old is running an older release');
+  await expect(set('two')).rejects.toThrow('host old is running an older Skep version');
 });
 
 test('another server begins the update, and a further version waits for its end', async () => {

@@ -139,7 +139,7 @@ describe('refuses', () => {
   test('names and ports while a host has an older release', async () => {
     await seed({ cells: [buildCell('old')] });
     for (const fields of [{ service: { name: 'db' } }, { expose: [{ port: 80 }] }]) {
-      expect((await refusal(run(fields))).message).toMatch(/host old is running an older release/);
+      expect((await refusal(run(fields))).message).toMatch(/host old is running an older Skep version/);
     }
     await run({ ports: [80] });
   });

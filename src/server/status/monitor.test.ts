@@ -144,7 +144,7 @@ test('certificates of the CA and of hosts are named before they expire, until th
     monitor.problems(replica.state, clock.now()).map((one) => `${one.severity}: ${one.short}`);
   expect(said()).toEqual([
     "warning: the cluster's CA expires in 200 d",
-    'error: certificate of b expires in 1 d',
+    'error: certificate for b expires in 1 d',
   ]);
   await issue('b', 30);
   endsAt += 3_650 * day;
@@ -184,7 +184,7 @@ test('a failed backup of the store lasts until one succeeds', () => {
   });
   const saved = event({ type: 'backup.saved', at: builtAt + 1, subject: 'a' });
   expect(look([server, failed]).incidents).toMatchObject([
-    { text: 'server a made backup to /b failed: no room' },
+    { text: 'server a: backup to /b failed: no room' },
   ]);
   expect([look([server, failed, saved]).incidents, look([failed]).incidents]).toEqual([[], []]);
 });

@@ -123,7 +123,7 @@ describe('it is refused, and nothing changes,', () => {
     for (const call of [() => begin(second), () => planned(second), create, task]) {
       expect(await refusal(call())).toMatchObject({
         code: 'InvalidStateTransition',
-        message: expect.stringMatching(/^host b is running an older release that does not support /),
+        message: expect.stringMatching(/^host b is running an older Skep version that does not support /),
       });
     }
     await seed(presenceKey('b' as never), buildCell('b', { knows: [newFields] }));

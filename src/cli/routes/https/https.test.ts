@@ -73,7 +73,7 @@ test('edge hosts answer the challenges only of names that Skep orders by ACME', 
 
 test('an own certificate serves the hosts that it names, until it is deleted', async () => {
   expect((await add(key, authority.certificate, leaf)).err).toContain('No route currently uses');
-  await expect(pem('shop.test')).rejects.toThrow('has no key');
+  await expect(pem('shop.test')).rejects.toThrow('has no private key');
   expect(edgeCertificates(state()).certificates).toEqual([]);
   for (const host of ['www.shop.test', 'a.b.shop.test']) await route(host);
   await issued('a.b.shop.test');
