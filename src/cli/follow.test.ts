@@ -109,7 +109,8 @@ test.each([['copies'], [away]])('the time-out ends it, whatever the server says:
   await s.clock.advance(3_000);
   expect(await end).toMatchObject({
     code: 'Timeout',
-    message: 'stopped waiting after 3s; the move continues: skep volumes',
+    message:
+      'stopped waiting after 3s; the move continues in the background. To check progress: skep volumes',
   });
   expect(s.clock.pendingTimers).toBe(0);
 });

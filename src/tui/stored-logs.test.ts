@@ -84,7 +84,7 @@ test('it scrolls back to the first line, with each line once, and then asks no m
   await world.send({ kind: 'tick' });
   expect([world.all(), world.searches()]).toEqual([range(1, 5_001), 3]);
   expect(world.text()).toContain(
-    'logs for web/0 on a before 2020-01-02 00:00:00 are missing: the host deleted them',
+    'logs for web/0 on a before 2020-01-02 00:00:00 are missing: the host deleted the lines',
   );
 });
 

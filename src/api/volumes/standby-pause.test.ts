@@ -22,7 +22,12 @@ test('a volume that is too large for its limit gets the figure and the ways that
 test.each<[string, Partial<PauseFacts>, string, boolean]>([
   ['the last pause', { pause: { at: 0, ms: 400 } }, 'The last sync paused the containers for 0.4 s.', false],
   ['the size, when no container ran', { pause: { at: 0, ms: 0 } }, 'about 17 s', true],
-  ['a pause that ran out', { pause: { at: 0, ms: 5_000, ranOut: true } }, 'may take 17 s or more', true],
+  [
+    'a pause that ran out',
+    { pause: { at: 0, ms: 5_000, ranOut: true } },
+    'may pause them for 17 s or more',
+    true,
+  ],
   ['what the home expected', { pause: { at: 0, ms: 400 }, expectedMs: 9_000 }, 'about 9.0 s', true],
   ['a home with snapshots', { canSnapshot: true }, 'rather than their size', false],
   ['a home that is away', { canSnapshot: undefined }, '17 s, unless the host uses XFS or btrfs', true],

@@ -97,7 +97,9 @@ test('an older release never gets to drop an option', async () => {
     expect(JSON.parse(text)).toMatchObject({ v: 2 });
   await fixture.seed({ cells: [buildCell('old')] });
   for (const verb of ['run', 'task run'])
-    expect((await skep(`${verb} web app -d --init`)).err).toContain('host old is running an older release');
+    expect((await skep(`${verb} web app -d --init`)).err).toContain(
+      'host old is running an older Skep version',
+    );
 });
 
 test('rate limits of logs reach the labels of a container, and an older cell is named', async () => {

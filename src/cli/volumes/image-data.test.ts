@@ -92,7 +92,7 @@ test('a volume says that its copies lack what has not joined it', async () => {
   await skep('volume standby data');
   await seedDb('joining');
   expect(await said('volume show data')).toMatch(
-    /do not include db\/0's anonymous volume at \/data\/pg[^]*skep restart db\/0, then create a new backup/,
+    /do not include db\/0's anonymous volume at \/data\/pg[^]*skep restart db\/0.*create a new backup/,
   );
   await seedDb('volume');
   expect(await said('volume show data')).not.toContain('lack');
@@ -124,7 +124,7 @@ test('a volume does not move to an older cell, which would hide what has joined 
   await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
   await seedDb('volume');
   expect(await said('volume move data b -dy')).toContain(
-    `older release, so db/0 would not find its data for ${path}`,
+    `older Skep version, so on that host db/0 would not find its data for ${path}`,
   );
 });
 

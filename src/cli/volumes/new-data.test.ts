@@ -46,7 +46,7 @@ function restored(homeOfDumps: string) {
 test('it says at the first look that another volume must follow', async () => {
   const { said, code } = restored('lost');
   expect(await code).toBe(1);
-  expect(said[0]).toContain('db also needs shop/dumps on the same host');
+  expect(said[0]).toContain('db also requires shop/dumps on the same host');
 });
 
 test('a refusal from before the last volume has followed does not count', async () => {

@@ -38,7 +38,7 @@ test('services that share a directory run on one cell, also one that comes later
   const world = await begin('a', 'b');
   const three = { app: data, cron: data, web: 'volumes: ["/srv/data/www:/www:ro"]' };
   expect((await world.plan(fileOf(three))).warnings).toEqual([
-    expect.stringMatching(/^Skep chose [ab] from/),
+    expect.stringMatching(/^Skep chose host [ab] \(out of/),
   ]);
   await world.up(fileOf(three));
   expect(await world.plan(fileOf(three))).toMatchObject({ hasChanges: false, warnings: [] });

@@ -100,7 +100,7 @@ test.each([
     { application: 'shop' },
     365,
     13,
-    "'skep user revoke ann' and 'skep user add ann --role operator --app shop'",
+    'skep user revoke ann, then skep user add ann --role operator --app shop',
   ],
   [{}, 4, 2, undefined],
   [{}, 4, 0.5, '--role operator --file FILE'],

@@ -41,7 +41,8 @@ test('is refused while an older cell is there, and with a number of instances', 
   await seed({ cells: ['a'] });
   expect(await refusal(server.client.call('desireLrp', { body: spec }, limits))).toMatchObject({
     code: 'InvalidStateTransition',
-    message: 'host a is running an older release that does not support services with one instance per host',
+    message:
+      'host a is running an older Skep version that does not support services with one instance per host',
   });
   await seed({ cells: [buildCell('a', { knows: [newFields] })] });
   const three = server.client.call('desireLrp', { body: { ...spec, instances: 3 } }, limits);

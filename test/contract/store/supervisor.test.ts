@@ -280,7 +280,7 @@ test('damaged data are named as such, and the supervisor goes on trying', async 
   const supervisor = await bed.start(options);
   const told = (): void => {
     expect(supervisor.health.state).toBe('down');
-    expect(supervisor.health.reason).toContain('damaged');
+    expect(supervisor.health.reason).toContain('corrupt');
   };
   await eventually(told);
 });

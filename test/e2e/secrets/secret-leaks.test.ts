@@ -177,7 +177,7 @@ test('a host with an empty disk restores the secrets only with the passphrase', 
   await cluster.stop(a);
   renameSync(at('a/data'), at('a/lost'));
   const restore = `backup restore ${at('new.skep-backup')} --config ${at('a/agent.yaml')}`;
-  expect(await skep(restore, [2])).toContain(`no key for login ${registryHost}, secret db`);
+  expect(await skep(restore, [2])).toContain(`no key to decrypt login ${registryHost}, secret db`);
   await skep(`${restore} --passphrase-file ${at('phrase')}`);
   cluster.start(a.name, a.address);
   await until('listCells', '"presence"');

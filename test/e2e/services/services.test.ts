@@ -233,7 +233,7 @@ hostTest('the doctor and `why URL` name a port at which no packet arrives', asyn
     for (const host of ['h1', 'h2']) await net.rig.shell(host, 'nft delete table ip provider');
     await net.insist(['route', 'rm', 'web.test', '--yes']);
   });
-  expect(await portChecks()).toEqual(Array(4).fill(expect.stringMatching(/^ok packets arrive/)));
+  expect(await portChecks()).toEqual(Array(4).fill(expect.stringMatching(/^ok .* reachable on/)));
   expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 can reach TCP port 80 on h1');
 
   // In front of Skep's rules, as a provider's firewall is. A reset looks like a port without a listener.
@@ -245,12 +245,12 @@ hostTest('the doctor and `why URL` name a port at which no packet arrives', asyn
   await block('h1', 'tcp dport 80 drop', 'udp dport 20000-32767 ip saddr 10.77.0.13 drop');
   await block('h2', 'tcp dport { 7454, 20000-32767 } reject with tcp reset');
   expect((await portChecks()).filter((line) => !line.startsWith('ok')).sort()).toEqual([
-    expect.stringMatching(/^bad h1, h3 cannot reach TCP port 7454 of h2 /),
-    expect.stringMatching(/^bad h1, h3 cannot reach TCP ports 20000 to 32767 of h2 /),
-    expect.stringMatching(/^bad h2 cannot reach TCP port 80 of h1 /),
-    expect.stringMatching(/^bad h3 cannot reach UDP ports 20000 to 32767 of h1 /),
+    expect.stringMatching(/^bad h1, h3 cannot reach TCP port 7454 on h2 /),
+    expect.stringMatching(/^bad h1, h3 cannot reach TCP ports 20000 to 32767 on h2 /),
+    expect.stringMatching(/^bad h2 cannot reach TCP port 80 on h1 /),
+    expect.stringMatching(/^bad h3 cannot reach UDP ports 20000 to 32767 on h1 /),
   ]);
-  expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 cannot reach TCP port 80 of h1');
+  expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 cannot reach TCP port 80 on h1');
 });
 
 hostTest('another application on the same host gets in after a restart of Docker, if it may', async () => {

@@ -24,7 +24,7 @@ test('sizes, latencies, and the sizes on the others', () => {
   ).toEqual([
     'etcd size: 40M of 2G on a, 12M in use',
     'etcd writes: p99: fsync 4 ms, commit 13 ms',
-    'and on: b 41M',
+    'other servers: b 41M',
   ]);
 });
 
