@@ -163,7 +163,7 @@ test('why offers the takeover with the age of the copy', async () => {
   await seedVolumes(buildVolume('data', 'gone', { sets: [set('copy', 'standby', 'b')] }));
   await fixture.seed({ actual: [buildActual({ guid: 'db', placementError })] });
   const text = (await skep('why db')).out.replace(/\s+/g, ' ');
-  expect(text).toContain('fail over to the copy on b, last synced 4 min ago: skep volume takeover data');
+  expect(text).toContain('fail over to the copy on b from 4 min ago: skep volume takeover data');
 });
 
 test('a lost cell can be forgotten although an instance waits for its volume', async () => {

@@ -97,7 +97,7 @@ test('an older server stops new channels, is a problem, and gets no event that i
   await world.add('ops');
   const record = { server: 'old', apiAddress: 'old:7400', memberId: 'm', version: '0.1.0', startedAt: 0 };
   world.store(put(serverKey('old'), { v: 1, ...record }));
-  await expect(world.add('more')).rejects.toThrow('server old is running an older release');
+  await expect(world.add('more')).rejects.toThrow('server old is running an older Skep version');
   expect(problemsOf(world)).toEqual(['alert.server']);
   const newer = await world.done(operations.listNewerRecords(world.context, {}, world.call));
   expect(newer.alerts).toEqual(['ops']);

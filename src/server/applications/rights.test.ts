@@ -99,12 +99,12 @@ test('beside an older cell a file still runs, as it did before, and the plan say
   await setCells(world, { knows });
   const file = fileOf('restart: "no"');
   expect((await world.plan(file)).warnings).toEqual([
-    expect.stringMatching(/^host b is running an older release/),
+    expect.stringMatching(/^host b is running an older Skep/),
   ]);
   expect((await world.up(file)).state).toBe('up');
   expect([world.lrp('web')?.dockerDefaults, world.lrp('web')?.noRestart]).toEqual([undefined, undefined]);
   const body = { guid: 'own', image: 'web', dockerDefaults: {} };
-  await expect(world.call('desireLrp', { body })).rejects.toThrow('host b is running an older release');
+  await expect(world.call('desireLrp', { body })).rejects.toThrow('host b is running an older Skep');
   await setCells(world, {});
   await world.up(file);
   expect(world.lrp('web')).toMatchObject({ dockerDefaults: {}, noRestart: true });

@@ -88,7 +88,7 @@ export function userProblems(user: User, now: Millis): FoundProblem[] {
   const hint =
     user.renews === true
       ? 'their certificate renews automatically when they run any skep command with their context'
-      : `to extend access, run 'skep user revoke ${name}' and 'skep user add ${name} ${flags}', then replace their context or CI credentials`;
+      : `to extend access, issue a new context or new CI credentials: skep user revoke ${name}, then skep user add ${name} ${flags}`;
   const draft = {
     subject: name,
     since: expiresAt - lateMs,
