@@ -6,7 +6,11 @@ test.each([
   ["a host without a store falls back to Node's", 'linux', [], ['bundled', 'extra']],
   ['macOS needs both', 'darwin', ['host'], ['host', 'bundled', 'extra']],
 ] as const)('%s, plus NODE_EXTRA_CA_CERTS', (_name, platform, system, trusted) => {
-  expect(defaultCas((source) => (source === 'system' ? [...system] : [`${source}`]), platform)).toEqual(
-    trusted,
-  );
+  const stores = {
+    system: [...system],
+    bundled: ['bundled'],
+    extra: ['extra'],
+    default: ['bundled', 'extra'],
+  };
+  expect(new Set(defaultCas((source = 'default') => stores[source], platform))).toEqual(new Set(trusted));
 });

@@ -19,8 +19,8 @@ const contexts = new Map<string, SecureContext>();
  */
 export function defaultCas(read = getCACertificates, platform = process.platform): string[] {
   const system = read('system');
-  const bundled = platform === 'linux' && system.length > 0 ? [] : read('bundled');
-  return [...system, ...bundled, ...read('extra')];
+  const distrusted = new Set(platform === 'linux' && system.length > 0 ? read('bundled') : []);
+  return [...system, ...read('default').filter((ca) => !distrusted.has(ca)), ...read('extra')];
 }
 
 export function secureContextFor({ ca = '', isOnlyCa = false }: Trust): SecureContext {

@@ -146,7 +146,7 @@ describe('skep rebalance', () => {
     expect(await skep('rebalance')).toMatchObject({
       code: 0,
       err: '',
-      out: expect.stringMatching(/^moving instances would not improve/),
+      out: expect.stringMatching(/^no move/),
     });
     expect(stored()).toBeUndefined();
   });

@@ -193,7 +193,7 @@ describe('mail', () => {
       onAuth: ({ password }, _session, done) => done(new Error(`wrong: ${password} ${btoa(password ?? '')}`)),
     });
     expect(await send({ ...withLogin(host), ca })).toBe(
-      'the mail server rejected the login: 535 wrong: (hidden) (hidden)',
+      'the mail server rejected the credentials: 535 wrong: (hidden) (hidden)',
     );
   });
 
@@ -208,7 +208,7 @@ describe('mail', () => {
     );
     expect(await send(target)).toBe('sent');
     expect(await send({ ...target, to: to.slice(1) })).toContain(
-      'refuses the recipients (--to): 550 unknown user',
+      'rejected the recipients (--to): 550 unknown user',
     );
   });
 

@@ -294,7 +294,7 @@ it('fails no request and keeps a WebSocket while routes and certificates change,
   await sh('cp key shop.pem');
   await take(routes, broken);
   await eventually(async () =>
-    expect((await ask('state')).troubles[0]?.reason).toMatch(/^the certificate shop is not in use/),
+    expect((await ask('state')).troubles[0]?.reason).toMatch(/^certificate shop is not in use/),
   );
   expect((await ask('state')).gaps).toEqual([
     { certificate: 'shop', reason: expect.stringContaining('HAProxy rejected it'), isUnderWay: false },

@@ -96,7 +96,7 @@ test('TLS needs the CA and the right name, and a wrong scheme is no success', as
   expect(await failure({ url: `syslog-tls://${good.host}` })).toMatch(/add the sink with --ca FILE/);
   expect(await failure({ url: `syslog-tls://${wrongName.host}`, ca: other.ca })).toMatch(/does not match/);
   expect(await failure({ url: `syslog-tls://${plain.host}`, ca })).toMatch(/does not use TLS/);
-  expect(await failure({ url: `syslog://${good.host}` })).toMatch(/^the endpoint (closed|returned)/);
+  expect(await failure({ url: `syslog://${good.host}` })).toMatch(/^the receiver (closed|sent a response)/);
   expect(await failure({ url: `syslog://${plain.host}` })).toMatch(/^the receiver sent a response/);
   expect(await failure({ url: `syslog-tls://${good.host}`, ca })).toBe('none');
   expect([good.messages.map(textIn), wrongName.messages]).toEqual([['a'], []]);

@@ -77,7 +77,7 @@ describe('etcd', () => {
     await eventually(() => expect(following.content.get(at('task/seen'))).toBe('x'));
     proxy.silence('everything');
     await committed(other, put('task/missed', 'x'));
-    await eventually(() => expect(following.stale[0]).toContain('no answer'));
+    await eventually(() => expect(following.stale[0]).toContain('no response'));
     proxy.dropConnections();
     proxy.silence('nothing');
     await eventually(() => expect(following.content.get(at('task/missed'))).toBe('x'));

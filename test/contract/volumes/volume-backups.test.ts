@@ -321,7 +321,7 @@ while True:
   test('is not completed when its data has become a link', async () => {
     await restore((await backUp()).backup.id);
     shell('mv data away; ln -s away data', inNext('..'));
-    await expect(directories().complete(set.id, { signal })).rejects.toThrow('is a link');
+    await expect(directories().complete(set.id, { signal })).rejects.toThrow('is a symlink');
     expect((await directories().read(set.id))?.isComplete).toBe(false);
   });
 });

@@ -113,8 +113,8 @@ export function loseSummary(loss: {
 }
 
 export function rebalanceSummary(moves: number, before: number, after: number): string {
-  if (moves === 0)
-    return `moving instances would not improve the balance (imbalance score: ${before.toFixed(3)})`;
+  // The compatibility check compares this sentence with the released one.
+  if (moves === 0) return `no move would make the cells more even (unevenness ${before.toFixed(3)})`;
   return `${plural(moves, 'move')} would reduce the imbalance score from ${before.toFixed(3)} to ${after.toFixed(3)}`;
 }
 
