@@ -94,7 +94,9 @@ test('a full target says so, and keeps what it had', async () => {
   onTestFinished(() => disk.close());
   await inFolder(async (store) => {
     const id = await store.write({ a: Buffer.from('kept') }, ['x']);
-    await expect(store.write({ a: randomBytes(20 * 2 ** 20) }, ['x'])).rejects.toThrow('store is full');
+    await expect(store.write({ a: randomBytes(20 * 2 ** 20) }, ['x'])).rejects.toThrow(
+      'store has no space left',
+    );
     expect((await store.snapshots()).map((one) => one.id)).toEqual([id]);
     expect(await readText(store, id, 'a')).toBe('kept');
   }, disk.path);
