@@ -132,6 +132,7 @@ async function main(): Promise<void> {
   copyBlessedFiles(modules, out);
   copyInstaller(root, out);
   cpSync(join(root, 'docs'), join(out, 'docs'), { recursive: true });
+  cpSync(join(root, 'packaging/prometheus'), join(out, 'packaging/prometheus'), { recursive: true });
   for (const file of ['openapi.json', 'compose.schema.json', 'agent.schema.json'])
     cpSync(join(root, 'docs/reference', file), join(out, 'reference', file));
   if (values.entry === program)

@@ -29,6 +29,8 @@ describe('usage', () => {
     [['run', 'we b', 'busybox'], /letters, digits/],
     [['run', 'web', 'Bad Image'], /IMAGE: has an invalid/],
     [['scale', 'web', 'lots'], /lots/],
+    [['scale', 'web=abc'], /N: "abc" is not a whole number/],
+    [['scale', 'web=-1'], /N: "-1" is not a whole number/],
     [['scale', 'web=3', 'db=2'], /one service at a time: skep scale web 3/],
     [['ps', '-o', 'xml'], /-o: "xml" is not one of/],
     [['logs', 'web', '--grep', '('], /--grep/],

@@ -73,6 +73,10 @@ test('the OpenAPI document is a file beside the program, and in no part of it', 
   expect(parts().filter((part) => read(part).includes('operationId'))).toEqual([]);
 });
 
+test('the build includes the Prometheus rules that the manual links to', () => {
+  expect(readFileSync(join(folder, 'packaging/prometheus/skep-alerts.yml'), 'utf8')).toContain('alert:');
+});
+
 test('a cell loads the code that sends only for a sink', () => {
   const ofSinks = (source: string): string[] =>
     loadedWith([partOf(source)]).flatMap((each) => /src\/agent\/sinks\/(.*)/.exec(each)?.[1] ?? []);

@@ -34,7 +34,7 @@ export function backupLine({ backup, noBackup, drill, lastDrill }: Volume, now: 
   const { last, verifiedAt, target, schedule, timeZone, keep, before, after, ofCluster } = backup;
   return [
     last === undefined
-      ? `none yet in ${target}`
+      ? `none since backups to ${target} were enabled`
       : `${last.id}, ${roughSpan(now - last.at)} old, in ${target}`,
     ...(verifiedAt === undefined ? [] : [`verified ${roughSpan(now - verifiedAt)} ago`]),
     ...(ofCluster === undefined ? [] : ['included in cluster backups']),

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { startApiServer } from '../../../test/kit/api-server.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
-import { clusterRecords } from '../../../test/kit/builders.ts';
+import { buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { until } from '../../../test/kit/wait.ts';
@@ -76,4 +76,51 @@ test('--off and --on of a volume', async () => {
   const { off, skep } = await cluster();
   expect([await skep('volume backup shop/data --off').code, off()]).toEqual([0, ['data']]);
   expect([await skep('volume backup shop/data --on').code, off()]).toEqual([0, []]);
+});
+
+test('--on reports whether cluster backups are enabled', async () => {
+  const { skep } = await cluster();
+  const enabled = skep('volume backup shop/data --on');
+  expect([await enabled.code, enabled.err.text]).toEqual([0, 'Cluster backups now include shop/data.\n']);
+
+  expect(await skep('backup off --yes').code).toBe(0);
+  const disabled = skep('volume backup shop/data --on');
+  expect(await disabled.code).toBe(0);
+  expect(disabled.err.text).toMatch(/^Cluster backups are disabled/);
+});
+
+async function clusterWithDatabase() {
+  const { api, skep } = await cluster();
+  const backup = { ...backupDefaults, schedule: 'never', target: '/all/data', since: now, ofCluster: 'r' };
+  const records = clusterRecords({
+    desired: [
+      buildDesired({
+        guid: 'db',
+        domain: 'shop',
+        instances: 1,
+        mounts: [{ kind: 'volume', volume: 'data', path: '/data' }],
+      }),
+    ],
+    raw: volumeTexts(buildVolume('shop/data', 'a', { backup })),
+  });
+  await api.seed({ puts: records.map(([key, value]) => ({ key, value })) });
+  return skep;
+}
+
+test.each([
+  ['volume backup shop/data --before date', /next backup is due at .*\nSaved the command to run before/],
+  ['volume show shop/data', /none since backups to \/all\/data were enabled/],
+  ['scale db=3 --plan', /Warning: all instances of db .* write to volume shop\/data/],
+])('`%s` for a database in cluster backups', async (line, text) => {
+  const run = (await clusterWithDatabase())(line);
+  await run.code;
+  expect(run.out.text + run.err.text).toMatch(text);
+});
+
+test('`backup to --plan` rejects an invalid schedule', async () => {
+  const { api } = await cluster();
+  const run = runCli(['backup', 'to', '/all', '--schedule', 'daily 25:00', '--plan'], {
+    server: api.socketPath,
+  });
+  expect([await run.code, run.err.text]).toEqual([2, expect.stringContaining('invalid schedule')]);
 });

@@ -49,7 +49,7 @@ const guesses: Readonly<Record<string, string>> = {
   'rollout pause': 'pause',
   'rollout restart': 'restart',
   'rollout resume': 'resume',
-  'rollout status': 'update --watch',
+  'rollout status': 'update --watch --or-ready',
   'rollout undo': 'rollback',
   'service inspect': 'show',
   'service logs': 'logs',
@@ -146,13 +146,17 @@ export const wayForCommand = (verb: string): string | undefined => own(commands,
 export const wayForFlag = (command: string, flag: string): string | undefined =>
   own(flags, `${command} ${flag.split('=')[0]}`);
 
-const isScalePair = (word: string): boolean => /^\w[\w.-]*=\d+$/.test(word);
+const isScalePair = (word: string): boolean => /^\w[\w.-]*=[^=]+$/.test(word);
+
+/** kubectl's resource type, as in `svc/web`. `svc/0` is an instance of a service named svc. */
+const resourcePrefix = /^(svc|services?|deploy|deployments?)\/(?=[a-z])/i;
 
 /** Rewrites a command line such as `node ls` or `scale web=3`. Returns any other line unchanged. */
 export function translateGuess(typed: readonly string[]): readonly string[] {
   const length = Object.hasOwn(guesses, typed.slice(0, 2).join(' ')) ? 2 : 1;
   const equivalent = own(guesses, typed.slice(0, length).join(' '));
   const words = equivalent === undefined ? typed : [...equivalent.split(' '), ...typed.slice(length)];
+  if (typed[0] === 'port-forward') return words.map((word) => word.replace(resourcePrefix, ''));
   if (words[0] !== 'scale') return words;
   return words.flatMap((word) => (isScalePair(word) ? word.split('=') : word));
 }

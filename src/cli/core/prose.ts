@@ -45,7 +45,7 @@ export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: num
   for (const { name, first, count } of whyGroups(why.instances)) {
     const { actual, summary, hint } = first;
     const age =
-      count === 1 ? ` for ${formatAge(actual.retire?.since ?? actual.since, now)}` : `, ${count} of them`;
+      count === 1 ? ` for ${formatAge(actual.retire?.since ?? actual.since, now)}` : ` (${count} instances)`;
     if (lines.length > 0) lines.push('');
     lines.push(`${paint('bold', escapeText(name))}  ${escapeText(instanceState(actual))}${age}`);
     lines.push(`  ${indented(spoken(summary), 2)}`);

@@ -5,6 +5,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
+import { inUsualWords, nextRun } from '../../api/schedules/calendar.ts';
+import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
@@ -58,6 +60,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const { client } = cli;
   const target = checkedTarget('TARGET', text);
   const { backup: old } = await client.call('getClusterBackup', {}, { signal: cli.signal });
+  if (flags.plan) validateSchedule(flags, old?.timeZone);
   const isOther = old === undefined || targetKey(old.target) !== targetKey(target);
   const files = await prepareCredentialFiles(cli, target, flags, isOther);
   const place = { target, ...keysOf(cli, target, files, isOther) };
@@ -83,6 +86,16 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   if (view.backup?.last === undefined) return await backUpNow(cli, flags);
   if (isData(cli)) await printData(cli, view);
   return undefined;
+}
+
+/** The plan request does not include the schedule, so the server cannot validate it. */
+function validateSchedule(
+  { schedule = 'never', timeZone = 'UTC' }: Flags,
+  storedZone: string | undefined,
+): void {
+  const calendar = inUsualWords({ schedule, timeZone });
+  refuseUnclearZone(calendar.timeZone, storedZone);
+  nextRun(calendar, 0);
 }
 
 /** Plans in two steps: the first shows whether the target needs the passphrase, and whether the server can plan retention. */

@@ -1,5 +1,6 @@
 /** `--watch`, `--pause`, `--continue` and `--abort` of an update in progress, from any terminal. */
 
+import type { LrpView } from '../../api/endpoints.ts';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -17,9 +18,11 @@ const commands = { watch: 'update --watch', pause: 'pause', continue: 'resume', 
 
 export interface SteerFlags extends UntilFlag, Partial<Readonly<Record<Order, boolean>>> {
   readonly detach?: boolean;
+  /** Set by `skep rollout status`: if there is no update to watch, report whether the service is ready. */
+  readonly orReady?: boolean;
 }
 
-/** `skep pause`, `resume` and `cancel` have replaced the hidden flags. */
+/** `skep pause`, `resume` and `cancel` have replaced `--pause`, `--continue` and `--abort`. */
 export function withSteerFlags(command: Command): Command {
   return command
     .optionsGroup('For an update in progress:')
@@ -30,6 +33,7 @@ export function withSteerFlags(command: Command): Command {
         'abort',
       ]),
     )
+    .addOption(new Option('--or-ready').hideHelp())
     .addOption(new Option('--pause').hideHelp().conflicts(['continue', 'abort']))
     .addOption(new Option('--continue').hideHelp().conflicts('abort'))
     .addOption(new Option('--abort').hideHelp());
@@ -95,11 +99,26 @@ function steeredText(guid: string, order: Order, { done, of, from, to }: Rollout
 }
 
 /** An update that has just ended counts, too: the answer is how it ended. */
-async function join(cli: Cli, guid: ProcessGuid, { until }: UntilFlag): Promise<number> {
-  const { rollout } = await findLrp(cli, guid);
+async function join(cli: Cli, guid: ProcessGuid, { until, orReady }: SteerFlags): Promise<number> {
+  const view = await findLrp(cli, guid);
+  const { rollout } = view;
   if (rollout?.to !== undefined)
     return await watchUpdate(cli, guid, { id: rollout.id, skipsWatch: until === 'healthy' });
+  if (orReady) return await reportReadiness(cli, view);
   throw new SkepError('ResourceNotFound', `no update of ${guid} is in progress`, {
     hint: `to list past updates: skep history ${guid}`,
   });
+}
+
+async function reportReadiness(cli: Cli, view: LrpView): Promise<number> {
+  const { desired, counts, rollout } = view;
+  const isRestarting = rollout !== undefined && rollout.endedAt === undefined;
+  const activity = isRestarting ? 'a restart' : 'no update';
+  if (isData(cli)) await printData(cli, view);
+  else
+    cli.print(`${desired.guid}: ${counts.ready} of ${desired.instances} ready; ${activity} is in progress`);
+  if (!isRestarting && counts.ready >= desired.instances) return exitCodes.done;
+
+  cli.note(`For details: skep why ${desired.guid}`);
+  return exitCodes.failed;
 }

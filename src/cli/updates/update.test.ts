@@ -246,6 +246,7 @@ describe('refused before anything begins', () => {
     [['nothing', '-m', '64'], 3, /service "nothing" not found/],
     [['web', '--before', ' ', '-m', '64'], 2, /--before: " " is not a command/],
     [['web', '--watch'], 3, /no update of web is in progress/],
+    [['web', '-p', '7404:8080'], 2, /reserved for Skep\s+hint: choose a different host port/],
     [['web', '--pause'], 3, /no update of "web" is in progress/],
     [['web', '--pause', '--abort'], 2, /'--pause' cannot be used with option '--abort'/],
     [['web', '--abort', '-m', '64'], 2, /remove the other options: skep cancel web/],
@@ -259,4 +260,19 @@ describe('refused before anything begins', () => {
     expect(refused.code).toBe(code);
     expect(rollout()).toBeUndefined();
   });
+});
+
+test('`rollout status` without an update succeeds only if the service is ready', async () => {
+  expect(await skep(['rollout', 'status', 'web'])).toMatchObject({
+    code: 0,
+    out: 'web: 2 of 2 ready; no update is in progress\n',
+  });
+  await fixture.seed({ desired: [buildDesired({ guid: 'web', instances: 3 })] });
+  expect((await skep(['rollout', 'status', 'web'])).code).toBe(1);
+});
+
+test('`why` describes a command change and a group of instances', async () => {
+  expect((await skep(['why', 'web'])).out).toContain('running (2 instances)');
+  await skep(['update', 'web', '-dy', '--', 'serve']);
+  expect((await skep(['why', 'web'])).out).toContain('update to definition 2: command changed');
 });

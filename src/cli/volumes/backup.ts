@@ -152,7 +152,33 @@ async function cover(cli: Cli, { domain, name, text }: VolumeView, isCovered: bo
     { params: { domain, name }, body: { isCovered } },
     { signal: cli.signal },
   );
-  cli.note(`Cluster backups now ${isCovered ? `include ${text}` : `exclude ${text}`}.`);
+  if (!isCovered) {
+    cli.note(`Cluster backups now exclude ${text}.`);
+    return;
+  }
+
+  const cluster = await fetchClusterBackup(cli);
+  if (cluster === undefined) cli.note(`${text} is no longer excluded from cluster backups.`);
+  else if (cluster.backup !== undefined) cli.note(`Cluster backups now include ${text}.`);
+  else
+    cli.warn(
+      `Cluster backups are disabled. They will include ${text} once you enable them: skep backup to TARGET`,
+    );
+}
+
+/** Returns undefined if the settings cannot be read, for example by a user who is limited to one application. */
+const fetchClusterBackup = ({ client, signal }: Cli) =>
+  client.call('getClusterBackup', {}, { signal }).catch(() => undefined);
+
+/** A volume in the cluster's target follows the cluster's schedule as well as its own. */
+async function describeNextBackup(cli: Cli, { backup, nextAt }: RouteOutput<'setVolumeBackup'>) {
+  const cluster = backup.ofCluster === undefined ? { nextAt: undefined } : await fetchClusterBackup(cli);
+  if (cluster === undefined) return 'It is included in cluster backups';
+
+  const times = [nextAt, cluster.nextAt].filter((at) => at !== undefined);
+  return times.length === 0
+    ? 'No backups are scheduled'
+    : `The next backup is due at ${timeText(cli, Math.min(...times))}`;
 }
 
 export async function setUp(
@@ -188,13 +214,19 @@ export async function setUp(
     ),
   );
   await tellSettings(cli, volume.text, set, isOther);
+  for (const when of ['before', 'after'] as const)
+    if (flags[when] !== undefined)
+      cli.note(
+        set.backup[when]
+          ? `Saved the command to run ${when} each backup.`
+          : `No command will run ${when} backups.`,
+      );
   return set;
 }
 
 async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeBackup'>, isOther: boolean) {
-  const { backup, password, nextAt, warnings, proposal } = set;
-  const next =
-    nextAt === undefined ? 'No backups are scheduled' : `The next backup is due at ${timeText(cli, nextAt)}`;
+  const { backup, password, warnings, proposal } = set;
+  const next = await describeNextBackup(cli, set);
   cli.note(`${text} will be backed up to ${backup.target}. ${next}.`);
   if (isData(cli)) await printData(cli, set);
   else if (password !== undefined) cli.print(`Repository password: ${password}`);

@@ -12,6 +12,7 @@ import { atMost, type Check, check } from '../../api/status/doctor-shapes.ts';
 import { countOf } from '../../api/status/problem.ts';
 import type { ProblemCode } from '../../api/status/problem-codes.ts';
 import type { Problem } from '../../api/status/status-shapes.ts';
+import { plural } from '../../base/core/text.ts';
 
 export interface ClusterFacts extends ServerFacts {
   /** Undefined: the server is older, and sends no list. */
@@ -95,7 +96,9 @@ function wholeQuorum({ servers }: ClusterFacts): Check {
   const { voters, lost, spare } = votesOf(servers);
   // A server knows the health of the others only when Skep runs their etcd.
   if (lost.length > 0) return check('quorum', 'ok', 'the cluster has a leader; external etcd is not checked');
-  const value = `${voters} of ${voters} servers are healthy; the cluster can tolerate the failure of ${spare}`;
+  const tolerance =
+    spare > 0 ? `can tolerate ${plural(spare, 'server failure')}` : 'cannot tolerate a server failure';
+  const value = `${voters} of ${voters} servers are healthy; the cluster ${tolerance}`;
   if (voters === 2) {
     return check(
       'quorum',
@@ -132,7 +135,8 @@ function versions({ servers, cells }: ClusterFacts): Check {
   const all = [...servers, ...onlyCells].flatMap(({ version }) => (version === '' ? [] : version));
   const counts = new Map<string, number>();
   for (const version of all) counts.set(version, (counts.get(version) ?? 0) + 1);
-  const value = [...counts].map(([version, count]) => `${version} on ${count}`).join(', ') || 'unknown';
+  const value =
+    [...counts].map(([version, count]) => `${version} on ${plural(count, 'host')}`).join(', ') || 'unknown';
   const verdict = counts.size <= 1 ? 'ok' : counts.size === 2 ? 'warn' : 'bad';
   return check(
     'versions',

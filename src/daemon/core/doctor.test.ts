@@ -160,5 +160,13 @@ test('ports: one line when all answer, one for each that does not, with its port
 });
 
 test('a server that is a cell too counts as one host', () => {
-  expect(clusterChecks(well).find(({ id }) => id === 'versions')?.value).toBe('1.0.0 on 3');
+  expect(clusterChecks(well).find(({ id }) => id === 'versions')?.value).toBe('1.0.0 on 3 hosts');
+});
+
+test.each([
+  [1, 'cannot tolerate a server failure'],
+  [3, 'can tolerate 1 server failure'],
+])('a cluster of %i %s', (count, text) => {
+  const [quorum] = clusterChecks({ ...well, servers: well.servers.slice(0, count) });
+  expect(quorum?.value).toContain(text);
 });

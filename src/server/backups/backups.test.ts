@@ -75,7 +75,7 @@ describe('a backup', () => {
     await world.addVolume('later', 'b');
     await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: false } });
     expect(loss(world)).toBe(
-      'up to 1 min of changes to the cluster state and 2 volumes; queue, later have no backup',
+      'up to 1 min of changes to the cluster state and 2 volumes; not backed up since backups were last enabled: later; backups are disabled for queue',
     );
     await world.clock.advance(24 * hour);
     const [newest, ...older] = await world.manifests();
@@ -85,6 +85,7 @@ describe('a backup', () => {
     expect(newest?.gaps).toMatchObject([{ kind: 'off', name: 'queue' }]);
     expect(codes(world)).toEqual([]);
     await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: true } });
+    expect(loss(world)).toContain('3 volumes; not backed up since backups were last enabled: queue');
     await world.backUpNow();
     expect(world.record?.last?.volumes).toBe(4);
     await expectWhole(world);

@@ -136,7 +136,9 @@ function refuseReserved(port: number, hostOnly?: boolean): void {
   if (why === undefined) return;
   throw new SkepError('InvalidRequest', `cannot publish port ${port}: ${why}`, {
     field: 'service.publish',
-    hint: `publish a port below ${chosenPorts.from}${isChosen(port) ? '' : ' that is free'}`,
+    hint: isChosen(port)
+      ? `publish a port below ${chosenPorts.from}`
+      : 'choose a different host port, such as 8080',
   });
 }
 

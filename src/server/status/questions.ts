@@ -80,6 +80,10 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
     const planned = await planOf(context, state, body, call);
     const warnings = leavingNotes(state, [...planned.stops, ...planned.moves]);
     if (body.kind === 'drain') warnings.push(...drainWarnings(state, body.cells));
+    if (body.kind === 'scale') {
+      const lrp = state.desired.get(body.guid)?.value;
+      if (lrp) warnings.push(...mountNotes(state, lrp, { ...lrp, instances: body.instances }));
+    }
     return warnings.length === 0 ? planned : { ...planned, warnings };
   }
   if (seesValues(call.caller)) return planUpdate(context, state, body, call);

@@ -219,7 +219,9 @@ function describe(
       : fields.includes('imageDigest')
         ? [`a new version of image ${next.image}`]
         : [];
-  const others = fields.filter((field) => field !== 'image' && field !== 'imageDigest');
+  const others = fields
+    .filter((field) => field !== 'image' && field !== 'imageDigest')
+    .map((field) => (field === 'action' ? 'command changed' : field));
   const waived = next.noSnapshotFor === undefined ? [] : ['without a snapshot'];
   const details = [...image, ...others, ...scaled, ...waived].join(', ');
   return `${what}${details === '' ? '' : `: ${details}`}${message === '' ? '' : ` (${message})`}`;

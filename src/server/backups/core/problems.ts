@@ -107,6 +107,24 @@ const withoutBackup = (volumes: readonly Volume[]): string[] =>
     ? []
     : [`${someOf(volumes.map(volumeText), 3)} ${volumes.length === 1 ? 'has' : 'have'} no backup`];
 
+/** Disabling a volume's backups clears its record of the last one, but the repository may still have older backups. */
+function describeMissing(volumes: readonly Volume[], lastAt: number): string[] {
+  const {
+    disabled,
+    pending,
+    added = [],
+  } = Object.groupBy(volumes, ({ noBackup, createdAt }) => {
+    if (noBackup === true) return 'disabled';
+    return createdAt > lastAt ? 'added' : 'pending';
+  });
+  const names = (some: readonly Volume[]) => someOf(some.map(volumeText), 3);
+  return [
+    ...withoutBackup(added),
+    ...(pending ? [`not backed up since backups were last enabled: ${names(pending)}`] : []),
+    ...(disabled ? [`backups are disabled for ${names(disabled)}`] : []),
+  ];
+}
+
 interface Loss {
   readonly text: string;
   /** Something would be lost as a whole, and nobody has chosen that. */
@@ -127,7 +145,7 @@ export function lossOf(state: ClusterState, now: number): Loss {
   const kept = withData.length - missing.length;
   const parts = [
     `${upTo(now - last.oldestAt)} of changes to the cluster state${kept === 0 ? '' : ` and ${plural(kept, 'volume')}`}`,
-    ...withoutBackup(missing),
+    ...describeMissing(missing, last.at),
     ...(others.length === 0 ? [] : [`not backed up: ${someOf(others, 3)}`]),
   ];
   return { text: parts.join('; '), isOpen: missing.some((one) => gapOfVolume(one) === undefined) };
