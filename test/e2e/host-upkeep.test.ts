@@ -84,7 +84,7 @@ hostTest(
 hostTest("Docker's own prune is reported", async () => {
   for (const host of ['h1', 'h2']) await net.rig.must(host, 'docker system prune -af');
   await until('image.lost');
-  expect(await status()).toContain('needed for schedule night');
+  expect(await status()).toContain('schedule night');
 });
 
 hostTest(

@@ -42,7 +42,7 @@ describe('a server that dies', () => {
     client.status = gone;
     client.cut();
     await clock.advance(4_000);
-    expect(terminal.screenText()).toContain('switched to host-02: host-01 is not responding');
+    expect(terminal.screenText()).toContain('switched to host-02 because host-01 is not responding');
     expect(terminal.screenText()).toMatch(/\[1:LRPs/);
     expect(others.reduce((sum, { open }) => sum + open, 0)).toBe(1);
     expect(client.open).toBe(0);

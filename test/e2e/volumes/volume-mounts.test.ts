@@ -62,7 +62,9 @@ test('a volume begins with the files of the image, and an instance waits while i
   renameSync(on('volumes'), on('unmounted'));
   mkdirSync(on('volumes'));
   execFileSync('docker', ['kill', first?.id ?? '']);
-  await eventually('why says it', async () => expect(await skep('why db/0')).toContain('Mount the disk'));
+  await eventually('why says it', async () =>
+    expect(await skep('why db/0')).toContain('Mount the volume disk'),
+  );
   expect(await cluster.containers()).toEqual([]);
   renameSync(on('unmounted'), on('volumes'));
   await eventually('it runs on its data', async () =>
