@@ -97,7 +97,7 @@ hostTest(
     const old = net.rig.addressOf('h2');
     const next = old.replace(/\d+$/, '22');
     await net.rig.must('h2', `ip address del ${old}/24 dev eth0 && ip address add ${next}/24 dev eth0`);
-    expect((await net.skep(['doctor'], 'h2')).stdout).toContain(`address ${old}, which`);
+    expect((await net.skep(['doctor'], 'h2')).stdout).toContain(`address ${old} is not assigned`);
     await restartAgent('h2', `sed -i 's/${old}/${next}/' /etc/skep/agent.yaml`);
     await until('network.old-address');
     await skep('restart ports --yes');
