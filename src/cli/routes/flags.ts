@@ -38,6 +38,9 @@ export interface RouteFlags extends PasswordFlags {
 }
 
 export const withRouteFlags = (command: Command): Command =>
+  withHeaderFlags(withAccessFlags(withProxyFlags(command)));
+
+const withProxyFlags = (command: Command): Command =>
   command
     .option('-p, --port <port>', "container port (default: the service's only port)", (text) =>
       parseWhole('--port', text, 1, 65_535),
@@ -66,7 +69,10 @@ export const withRouteFlags = (command: Command): Command =>
     .option('--max-body <size>', 'maximum request body size, such as 512k or 10M', parseBytes)
     .option('--rate-limit <n>', 'maximum requests per second per client address, on each edge host', (text) =>
       parseWhole('--rate-limit', text, 1, 1_000_000),
-    )
+    );
+
+const withAccessFlags = (command: Command): Command =>
+  command
     .option(
       '--user <name>',
       'require basic authentication and add this user; prompts for the password (repeatable)',
@@ -93,7 +99,10 @@ export const withRouteFlags = (command: Command): Command =>
       '--allow-from <range>',
       'only allow clients from these addresses (repeatable)',
       collectRanges('--allow-from'),
-    )
+    );
+
+const withHeaderFlags = (command: Command): Command =>
+  command
     .option(
       '--request-header <header>',
       "set a request header with 'NAME: VALUE', or remove it with 'NAME:' (repeatable)",
