@@ -223,7 +223,7 @@ test('[diego 136] a sidecar that exits crashes its instance, which backs off, an
     sidecars: [sidecar('vpn', 'echo no such country; exit 7')],
   };
   await cluster.client().call('desireLrp', { body }, limits());
-  await shows('why looping', 'crashed 3 times, last error:sidecar vpn: exit 7: no such country');
+  await shows('why looping', 'crashed 3 times, last error: sidecar vpn: exit 7: no such country');
   await shows('status -o json', 'sidecar vpn: exit 7');
   expect((await skep('logs --previous looping')).stdout).toMatch(/looping\/0:vpn.*no such country/);
   await skep('rm looping --yes');
