@@ -60,6 +60,7 @@ import * as testbeds from './testbeds.ts';
 import { longAbsence } from './upkeep/absence.ts';
 import { healthyDatabase } from './upkeep/healthy-database.ts';
 import { upgradeFromRelease } from './upkeep/last-release.ts';
+import { manualEtcdUpgrade } from './upkeep/manual-etcd-upgrade.ts';
 import { recovered, restoredElsewhere } from './upkeep/recovery.ts';
 import { hostReboot, hostRemoval } from './upkeep/rows.ts';
 import { securityUpdates } from './upkeep/security-updates.ts';
@@ -139,6 +140,7 @@ export const rows: readonly ListedRow[] = [
     drillByHand,
     upgradeFromRelease,
     securityUpdates,
+    manualEtcdUpgrade,
   ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),

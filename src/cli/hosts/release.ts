@@ -12,7 +12,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { runShortProgram } from '../../base/short-program.ts';
 import { upgradePermitFile } from '../../model/etcd-version.ts';
 import type { Cli } from '../cli.ts';
-import { pinning, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
+import { pinning, pinOf, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
 import { downloadFiles, type Files, packFiles, unpackFiles } from './archives.ts';
 import type { EtcdFacts } from './core/etcd-choice.ts';
 import type { Arch } from './core/facts.ts';
@@ -91,8 +91,10 @@ export interface Etcd extends EtcdFacts {
 export interface ReleaseOptions {
   /** The release is for its CPU. */
   readonly etcd: Etcd;
-  /** The release pins it, and is signed with it. Undefined: unsigned, and it pins what the program pins. */
+  /** The release pins it, and is signed with it. Undefined: unsigned. */
   readonly key: KeyObject | undefined;
+  /** The public key that an unsigned release pins. Default: the one that the program pins. */
+  readonly pinned?: string;
   /** Lets servers move to the next minor version of etcd. */
   readonly permitsEtcdUpgrade?: boolean;
 }
@@ -100,7 +102,7 @@ export interface ReleaseOptions {
 export async function makeRelease(
   cli: Cli,
   program: Program,
-  { etcd, key, permitsEtcdUpgrade = false }: ReleaseOptions,
+  { etcd, key, pinned, permitsEtcdUpgrade = false }: ReleaseOptions,
 ): Promise<Release> {
   const { arch } = etcd;
   const pty = `pty-linux-${arch}.node`;
@@ -116,7 +118,8 @@ export async function makeRelease(
     isOwnNode ? readFile(process.execPath) : fromNpm(cli, `node-linux-${arch}`, program.node, 'bin/node'),
     program.files.get(pty)?.bytes ?? fromNpm(cli, `@lydell/node-pty-linux-${arch}`, program.pty, 'pty.node'),
   ]);
-  const script = key === undefined ? installerOf(program) : pinning(installerOf(program), key);
+  const pin = key === undefined ? pinned : pinOf(key);
+  const script = pin === undefined ? installerOf(program) : pinning(installerOf(program), pin);
   const programs = { node, [pty]: terminals, etcd: etcd.bytes, 'install.sh': Buffer.from(script) };
   for (const [name, bytes] of Object.entries(programs)) files.set(name, { bytes, isProgram: true });
   const sums = [...files.keys()]

@@ -11,7 +11,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, escapeText, verbatim } from '../core/escape.ts';
 import { confirm } from '../prompt.ts';
-import { type HostOutcome, upgradeHost } from './host.ts';
+import { type DirectInstall, type HostOutcome, upgradeHost } from './host.ts';
 import type { HostAction, ReleaseFile } from './release-file.ts';
 import { orderUpgrade, type UpgradeOrder } from './steps.ts';
 
@@ -30,6 +30,8 @@ export interface EtcdUpgrade {
   readonly versions: readonly string[];
   /** Undefined for a patch upgrade. */
   readonly minor: MinorUpgrade | undefined;
+  /** Replaces the files when there is no key to sign them with. */
+  readonly direct?: DirectInstall;
 }
 
 interface MinorUpgrade {
@@ -86,7 +88,14 @@ async function runOne(
 ): Promise<HostOutcome> {
   cli.note(`${name}: ${{ install: 'upgrading', check: 'checking', rollback: 'rolling back' }[action]}`);
   const file = files.find((each) => each.arch === arch);
-  return await upgradeHost(cli, { name, action, version, file, etcdVersions: etcd?.versions });
+  return await upgradeHost(cli, {
+    name,
+    action,
+    version,
+    file,
+    etcdVersions: etcd?.versions,
+    direct: etcd?.direct,
+  });
 }
 
 /**
@@ -151,7 +160,7 @@ async function hostsOf({ client, signal }: Cli, request: ClusterUpgrade): Promis
     leader?.server,
     {
       version: request.version,
-      arches: new Set(request.files.map(({ arch }) => arch)),
+      arches: new Set(request.etcd?.direct?.arches ?? request.files.map(({ arch }) => arch)),
       isRollback: request.action === 'rollback',
       isForAll: request.etcd !== undefined,
       skipped: request.etcd?.minor?.upgraded,

@@ -17,11 +17,13 @@ needed. On each host, install.sh verifies the file, installs it and restarts the
 that fails, the host automatically rolls back to its previous release. Containers keep
 running.
 
-Without a file, hosts are upgraded to this client's release. This works for clusters created
-with 'skep host add': the command connects to a server over SSH and signs the release with
-the key stored there. Hosts keep their current etcd unless you supply a patch release with
---etcd, which works even if Skep is already up to date. Add --etcd-minor to move to the
-next minor version of etcd, after an automatic backup.
+Without a file, hosts are upgraded to this client's release. The command connects to a server
+over SSH and signs the release with the key that 'skep host add' stored there. If you
+installed the cluster manually, set SKEP_RELEASE_KEY to your private key file.
+
+Hosts keep their current etcd unless you supply a patch release with --etcd, which works even
+if Skep is already up to date. Add --etcd-minor to move to the next minor version of etcd,
+after an automatic backup. Without a signing key, --etcd requires SSH access to every host.
 
 Regular hosts are upgraded first, in batches set by --cells. Servers follow one at a time,
 with the leader last. After each step, the command waits for the agent, container engine,
@@ -79,7 +81,7 @@ export function upgradeCommand(host: Host): Command {
     .option('--local', 'upgrade only this host')
     .option(
       '--via <host>',
-      'SSH destination of a server, when upgrading without a release file',
+      'SSH destination of a host, when upgrading without a release file (repeatable)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
     .addOption(

@@ -36,6 +36,12 @@ export interface HostOutcome {
   readonly instances: number;
 }
 
+/** Runs the installer on a host without going through its agent. */
+export interface DirectInstall {
+  readonly arches: readonly string[];
+  run(name: CellId, isCheck: boolean): Promise<void>;
+}
+
 export interface HostTask {
   readonly name: CellId;
   readonly action: HostAction;
@@ -45,6 +51,8 @@ export interface HostTask {
   readonly version: string;
   /** A server must run one of these etcd versions afterwards. */
   readonly etcdVersions?: readonly string[] | undefined;
+  /** Used instead of `file`. */
+  readonly direct?: DirectInstall | undefined;
 }
 
 /**
@@ -57,9 +65,13 @@ export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome
   const ran = await runningOn(cli, name);
   const guids = [...new Set(ran.map(({ guid }) => guid))];
   const generations = await generationsOf(cli, guids);
-  const report = (await send(cli, task)) ?? (await reportAfterRestart(cli, name, before));
-  if (report.code !== 0) throw failed(report, name);
+
+  if (task.direct === undefined) {
+    const report = (await send(cli, task)) ?? (await reportAfterRestart(cli, name, before));
+    if (report.code !== 0) throw failed(report, name);
+  } else await task.direct.run(name, action === 'check');
   if (action === 'check') return { name, ranOn: ran.length, instances: ran.length };
+
   const fate = await until(cli, { name, late: 'is not healthy', deadlineMs: settleDeadlineMs }, async () => {
     const cell = await wellCell(cli, name);
     // The release before may have the same version, with another etcd.

@@ -1,4 +1,4 @@
-/** `skep upgrade` without a file: the release of this command, signed with the key that the servers keep. */
+/** `skep upgrade` without a file: the release of this command, signed with the cluster's key or installed over SSH. */
 
 import type { KeyObject } from 'node:crypto';
 import { join } from 'node:path';
@@ -12,14 +12,7 @@ import { escapeText } from '../core/escape.ts';
 import type { Arch } from '../hosts/core/facts.ts';
 import { findEtcds, readEtcdRelease } from '../hosts/find-etcd.ts';
 import { loginsOf } from '../hosts/logins.ts';
-import {
-  fromAny,
-  pinnedKeyOn,
-  serverLogins,
-  type Visited,
-  type Visits,
-  withVisits,
-} from '../hosts/members.ts';
+import { fromAny, serverLogins, type Visited, type Visits, withVisits } from '../hosts/members.ts';
 import {
   type Etcd,
   makeRelease,
@@ -30,7 +23,9 @@ import {
 import { forHosts } from '../hosts/survey.ts';
 import type { EtcdUpgrade } from './cluster.ts';
 import { backUpServers, pendingServers, refuseOverrides } from './etcd-upgrade.ts';
+import { packagingNote, prepareSshInstall, visitRemaining } from './over-ssh.ts';
 import { openReleaseFile, type ReleaseFile } from './release-file.ts';
+import { findSigningKey } from './signing-key.ts';
 
 const arches: readonly Arch[] = ['x64', 'arm64'];
 
@@ -57,13 +52,18 @@ export async function runWithOwnRelease<T>(
   if (due.length === 0) return await work([]);
 
   const step = etcdMinor === undefined ? undefined : await planMinorUpgrade(cli, due, etcdMinor);
-  const { clusterId } = await client.call('status', {}, { signal });
+  const { clusterId, servers: members } = await client.call('status', {}, { signal });
   const logins = loginsOf(io, clusterId);
   const servers = via.length > 0 ? via : await serverLogins(cli, clusterId, 'root@');
 
   return await withVisits(cli, async (visits) => {
-    const { key, server } = await keyOf(cli, visits, clusterId, servers);
-    const hosts = etcd.length > 0 ? await hostsOfCluster(cli, visits, clusterId, servers) : [];
+    const names = members.map((member) => member.server);
+    const { key, server, hosts } =
+      etcd.length > 0
+        ? await visitForEtcd(cli, visits, clusterId, servers, names)
+        : await visitForKey(cli, visits, clusterId, servers);
+    if (key === undefined) hosts.push(...(await visitRemaining(cli, visits, clusterId, due, hosts)));
+
     const needed = arches.filter((one) => due.some((cell) => cell.arch === one));
     for (const arch of needed.filter(
       (one) => ![...named, ...hosts.map(({ facts }) => facts)].some((has) => has.arch === one),
@@ -86,6 +86,11 @@ export async function runWithOwnRelease<T>(
       (name) => hosts.find(({ facts }) => facts.name === name) ?? [],
     );
     const minor = step && { ...step, backUp: () => backUpServers(cli, backupHosts, step.target) };
+    if (key === undefined) {
+      const direct = await prepareSshInstall(cli, hosts, etcds, step !== undefined);
+      return await work([], { versions, minor, direct });
+    }
+
     return await runInTempDirectory(async (folder) => {
       const files = await packReleases(cli, folder, etcds, { key, permitsEtcdUpgrade: step !== undefined });
       return await work(files, etcd.length > 0 ? { versions, minor } : undefined);
@@ -137,9 +142,7 @@ async function packReleases(
   const program = await ownProgram(cli);
   const files: ReleaseFile[] = [];
   for (const etcd of etcds) {
-    cli.note(
-      `Packaging Skep ${program.version} for linux-${etcd.arch}, with etcd ${etcd.version} from ${etcd.from}…`,
-    );
+    cli.note(packagingNote(program.version, etcd));
     const path = join(folder, `skep-${program.version}-linux-${etcd.arch}.run`);
     await writeDurably(path, (await makeRelease(cli, program, { ...options, etcd })).bytes);
     files.push(await openReleaseFile(path));
@@ -158,37 +161,57 @@ function refuseOlder(etcds: readonly Etcd[], running: string): void {
   );
 }
 
-function keyOf(
+interface Access {
+  readonly key: KeyObject | undefined;
+  readonly server: Visited;
+  /** The hosts on which a new etcd must run. */
+  readonly hosts: Visited[];
+}
+
+function visitForKey(
   cli: Cli,
   visits: Visits,
   clusterId: string,
   destinations: readonly string[],
-): Promise<{ key: KeyObject; server: Visited }> {
+): Promise<Access> {
   return fromAny(cli, visits, {
     clusterId,
     destinations,
     none: 'could not get the upgrade signing key from any server',
-    hint: "specify a host that has the key with --via USER@HOST. If the cluster was not created with 'skep host add', specify a release file",
+    hint: "specify a host that has the key with --via USER@HOST. If the cluster was not created with 'skep host add', specify a release file or set SKEP_RELEASE_KEY",
     async ask(host) {
-      const key = await pinnedKeyOn(host);
+      const key = await findSigningKey([host], cli.io.env['SKEP_RELEASE_KEY']);
       if (key === undefined)
         throw new Error('the host has no release signing key that matches its trusted public key');
-      return { key, server: host };
+      return { key, server: host, hosts: [] };
     },
   });
 }
 
-/** Those that answer. The new etcd must run on each. */
-async function hostsOfCluster(
+/** Visits every destination that responds. At least one must be among `servers`. */
+async function visitForEtcd(
   cli: Cli,
   visits: Visits,
   clusterId: string,
   destinations: readonly string[],
-): Promise<Visited[]> {
-  const hosts: Visited[] = [];
+  servers: readonly string[],
+): Promise<Access> {
+  const server = await fromAny(cli, visits, {
+    clusterId,
+    destinations,
+    none: 'cannot log in to any server',
+    hint: 'specify a server with --via USER@HOST, or run this command as root on a server',
+    ask: (host) =>
+      servers.includes(host.facts.name)
+        ? Promise.resolve(host)
+        : Promise.reject(new Error('the host is not a server')),
+  });
+
+  const visited: Visited[] = [];
   const named = [...new Set(destinations)].map((destination) => ({ destination }));
-  await forHosts(cli, named, async ({ destination }) => void hosts.push(await visits.visit(destination)));
-  return hosts.filter(({ facts }) => facts.cluster === clusterId);
+  await forHosts(cli, named, async ({ destination }) => void visited.push(await visits.visit(destination)));
+  const hosts = visited.filter(({ facts }) => facts.cluster === clusterId);
+  return { key: await findSigningKey(hosts, cli.io.env['SKEP_RELEASE_KEY']), server, hosts };
 }
 
 function hostWith(

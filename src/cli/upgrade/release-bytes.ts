@@ -18,9 +18,9 @@ export const sha256Of = (data: string | Uint8Array): string =>
 export const pinOf = (key: KeyObject): string =>
   createPublicKey(key).export({ type: 'spki', format: 'der' }).toString('base64');
 
-/** install.sh, changed so that it takes only releases that this key has signed. */
-export const pinning = (script: string, key: KeyObject | undefined): string =>
-  script.replace(/^PINNED_KEY='.*'$/m, () => `PINNED_KEY='${key === undefined ? '' : pinOf(key)}'`);
+/** install.sh, changed so that it takes only releases signed for this public key; '' pins none. */
+export const pinning = (script: string, pin: string): string =>
+  script.replace(/^PINNED_KEY='.*'$/m, () => `PINNED_KEY='${pin}'`);
 
 /**
  * packaging/install/release.sh reads what this returns.
