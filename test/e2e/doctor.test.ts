@@ -92,12 +92,14 @@ test('finds what there is, names what is missing with its remedy, and leaks noth
     'engine',
     'kernel',
     'files.open',
+    'release.age',
   ]) {
     expect(['ok', 'warn'], `${id}: ${JSON.stringify(well.get(`server ${first.name}: ${id}`))}`).toContain(
       verdict(`server ${first.name}: ${id}`),
     );
   }
   expect(well.get(`cell ${second.name}: engine`)?.verdict).toBe('ok');
+  expect(well.get(`cell ${second.name}: release.age`)?.value).toContain('released on');
   expect(verdict('cluster: quorum')).toBe('ok');
   expect(verdict('cluster: versions')).toBe('ok');
   expect(well.get('cluster: engines')?.value).toContain('hosts (2)');

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 export const slowFiles: readonly string[] = [
   'test/attack/fuzz',
   'test/contract/images/old-images',
+  'test/contract/install/dist',
   'test/contract/install/install-repairs',
   'test/contract/quorum/members',
   'test/contract/routes/acme',
