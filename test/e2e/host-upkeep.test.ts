@@ -53,6 +53,7 @@ hostTest(
 hostTest('a cell deletes old images before its disk warns', async () => {
   await push('aged');
   await restartAgent('h2', `sed -i -E 's/"at":[0-9]+/"at":1/g' /var/lib/skep/images.json`);
+  await net.settled();
   const kb = `$(df -Pk /var/lib/docker | awk 'NR == 2 { print int(($3 + $4) * 0.82 - $3) }')`;
   await net.rig.must('h2', `fallocate -l ${kb}K /var/lib/docker/filler`);
   await eventually('it is gone', async () => expect(await tagsOn('h2')).toBe('job stopped'));

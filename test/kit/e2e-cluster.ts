@@ -16,7 +16,7 @@ import { createClient } from '../../src/client/client.ts';
 import type { AgentConfigInput } from '../../src/daemon/core/agent-config.ts';
 import { freePorts } from './ports.ts';
 import { skepProgram } from './program.ts';
-import { settled } from './settled.ts';
+import { isRunning, settled } from './settled.ts';
 import { eventually } from './wait.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -132,7 +132,12 @@ function tools(
         deadlineMs: given.deadlineMs ?? 120_000,
       }),
     containers: (filter = {}) => listContainers(clusterId, filter),
-    settled: () => settled(cluster.agents, clientOf),
+    settled: () =>
+      settled(() =>
+        cluster.agents
+          .filter(isRunning)
+          .map((agent) => ({ name: agent.name, client: agent.isServer ? clientOf(agent) : undefined })),
+      ),
     agentNamed(name) {
       const found = cluster.agents.find((agent) => agent.name === name);
       if (found === undefined) throw new Error(`no agent is called ${name}`);

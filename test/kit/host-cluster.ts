@@ -7,6 +7,7 @@ import { wsDial } from '../../src/base/node/ws-socket.ts';
 import { type Client, createClient } from '../../src/client/client.ts';
 import { type CliResult } from './e2e-cluster.ts';
 import type { Rig } from './rig.ts';
+import { settled } from './settled.ts';
 import { eventually } from './wait.ts';
 
 /** Started at every boot of the host. */
@@ -36,6 +37,8 @@ export interface HostCluster {
   api(host?: string): Client;
   /** Waits until a server leads and every host is a present cell. */
   whole(): Promise<void>;
+  /** Waits until the agents have caught up after a fault or restart. @param running default: all hosts */
+  settled(running?: readonly string[]): Promise<void>;
   /** To the agent of the host; KILL goes to its etcd too. Does not wait. */
   signalAgent(host: string, signal: 'KILL' | 'TERM'): Promise<void>;
   /** Starts the agent once an earlier one has ended. */
@@ -72,6 +75,13 @@ export function hostCluster({ rig, hosts, servers, program }: HostClusterOptions
           throw new Error(`${cells.present} cells are present; ${leader?.server ?? 'nobody'} leads`);
         }
       }),
+    settled: (running = hosts) =>
+      settled(() =>
+        running.map((name) => ({
+          name,
+          client: hosts.slice(0, servers).includes(name) ? api(name) : undefined,
+        })),
+      ),
     async signalAgent(host, signal) {
       // The agent ends its etcd when it is asked to end; both are killed, as a kernel that is out of memory might.
       const etcd = signal === 'KILL' ? ' $(pidof etcd)' : '';

@@ -17,9 +17,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
+import { systemClock } from '../../src/base/node/system-clock.ts';
+import { wsDial } from '../../src/base/node/ws-socket.ts';
+import { type Client, createClient } from '../../src/client/client.ts';
 import { type CliResult, run } from './e2e-cluster.ts';
 import { freePorts } from './ports.ts';
 import { skepProgram } from './program.ts';
+import { isRunning, settled } from './settled.ts';
 import { eventually } from './wait.ts';
 
 const addresses = ['127.0.0.1', '127.0.0.2', '127.0.0.3', '127.0.0.4'];
@@ -36,6 +40,14 @@ export interface TlsHost {
   readonly cluster: { readonly certificate: string; readonly key: string; readonly ca: string };
   readonly store?: { readonly ca: string; readonly certificate: string };
 }
+
+const clientOf = ({ folder }: TlsAgent): Client =>
+  createClient({
+    socketPath: join(folder, 's.sock'),
+    dial: wsDial,
+    clock: systemClock,
+    prove: (file, text) => writeFileSync(file, text, { flag: 'wx', mode: 0o600 }),
+  });
 
 export class TlsCluster {
   readonly folder: string;
@@ -101,6 +113,16 @@ export class TlsCluster {
       // It was started anew or has ended meanwhile: the tests look at what comes back.
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
+  }
+
+  /** Waits until all running agents have caught up after a fault or restart. */
+  settled(): Promise<void> {
+    return settled(() =>
+      this.agents.filter(isRunning).map((agent) => ({
+        name: agent.name,
+        client: this.roles(agent).includes('server') ? clientOf(agent) : undefined,
+      })),
+    );
   }
 
   /** This host's etcd, as its agent noted it. */

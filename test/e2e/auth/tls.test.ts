@@ -97,10 +97,7 @@ test('the other server answers when the first one is gone', async () => {
     if (code !== 0 || !stdout.includes('running')) throw new Error(stdout + stderr);
   });
   start('a', '127.0.0.1');
-  await eventually('it is back with its own certificate', async () => {
-    const { code, stderr } = await skep(['status']);
-    if (code !== 0) throw new Error(stderr);
-  });
+  await cluster.settled();
 });
 
 /** What a port says to who speaks plain HTTP to it. */
@@ -166,19 +163,6 @@ async function untilPhase(phase: string, next: string): Promise<void> {
   });
 }
 
-/**
- * Each step of the change restarts etcd. The server then marks its answers as old for a moment.
- * This waits only for that mark to go, so a refusal still fails the test.
- */
-async function freshListOf(person: string): Promise<CliResult> {
-  return eventually('the answer is no longer marked as old', async () => {
-    const result = await asPerson(person, ['ps', 'web']);
-    if (result.code === 0 && result.stderr.includes('this response may be out of date'))
-      throw new Error(result.stderr);
-    return result;
-  });
-}
-
 test('the authorities are changed: nobody in order is refused, no container restarts, the old ones end', async () => {
   // The server that came back stops what was replaced meanwhile.
   const before = await eventually('three containers run', async () => {
@@ -195,8 +179,9 @@ test('the authorities are changed: nobody in order is refused, no container rest
   expect(await rotate('start')).toMatchObject({ code: 0 });
   expect(await answered(() => rotate('start'))).toMatchObject({ code: 4 });
   await untilPhase('reissue', 'finish');
+  await cluster.settled();
   // Who was away all the time knows the old authority only: a context, and a host with a token from before.
-  expect(await freshListOf('olga')).toMatchObject({ code: 0, stderr: '' });
+  expect(await asPerson('olga', ['ps', 'web'])).toMatchObject({ code: 0, stderr: '' });
   start('e', '127.0.0.4', ['--join', `127.0.0.1:${ports.api}`, '--server=false', '--token-file', token]);
   await eventually('a host joined with the token of before', async () => {
     const { stdout } = await skep(['status']);
@@ -205,11 +190,9 @@ test('the authorities are changed: nobody in order is refused, no container rest
   await untilPhase('reissue', 'finish');
   expect(await rotate('finish')).toMatchObject({ code: 0, stderr: expect.stringContaining('vera') });
   await untilPhase('steady', 'nothing');
-  await eventually('everybody is there', async () => {
-    const { stdout } = await skep(['status']);
-    if (!/b +follower|a +follower/.test(stdout) || !stdout.includes('4 present')) throw new Error(stdout);
-  });
-  expect(await freshListOf('olga')).toMatchObject({ code: 0, stderr: '' });
+  await cluster.settled();
+  expect((await skep(['status'])).stdout).toContain('4 present');
+  expect(await asPerson('olga', ['ps', 'web'])).toMatchObject({ code: 0, stderr: '' });
   expect((await asPerson('vera', ['ps', 'web'])).code).not.toBe(0);
   const held = { cert: oldCell.cluster.certificate, key: oldCell.cluster.key };
   expect(await knock(ports.api, held, { path: '/v1/status' })).toContain("not signed by this cluster's CA");

@@ -30,7 +30,7 @@ onlyLongTest(
     await rig.run(['kill', 'h1']);
     await untilPath('h2');
     await rig.run(['start', 'h1']);
-    await net.whole();
+    await net.settled();
     await untilPath('h2');
 
     // Without their agents, the two keep their paths. The relay must not answer for the dead one.

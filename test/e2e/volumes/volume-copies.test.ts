@@ -96,7 +96,7 @@ test.skipIf(because(reason))(
     await goesOn('h3', copied);
 
     await net.rig.run(['start', 'h2']);
-    await net.whole();
+    await net.settled();
     await eventually('the journal tells of the old data', async () =>
       expect(await skep('events data')).toContain('h2 is back. Old copy data@2'),
     );
