@@ -56,6 +56,7 @@ async function installServer(notes: Notes): Promise<void> {
     notes,
     `set -e; openssl genpkey -algorithm ed25519 -out key.pem
     scp -q 'h1:/var/cache/apt/archives/etcd-server_*.deb' old.deb; dpkg-deb -x old.deb old; cp -r old/usr /
+    mkdir offline; ln -s /bin/false offline/apt-get; PATH=~/offline:$PATH
     (cd ${checkout}; SKEP_RELEASE_KEY=~/key.pem sh scripts/node.sh scripts/release.ts --fast --out ~/out)
     scp -q out/*.run h1:skep.run`,
   );
