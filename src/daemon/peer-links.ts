@@ -50,7 +50,7 @@ export function peerLinks(members: Members, { config, certificates, clock, log }
         return undefined;
       });
       if (unreachable?.length === 0) verified.set(server, { peers: peers.join(), at });
-      return unreachable ?? [];
+      return unreachable;
     },
   };
 }

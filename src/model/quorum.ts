@@ -55,9 +55,22 @@ export const lossesSurvived = (voters: number): number => Math.max(0, voters - m
 export interface LinkedServer {
   readonly server: string;
   readonly unreachablePeers?: readonly string[] | undefined;
+  readonly arePeersUnchecked?: boolean | undefined;
 }
 
-/** The largest group of servers that all reach each other. Only these count towards fault tolerance. */
+/** The largest group of servers whose connections were all checked and work. Only these count towards fault tolerance. */
+export const verifiedConnected = <T extends LinkedServer>(servers: readonly T[]): readonly T[] =>
+  fullyConnected(servers.filter(({ arePeersUnchecked }) => arePeersUnchecked !== true));
+
+/** Says why fault tolerance may be higher than reported. Undefined if every connection was checked. */
+export function uncheckedText(servers: readonly LinkedServer[]): string | undefined {
+  const names = servers.flatMap(({ server, arePeersUnchecked }) =>
+    arePeersUnchecked === true ? server : [],
+  );
+  return names.length === 0 ? undefined : `could not check etcd connections from ${names.join(', ')}`;
+}
+
+/** The largest group of servers with no connection that is known to be broken. */
 export function fullyConnected<T extends LinkedServer>(servers: readonly T[]): readonly T[] {
   for (const from of servers) {
     const to = servers.find(({ server }) => from.unreachablePeers?.includes(server));

@@ -283,10 +283,10 @@ export async function currentState(context: ApiContext, signal: AbortSignal): Pr
 export interface PeerLinks {
   /** Returns those of `peers` that this server cannot connect to. */
   probe(peers: readonly string[], signal: AbortSignal): Promise<string[]>;
-  /** The same from any server. Empty if that server cannot be asked. */
+  /** The same from any server. Undefined if that server cannot be asked. */
   probeFrom(
     source: { readonly server: string; readonly apiAddress: string },
     peers: readonly string[],
     signal: AbortSignal,
-  ): Promise<string[]>;
+  ): Promise<string[] | undefined>;
 }

@@ -65,6 +65,8 @@ const serverRowSchema = z.object({
   isBehind: z.boolean().optional(),
   /** Healthy servers whose etcd peer port it cannot connect to. Absent if there are none. */
   unreachablePeers: z.array(z.string()).optional(),
+  /** `true` if its connections to the other servers could not be checked, because its agent is too old or did not respond. */
+  arePeersUnchecked: z.boolean().optional(),
   isLeader: z.boolean(),
   /** `true`: its etcd has yet to restart, to learn of a revoked certificate. */
   isRestartDue: z.boolean().optional(),
@@ -104,7 +106,7 @@ export const serversSchema = z.object({
   server: z.string(),
   now: z.number(),
   rows: z.array(serverRowSchema),
-  /** How many more servers can fail while the rest is a majority. */
+  /** How many more servers can fail without losing quorum. Servers with unchecked connections are not counted. */
   survives: z.number().int(),
   auto: z.object({
     isOn: z.boolean(),

@@ -5,7 +5,7 @@
 
 import { lookAt, wayText } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
-import { fullyConnected, type LinkedServer, majorityOf } from '../../model/quorum.ts';
+import { type LinkedServer, majorityOf, uncheckedText, verifiedConnected } from '../../model/quorum.ts';
 import { type FoundProblem, lineOf, problem, type Sentence, sharingLine, someNames } from './problem.ts';
 
 export interface ServerState extends LinkedServer {
@@ -36,9 +36,11 @@ export function votesOf(servers: readonly ServerState[]) {
   const lost = voters.filter(({ health }) => health === 'unknown');
   const healthy = voters.filter((one) => !lost.includes(one));
   const needed = majorityOf(voters.length);
-  // A broken link between healthy servers costs fault tolerance, but not the current quorum.
+  // A broken or unchecked link between healthy servers costs fault tolerance, but not the current quorum.
   const spare =
-    healthy.length < needed ? healthy.length - needed : Math.max(0, fullyConnected(healthy).length - needed);
+    healthy.length < needed
+      ? healthy.length - needed
+      : Math.max(0, verifiedConnected(healthy).length - needed);
   return { voters: voters.length, lost, spare };
 }
 
@@ -78,7 +80,7 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
     spare < 0
       ? 'quorum is lost'
       : spare === 0
-        ? 'one more server failure would cause a loss of quorum'
+        ? `one more server failure ${uncheckedText(servers) === undefined ? 'would' : 'could'} cause a loss of quorum`
         : `the cluster can tolerate the failure of ${spare} more`;
   const silent = sharingLine(
     'server.silent',

@@ -95,6 +95,8 @@ export const statusSchema = z.object({
       isBehind: z.boolean().optional(),
       /** Healthy servers whose etcd peer port it cannot connect to. Absent if there are none. */
       unreachablePeers: z.array(z.string()).optional(),
+      /** `true` if its connections to the other servers could not be checked, because its agent is too old or did not respond. */
+      arePeersUnchecked: z.boolean().optional(),
       /** Why its agent does not answer. Absent when it answers, or nobody asked. */
       agentProblem: z.string().optional(),
     }),

@@ -11,7 +11,13 @@ import {
   isOfCell,
   outgoingConnection,
 } from '../../model/host-problem.ts';
-import { fullyConnected, type LinkedServer, majorityOf } from '../../model/quorum.ts';
+import {
+  fullyConnected,
+  type LinkedServer,
+  majorityOf,
+  uncheckedText,
+  verifiedConnected,
+} from '../../model/quorum.ts';
 import type { QuorumView } from '../auth/server-shapes.ts';
 import type { Survives } from './plan-shapes.ts';
 
@@ -49,7 +55,7 @@ export function survivesText(survives: Survives, servers: Servers = []): string 
   const safe = [cell && 'host', zone && 'zone'].filter(Boolean).join(' or ');
   const parts =
     essential.length === 0
-      ? [safe && `can lose any one ${safe}`]
+      ? [safe && (unknownTolerance(servers) ?? `can lose any one ${safe}`)]
       : [
           `cannot lose ${essential.join(' or ')} (needed for quorum)`,
           cellCount > essential.length && 'can lose any one other host',
@@ -58,6 +64,16 @@ export function survivesText(survives: Survives, servers: Servers = []): string 
   if (!cell) parts.push(failurePointText('host', worstCells));
   if (!zone) parts.push(zoneCount < 2 ? 'only one zone' : failurePointText('zone', worstZones));
   return parts.filter(Boolean).join('; ');
+}
+
+/** Undefined unless surviving a server failure depends on connections that could not be checked. */
+function unknownTolerance(servers: Servers): string | undefined {
+  const voters = servers.filter(({ health }) => health !== 'learner');
+  const verified = verifiedConnected(voters.filter(({ health }) => health !== 'unknown'));
+  const unchecked = uncheckedText(voters);
+  return unchecked === undefined || verified.length > majorityOf(voters.length)
+    ? undefined
+    : `unknown: ${unchecked}`;
 }
 
 /** The servers whose failure would break quorum. */

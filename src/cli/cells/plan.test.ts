@@ -183,6 +183,16 @@ describe('skep status', () => {
     expect(survivesText(survives, servers)).toContain(text);
   });
 
+  test.each([
+    ['a b c', 'unknown: could not check etcd connections from a'],
+    ['a b c d e', 'can lose any one host'],
+  ])('with the servers %s and one unchecked: %s', (names, text) => {
+    const servers = names
+      .split(' ')
+      .map((server) => ({ server, health: 'follower', arePeersUnchecked: server === 'a' }));
+    expect(survivesText(survives, servers)).toContain(text);
+  });
+
   test('promises nothing when every remaining host is needed for quorum', () => {
     const servers = ['leader', 'unknown', 'follower'].map((health, at) => ({ server: `s${at}`, health }));
     expect(survivesText({ ...survives, cellCount: 2, zone: true }, servers)).toBe(

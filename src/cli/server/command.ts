@@ -8,6 +8,7 @@ import { lastChangeLine, quorumLine } from '../../api/status/status-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { didYouMean } from '../../base/core/words.ts';
+import { uncheckedText } from '../../model/quorum.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
@@ -98,14 +99,18 @@ function linesOf({ rows, survives, auto, quorum, standby, now }: Servers): strin
   const could = ready.map(({ host }) => host).join(', ') || 'none';
   const next = quorumLine(quorum, now);
   const last = lastChangeLine(quorum, now);
+  const unchecked = uncheckedText(rows);
+  const none = unchecked === undefined ? 'no server failures' : 'unknown';
+
   return [
     '',
-    `Tolerates  ${survives === 0 ? 'no server failures' : `the failure of ${survives} of the healthy servers`}`,
+    `Tolerates  ${survives === 0 ? none : `the failure of ${survives} of the healthy servers`}`,
     ...rows.flatMap(({ server, unreachablePeers }) =>
       unreachablePeers === undefined
         ? []
         : `Warning    ${server} cannot reach etcd on ${unreachablePeers.join(', ')}`,
     ),
+    ...(unchecked === undefined ? [] : [`Warning    ${unchecked} (agent too old or not responding)`]),
     `Automatic  ${autoText(auto)}`,
     ...(next === undefined ? [] : [`Next       ${next}`]),
     ...(last === undefined ? [] : [`Last       ${last}`]),

@@ -26,6 +26,7 @@ test.each<[string, Partial<ServerRow>, string]>([
   ['an unknown version', { etcdVersion: undefined }, '3.5'],
   ['a server that is down', { isReachable: false }, '3.5'],
   ['a server that is cut off', { isBehind: true }, '3.5'],
+  ['an unchecked link', { arePeersUnchecked: true }, '3.5'],
   ['a broken link', { unreachablePeers: ['b'] }, '3.5'],
   ['a learner', { role: 'learner' }, '3.5'],
   ['a server that cannot receive the release', { server: 'b' }, '3.5'],

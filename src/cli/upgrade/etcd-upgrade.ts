@@ -2,6 +2,7 @@
 import type { ServerRow } from '../../api/auth/server-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { isTestedUpgrade, minorOf, testedUpgrades } from '../../model/etcd-version.ts';
+import { uncheckedText } from '../../model/quorum.ts';
 import type { Cli } from '../cli.ts';
 import { backupScript } from '../hosts/core/scripts.ts';
 import type { Visited } from '../hosts/members.ts';
@@ -29,6 +30,13 @@ export function pendingServers(
     throw refusal(
       `server ${unhealthy.server} is not healthy`,
       'fix the server before upgrading etcd. For details: skep status',
+    );
+
+  const unchecked = uncheckedText(rows);
+  if (unchecked !== undefined)
+    throw refusal(
+      unchecked,
+      'make sure that the agent is running and up to date on every server, then try again',
     );
 
   return rows.flatMap(({ server, etcdVersion }) => {

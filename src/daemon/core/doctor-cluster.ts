@@ -1,4 +1,5 @@
 /** What the doctor says about the whole cluster: its list of problems, and the versions and clocks of its hosts. */
+
 import {
   type CellEngine,
   engineProblems,
@@ -13,6 +14,7 @@ import { countOf } from '../../api/status/problem.ts';
 import type { ProblemCode } from '../../api/status/problem-codes.ts';
 import type { Problem } from '../../api/status/status-shapes.ts';
 import { plural } from '../../base/core/text.ts';
+import { uncheckedText } from '../../model/quorum.ts';
 
 export interface ClusterFacts extends ServerFacts {
   /** Undefined: the server is older, and sends no list. */
@@ -96,6 +98,17 @@ function wholeQuorum({ servers }: ClusterFacts): Check {
   const { voters, lost, spare } = votesOf(servers);
   // A server knows the health of the others only when Skep runs their etcd.
   if (lost.length > 0) return check('quorum', 'ok', 'the cluster has a leader; external etcd is not checked');
+
+  const unchecked = uncheckedText(servers);
+  if (unchecked !== undefined && spare === 0) {
+    return check(
+      'quorum',
+      'warn',
+      `the cluster has quorum, but its fault tolerance is unknown: ${unchecked}`,
+      'make sure that the agent is running and up to date on every server: skep server ls',
+    );
+  }
+
   const tolerance =
     spare > 0 ? `can tolerate ${plural(spare, 'server failure')}` : 'cannot tolerate a server failure';
   const value = `${voters} of ${voters} servers are healthy; the cluster ${tolerance}`;

@@ -170,3 +170,9 @@ test.each([
   const [quorum] = clusterChecks({ ...well, servers: well.servers.slice(0, count) });
   expect(quorum?.value).toContain(text);
 });
+
+test('unchecked connections leave the fault tolerance unknown', () => {
+  const servers = well.servers.map((one, index) => ({ ...one, arePeersUnchecked: index === 1 }));
+  const [quorum] = clusterChecks({ ...well, servers });
+  expect(quorum).toMatchObject({ verdict: 'warn', value: expect.stringContaining('tolerance is unknown') });
+});

@@ -9,10 +9,10 @@ import type { PeerLinks } from '../context.ts';
 
 let server: ApiServer;
 let members: FakeMembers;
-let brokenLinks: Record<string, string[]>;
+let brokenLinks: Record<string, string[] | undefined>;
 const peerLinks: PeerLinks = {
   probe: async () => [],
-  probeFrom: async (source) => brokenLinks[source.server] ?? [],
+  probeFrom: async (source) => (source.server in brokenLinks ? brokenLinks[source.server] : []),
 };
 const call = () => ({ signal: server.signal });
 
@@ -105,7 +105,7 @@ test('a server that answers but is cut off from the others is not counted', asyn
   await expect(remove('h2', true)).rejects.toMatchObject({ code: 'InsufficientResources' });
 });
 
-test('two followers that cannot reach each other tolerate no failure', async () => {
+async function registerServers(): Promise<void> {
   const puts = ['h1', 'h2', 'h3'].map((name) => {
     const record = {
       v: 1,
@@ -118,6 +118,24 @@ test('two followers that cannot reach each other tolerate no failure', async () 
     return { key: serverKey(name), value: encode('server', record) };
   });
   await server.seed({ puts });
+}
+
+test('a server with unchecked links does not count towards fault tolerance, but still votes', async () => {
+  await registerServers();
+  brokenLinks = { h2: undefined };
+
+  const { rows, survives } = await server.client.call('listServers', {}, call());
+  expect(rows.map((row) => row.arePeersUnchecked)).toEqual([undefined, true, undefined]);
+  expect(survives).toBe(0);
+
+  const { servers, problemList = [] } = await server.client.call('status', {}, call());
+  expect(servers[1]).toMatchObject({ arePeersUnchecked: true });
+  expect(problemList.map(({ code }) => code)).not.toContain('server.peers');
+  await remove('h3', true);
+});
+
+test('two followers that cannot reach each other tolerate no failure', async () => {
+  await registerServers();
   expect(await server.client.call('listServers', {}, call())).toMatchObject({ survives: 1 });
 
   brokenLinks = { h2: ['h3'] };

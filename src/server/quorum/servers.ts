@@ -10,9 +10,11 @@ import type { CellId } from '../../model/ids.ts';
 import {
   emptyQuorum,
   fullyConnected,
+  majorityOf,
   type Quorum,
   type QuorumChange,
   type Voter,
+  verifiedConnected,
 } from '../../model/quorum.ts';
 import { quorumKey, settingsKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -22,7 +24,7 @@ import { meshLinks } from '../mesh/path-handlers.ts';
 import { refuseLastHolder } from '../secrets/keyring.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { isRestartDue } from './core/due-restarts.ts';
-import { lossesNow, refuseAdding, refuseRemoving, refuseWhileChanging } from './core/quorum-refusals.ts';
+import { refuseAdding, refuseRemoving, refuseWhileChanging } from './core/quorum-refusals.ts';
 import { withUnreachablePeers } from './unreachable-peers.ts';
 
 const joinServer: Handler<'joinServer'> = async (context, { body }, call) => {
@@ -46,12 +48,13 @@ const probePeers: Handler<'probePeers'> = async ({ peerLinks }, { query }, { sig
 const listServers: Handler<'listServers'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
   const seen = await seenServers(context, state, call);
+  const verified = verifiedConnected(seen.rows.filter(isHealthyVoter));
   const { autoServers, wantedServers, serverReplaceAfterMs } = state.settings?.value ?? defaultBrainSettings;
   return {
     server: context.server,
     now: context.clock.now(),
     rows: seen.rows.map((row) => (isRestartDue(state, row.server) ? { ...row, isRestartDue: true } : row)),
-    survives: lossesNow(seen.voters),
+    survives: Math.max(0, verified.length - majorityOf(seen.voters.length)),
     auto: { isOn: autoServers, wanted: wantedServers, replaceAfterMs: serverReplaceAfterMs },
     quorum: quorumView(state.quorum?.value),
     standby: standbyOf(context, state, seen.rows),
@@ -172,6 +175,7 @@ export async function seenServers(context: ApiContext, state: ClusterState, { si
     .sort((a, b) => (a.server < b.server ? -1 : 1));
 
   const rows = await withUnreachablePeers(context, sorted, isHealthyVoter, signal);
+  // An unchecked server still votes. Otherwise one older agent would block the removal of a dead server.
   const connected = fullyConnected(rows.filter(isHealthyVoter));
   const voters = rows
     .filter(({ role }) => role === 'voter')

@@ -1,7 +1,7 @@
 /** Finds servers that cannot connect to each other. Both may follow the leader, and yet have no quorum without it. */
 import type { ApiContext } from '../context.ts';
 
-/** Adds `unreachablePeers` to each healthy voter that cannot connect to another one. */
+/** Adds `unreachablePeers` to each healthy voter that cannot connect to another one, or `arePeersUnchecked`. */
 export async function withUnreachablePeers<
   T extends { readonly server: string; readonly apiAddress?: string | undefined },
 >(
@@ -9,7 +9,7 @@ export async function withUnreachablePeers<
   servers: T[],
   isHealthyVoter: (server: T) => boolean,
   signal: AbortSignal,
-): Promise<(T & { unreachablePeers?: string[] })[]> {
+): Promise<(T & { unreachablePeers?: string[]; arePeersUnchecked?: boolean })[]> {
   const healthy = servers.filter(isHealthyVoter).map(({ server }) => server);
   // Fewer than three tolerate no failure anyway.
   if (peerLinks === undefined || healthy.length < 3) return servers;
@@ -17,10 +17,12 @@ export async function withUnreachablePeers<
   return await Promise.all(
     servers.map(async (one) => {
       const { server, apiAddress = '' } = one;
-      if (!healthy.includes(server) || apiAddress === '') return one;
+      if (!healthy.includes(server)) return one;
 
       const peers = healthy.filter((name) => name !== server);
-      const unreachablePeers = await peerLinks.probeFrom({ server, apiAddress }, peers, signal);
+      const unreachablePeers =
+        apiAddress === '' ? undefined : await peerLinks.probeFrom({ server, apiAddress }, peers, signal);
+      if (unreachablePeers === undefined) return { ...one, arePeersUnchecked: true };
       return unreachablePeers.length === 0 ? one : { ...one, unreachablePeers };
     }),
   );

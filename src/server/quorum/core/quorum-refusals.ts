@@ -102,7 +102,7 @@ export function refuseCuttingOff(server: string, voters: readonly Voter[]): void
 }
 
 /** How many more servers can fail while the rest is a majority. */
-export function lossesNow(voters: readonly Voter[]): number {
+function lossesNow(voters: readonly Voter[]): number {
   const reachable = voters.filter(({ isReachable }) => isReachable).length;
   return Math.max(0, reachable - majorityOf(voters.length));
 }
