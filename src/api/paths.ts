@@ -55,6 +55,7 @@ export const paths = {
   coverVolume: { method: 'PUT', path: '/v1/volumes/:domain/:name/cover', right: 'change', limit: 'checked' },
   startVolumeBackup: { method: 'POST', path: '/v1/volumes/:domain/:name/backups', right: 'change' },
   listVolumeBackups: { method: 'POST', path: '/v1/volumes/:domain/:name/backups/list', right: 'change' },
+  listVolumeFiles: { method: 'POST', path: '/v1/volumes/:domain/:name/files', right: 'console' },
   restoreVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/restore', right: 'change' },
   listApplications: { method: 'GET', path: '/v1/applications', right: 'read', limit: 'narrowed' },
   getApplication: { method: 'GET', path: '/v1/applications/:name', right: 'read', limit: 'narrowed' },
@@ -292,6 +293,7 @@ export const limitOf = (name: keyof typeof paths): Limit | undefined => (paths[n
  * `watch`: all rows of one kind, then changes. `events`: events as they happen. `view`: a part of a sorted
  * list. `streams`: logs, exec, consoles and more, of one instance or task. `push`: sends an image to cells.
  * `volumeExport`, `volumeImport`: the data of a volume as a tar. `logs`: a search in the logs that cells keep.
+ * `volumeDownload`: a file or directory from a restore point.
  */
 export const socketPaths = {
   watch: '/v1/watch',
@@ -302,6 +304,7 @@ export const socketPaths = {
   push: '/v1/push',
   volumeExport: '/v1/volume-export',
   volumeImport: '/v1/volume-import',
+  volumeDownload: '/v1/volume-download',
 } as const;
 
 /** Header of an answer that may be old. Its value says why, percent-encoded. */

@@ -5,7 +5,7 @@
 
 import { accessVerbs } from './access-verbs.ts';
 import { applicationVerbs } from './application-verbs.ts';
-import { type Command } from './command.ts';
+import type { Command } from './command.ts';
 import { anyNameVerbs } from './grammar/verbs.ts';
 import type { Host } from './io.ts';
 
@@ -174,11 +174,13 @@ export const clusterVerbs: readonly Verb[] = [
       'cancel',
       'backup',
       'backups',
+      'files',
+      'get',
       'restore',
       'export',
       'import',
     ],
-    reads: ['ls', 'show', 'backups'],
+    reads: ['ls', 'show', 'backups', 'files'],
     load: async () => (await import('./volumes/command.ts')).volumeCommand,
   },
   {

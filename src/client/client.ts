@@ -9,6 +9,7 @@ import type { LogSearch } from '../api/logs/log-search.ts';
 import { type backupPath, type metricsPath, paths, socketPaths } from '../api/paths.ts';
 import type { ViewQuery } from '../api/views/view-shapes.ts';
 import type { ExportQuery, ImportQuery } from '../api/volumes/backup-routes.ts';
+import type { DownloadQuery } from '../api/volumes/restore-points.ts';
 import { withDeadline } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
@@ -63,6 +64,8 @@ export interface Client {
   openPush(query: PushQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Downloads a volume as a tar archive, in the frames of core/backup-asks.ts. */
   openExport(query: ExportQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
+  /** Downloads a file or directory from a restore point, in the same frames. */
+  openDownload(query: DownloadQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Uploads a tar archive in the same frames. The response identifies the job that imports it. */
   openImport(query: ImportQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /**
@@ -156,6 +159,7 @@ export function createClient(options: ClientOptions): Client {
     openLogs: (query, { signal }) => open(socketPaths.logs, query, signal),
     openPush: (query, { signal }) => open(socketPaths.push, query, signal),
     openExport: (query, { signal }) => open(socketPaths.volumeExport, query, signal),
+    openDownload: (query, { signal }) => open(socketPaths.volumeDownload, query, signal),
     openImport: (query, { signal }) => open(socketPaths.volumeImport, query, signal),
     view: (query, { signal }) => openViewFeed(() => open(socketPaths.view, {}, signal), query, signal),
     async *download(path, { signal }) {

@@ -208,6 +208,7 @@ export const capabilities = {
     format: 5,
     fields: { volume: ['skippedBackups'] },
   },
+  volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
   // The record of the recovery keeps older releases away.
   recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.

@@ -18,6 +18,20 @@ export const backupDefaults = {
   pauseLimitMs: 15_000,
 } as const;
 
+/** A path inside a volume, normalised to `/` or `/a/b`. */
+export const volumePathSchema = z
+  .string()
+  .max(4_096)
+  .regex(/^[^\0]*$/, 'must not contain NUL')
+  .refine((path) => !path.split('/').includes('..'), 'must not contain ".."')
+  .overwrite(
+    (path) =>
+      `/${path
+        .split('/')
+        .filter((part) => part !== '' && part !== '.')
+        .join('/')}`,
+  );
+
 const commandSchema = z
   .string()
   .max(4_096)

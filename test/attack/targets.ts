@@ -10,6 +10,7 @@ import { cellImagePath, copyQuerySchema, pushQuerySchema } from '../../src/api/i
 import { logQuerySchema } from '../../src/api/logs/log-search.ts';
 import { backupPath, metricsPath, openApiPath, socketPaths } from '../../src/api/paths.ts';
 import { exportQuerySchema, importQuerySchema } from '../../src/api/volumes/backup-routes.ts';
+import { downloadQuerySchema } from '../../src/api/volumes/restore-points.ts';
 import type { Right } from '../../src/model/identity.ts';
 import { eventStreamQuerySchema } from '../../src/server/http/watch.ts';
 
@@ -37,11 +38,13 @@ const socketQueries: Readonly<Record<keyof typeof socketPaths, z.ZodType>> = {
   push: pushQuerySchema,
   volumeExport: exportQuerySchema,
   volumeImport: importQuerySchema,
+  volumeDownload: downloadQuerySchema,
 };
 const socketRights: Readonly<Record<string, Right>> = {
   push: 'change',
   volumeExport: 'console',
   volumeImport: 'change',
+  volumeDownload: 'console',
 };
 
 const socket = (name: string, path: string, right: Right, query: z.ZodType, params?: z.ZodType): Target => ({

@@ -74,6 +74,7 @@ export function fakeClient(server: FakeServer): FakeClient {
         throw new SkepError('ResourceNotFound', `${route} is not answered here`);
       });
     },
+    openDownload: () => Promise.reject(new SkepError('Unavailable', 'this client has no volumes')),
     openExport: () => Promise.reject(new SkepError('Unavailable', 'this client has no volumes')),
     openImport: () => Promise.reject(new SkepError('Unavailable', 'this client has no volumes')),
     openLogs: () => Promise.reject(new SkepError('ResourceNotFound', 'this client searches no logs')),

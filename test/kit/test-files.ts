@@ -62,6 +62,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/store/restored-migration',
   'test/e2e/tasks',
   'test/e2e/tui-jobs',
+  'test/e2e/volumes/small-restores',
   'test/e2e/volumes/volume-backups',
   'test/e2e/volumes/volume-copies',
   'test/e2e/volumes/volume-homes',

@@ -72,6 +72,7 @@ export class SimDisk {
       count: slow(async () => ({ entries: 1, diskBytes: 1 })),
       pack: lacking,
       unpack: lacking,
+      tree: lacking,
       shiftOwners: lacking,
     };
     const backupTools = { files, repositories: this.#world.target.volumes };

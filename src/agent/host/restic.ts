@@ -1,4 +1,5 @@
 /** The repository of a volume, with restic. */
+
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
@@ -6,7 +7,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { renameDurably } from '../../base/durable.ts';
 import { inLines, runProgram } from '../../base/run-program.ts';
 import type { Retention } from '../../model/volume-backup.ts';
-import type { OpenRepository, Pass, PassOptions, Repositories } from '../volumes/backups/ports.ts';
+import type { FileTree, OpenRepository, Pass, PassOptions, Repositories } from '../volumes/backups/ports.ts';
 import { Contents, restoredFormat } from '../volumes/core/backup-contents.ts';
 import {
   backupTag,
@@ -20,6 +21,7 @@ import {
   volumeTag,
 } from '../volumes/core/restic-text.ts';
 import { type Restic, type ResticOptions, removeLeftKeys, withRestic } from './restic-program.ts';
+import { resticTree } from './restic-tree.ts';
 
 /** restic ends with this when it could not read some files. */
 const incomplete = 3;
@@ -98,6 +100,10 @@ class VolumeRepository implements OpenRepository {
     if (pass === undefined)
       throw new SkepError('Unavailable', 'restic did not report the ID of the new snapshot');
     return pass;
+  }
+
+  tree(id: string): FileTree {
+    return resticTree(this.#restic, id);
   }
 
   finish({ id, bytes }: Pass): Promise<void> {

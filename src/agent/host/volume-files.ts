@@ -1,4 +1,5 @@
 /** Reads and writes the files of a set for backups, exports and imports, with GNU tar and find. */
+
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
@@ -6,6 +7,7 @@ import { inLines, type ProgramOptions, runProgram } from '../../base/run-program
 import type { VolumeFiles } from '../volumes/backups/ports.ts';
 import { tickMs, totalsOf } from '../volumes/core/listing.ts';
 import { programFailure, tarFlags } from '../volumes/core/tar-text.ts';
+import { directoryTree } from './directory-tree.ts';
 import { listDirectory } from './list-directory.ts';
 import { shiftOwners } from './shift-owners.ts';
 import { unpack } from './tar-import.ts';
@@ -42,6 +44,17 @@ export function volumeFiles(clock: Clock): VolumeFiles {
     },
     count: async (folder, signal) =>
       totalsOf((await listDirectory(clock, folder, { isLive: true }, signal)).listing),
+    tree: (folder, signal) =>
+      directoryTree(folder, {
+        find: (args, onOutput) => run(['find', ...args], { onOutput, signal }),
+        // The client's tar reader does not support sparse entries.
+        pack: (cwd, onOutput) =>
+          run(['tar', '--create', '--file=-', '--format=posix', '--numeric-owner', '.'], {
+            cwd,
+            onOutput,
+            signal,
+          }),
+      }),
     pack: (folder, onOutput, signal) =>
       run(['tar', '--create', '--format=posix', '--sparse', '--record-size=64K', ...tarFlags, '.'], {
         cwd: folder,

@@ -2,6 +2,7 @@
  * What a server asks of a cell for backups, restores, exports and imports, and how the answers travel. Frames of
  * `stderr` say what the cell is doing. Frames of `stdout` are the answer, and it is complete only with the frame `exit`.
  */
+
 import { z } from 'zod';
 import { isErrorCode, SkepError } from '../../base/core/errors.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
@@ -10,6 +11,7 @@ import {
   backupSchema,
   repositorySchema,
   retentionSchema,
+  volumePathSchema,
   writerSchema,
 } from '../../model/volume-backup.ts';
 import { type Control, controlSchema, unpackFrame } from '../cells/stream-frames.ts';
@@ -40,7 +42,21 @@ const partSchema = z.object({
 /** One volume of a backup. */
 export type BackupPart = z.infer<typeof partSchema>;
 
+const copySource = z.object({ volumeId: drawnIdSchema, setId: drawnIdSchema });
+const source = z.union([z.object({ repository, backupId: backupIdSchema }), copySource]);
+/** A backup, or a complete copy on the host's disk. */
+export type FileSource = z.infer<typeof source>;
+
 export const backupAskSchema = z.discriminatedUnion('action', [
+  /** Answers `fileListSchema`. `changedSince` applies only to a copy. */
+  z.object({
+    action: z.literal('listFiles'),
+    source,
+    path: volumePathSchema,
+    changedSince: z.number().optional(),
+  }),
+  /** Answers a `DownloadHeader`, and then the data. */
+  z.object({ action: z.literal('download'), source, path: volumePathSchema }),
   /** Answers `listingSchema`. */
   z.object({ action: z.literal('listBackups'), repository }),
   /** Answers `madeSchema`. */

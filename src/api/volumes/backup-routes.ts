@@ -1,4 +1,5 @@
 /** Routes for the backups of volumes. Only the answer that has drawn a password holds it. */
+
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import {
@@ -8,9 +9,11 @@ import {
   backupSettingsSchema,
   repositorySchema,
   volumeBackupSchema,
+  volumePathSchema,
   writerSchema,
 } from '../../model/volume-backup.ts';
 import { paths } from '../paths.ts';
+import { fileListSchema, pointChoiceSchema, restorePointSchema } from './restore-points.ts';
 import { volumeParams } from './volume-routes.ts';
 
 const source = {
@@ -65,6 +68,19 @@ export const backupRoutes = {
       /** The LRPs that mount the volume now. */
       writers: z.array(writerSchema),
     }),
+  },
+  /** Lists a directory in a backup, standby copy, snapshot or old copy. Deleted volumes also require the `admin` role. */
+  listVolumeFiles: {
+    ...paths.listVolumeFiles,
+    params: volumeParams,
+    body: z.strictObject({
+      ...pointChoiceSchema.shape,
+      /** A path in the volume. */
+      path: volumePathSchema.default('/'),
+      /** Recursively lists the files in an old copy that changed after the data that replaced it was captured. */
+      changed: z.boolean().optional(),
+    }),
+    response: fileListSchema.extend({ point: restorePointSchema, changedSince: z.number().optional() }),
   },
   /** Starts a restore, which briefly stops the volume's containers. The previous data is kept as an old copy. */
   restoreVolume: {

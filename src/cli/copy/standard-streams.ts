@@ -46,6 +46,7 @@ const brokenInput = (why: string): SkepError =>
 export function fromInput(
   cli: Cli,
   { tally, admit, signal }: Pick<Packing, 'tally' | 'admit'> & { readonly signal: AbortSignal },
+  archive: AsyncIterable<Uint8Array> = unzipped(inputOf(cli, signal)),
 ): AsyncIterable<Uint8Array> {
   const tar = new PassThrough({ signal }).on('error', () => undefined);
   const write = (chunk: Uint8Array) => (tar.write(chunk) ? undefined : once(tar, 'drain'));
@@ -53,7 +54,7 @@ export function fromInput(
     admit(header.name);
     return count(tally, header, content);
   };
-  readTar(through(unzipped(inputOf(cli, signal)), write), { take, broken: brokenInput }).then(
+  readTar(through(archive, write), { take, broken: brokenInput }).then(
     () => tar.end(),
     (error: unknown) => tar.destroy(error as Error),
   );

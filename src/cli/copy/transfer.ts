@@ -49,7 +49,7 @@ const unlessMissing = (error: unknown): undefined => {
   if (errnoOf(error) !== 'ENOENT') throw error;
 };
 
-async function localSide(typed: string, follows: boolean): Promise<Side> {
+export async function localSide(typed: string, follows: boolean): Promise<Side> {
   const stats = await (follows ? stat : lstat)(typed).catch(unlessMissing);
   if (stats === undefined) return { typed, path: resolve(typed), kind: 'missing' };
   if (!stats.isFile() && !stats.isDirectory() && !stats.isSymbolicLink())
@@ -89,8 +89,8 @@ export async function copyOut(transfer: Transfer): Promise<string> {
   });
 }
 
-/** Returns the path of the copy. */
-export async function copyIn(transfer: Transfer): Promise<string> {
+/** Returns the path of the copy. `archive` replaces standard input. */
+export async function copyIn(transfer: Transfer, archive?: AsyncIterable<Uint8Array>): Promise<string> {
   const { cli, remote, local, owner, tally } = transfer;
   const source =
     local === '-' ? undefined : await localSide(local, transfer.followLink || meansDirectory(local));
@@ -118,7 +118,7 @@ export async function copyIn(transfer: Transfer): Promise<string> {
     const over = new AbortController();
     const tar = source
       ? freeing(packTar(source.path, name, { owner, tally, admit }))
-      : fromInput(cli, { tally, admit, signal: over.signal });
+      : fromInput(cli, { tally, admit, signal: over.signal }, archive);
     const onEnd = (): void => {
       tally.doing = 'writing to the container';
       state = 'all data was sent, so the host may still finish the copy';

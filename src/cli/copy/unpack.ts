@@ -3,6 +3,7 @@
  * There, each entry is made anew in a directory that an earlier entry has made. So nothing is written through a link,
  * also where the file system takes two names for the same.
  */
+
 import { type Stats, writeFileSync } from 'node:fs';
 import {
   chmod,
@@ -25,7 +26,7 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Placement, partsOf } from './core/paths.ts';
 import type { Tally } from './progress.ts';
-import { readTar, skip, type TarHeader } from './read-tar.ts';
+import { readTar, skip, type TarHeader, type TarReader } from './read-tar.ts';
 
 export interface Unpacking extends Placement {
   /** The entries do not begin with the name of the source, because it is `/` or ends with `/.`. */
@@ -43,8 +44,14 @@ export const brokenArchive = (why: string): SkepError =>
 const refused = (name: string, why: string, hint?: string): SkepError =>
   new SkepError('InvalidRequest', `${JSON.stringify(name)} in the container ${why}`, { hint });
 
+export const unpackTar = (source: AsyncIterable<Uint8Array>, unpacking: Unpacking): Promise<void> =>
+  unpackEntries(unpacking, (take) => readTar(source, { take, broken: brokenArchive }));
+
 /** When it throws, the target is as it was, unless the error says otherwise. */
-export async function unpackTar(source: AsyncIterable<Uint8Array>, unpacking: Unpacking): Promise<void> {
+export async function unpackEntries(
+  unpacking: Unpacking,
+  read: (take: TarReader['take']) => Promise<void>,
+): Promise<void> {
   const hidden = await mkdtemp(join(unpacking.directory, '.skep-incomplete-')).catch(
     ({ errno = -1 }: NodeJS.ErrnoException) => {
       throw new SkepError(
@@ -56,7 +63,7 @@ export async function unpackTar(source: AsyncIterable<Uint8Array>, unpacking: Un
   try {
     const stage = new Stage(join(hidden, 'copy'), unpacking);
     if (unpacking.isNameless) await stage.makeTop();
-    await readTar(source, { take: (header, content) => stage.take(header, content), broken: brokenArchive });
+    await read((header, content) => stage.take(header, content));
     await stage.moveTo(join(unpacking.directory, unpacking.name));
   } finally {
     await rm(hidden, { recursive: true, force: true });

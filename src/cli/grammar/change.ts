@@ -103,6 +103,7 @@ function readingClient(client: Client, endAt: (request: string) => never): Clien
     openStream: async () => endAt('to open a container stream'),
     openPush: async () => endAt('to send an image'),
     openExport: async () => endAt('to export a volume'),
+    openDownload: async () => endAt('to download files'),
     openImport: async () => endAt('to import a volume'),
     download: (path) => endAt(`GET ${path}`),
   };

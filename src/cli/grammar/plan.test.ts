@@ -94,7 +94,7 @@ test('a change without data of its own lists its requests as JSON', async () => 
 
 /** They work on this machine or in a container, or they only test. */
 const withoutPlan =
-  /^(ui|completion|agent|dev|exec|attach|cp|forward|(ctx|import|backup|console) .*|.*\b(shell|test|status|import|export|push|load|recover))$/;
+  /^(ui|completion|agent|dev|exec|attach|cp|forward|(ctx|import|backup|console) .*|.*\b(shell|test|status|import|export|get|push|load|recover))$/;
 
 test('every other change takes --plan', async () => {
   const leaves = allShown(await wholeProgram()).filter(({ commands }) => commands.length === 0);

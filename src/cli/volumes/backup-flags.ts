@@ -4,12 +4,15 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { backupTargetSchema, parseTarget } from '../../model/backup-target.ts';
 import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
 import type { Cli } from '../cli.ts';
-import { type Command } from '../command.ts';
+import type { Command } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { readPassword } from '../prompt.ts';
 
 /** The server gives the target a minute. */
 export const repositoryDeadlineMs = 70_000;
+
+/** Finding a restore point may read every cluster backup. */
+export const searchDeadlineMs = 10 * 60_000;
 
 export const targetHelp = `
 Targets:

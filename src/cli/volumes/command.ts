@@ -5,7 +5,9 @@ import type { Host } from '../io.ts';
 import { volumeExportCommand, volumeImportCommand } from './archive.ts';
 import { volumeBackupCommand, volumeBackupsCommand } from './backup.ts';
 import { volumeCreateCommand } from './create.ts';
+import { volumeFilesCommand } from './files.ts';
 import { volumeCancelCommand } from './follow-job.ts';
+import { volumeGetCommand } from './get.ts';
 import { volumeKeptCommand } from './kept.ts';
 import { volumeListCommand, volumeShowCommand } from './list.ts';
 import { volumeMoveCommand } from './move.ts';
@@ -51,6 +53,8 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeCancelCommand(host))
     .addCommand(volumeBackupCommand(host))
     .addCommand(volumeBackupsCommand(host))
+    .addCommand(volumeFilesCommand(host))
+    .addCommand(volumeGetCommand(host))
     .addCommand(volumeRestoreCommand(host))
     .addCommand(volumeExportCommand(host))
     .addCommand(volumeImportCommand(host))

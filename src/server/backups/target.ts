@@ -132,20 +132,34 @@ export async function checkOwner(context: ApiContext, call: Call, target: Target
   return snapshots;
 }
 
-/** Snapshots that backups of the cluster name. */
-export interface Named {
-  /** With the id of its volume. */
-  readonly volumes: readonly { readonly volumeId: string; readonly id: string }[];
-  readonly images: readonly string[];
+export type NamedManifest = Manifest & { readonly id: string };
+
+/** By backup ID. A manifest never changes, and reading one takes a second. */
+const manifestCaches = new WeakMap<ApiContext['replica'], Map<string, Manifest>>();
+
+/** The manifests of the backups among these snapshots, newest first. */
+export async function* manifestsOf(
+  context: ApiContext,
+  target: Target,
+  snapshots: readonly Tagged[],
+  signal: AbortSignal,
+): AsyncGenerator<NamedManifest> {
+  const ids = backupsIn(snapshots).map(({ id }) => id);
+  const cache = new Map([...(manifestCaches.get(context.replica) ?? [])].filter(([id]) => ids.includes(id)));
+  manifestCaches.set(context.replica, cache);
+
+  for (const id of ids) {
+    const manifest = cache.get(id) ?? (await readManifest(context, target, id, signal));
+    cache.set(id, manifest);
+    yield { ...manifest, id };
+  }
 }
 
-const namedIn = ({ volumes, images }: Manifest): Named => ({
-  volumes: volumes.map(({ id, backup }) => ({ volumeId: id, id: backup.id })),
-  images: images.map(({ snapshot }) => snapshot),
-});
-
-/** By the id of a backup. A manifest never changes, and to read one takes a second. */
-const namedBy = new WeakMap<ApiContext['replica'], ReadonlyMap<string, Named>>();
+export async function allManifests(...args: Parameters<typeof manifestsOf>): Promise<NamedManifest[]> {
+  const all = [];
+  for await (const manifest of manifestsOf(...args)) all.push(manifest);
+  return all;
+}
 
 /** Lists the snapshots of volumes and images that these backups name. They must stay as long as the backups do. */
 export async function namedSnapshots(
@@ -153,16 +167,17 @@ export async function namedSnapshots(
   target: Target,
   snapshots: readonly Tagged[],
   signal: AbortSignal,
-): Promise<Named> {
-  const all = new Map<string, Named>();
-  for (const { id } of backupsIn(snapshots))
-    all.set(
-      id,
-      namedBy.get(context.replica)?.get(id) ?? namedIn(await readManifest(context, target, id, signal)),
-    );
-  namedBy.set(context.replica, all);
-  const named = [...all.values()];
-  return { volumes: named.flatMap(({ volumes }) => volumes), images: named.flatMap(({ images }) => images) };
+) {
+  const all = await allManifests(context, target, snapshots, signal);
+  return {
+    volumes: all.flatMap(({ volumes }) => volumes.map(({ id, backup }) => ({ volumeId: id, id: backup.id }))),
+    images: all.flatMap(({ images }) => images.map(({ snapshot }) => snapshot)),
+  };
+}
+
+export async function openTarget(context: ApiContext, signal: AbortSignal) {
+  const target = await storedTarget(context, signal);
+  return { target, snapshots: await snapshotsAt(context, repositoryIn(target, storePath), signal) };
 }
 
 export const readManifest = (context: ApiContext, target: Target, id: string, signal: AbortSignal) =>

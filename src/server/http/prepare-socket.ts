@@ -40,6 +40,7 @@ import { noteSeen } from '../lrps/tasks.ts';
 import type { ViewHub } from '../views/hub.ts';
 import { serveView } from '../views/serve.ts';
 import { prepareExport, prepareImport } from '../volumes/backups/archives.ts';
+import { prepareDownload } from '../volumes/backups/files.ts';
 import { putEvent, write } from '../write.ts';
 import { refuseBrowsers } from './identify.ts';
 import { type ApiOptions, starting } from './options.ts';
@@ -128,6 +129,8 @@ export async function prepareSocket(
     }
     case socketPaths.volumeExport:
       return listening(await prepareExport(options, query, caller, signal));
+    case socketPaths.volumeDownload:
+      return listening(prepareDownload(options, query, caller));
     case socketPaths.volumeImport:
       return { serve: await prepareImport(options, query, caller, signal), maxMessageBytes: reportMaxBytes };
     case cellImagePath: {

@@ -232,7 +232,7 @@ describe.each(Object.entries(operations))('%s', (_name, operation) => {
 const harmless = `
   desireLrp stopRestart plan stopRebalance desireTask cancelTask deleteTask callbacks upsertDomain updateSettings
   setVolumeBackup removeVolumeBackup startVolumeBackup listVolumeBackups createVolume cancelVolumeJob
-  setStandby removeStandby setLrpStandby recoverKeptData removeKeptData
+  listVolumeFiles setStandby removeStandby setLrpStandby recoverKeptData removeKeptData
   planApplication planStandby planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow
   cordonCell labelCell uncordonCell undrainCell removeImage pruneImages preparations setRegistry logoutRegistry

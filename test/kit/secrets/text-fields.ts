@@ -74,6 +74,8 @@ export const shownFields = words({
     forwardAuth.headers`,
   removeRoute: 'name',
   checkRoute: 'name',
+  listVolumeFiles: 'path',
+  'socket:volumeDownload': 'path',
   setEdge: 'proxyFrom',
   backup: 'target schedule timeZone s3.region ssh.hostKeys backup',
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by

@@ -139,6 +139,9 @@ export class MemoryTarget {
           ...(await open.expired(backupTag, keep)).filter((id) => !spared.includes(id)),
         ]),
       verify: open.prune,
+      tree() {
+        throw new Error('a repository in memory holds no files');
+      },
       restore: () => Promise.reject(new Error('a repository in memory holds no data')),
     };
   }

@@ -13,14 +13,17 @@ import { fillSet, type Work } from './work.ts';
 /** The other end may be a slow pipe. */
 const clientDeadlineMs = 10 * 60_000;
 
+export function clientWriter({ cell }: Work, socket: Socket): (chunk: Uint8Array) => Promise<void> {
+  const late = () => new SkepError('Timeout', 'the client has not read any data for 10 minutes');
+  return (chunk) => within(cell.clock, clientDeadlineMs, late, socket.send(packFrame('stdout', chunk)));
+}
+
 /** Sends a tar of a copy of the volume, so a slow client never lengthens the pause. */
 export async function exportVolume(work: Work, socket: Socket, { volume, pauseLimitMs }: AskOf<'export'>) {
   const { cell, files, signal } = work;
   const { folders } = cell.volumes;
   await cell.volumes.dataPath(volume);
-  const late = () => new SkepError('Timeout', 'the client has not read any data for 10 minutes');
-  const write = (chunk: Uint8Array) =>
-    within(cell.clock, clientDeadlineMs, late, socket.send(packFrame('stdout', chunk)));
+  const write = clientWriter(work, socket);
   const pack = async ([folder = '']: readonly string[]): Promise<true> => {
     work.report('sending the archive');
     await files.pack(folder, write, signal);

@@ -1,10 +1,22 @@
 /** The programs that a cell runs for backups, exports and imports. The adapters are in `host/`. */
+import type { DownloadHeader, FileList } from '../../../api/volumes/restore-points.ts';
 import type { FileRepositories } from '../../../base/file-repository.ts';
 import type { Repository, Retention } from '../../../model/volume-backup.ts';
 import type { Owner } from '../../core/isolation.ts';
 import type { ImageEngine } from '../../images/ports.ts';
 import type { Totals } from '../core/listing.ts';
 import type { Notes, Snapshot } from '../core/restic-text.ts';
+
+export interface DownloadSink {
+  begin(header: DownloadHeader): Promise<void>;
+  write(chunk: Uint8Array): Promise<void>;
+}
+
+/** The files of a backup or a copy. No path is resolved through a symbolic link. */
+export interface FileTree {
+  list(path: string, changedSince?: number): Promise<FileList>;
+  download(path: string, sink: DownloadSink): Promise<void>;
+}
 
 export interface PassOptions {
   readonly notes: Notes;
@@ -43,6 +55,7 @@ export interface OpenRepository {
   verify(percent: number): Promise<void>;
   /** Fills an empty directory, and reads it again. Throws unless it then holds what the backup does. */
   restore(id: string, folder: string): Promise<void>;
+  tree(id: string): FileTree;
 }
 
 export interface Repositories {
@@ -61,6 +74,7 @@ export interface VolumeFiles {
   markWritten(folder: string, since: number, signal: AbortSignal): Promise<void>;
   /** Programs may write meanwhile. */
   count(folder: string, signal: AbortSignal): Promise<Pick<Totals, 'entries' | 'diskBytes'>>;
+  tree(folder: string, signal: AbortSignal): FileTree;
   /** Writes the directory as a tar. */
   pack(folder: string, write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal): Promise<void>;
   /** Fills an empty directory from a tar or tar.gz, and reads it again. Throws when the archive is damaged, or a file differs. */

@@ -21,9 +21,10 @@ import type { StreamService } from '../../links/streams.ts';
 import { backupsAmong } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
 import { inAll } from '../nesting.ts';
-import { exportVolume, importVolume } from './archives.ts';
+import { clientWriter, exportVolume, importVolume } from './archives.ts';
 import { backUp, type OpenPart, snapshotsIfAny } from './back-up.ts';
 import { backUpImage } from './back-up-image.ts';
+import { listFiles, sendFiles } from './browse.ts';
 import { copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { requireRoom } from './room.ts';
@@ -31,6 +32,9 @@ import { type BackupCell, fillSet, type Work } from './work.ts';
 
 /** Why the files in a directory may have wrong owners on this host. */
 type DoubtOwners = (path: string) => Promise<string | undefined>;
+
+/** These send their data themselves, instead of a JSON answer. */
+const streamingActions: readonly BackupAsk['action'][] = ['export', 'download'];
 
 export class BackupService implements StreamService<BackupAsk> {
   readonly #cell: BackupCell;
@@ -40,6 +44,7 @@ export class BackupService implements StreamService<BackupAsk> {
   readonly #turns = new Map<string, Limit>();
   /** A listing takes no lock and needs no turn. But each restic takes a second and 60 MB to check the password. */
   readonly #listings = limit(2);
+  readonly #downloads = limit(4);
 
   constructor(
     cell: BackupCell,
@@ -61,7 +66,7 @@ export class BackupService implements StreamService<BackupAsk> {
     try {
       const work = { ...this.#tools, cell: this.#cell, signal, report, failedPausesMs: [] };
       const answer = await this.#answer(work, socket, ask);
-      if (ask.action !== 'export') await sendData(socket, answer ?? {});
+      if (!streamingActions.includes(ask.action)) await sendData(socket, answer ?? {});
       await sendControl(socket, { kind: 'exit' });
     } catch (error) {
       // An agent that stops leaves without a word, so the server asks the next one.
@@ -112,6 +117,10 @@ export class BackupService implements StreamService<BackupAsk> {
         return measure(work, ask);
       case 'copyVolumes':
         return copyVolumes(work, ask);
+      case 'listFiles':
+        return this.#listings.run(() => listFiles(work, ask), signal);
+      case 'download':
+        return this.#downloads.run(() => sendFiles(work, clientWriter(work, socket), ask), signal);
       case 'export':
         return exportVolume(work, socket, ask);
     }

@@ -29,7 +29,7 @@ import {
 } from './restore-job.ts';
 
 /** The client gets the reason of a failure, so the result never throws. */
-function serving(serve: (client: Socket, signal: AbortSignal) => Promise<void>) {
+export function serving(serve: (client: Socket, signal: AbortSignal) => Promise<void>) {
   return async (client: Socket): Promise<void> => {
     const gone = new AbortController();
     void client.closed.then(() => gone.abort(new SkepError('Cancelled', 'the client disconnected')));

@@ -13,7 +13,7 @@ import { withJob, withoutJob } from '../../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { targetKey } from '../../../model/backup-target.ts';
-import { type ProcessGuid } from '../../../model/ids.ts';
+import type { ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type BackupKeys, backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -35,6 +35,7 @@ import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { changeVolumes } from '../change.ts';
 import { existingVolume, noSuchVolume } from '../lookup.ts';
 import { commandsLrp } from './backup-job.ts';
+import { listVolumeFiles } from './files.ts';
 import {
   homeWithData,
   listing,
@@ -368,6 +369,7 @@ const restoreVolume: Handler<'restoreVolume'> = async (context, input, call) => 
 };
 
 export const volumeBackupHandlers = {
+  listVolumeFiles,
   setVolumeBackup,
   removeVolumeBackup,
   startVolumeBackup,

@@ -1,0 +1,83 @@
+/** Restore points: a volume's backups, standby copy, snapshots and old copies, and the files in them. */
+
+import { z } from 'zod';
+import { cellIdSchema } from '../../model/ids.ts';
+import type { DataSet, Volume } from '../../model/volume.ts';
+import { drawnIdSchema } from '../../model/volume.ts';
+import { backupSchema, volumePathSchema } from '../../model/volume-backup.ts';
+import { atText } from '../moments.ts';
+import { volumeParams } from './volume-routes.ts';
+
+export const restorePointSchema = z.object({
+  id: z.string(),
+  kind: z.enum(['backup', 'standby', 'snapshot', 'aside']),
+  /** It holds every write before this time, in ms since 1970. */
+  at: z.number(),
+  /** The host that reads it. */
+  cellId: cellIdSchema,
+  backup: backupSchema.optional(),
+  /** It belongs to a deleted volume of the same name. */
+  isDeleted: z.boolean().optional(),
+});
+export type RestorePoint = z.infer<typeof restorePointSchema>;
+
+export const pointChoiceSchema = z.object({
+  /** The ID of a backup or copy, the epoch of an old copy, or `standby`. Default: the latest backup. */
+  point: drawnIdSchema.optional(),
+  /** Selects the latest restore point at or before this time, in ms since 1970. */
+  at: z.coerce.number<number>().min(0).max(8e15).optional(),
+});
+export type PointChoice = z.infer<typeof pointChoiceSchema>;
+
+export const filesMax = 10_000;
+
+export const volumeFileSchema = z.object({
+  /** Relative to the listed directory. */
+  name: z.string(),
+  type: z.enum(['file', 'directory', 'symlink', 'other']),
+  bytes: z.number(),
+  mode: z.number(),
+  uid: z.number(),
+  gid: z.number(),
+  modifiedAt: z.number(),
+});
+export type VolumeFile = z.infer<typeof volumeFileSchema>;
+
+export const fileListSchema = z.object({
+  rows: z.array(volumeFileSchema),
+  /** There are more than 10,000 entries, and the rest are omitted. */
+  isTruncated: z.boolean(),
+});
+export type FileList = z.infer<typeof fileListSchema>;
+
+/** The first data frame of a download. The rest is the file's content, or a tar archive for a directory. */
+export interface DownloadHeader {
+  readonly file: VolumeFile;
+  /** The number of leading path components to remove from the names in the archive. */
+  readonly strip: number;
+}
+
+export const downloadQuerySchema = z.strictObject({
+  ...volumeParams.shape,
+  ...pointChoiceSchema.shape,
+  path: volumePathSchema,
+});
+export type DownloadQuery = z.infer<typeof downloadQuerySchema>;
+
+const kindLabels = { backup: 'backup', standby: 'standby copy', snapshot: 'snapshot', aside: 'old copy' };
+
+export const pointName = ({ kind, id }: Pick<RestorePoint, 'kind' | 'id'>): string =>
+  `${kindLabels[kind]} ${id}`;
+
+/** `withTimes` formats the time. */
+export const pointText = (volume: string, point: RestorePoint): string =>
+  `${pointName(point)} of ${point.isDeleted ? 'deleted volume ' : ''}${volume}, taken ${atText(point.at)}`;
+
+export const namedCopy = ({ sets }: Volume, point: string): DataSet | undefined =>
+  sets.findLast(({ id, kind, epoch }) => id === point || (kind === 'aside' ? `${epoch}` : kind) === point);
+
+/** The time after which an old copy's writes are missing from the data that replaced it. */
+export function divergedAt(volume: Volume, old: Pick<DataSet, 'at'>): number {
+  const gaps = [volume, ...volume.sets].flatMap((copy) => copy.gaps ?? []);
+  return gaps.find(({ until }) => until === old.at)?.from ?? old.at;
+}

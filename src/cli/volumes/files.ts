@@ -1,0 +1,84 @@
+/** `skep volume files`. */
+
+import type { VolumeFile } from '../../api/volumes/restore-points.ts';
+import { formatBytes } from '../../base/core/text.ts';
+import type { Cli } from '../cli.ts';
+import { printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { whileAnswering } from '../feeds.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { searchDeadlineMs } from './backup-flags.ts';
+import { timeText } from './new-data.ts';
+import { atOption, parsePoint, pointArgument, pointHelp, printPoint } from './point-flags.ts';
+
+interface Flags {
+  readonly at?: string;
+  readonly changed?: boolean;
+}
+
+const manual = `${pointHelp}
+
+With --changed, the default source is the latest old copy. The list then shows what a
+failover or restore left behind: files created, modified or renamed in the old copy after
+the data that replaced it was captured.
+
+Examples:
+  $ skep volume files shop/uploads /2026
+  $ skep volume files shop/uploads --at 14:04
+  $ skep volume files shop/uploads@2 --changed`;
+
+export function volumeFilesCommand(host: Host): Command {
+  const command: Command = new Command('files')
+    .summary('list the files in a backup or copy')
+    .description(
+      'Lists a directory in a backup, standby copy, snapshot or old copy of a volume. Requires the console role.',
+    )
+    .argument(...pointArgument)
+    .argument('[path]', 'directory in the volume', '/')
+    .option(...atOption)
+    .option('--changed', 'recursively list the changes that only an old copy has')
+    .details(manual)
+    .action((text: string, path: string, flags: Flags) =>
+      runCli(host, command, (cli) => list(cli, text, path, flags)),
+    );
+  return withGlobals(command);
+}
+
+async function list(cli: Cli, text: string, path: string, { at, changed }: Flags): Promise<number> {
+  const { params, choice } = parsePoint(cli, text, at);
+  const body = { ...choice, path, changed };
+  const { point, rows, isTruncated, changedSince } = await whileAnswering(
+    cli,
+    'Listing files',
+    ({ signal }) =>
+      cli.client.call('listVolumeFiles', { params, body }, { signal, deadlineMs: searchDeadlineMs }),
+  );
+
+  printPoint(cli, params, point);
+  if (changedSince) cli.note(`Showing changes made after ${timeText(cli, changedSince)}.`);
+  await printListing<VolumeFile>(cli, {
+    columns: [
+      { title: 'TYPE', cell: ({ type }) => type },
+      { title: 'MODE', cell: ({ mode }) => mode.toString(8).padStart(4, '0') },
+      { title: 'OWNER', cell: ({ uid, gid }) => `${uid}:${gid}` },
+      {
+        title: 'SIZE',
+        align: 'right',
+        cell: ({ type, bytes }) => (type === 'file' ? formatBytes(bytes) : '-'),
+      },
+      { title: 'MODIFIED', cell: ({ modifiedAt }) => timeText(cli, modifiedAt) },
+      { title: 'NAME', cell: ({ name }) => name },
+    ],
+    rows,
+    nameOf: ({ name }) => name,
+    none: changed ? 'No changed files found.' : 'The directory is empty.',
+  });
+
+  if (!isTruncated) return exitCodes.done;
+  cli.warn(
+    `Warning: only ${rows.length} entries are shown. Specify a subdirectory or a file to narrow the list.`,
+  );
+  return exitCodes.partial;
+}

@@ -1,0 +1,46 @@
+/** How commands select a restore point. */
+
+import type { PointChoice, RestorePoint } from '../../api/volumes/restore-points.ts';
+import { pointText } from '../../api/volumes/restore-points.ts';
+import type { VolumeId } from '../../model/volume-use.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { Cli } from '../cli.ts';
+import { parseTime } from '../core/period.ts';
+import { parseVolume } from './find.ts';
+import { withLocalTimes } from './new-data.ts';
+
+export const pointArgument = [
+  '<volume>',
+  'NAME or APPLICATION/NAME; append @POINT to select a backup or copy',
+] as const;
+
+export const atOption = [
+  '--at <time>',
+  'use the latest restore point at or before this time, such as 14:04',
+] as const;
+
+export const pointHelp = `
+The default source is the latest backup. To select another, use --at or one of these:
+  VOLUME@ID        a backup from 'skep volume backups', or a snapshot from 'skep volume show'
+  VOLUME@standby   the standby copy
+  VOLUME@EPOCH     an old copy from 'skep volume show'`;
+
+/** Times are displayed in whole seconds, so this includes the rest of the second. */
+export function parseAt({ io }: Cli, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const at = parseTime('--at', text, { now: io.clock.now(), offsetMinutes: io.offsetMinutes });
+  return at % 1_000 === 0 ? at + 999 : at;
+}
+
+export function parsePoint(
+  cli: Cli,
+  text: string,
+  at: string | undefined,
+): { params: VolumeId; choice: PointChoice } {
+  const [name = '', point] = text.split(/@(.*)/s);
+  return { params: parseVolume(name), choice: { point, at: parseAt(cli, at) } };
+}
+
+export function printPoint(cli: Cli, id: VolumeId, point: RestorePoint): void {
+  cli.note(withLocalTimes(cli, `Using ${pointText(volumeText(id), point)}.`));
+}

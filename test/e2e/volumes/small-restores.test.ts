@@ -1,0 +1,63 @@
+/** Files and volumes come back from each kind of restore point, with real etcd, Docker and restic. */
+
+import { execFileSync } from 'node:child_process';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { E2eCluster } from '../../kit/e2e-cluster.ts';
+import { e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
+import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
+import { sftpServer } from '../../kit/volumes/sftp-server.ts';
+
+let cluster: E2eCluster;
+beforeAll(async () => {
+  cluster = await e2eCluster({ cells: 2, servers: 1 });
+}, 300_000);
+afterAll(() => cluster?.stop(), 120_000);
+
+async function skep(words: string, { code = 0, script = '', input = '' } = {}): Promise<string> {
+  const args = [...words.split(' '), ...(script === '' ? [] : ['--', '/bin/sh', '-c', script])];
+  const result = await cluster.skep(args, { input, deadlineMs: 900_000 });
+  expect(result, result.stderr).toMatchObject({ code });
+  return `${result.stdout}${result.stderr}`;
+}
+const inWeb = (script: string) => skep('exec web', { script });
+
+test('files come back from a backup, a standby copy and an old copy', async () => {
+  const nas = await sftpServer();
+  const at = (name: string): string => join(nas.folder, name);
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at('key')]);
+  nas.authorise(readFileSync(at('key.pub'), 'utf8'));
+  cheapRepository(nas.directory);
+
+  await skep(`run web ${testImage} -v up:/up --stop-grace 0s`, { script: 'sleep 9999' });
+  await inWeb(
+    'mkdir -p /up/2026/q; cd /up/2026; printf one >a.pdf; chmod 640 a.pdf; touch q/empty; ln -s /etc etc',
+  );
+  const credentials = `--ssh-key ${at('key')} --host-key ${nas.hostKeyFile} --password-stdin`;
+  await skep(`volume backup up --to ${nas.target} ${credentials} --pause-limit 5m`, { input: cheapPassword });
+  const backedUpAt = new Date().toISOString();
+  await inWeb('printf two >/up/2026/a.pdf');
+  await skep('volume standby up --every 1h --now --pause-limit 5m --yes');
+  await inWeb('rm -r /up/2026; touch /up/later');
+
+  expect(await skep('volume files up /2026')).toMatch(/0640 .* a\.pdf.*Using backup/s);
+  expect(await skep(`volume get up /2026/a.pdf - --at ${backedUpAt}`)).toMatch(/^oneUsing backup/);
+  expect(await skep('volume get up /2026/a.pdf - --at now')).toMatch(/^twoUsing standby copy/);
+
+  // A link in the destination is replaced, not followed.
+  writeFileSync(at('precious'), 'untouched');
+  symlinkSync(at('precious'), at('a.pdf'));
+  await skep(`volume get up /2026/a.pdf ${at('a.pdf')}`);
+  await skep(`volume get up /2026 ${nas.folder}`);
+  await skep(`volume get up@standby / ${at('whole')}`);
+  const files = ['precious', 'a.pdf', '2026/a.pdf', '2026/q/empty', 'whole/2026/a.pdf'];
+  expect(files.map((name) => readFileSync(at(name), 'utf8'))).toEqual(['untouched', 'one', 'one', '', 'two']);
+
+  await skep('volume get up /2026 web:/up');
+  expect(await inWeb('cd /up/2026; cat a.pdf; stat -c %a a.pdf; readlink etc')).toBe('one640\n/etc\n');
+  expect(await skep('events')).toContain('a download of /2026/a.pdf');
+
+  await skep('volume restore up --yes');
+  expect(await skep('volume files up --changed -o name')).toContain('later');
+}, 1_500_000);
