@@ -6,6 +6,7 @@ ADDRESS_UNIT=$(dirname "$UNIT")/skep-address.service
 RULES_UNIT=$(dirname "$UNIT")/skep-rules.service
 DNS_UNIT=$(dirname "$UNIT")/skep-dns@.service
 PROXY_UNIT=$(dirname "$UNIT")/skep-proxy.service
+SHUTDOWN_UNIT=$(dirname "$UNIT")/skep-shutdown.service
 SERVICE_UNITS='skep-rules.service skep-dns@1.service skep-dns@2.service'
 IMPATIENT_APT='-o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o Acquire::https::Timeout=10'
 STATIC_BUSYBOX=$ROOT/usr/local/bin/busybox.static
@@ -124,6 +125,9 @@ service_units() {
   service_unit "$RULES_UNIT"
   service_unit "$DNS_UNIT"
   service_unit "$PROXY_UNIT"
+  service_unit "$SHUTDOWN_UNIT"
+  # The agent's unit starts it, but the agent may be running already.
+  if [ -z "$DRY_RUN" ] && systemctl is-active --quiet skep.service; then quietly systemctl start --no-block skep-shutdown.service || true; fi
   for unit in $SERVICE_UNITS skep-proxy.service; do
     if ! systemctl is-enabled --quiet "$unit" 2>/dev/null && change "enable $unit"; then
       undo_by disable "$unit"
@@ -133,7 +137,7 @@ service_units() {
 }
 
 service_unit() {
-  sed "s|@CURRENT@|$CURRENT|g; s|@PROXY@|$(data_folder)/proxy|g; s|@NETWORK@|$(network_folder)|g; s|@MESH@|$(data_folder)/mesh|g" "$KIT/packaging/${1##*/}" >"$WORK/service-unit"
+  sed "s|@CURRENT@|$CURRENT|g; s|@CONFIG@|$CONFIG|g; s|@PROXY@|$(data_folder)/proxy|g; s|@NETWORK@|$(network_folder)|g; s|@MESH@|$(data_folder)/mesh|g" "$KIT/packaging/${1##*/}" >"$WORK/service-unit"
   if ! same_file "$WORK/service-unit" "$1" && change "write $1"; then
     undo_by unit
     put_file "$WORK/service-unit" "$1" 644
@@ -145,6 +149,11 @@ service_unit() {
 remove_services() {
   remove_addresses
   remove_proxy
+  if [ "$INIT" = systemd ] && [ -e "$SHUTDOWN_UNIT" ] && change "remove $SHUTDOWN_UNIT"; then
+    systemctl stop skep-shutdown.service >/dev/null 2>&1 || true
+    rm -f "$SHUTDOWN_UNIT" "$SHUTDOWN_UNIT.skep-before" "$SHUTDOWN_UNIT.skep-new"
+    systemctl daemon-reload
+  fi
   if [ "$INIT" = systemd ] && [ -e "$DNS_UNIT" ] && change "disable and remove $RULES_UNIT and $DNS_UNIT"; then
     # shellcheck disable=SC2086 # a list of names
     systemctl disable --now $SERVICE_UNITS >/dev/null 2>&1 || true

@@ -45,6 +45,10 @@ export interface Capability {
   readonly fields?: Readonly<Record<string, readonly string[]>>;
 }
 
+const httpCheckFields = ['checks', 'readinessChecks', 'sidecars.checks', 'sidecars.readinessChecks'].flatMap(
+  (list) => [`${list}.host`, `${list}.statuses`],
+);
+
 export const capabilities = {
   // As the leader, an older server would take every replacement back.
   rollouts: { servers: rolloutRecords, what: 'restarts', format: 1 },
@@ -427,6 +431,36 @@ export const capabilities = {
     what: 'pause estimates',
     format: 1,
     fields: { volume: ['standby.failed.expectedMs'] },
+  },
+  // Recorded automatically, so they must not block a rollback. If they are dropped, the host reports them again.
+  hostnames: {
+    what: 'stable hostnames',
+    format: 1,
+    fields: {
+      volume: ['', 'sets.', 'job.backup.', 'backup.last.', 'backup.forCluster.', 'restored.backup.'].map(
+        (path) => `${path}hostnames`,
+      ),
+    },
+  },
+  bootOrder: { servers: 'boot-order', what: 'depends_on after a reboot', format: 1 },
+  // Without the fields, an update proceeds as it does in an older release.
+  portAliases: {
+    servers: 'port-aliases',
+    cells: 'port-aliases',
+    what: 'changing a port without downtime',
+    format: 1,
+    fields: { rollout: ['change.awaitedPorts', 'change.portAliases'] },
+  },
+  httpCheckOptions: {
+    servers: 'http-check-options',
+    cells: 'http-check-options',
+    what: 'HTTP checks with a Host header or status codes',
+    format: 5,
+    fields: {
+      desired: httpCheckFields,
+      definition: httpCheckFields,
+      revision: httpCheckFields.map((field) => `services.lrp.${field}`),
+    },
   },
   portTries: { cells: 'port-tries', what: 'port probes', format: 1 },
   // An older cell would run the command without them.

@@ -12,6 +12,11 @@ const pace = {
   failures: z.number().int().min(1).max(100).optional(),
 };
 
+const statusesSchema = z.union([z.string(), z.number()]).refine((value) => {
+  const [, from, to = from] = /^([2-5]\d\d)(?:-([2-5]\d\d))?$/.exec(`${value}`) ?? [];
+  return Number(from) <= Number(to);
+}, 'must be an HTTP status code or a range, such as 204 or 200-399');
+
 export const checkSchema = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('tcp'),
@@ -23,8 +28,16 @@ export const checkSchema = z.discriminatedUnion('kind', [
     kind: z.literal('http'),
     /** Container port. */
     port: portSchema,
-    /** Request path. The check passes only with status 200. */
+    /** Request path. */
     path: z.string().startsWith('/', 'must start with "/"').max(2_048).default('/'),
+    /** Value of the `Host` header. Defaults to the container's address. */
+    host: z
+      .string()
+      .max(259)
+      .regex(/^[\w.-]+(:\d{1,5})?$/, 'must be a hostname, such as shop.example.com')
+      .optional(),
+    /** Status codes or ranges that pass, such as `["200-399", 401]`. Default: 200. */
+    statuses: z.array(statusesSchema).min(1).max(16).optional(),
     ...pace,
   }),
   z.object({
@@ -62,3 +75,15 @@ export const healthcheckSchema = z.strictObject({
 export type Healthcheck = Readonly<z.infer<typeof healthcheckSchema>>;
 
 export type Check = Readonly<z.infer<typeof checkSchema>>;
+
+interface Checked {
+  readonly checks?: readonly Check[] | null | undefined;
+  readonly readinessChecks?: readonly Check[] | null | undefined;
+  readonly sidecars?: readonly Checked[] | null | undefined;
+}
+
+/** Whether any HTTP check sets a `Host` header or status codes, which older agents would ignore. */
+export const hasHttpOptions = ({ checks, readinessChecks, sidecars }: Checked = {}): boolean =>
+  [...(checks ?? []), ...(readinessChecks ?? [])].some(
+    (one) => one.kind === 'http' && (one.host ?? one.statuses),
+  ) || (sidecars ?? []).some(hasHttpOptions);

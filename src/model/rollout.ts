@@ -2,10 +2,12 @@
  * A rollout replaces the instances of one LRP, a few at a time. The brain carries it out. This record holds everything
  * that the next leader must know, so the rollout survives every server and every terminal.
  */
+
 import { z } from 'zod';
 import type { ActualLrp } from './actual-lrp.ts';
 import { definitionNumberSchema } from './definition.ts';
 import { type CellId, cellIdSchema, processGuidSchema, taskGuidSchema } from './ids.ts';
+import { portAliasSchema } from './port-alias.ts';
 import { preparationSchema } from './preparation.ts';
 
 export const rolloutAtOnceMax = 50;
@@ -69,6 +71,10 @@ export const changeSchema = z.object({
   noOverlap: z.boolean().optional(),
   /** Cells that do not have the new image, when no registry gave it. There no old instance stops first. */
   withoutImage: z.array(cellIdSchema).optional(),
+  /** TCP ports on which a new instance without a health check must accept connections. */
+  awaitedPorts: z.array(z.number().int()).optional(),
+  /** Redirects traffic between the old and new container ports during the update. */
+  portAliases: z.array(portAliasSchema).optional(),
   /** So many instances are replaced first. Then the update waits for an operator. Absent: it does not wait. */
   canary: z.number().int().min(1).optional(),
   /** The task that runs once with the new image before any instance is replaced. */

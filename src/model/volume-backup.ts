@@ -1,6 +1,8 @@
 /** The backups of a volume: what the operator has set, and how the last ones went. Passwords and keys are not here. */
+
 import { z } from 'zod';
 import { backupTargetSchema } from './backup-target.ts';
+import { hostnamesSchema } from './hostname.ts';
 import { cellIdSchema, processGuidSchema } from './ids.ts';
 
 const count = z.number().int().min(0).max(10_000).optional();
@@ -74,6 +76,8 @@ export const backupSchema = z.object({
   volume: z.string().max(600),
   bytes: z.number(),
   writers: z.array(writerSchema),
+  /** Hostnames of the instances that wrote the data. */
+  hostnames: hostnamesSchema.optional(),
 });
 export type Backup = Readonly<z.infer<typeof backupSchema>>;
 

@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { hostnamesSchema } from './hostname.ts';
 import { cellIdSchema, domainNameSchema } from './ids.ts';
 import { restoredDataSchema, suspendedBackupSchema, volumeBackupSchema } from './volume-backup.ts';
 import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
@@ -64,6 +65,8 @@ export const dataSetSchema = z.object({
   isAwaited: z.boolean().optional(),
   /** Of an old copy: the periods whose writes it lacks. */
   gaps: gapsSchema.optional(),
+  /** For an old copy, the hostnames of the instances that wrote it. */
+  hostnames: hostnamesSchema.optional(),
 });
 export type DataSet = Readonly<z.infer<typeof dataSetSchema>>;
 
@@ -125,6 +128,8 @@ export const volumeSchema = z.object({
       }),
     )
     .optional(),
+  /** Hostnames of the instances that write to the volume. */
+  hostnames: hostnamesSchema.optional(),
   backup: volumeBackupSchema.optional(),
   /** Custom backup settings, kept while backups are off. They apply again when backups resume. */
   suspendedBackup: suspendedBackupSchema.optional(),
@@ -181,7 +186,7 @@ export function gapsAfter({ gaps = [] }: Pick<Volume, 'gaps'>, from: number, unt
  */
 export function switchData(
   volume: Volume,
-  next: Pick<DataSet, 'id' | 'cellId'> & { readonly at?: number | undefined },
+  next: Pick<DataSet, 'id' | 'cellId' | 'hostnames'> & { readonly at?: number | undefined },
   writtenUntil: number,
 ): Volume {
   const { isNew: _new, startsEmpty: _chosen, home, epoch, data: _old, gaps: _gaps, ...rest } = volume;
@@ -191,6 +196,7 @@ export function switchData(
   const listed = volume.sets.find(({ id }) => id === next.id);
   const completeUntil = next.at ?? listed?.at ?? writtenUntil;
   const gaps = gapsAfter(listed?.kind === 'aside' ? listed : volume, completeUntil, writtenUntil);
+  const hostnames = next.hostnames ?? listed?.hostnames;
 
   return {
     ...rest,
@@ -198,6 +204,7 @@ export function switchData(
     // The pauses of one disk say nothing about another.
     ...(standby && next.cellId !== home && { standby: { ...standby, pause: undefined, failed: undefined } }),
     ...(gaps && { gaps }),
+    ...(hostnames && { hostnames }),
     home: next.cellId,
     epoch: epoch + 1,
     data: next.id,
@@ -206,9 +213,19 @@ export function switchData(
 }
 
 /** The active copy as an entry of `sets`. A volume that holds nothing yet has none. */
-function asOldCopy({ isNew, home, data, epoch, gaps }: Volume, writtenUntil: number): DataSet[] {
+function asOldCopy({ isNew, home, data, epoch, gaps, hostnames }: Volume, writtenUntil: number): DataSet[] {
   if (isNew === true || home === undefined) return [];
-  return [{ id: data, kind: 'aside', cellId: home, epoch, at: writtenUntil, ...(gaps && { gaps }) }];
+  return [
+    {
+      id: data,
+      kind: 'aside',
+      cellId: home,
+      epoch,
+      at: writtenUntil,
+      ...(gaps && { gaps }),
+      ...(hostnames && { hostnames }),
+    },
+  ];
 }
 
 /** What the store knew when somebody removed a set. The cell keeps a set whose label says more. */

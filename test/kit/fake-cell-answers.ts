@@ -1,5 +1,9 @@
 /** What the servers of fake-cell-server.ts tell a cell about their records. */
-import type { CellRequestName, CellRequestParams } from '../../src/api/cells/cell-protocol.ts';
+import {
+  type AssignedLrp,
+  type CellRequestName,
+  type CellRequestParams,
+} from '../../src/api/cells/cell-protocol.ts';
 import type { Socket } from '../../src/base/socket.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
@@ -30,6 +34,7 @@ interface Records {
   readonly actuals: ReadonlyMap<string, ActualLrp>;
   readonly tasks: ReadonlyMap<string, Task>;
   readonly secretsStamp: string | undefined;
+  readonly startTerms: Partial<AssignedLrp>;
   readonly keepsFailures: boolean;
   readonly knowsKept: boolean;
 }
@@ -41,7 +46,9 @@ export function assignedOn(link: FakeSession, records: Records, all: Lrps, full:
   const { cellId, secretsStamp, keepsFailures } = records;
   const lrps = [...records.actuals.values()].flatMap((actual) => {
     const desired = all.get(actual.guid);
-    return actual.cellId === cellId && desired !== undefined ? [{ actual, desired, secretsStamp }] : [];
+    return actual.cellId === cellId && desired !== undefined
+      ? [{ actual, desired, secretsStamp, ...records.startTerms }]
+      : [];
   });
   const isOpen = (task: Task): boolean =>
     task.state === 'PENDING' || task.state === 'RUNNING' || (keepsFailures && task.failed);

@@ -70,10 +70,7 @@ export interface SpecOwner {
   readonly address: string;
 }
 
-interface InstanceNames {
-  readonly index: number;
-  readonly instanceGuid: string;
-}
+type InstanceNames = Pick<ContainerIdentity, 'index' | 'instanceGuid' | 'dependencyDepth'>;
 
 export function lrpSpec(
   owner: SpecOwner,

@@ -25,6 +25,8 @@ export interface ContainerIdentity {
   readonly definition?: string | undefined;
   /** How long an instance gets to stop. Absent for containers of older agents. */
   readonly stopGraceMs?: number | undefined;
+  /** When the host shuts down, containers with a higher number stop first. Only the shutdown script reads it. */
+  readonly dependencyDepth?: number | undefined;
   /** Absent: its log has no rate limit. */
   readonly logLimit?: LogLimit | undefined;
   /** The domain of its LRP or task. Absent when it was made without service addresses. */
@@ -166,6 +168,7 @@ export interface Container {
   readonly id: string;
   readonly identity: ContainerIdentity;
   readonly state: ContainerState;
+  readonly hostname?: string | undefined;
   /** Somebody paused its processes. It counts as running. */
   readonly isPaused?: boolean;
   /** Set when it has ended. */

@@ -23,6 +23,8 @@ export type CheckOutcome =
 type PacedCheck = Check & {
   readonly start?: { readonly periodMs: number; readonly intervalMs: number };
   readonly remark?: string;
+  /** The check stops running once it has passed. */
+  readonly isOnce?: boolean;
 };
 
 /** The longest pause between two checks of Docker's kind that have never passed, unless its start period says more. */
@@ -42,6 +44,8 @@ export interface ProbeState {
   readonly passed: boolean;
   /** Its output at the last failure. Undefined when it passes. */
   readonly output: string | undefined;
+  /** It has never passed, and Docker would have marked the container unhealthy by now. */
+  readonly isUnhealthy?: boolean;
 }
 
 export interface Health {
@@ -60,7 +64,7 @@ export interface Health {
 
 export interface HealthPlan {
   readonly checks: readonly PacedCheck[];
-  readonly readinessChecks: readonly Check[];
+  readonly readinessChecks: readonly PacedCheck[];
   /** 0: no limit. */
   readonly startTimeoutMs: number;
 }
@@ -119,7 +123,7 @@ export function nextHealthAt(health: Health): number | undefined {
  * During the start, a check that has passed need not run again. Readiness checks begin when the instance is healthy.
  */
 function isWanted(health: Health, probe: ProbeState): boolean {
-  if (probe.inFlight || health.phase === 'failed') return false;
+  if (probe.inFlight || health.phase === 'failed' || (probe.check.isOnce && probe.passed)) return false;
   if (health.phase === 'healthy') return true;
   return probe.purpose === 'liveness' && !probe.passed;
 }
@@ -147,6 +151,7 @@ export function probeEnded(health: Health, index: number, outcome: CheckOutcome,
     everPassed: probe.everPassed || isPassed,
     passed: isPassed || (probe.passed && !isOver),
     output,
+    ...(!isPassed && hasUsedRetries(health, probe, now) && { isUnhealthy: true }),
   });
   if (probe.purpose === 'readiness') return { ...after, routable: isReady(after) };
   if (health.phase === 'starting') return startedIfPassed(after, now);
@@ -154,6 +159,17 @@ export function probeEnded(health: Health, index: number, outcome: CheckOutcome,
   const said = `Instance became unhealthy: Liveness check unsuccessful: ${output}`;
   const verdict = failures === 1 ? said : `${said} (${failures} times in a row)`;
   return failed(after, verdict, { code: 'check-failed', said: output });
+}
+
+/** Skep checks a starting container more often than Docker does, so this compares the time that Docker would take. */
+function hasUsedRetries(
+  { startedAt }: Health,
+  { check, dueAt, everPassed }: ProbeState,
+  now: number,
+): boolean {
+  if (check.start === undefined || everPassed) return false;
+  const attemptMs = check.intervalMs + Math.min(now - dueAt, check.timeoutMs);
+  return now - startedAt >= check.start.periodMs + (check.failures ?? defaults.checkFailures) * attemptMs;
 }
 
 /** How many failures in a row count. */

@@ -1,9 +1,13 @@
 /** Turns Docker's kind of health check, from a definition and its image, into one more check of the cell. */
+
 import type { Healthcheck } from '../../model/check.ts';
+import { defaults } from '../../model/defaults.ts';
 import type { Defined } from '../../model/definition.ts';
 import { paceOf } from '../../model/healthcheck-pace.ts';
+import { tcpMappingOf } from '../../model/port-alias.ts';
 import { withReferences } from '../../model/references.ts';
 import { type SecretUser, usesOf } from '../../model/secret-use.ts';
+import type { Container } from './container.ts';
 import type { HealthPlan } from './health.ts';
 
 /** The HEALTHCHECK of an image, and the SHELL that runs `CMD-SHELL`. */
@@ -30,4 +34,26 @@ export function withHealthcheck(
     readinessChecks: plan.readinessChecks,
     startTimeoutMs: isUnlimited ? 0 : Math.max(plan.startTimeoutMs, patienceMs),
   };
+}
+
+/** Without any check, an updated instance is ready once it accepts connections on the `awaited` ports. */
+export function withAwaitedPorts(
+  plan: HealthPlan,
+  container: Container,
+  awaited: readonly number[] = [],
+): HealthPlan {
+  if (awaited.length === 0 || plan.checks.length + plan.readinessChecks.length > 0) return plan;
+
+  const mappings = [...container.ports, ...(container.exposed ?? [])];
+  const readinessChecks = awaited
+    .flatMap((port) => tcpMappingOf(mappings, port) ?? [])
+    .map(({ containerPort: port }) => ({
+      kind: 'tcp' as const,
+      port,
+      timeoutMs: defaults.checkTimeoutMs,
+      intervalMs: defaults.checkHealthyIntervalMs,
+      isOnce: true,
+      remark: `. The previous version accepted connections, so this one must listen on 0.0.0.0:${port} or have a health check`,
+    }));
+  return { ...plan, readinessChecks };
 }

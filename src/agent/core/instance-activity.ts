@@ -15,6 +15,7 @@ import { graceOf, type InstanceView, localRestartAt, whyUnwanted } from './insta
 export interface WorkerStep {
   readonly kind:
     | 'image'
+    | 'dependencies'
     | 'devices'
     | 'mounts'
     | 'queued'
@@ -25,7 +26,7 @@ export interface WorkerStep {
   readonly since: number;
   /** Absent: the main container. */
   readonly sidecar?: string | undefined;
-  /** Why it cannot have its mounts yet. */
+  /** Which mount or dependency it is waiting for. */
   readonly reason?: string;
   /** What it finishes. `count` is absent while an edge host does not tell. */
   readonly requests?: { readonly waitMs: number; readonly count?: number | undefined };
@@ -171,6 +172,7 @@ function launching(
     }
     case 'devices':
       return { phase: 'waiting', since, reason: 'another container is still using the devices it needs' };
+    case 'dependencies':
     case 'mounts':
       return { phase: 'waiting', since, reason };
     case 'queued':
@@ -213,10 +215,11 @@ function running({ health, healthySince }: ActivityView, startedAt: Millis | und
 
 function failing(health: Health, purpose: 'liveness' | 'readiness'): NonNullable<InstanceActivity['checks']> {
   const probes = health.probes.filter((probe) => probe.purpose === purpose && !probe.passed);
-  return probes.slice(0, activityChecksMax).map(({ check, failures, output }) => ({
+  return probes.slice(0, activityChecksMax).map(({ check, failures, output, isUnhealthy }) => ({
     check: clipReason(checkText(check)),
     purpose,
     failures,
+    ...(isUnhealthy && { isUnhealthy }),
     ...(output === undefined ? {} : { output: clipReason(output) }),
   }));
 }

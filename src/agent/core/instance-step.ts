@@ -13,8 +13,9 @@ import { crashBackoffMs } from '../../model/restart-policy.ts';
 import type { Container } from './container.ts';
 import { exitReason } from './exit-reason.ts';
 import { lastOutput } from './health.ts';
+import { unrecordedHostname } from './hostname.ts';
 import { restartedText, wasRestarted } from './restarted.ts';
-import { type Parts } from './sidecars.ts';
+import type { Parts } from './sidecars.ts';
 
 /** An instance that ended by itself or never ran, before the servers know it. */
 export interface Crash {
@@ -207,6 +208,7 @@ export function dueInstanceReport(
     ...ref,
     netInfo: netInfoOf(container, host, exposed),
     containerId: container.id,
+    hostname: unrecordedHostname(seen.assigned, container),
     routable: health.routable && container.isPaused !== true,
     checkOutput: container.isPaused === true ? pausedText : health.routable ? undefined : lastOutput(health),
     crashCount: seen.localRestart?.count,
@@ -249,6 +251,7 @@ function netInfoOf(
 function saysSo(actual: ActualLrp, params: CellRequestParams<'started'>): boolean {
   return (
     actual.state === 'RUNNING' &&
+    params.hostname === undefined &&
     actual.containerId === params.containerId &&
     actual.routable === params.routable &&
     actual.checkOutput === params.checkOutput &&

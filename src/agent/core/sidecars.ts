@@ -52,8 +52,8 @@ export const networkOwner = (parts: Parts): Container | undefined =>
 export function withSharedNetwork(container: Container, parts: Parts): Container {
   const owner = networkOwner(parts);
   if (owner === undefined || owner.id === container.id) return container;
-  const { ipAddress, network, ports, exposed } = owner;
-  return { ...container, ipAddress, network, ports, exposed };
+  const { hostname, ipAddress, network, ports, exposed } = owner;
+  return { ...container, hostname, ipAddress, network, ports, exposed };
 }
 
 export function asSidecar(spec: ContainerSpec, lrp: DesiredLrp, sidecar: string | undefined): ContainerSpec {

@@ -45,6 +45,8 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
       ...devicesLabel(spec),
     },
     ExposedPorts: Object.fromEntries(spec.ports.map((port) => [portKey(port), {}])),
+    // Applies when the engine itself stops the container, as it does at shutdown without live-restore.
+    ...(identity.stopGraceMs !== undefined && { StopTimeout: Math.ceil(identity.stopGraceMs / 1_000) }),
     Healthcheck: { Test: ['NONE'] },
     ...processOptions(spec.options),
     // The input of a task has ended already, as for a cron job. That of `skep run` stays open for `skep attach`.

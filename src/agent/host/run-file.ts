@@ -1,10 +1,12 @@
 /** The last runs and starts on this host: `runs.json` in the directory of the agent. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
+import { hostnamesSchema } from '../../model/hostname.ts';
 import { lastStartSchema, lastStartsMax } from '../../model/last-start.ts';
 import { runSchema, runsMax } from '../../model/one-shot-run.ts';
 import { noNotes, type RunFile } from '../workloads/run-notes.ts';
@@ -13,6 +15,7 @@ const schema = z.object({
   v: z.literal(1),
   runs: z.array(runSchema).max(runsMax),
   lastStarts: z.array(lastStartSchema).max(lastStartsMax).default([]),
+  hostnames: hostnamesSchema.optional(),
 });
 
 export function runFile(dataDir: string, log: Log): RunFile {

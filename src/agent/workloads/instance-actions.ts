@@ -23,14 +23,15 @@ import { type Container, type ContainerSpec, containerKey } from '../core/contai
 import { withDockerRights } from '../core/docker-rights.ts';
 import { withLastLines } from '../core/exit-reason.ts';
 import { type Health, lastOutput, startHealth } from '../core/health.ts';
-import { withHealthcheck } from '../core/healthcheck.ts';
+import { withAwaitedPorts, withHealthcheck } from '../core/healthcheck.ts';
 import type { WorkerStep } from '../core/instance-activity.ts';
 import { refuseRemappedGvisor } from '../core/isolation.ts';
-import { type PartStep } from '../core/sidecar-step.ts';
+import type { PartStep } from '../core/sidecar-step.ts';
 import { containersIn, lrpOfPart, networkOwner, startOrder, withSharedNetwork } from '../core/sidecars.ts';
 import { hiddenError, type StartError } from '../core/start-error.ts';
 import { isNoAnswer } from '../engine.ts';
 import { SecretAway } from '../secrets/cell-secrets.ts';
+import { DependencyGate } from './dependency-gate.ts';
 import { monitorHealth } from './health-monitor.ts';
 import {
   awaitsSteps,
@@ -68,12 +69,14 @@ type StepOf<K extends PartStep['kind']> = Extract<PartStep, { readonly kind: K }
 export class InstanceActions {
   readonly #cell: CellContext;
   readonly #kept: KeptContainers;
+  readonly #dependencies: DependencyGate;
   readonly #onHealth: (instance: Instance) => void;
 
   /** @param onHealth called when the health of an instance has changed */
   constructor(cell: CellContext, kept: KeptContainers, onHealth: (instance: Instance) => void) {
     this.#cell = cell;
     this.#kept = kept;
+    this.#dependencies = new DependencyGate(cell);
     this.#onHealth = onHealth;
   }
 
@@ -99,6 +102,12 @@ export class InstanceActions {
         const work = lrpOfPart(desired, name);
         this.#at(instance, 'image', name);
         await cell.images.ensure(imageToRun(work), { signal: unwanted, pull: work.pull });
+      }
+      if (isFirst) {
+        const since = cell.clock.monotonic();
+        await this.#dependencies.wait(instance.assigned, unwanted, (reason) => {
+          instance.deed = { kind: 'dependencies', since, reason };
+        });
       }
       this.#at(instance, 'devices', sidecar);
       await cell.devices.reserve(key, lrpOfPart(desired, sidecar), unwanted);
@@ -160,8 +169,13 @@ export class InstanceActions {
       instance.key,
       reached.ports.map((port) => port.hostPort),
     );
+    void this.#cell.runs.saveHostname(assigned, reached);
+
+    const isReachable = part === instance && this.#cell.engine.status.isRootless !== true;
+    const awaited = isReachable ? assigned.awaitedPorts : undefined;
+    const plan = withAwaitedPorts(withHealthcheck(work, ofImage ?? {}), reached, awaited);
     // A container that was found gets the whole start timeout, because nobody has checked it in the meantime.
-    const health = startHealth(withHealthcheck(work, ofImage ?? {}), { startedAt: now, adopted }, now);
+    const health = startHealth(plan, { startedAt: now, adopted }, now);
     part.health = health;
     const ranMs = adopted === undefined ? 0 : Math.max(0, clock.now() - since);
     if (part === instance) instance.healthySince = health.phase === 'healthy' ? now - ranMs : undefined;

@@ -1,10 +1,12 @@
 /** What the next container of an instance is made from. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { Container, ContainerSpec, PortMapping } from '../core/container.ts';
 import { lrpSpec } from '../core/container-spec.ts';
+import { stableHostname } from '../core/hostname.ts';
 import { asSidecar, joining, lrpOfPart } from '../core/sidecars.ts';
 import type { Starting } from '../volumes/image-mounts.ts';
 import { type Instance, partsOf } from './instance.ts';
@@ -65,14 +67,18 @@ export function specOf(
   sidecar: string | undefined,
   owner: Container | undefined,
 ): ContainerSpec {
-  const { instanceGuid, index } = instance;
+  const { instanceGuid, index, assigned } = instance;
   const desired = definitionFor(instance);
   // The engine lists ports in an order of its own, and CF_INSTANCE_PORT names the first of the definition.
   const placeOf = ({ containerPort }: PortMapping) =>
     desired.ports.includes(containerPort) ? desired.ports.indexOf(containerPort) : desired.ports.length;
   const ports =
     owner?.ports.toSorted((a, b) => placeOf(a) - placeOf(b)) ?? hostPortsOf(cell, instance, desired);
-  const own = lrpSpec(cell.owner(), lrpOfPart(desired, sidecar), { instanceGuid, index }, ports);
+
+  const hostname = assigned && stableHostname(assigned, cell.runs.hostnameOf(assigned));
+  const work = { ...lrpOfPart(desired, sidecar), ...(hostname && { hostname }) };
+  const names = { instanceGuid, index, dependencyDepth: assigned?.dependencyDepth };
+  const own = lrpSpec(cell.owner(), work, names, ports);
   const spec = asSidecar(owner ? joining(own, owner) : own, desired, sidecar);
   return cell.secrets.addTo(cell.devices.addTo(cell.mounts.addTo(spec)), desired);
 }

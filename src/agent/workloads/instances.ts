@@ -3,7 +3,7 @@
  * of each instance then takes one step after the other until nothing is left to do.
  */
 
-import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
+import { type AssignedLrp, isSameHostname } from '../../api/cells/cell-protocol.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
 import { type SkepError, unreachable } from '../../base/core/errors.ts';
@@ -23,7 +23,7 @@ import {
   viewOfPart,
 } from '../core/sidecar-step.ts';
 import { containersIn, networkOwner } from '../core/sidecars.ts';
-import { type StreamTarget } from '../links/stream-target.ts';
+import type { StreamTarget } from '../links/stream-target.ts';
 import {
   type Instance,
   newInstance,
@@ -350,6 +350,7 @@ function sameAssignment(before: AssignedLrp | undefined, after: AssignedLrp): bo
     before.actual.modificationIndex === after.actual.modificationIndex &&
     before.actual.presence === after.actual.presence &&
     before.secretsStamp === after.secretsStamp &&
+    isSameHostname(before.hostname, after.hostname) &&
     before.desired.modificationIndex === after.desired.modificationIndex
   );
 }

@@ -67,14 +67,15 @@ function probeHttp(
   host: string,
   signal: AbortSignal,
 ): Promise<ProbeResult> {
-  const { path, port } = check;
+  const { path, port, statuses = [200] } = check;
+  const headers = { 'user-agent': 'skep-health', ...(check.host && { host: check.host }) };
   return new Promise((resolve, reject) => {
-    const asked = request({ host, port, path, agent, signal, headers: { 'user-agent': 'skep-health' } });
+    const asked = request({ host, port, path, agent, signal, headers });
     asked.once('response', (answer) => {
       const status = answer.statusCode ?? 0;
       answer.destroy();
       const output = httpFailure(path, port, `received status code ${status}`);
-      resolve(status === 200 ? { ok: true } : { ok: false, output });
+      resolve(statuses.some((range) => isInRange(status, range)) ? { ok: true } : { ok: false, output });
     });
     asked.once('error', (error) => {
       if (signal.aborted) reject(signal.reason as Error);
@@ -83,6 +84,11 @@ function probeHttp(
     });
     asked.end();
   });
+}
+
+function isInRange(status: number, range: string | number): boolean {
+  const [from = 0, to = from] = `${range}`.split('-').map(Number);
+  return status >= from && status <= to;
 }
 
 const causes: Readonly<Record<string, string>> = {

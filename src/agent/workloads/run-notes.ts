@@ -1,20 +1,29 @@
 /** What this cell notes for a restored store: the runs of one-shot instances, and the last starts of LRPs with mounts. */
+
 import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
+import { writtenOnCell } from '../../model/data-places.ts';
+import type { RecordedHostname } from '../../model/hostname.ts';
 import { type LastStart, withStart } from '../../model/last-start.ts';
 import { type Run, withRun } from '../../model/one-shot-run.ts';
 import { isSameVolume, type VolumeId } from '../../model/volume-use.ts';
 import type { Assigned } from '../core/assignments.ts';
+import type { Container } from '../core/container.ts';
+import { defaultHostname, runningHostname } from '../core/hostname.ts';
 import { limit } from '../limit.ts';
 
 export interface Notes {
   readonly runs: readonly Run[];
   readonly lastStarts: readonly LastStart[];
+  /** Non-default hostnames of instances whose data is on this host but not in a volume. The newest is last. */
+  readonly hostnames?: readonly RecordedHostname[] | undefined;
 }
+
+const localHostnamesMax = 1_000;
 export const noNotes: Notes = { runs: [], lastStarts: [] };
 
 export interface RunFile {
@@ -71,6 +80,23 @@ export class RunNotes {
     const times = { at: this.#options.clock.now(), restoredAt };
     const lastStarts = withStart(this.#notes.lastStarts, assigned.desired, idOf, times);
     if (lastStarts !== this.#notes.lastStarts) await this.#save(assigned.actual.guid, { lastStarts });
+  }
+
+  hostnameOf({ actual: { guid, index } }: AssignedLrp): string | undefined {
+    return this.#notes.hostnames?.find((one) => one.service === guid && one.index === index)?.name;
+  }
+
+  /** Saves the hostname of a running container that writes to a bind mount or to its image's `VOLUME`. */
+  async saveHostname(assigned: AssignedLrp, container: Container): Promise<void> {
+    const { guid, index } = assigned.actual;
+    const hasLocalData = container.imageVolumes?.length || writtenOnCell(assigned.desired, assigned.actual);
+    const name = hasLocalData ? runningHostname(assigned, container) : undefined;
+    if (name === undefined || name === (this.hostnameOf(assigned) ?? defaultHostname(guid, index))) return;
+
+    const others = (this.#notes.hostnames ?? []).filter((one) => one.service !== guid || one.index !== index);
+    await this.#save(guid, {
+      hostnames: [...others, { service: guid, index, name }].slice(-localHostnamesMax),
+    });
   }
 
   async noteRun(

@@ -5,12 +5,13 @@
  */
 
 import { z } from 'zod';
-import { type ErrorBody } from '../../base/core/errors.ts';
+import type { ErrorBody } from '../../base/core/errors.ts';
 import { actualLrpSchema, netInfoSchema } from '../../model/actual-lrp.ts';
 import { cellPresenceSchema } from '../../model/cell.ts';
 import { reportedCauseSchema } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
+import { hostnameSchema } from '../../model/hostname.ts';
 import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
 import { imageDirectoriesSchema } from '../../model/image-data.ts';
 import { runOrderSchema } from '../../model/one-shot-run.ts';
@@ -84,6 +85,8 @@ export const cellRequests = {
   heartbeat: { params: z.object({ leaseId: z.string(), revision: z.number() }), result: z.object({}) },
   /** After a restore of the store. `ResourceConflict`: the instance must wait, and the message says why. */
   mayStart: { params: z.object(instanceRef), result: z.object({}) },
+  /** Asks what an instance with a `dependencyDepth` must wait for. Without a `reason`, it can start. */
+  unmetDependency: { params: z.object(instanceRef), result: z.object({ reason: z.string().optional() }) },
   /** The instance runs, or something about it changed. `ActualLRPCannotBeStarted`: the cell must stop it. */
   started: {
     params: z.object({
@@ -95,6 +98,8 @@ export const cellRequests = {
       crashCount: z.number().int().optional(),
       crashReason: z.string().optional(),
       crashCause,
+      /** Sent until the servers have recorded it with the instance's volumes. */
+      hostname: hostnameSchema.optional(),
       imageFolders: imageDirectoriesSchema.optional(),
       endedSidecars: z.array(z.string().max(63)).max(16).optional(),
     }),
@@ -225,8 +230,17 @@ export const assignedLrpSchema = z.object({
   run: runOrderSchema.optional(),
   /** Its definition may be older than its data, so the cell asks `mayStart` first. */
   asksFirst: z.boolean().optional(),
+  /** Set if it writes to volumes: the hostname recorded with them, and whether all of them have it. */
+  hostname: z.object({ name: hostnameSchema.optional(), isRecorded: z.boolean() }).optional(),
+  /** The length of its longest `depends_on` chain. Omitted while a server does not support `unmetDependency`. */
+  dependencyDepth: z.number().int().optional(),
+  /** During an update, the TCP ports that must accept connections before the instance is ready. */
+  awaitedPorts: z.array(z.number().int()).optional(),
 });
 export type AssignedLrp = z.infer<typeof assignedLrpSchema>;
+
+export const isSameHostname = (a: AssignedLrp['hostname'], b: AssignedLrp['hostname']): boolean =>
+  a?.name === b?.name && a?.isRecorded === b?.isRecorded;
 
 /** Which stream to open. An instance guid or an attempt names the container. */
 export const streamRequestSchema = z.discriminatedUnion('kind', [

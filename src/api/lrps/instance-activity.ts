@@ -50,6 +50,8 @@ export const instanceActivitySchema = z.object({
         purpose: z.enum(['liveness', 'readiness']),
         /** How often it has failed, if it never passed. */
         failures: z.number().int().optional(),
+        /** Whether the check has failed for so long that Docker would mark the container unhealthy. */
+        isUnhealthy: z.boolean().optional(),
         /** Its last output. Absent before its first failure. */
         output: textSchema.optional(),
       }),

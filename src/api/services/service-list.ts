@@ -17,7 +17,15 @@ export const listedInstanceSchema = z.object({
   ready: z.boolean(),
   /** Its own address, with `nameInstances`. */
   address: z.string().optional(),
-  ports: z.array(z.object({ containerPort: portNumber, hostPort: portNumber, protocol: protocolSchema })),
+  ports: z.array(
+    z.object({
+      containerPort: portNumber,
+      hostPort: portNumber,
+      protocol: protocolSchema,
+      /** The port that the instance actually listens on, while an update changes `containerPort`. */
+      targetPort: portNumber.optional(),
+    }),
+  ),
 });
 export type ListedInstance = Readonly<z.infer<typeof listedInstanceSchema>>;
 

@@ -242,6 +242,11 @@ const kinds = {
     error: 'routes have an unavailable forward auth service',
     means: 'its forward auth service has no ready instances, so all access is denied',
   },
+  'route.unreachable': {
+    subject: 'route',
+    error: 'routes have no reachable backend',
+    means: "its service was removed, or none of the ready instances listens on the route's port",
+  },
   'route.errors': {
     subject: 'route',
     error: 'routes are returning errors',

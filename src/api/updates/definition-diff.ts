@@ -8,7 +8,7 @@ import { logLimitText } from '../../model/log-limit.ts';
 import { meansTheSame } from '../../model/same-meaning.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
-import { type Sidecar } from '../../model/sidecar.ts';
+import type { Sidecar } from '../../model/sidecar.ts';
 import { definitionOfSidecar, startText } from '../../model/sidecar-definition.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { mountFacts } from '../../model/volume-use.ts';
@@ -237,6 +237,8 @@ function checkText(check: Check): string {
     ...(timeoutMs === defaults.checkTimeoutMs ? [] : [`timeout=${timeText(timeoutMs)}`]),
     ...(intervalMs === defaults.checkHealthyIntervalMs ? [] : [`every=${timeText(intervalMs)}`]),
     ...(failures === undefined ? [] : [`failures=${failures}`]),
+    ...(kind === 'http' && check.host ? [`host=${check.host}`] : []),
+    ...(kind === 'http' ? (check.statuses ?? []).map((range) => `status=${range}`) : []),
   ];
   const head = [kind === 'command' ? 'cmd' : kind, ...pace].join(',').replaceAll(' ', '');
   if (kind === 'command') return `${head}:${commandText(check.args)}`;

@@ -5,6 +5,7 @@
 
 import { z } from 'zod';
 import { isErrorCode, SkepError } from '../../base/core/errors.ts';
+import { hostnamesSchema } from '../../model/hostname.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import {
   backupIdSchema,
@@ -30,6 +31,7 @@ const partSchema = z.object({
   repository,
   mayCreate: z.boolean(),
   writers: z.array(writerSchema),
+  hostnames: hostnamesSchema.optional(),
   commands: z
     .object({
       instanceGuid: z.string(),

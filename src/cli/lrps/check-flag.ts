@@ -6,22 +6,25 @@ type Target =
   | { readonly kind: 'http'; readonly port: number; readonly path: string }
   | { readonly kind: 'command'; readonly args: string[] };
 
-interface Pace {
+interface Options {
   timeoutMs?: number;
   intervalMs?: number;
   failures?: number;
+  host?: string;
+  statuses?: string[];
 }
 
-export type CheckInput = Target & Readonly<Pace>;
+export type CheckInput = Target & Readonly<Options>;
 
 const expected = 'a check such as tcp:8080, http:8080/ping or cmd:"test -f /ready"';
-const expectedPace = 'timeout=5s, every=10s or failures=5';
+const expectedOptions =
+  'timeout=5s, every=10s or failures=5 (HTTP checks also accept host=NAME and status=200-399)';
 
 /** `KIND[,timeout=5s][,every=10s][,failures=5]:WHAT`. Throws `InvalidRequest` that shows the three kinds. */
 export function parseCheck(what: string, text: string): CheckInput {
-  const [, kind, pace = '', rest] = /^(tcp|http|cmd)((?:,[^,:]*)*):(.+)$/s.exec(text) ?? [];
+  const [, kind, options = '', rest] = /^(tcp|http|cmd)((?:,[^,:]*)*):(.+)$/s.exec(text) ?? [];
   if (kind === undefined || rest === undefined) throw wrongValue(what, text, expected);
-  return { ...parseTarget(what, kind, rest), ...parsePace(what, pace) };
+  return { ...parseTarget(what, kind, rest), ...parseOptions(what, kind, options) };
 }
 
 function parseTarget(what: string, kind: string, text: string): Target {
@@ -33,16 +36,18 @@ function parseTarget(what: string, kind: string, text: string): Target {
   return { kind: 'http', port, path: slash < 0 ? '/' : text.slice(slash) };
 }
 
-function parsePace(what: string, text: string): Pace {
-  const pace: Pace = {};
+function parseOptions(what: string, kind: string, text: string): Options {
+  const options: Options = {};
   for (const part of text.split(',').slice(1)) {
-    const [, name, value = ''] = /^(timeout|every|failures)=(.+)$/.exec(part) ?? [];
-    if (name === 'timeout') pace.timeoutMs = parseDurationMs(`${what} timeout`, value);
-    else if (name === 'every') pace.intervalMs = parseDurationMs(`${what} every`, value);
-    else if (name === 'failures') pace.failures = parseWhole(`${what} failures`, value, 1, 100);
-    else throw wrongValue(what, part, expectedPace);
+    const [, name, value = ''] = /^(timeout|every|failures|host|status)=(.+)$/.exec(part) ?? [];
+    if (name === 'timeout') options.timeoutMs = parseDurationMs(`${what} timeout`, value);
+    else if (name === 'every') options.intervalMs = parseDurationMs(`${what} every`, value);
+    else if (name === 'failures') options.failures = parseWhole(`${what} failures`, value, 1, 100);
+    else if (name === 'host' && kind === 'http') options.host = value;
+    else if (name === 'status' && kind === 'http') options.statuses = [...(options.statuses ?? []), value];
+    else throw wrongValue(what, part, expectedOptions);
   }
-  return pace;
+  return options;
 }
 
 /** For a pasted URL: suggests the check that it means. */

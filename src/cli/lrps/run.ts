@@ -55,6 +55,7 @@ Specify checks as tcp:PORT, http:PORT/PATH or cmd:'COMMAND'. An instance that fa
 three times in a row is restarted. One that fails --ready keeps running, but is marked as
 not ready. Checks time out after 1 second, and run every 30 seconds on healthy instances.
 You can override these defaults, as in http,timeout=5s,failures=5,every=10s:8080/ping.
+To set the Host header or accept other statuses: http,host=shop.test,status=200-399:80/.
 
 Containers in the same application reach the service as NAME, and those in other
 applications as NAME.APP.skep.internal. They can use the ports given with -p or --expose,

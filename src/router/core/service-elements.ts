@@ -127,7 +127,7 @@ function serve(
 /** Where the kernel sends a connection: `ADDRESS . PORT`. Undefined: nowhere, it would be lost. */
 function targetOf(
   { cell, instanceGuid }: ListedInstance,
-  { containerPort, hostPort }: ListedInstance['ports'][number],
+  { containerPort, hostPort, targetPort = containerPort }: ListedInstance['ports'][number],
   view: HostView,
 ): string | undefined {
   if (cell === view.cellId) {
@@ -135,7 +135,7 @@ function targetOf(
     // This host knows first that a container has ended.
     if (container === undefined) return undefined;
     if (container.address === '') return `${view.address} . ${hostPort}`;
-    return isIpv4(container.address) ? `${container.address} . ${containerPort}` : undefined;
+    return isIpv4(container.address) ? `${container.address} . ${targetPort}` : undefined;
   }
   const host = view.cells.get(cell);
   if (host === undefined || host.silent === true || view.silent.has(cell)) return undefined;

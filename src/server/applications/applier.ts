@@ -21,11 +21,14 @@ import { type Applying, guidOf, isApplying, ownLrp, readRevision } from './recor
 import { changeRoutes, guardEarly } from './route-steps.ts';
 import { applySchedules } from './schedules.ts';
 import { nextSteps } from './steps.ts';
+import { failIfUnhealthy } from './unhealthy.ts';
 import { settleCovers } from './volumes.ts';
 import { hasReturned } from './watched.ts';
 
 /** Some steps finish after a delay, without any change that would wake the loop. */
 const tickMs = 500;
+/** How often to ask hosts about health checks that have not passed yet. */
+const healthPollMs = 2_000;
 /** Keeps the application record small: it stores a message for each step. */
 const textMax = 400;
 
@@ -42,15 +45,23 @@ export const applier = leaderLoop({
     applications || (definitions && [...state.applications.values()].some(({ value }) => isApplying(value))),
   begin(context, { call }) {
     const revisions: Revisions = new Map();
+    let polledAt = -Infinity;
     return async () => {
-      await advanceAll(context, revisions, call);
+      const pollsHealth = context.clock.monotonic() - polledAt >= healthPollMs;
+      if (pollsHealth) polledAt = context.clock.monotonic();
+      await advanceAll(context, revisions, call, pollsHealth);
       return revisions.size === 0 ? undefined : context.clock.now() + tickMs;
     };
   },
 });
 
 /** A failing application does not block the others. Its error is rethrown so that the loop retries. */
-async function advanceAll(context: ApiContext, revisions: Revisions, call: Call): Promise<void> {
+async function advanceAll(
+  context: ApiContext,
+  revisions: Revisions,
+  call: Call,
+  pollsHealth: boolean,
+): Promise<void> {
   const active = [...context.replica.state.applications.values()].filter(({ value }) => isApplying(value));
   for (const id of revisions.keys())
     if (!active.some(({ value }) => value.apply.id === id)) revisions.delete(id);
@@ -69,7 +80,7 @@ async function advanceAll(context: ApiContext, revisions: Revisions, call: Call)
         record.value.name,
         context.clock.now(),
       );
-      await advance(context, record, revision, { ...call, actor: apply.by, requestId, guards });
+      await advance(context, record, revision, { ...call, actor: apply.by, requestId, guards }, pollsHealth);
     }),
   );
   for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
@@ -81,6 +92,7 @@ async function advance(
   { value: application }: Versioned<Application>,
   revision: Revision,
   call: Call,
+  pollsHealth: boolean,
 ): Promise<void> {
   const { replica, clock } = context;
   const deployment = (): Applying => ({ state: replica.state, application, revision, now: clock.now() });
@@ -96,7 +108,10 @@ async function advance(
   }
 
   const started = await startDueSteps(context, deployment, steps, due, call);
-  const progress = (await applySchedules(context, application, revision, started, call)).map(truncateText);
+  const checked = pollsHealth
+    ? await Promise.all(started.map((step) => failIfUnhealthy(context, deployment(), step, call)))
+    : started;
+  const progress = (await applySchedules(context, application, revision, checked, call)).map(truncateText);
 
   const rolledBack = progress.filter((step) => hasReturned(deployment(), step));
   const next = afterSteps(afterReturns(application, rolledBack), progress, clock.now());

@@ -102,7 +102,12 @@ async function changeService(
     { service, imageDigest, ownRoutes, noSnapshot: apply.noSnapshot },
     now,
   );
-  const { definition, id } = await beginUpdate(context, desired, { ...request, message }, call);
+  const { definition, id } = await beginUpdate(
+    context,
+    desired,
+    { ...request, message, nextRoutes: revision.routes },
+    call,
+  );
   if (id === undefined) await repeat(context, desired, application.apply.at, call);
   return definition;
 }

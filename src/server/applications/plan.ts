@@ -5,6 +5,7 @@ import { lostLoginTexts } from '../../api/routes/route-text.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
+import { tcpPortsOf } from '../../model/service.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ApiContext, Call } from '../context.ts';
 import type { ImageOutlook } from '../images/core/image-outlook.ts';
@@ -129,10 +130,14 @@ function loginWarnings({ replica }: ApiContext, { services, routes }: Prepared):
 }
 
 function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {
+  const isRedirected = ({ guid, port }: { guid: string; port: number }): boolean =>
+    !hasOlderHost(replica.state, capabilities.portAliases) &&
+    !target.services.some(({ lrp }) => lrp.guid === guid && tcpPortsOf(lrp).includes(port));
   return target.routes.flatMap((route) => {
     const had = replica.state.edge.routes.get(routeName(route))?.value.targets ?? [];
     const moved = route.targets.find(
-      ({ guid, port }) => port !== imagePort && had.some((one) => one.guid === guid && one.port !== port),
+      ({ guid, port }) =>
+        port !== imagePort && had.some((one) => one.guid === guid && one.port !== port && !isRedirected(one)),
     );
     if (moved === undefined) return [];
     return `route ${routeName(route)} switches to port ${moved.port} once ${moved.guid} is updated. Until then, requests will fail if the new version does not listen on the old port`;

@@ -74,3 +74,8 @@ export const mustComplete = (
   services.some(({ dependsOn }) =>
     dependsOn.some((one) => one.service === step.name && one.condition === 'completed'),
   );
+
+export const mustBeHealthy = ({ services }: Revision, step: Step): boolean =>
+  services.some(({ dependsOn }) =>
+    dependsOn.some((one) => one.service === step.name && one.condition === 'healthy' && !one.optional),
+  );

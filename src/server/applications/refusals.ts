@@ -7,6 +7,7 @@ import { type ApplicationSpec, specProblem } from '../../model/application.ts';
 import { applicationLimits } from '../../model/application-names.ts';
 import type { Application } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { hasHttpOptions } from '../../model/check.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { logLimitOf } from '../../model/log-limit.ts';
@@ -28,6 +29,8 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   if (spec.routes.some(({ targets }) => targets.some(({ port }) => port === imagePort)))
     refuseOlderHosts(state, capabilities.imagePorts);
   if (spec.services.some(({ lrp }) => logLimitOf(lrp))) refuseOlderHosts(state, capabilities.logLimits);
+  if (spec.services.some(({ lrp }) => hasHttpOptions(lrp)))
+    refuseOlderHosts(state, capabilities.httpCheckOptions);
   if (spec.routes.some(hasLaterFields)) refuseOlderHosts(state, capabilities.routeOptions);
   if (spec.volumes.some(({ backup }) => backup)) refuseOlderHosts(state, capabilities.clusterBackups);
   const problem =

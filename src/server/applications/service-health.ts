@@ -23,6 +23,7 @@ import { phaseOf } from '../../model/rollout.ts';
 import { activeRollout, takesPart } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { valuesOf } from '../views/source.ts';
+import { type Applying, guidOf, ownLrp } from './records.ts';
 import { timeoutOf } from './service-change.ts';
 
 export interface ServiceHealth extends Pick<RowHealth, 'health' | 'why'> {
@@ -75,6 +76,8 @@ export interface Judged {
   readonly service: ApplicationService;
   /** It is meant to end, or another service waits until it has. */
   readonly mustComplete: boolean;
+  /** Another service waits until it is healthy, which an instance that has exited is not. */
+  readonly mustBeHealthy?: boolean;
   readonly now: number;
 }
 
@@ -133,7 +136,15 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
 
 function judgeInstances(judged: Judged, begunAt: number): Verdict {
   const { state, desired, service, mustComplete, now } = judged;
-  const open = instancesOf(state, desired).filter((records) => !isGood(judged, records));
+  const instances = instancesOf(state, desired);
+  if (
+    judged.mustBeHealthy &&
+    !mustComplete &&
+    instances.some(({ ordinary }) => ordinary?.state === 'COMPLETED')
+  )
+    return failed('it exited with status 0, but another service requires it to be healthy (service_healthy)');
+
+  const open = instances.filter((records) => !isGood(judged, records));
   if (open.length === 0) return { state: 'done' };
   const isLate =
     desired.healthcheck && open.some(({ ordinary }) => ordinary?.crashCause?.code === 'start-timeout');
@@ -149,15 +160,28 @@ function judgeInstances(judged: Judged, begunAt: number): Verdict {
   return failed(why() === '' ? late : `${late}: ${why()}`);
 }
 
+/** Whether a service has stopped working since its step finished. Skep then waits for it again. */
+export function hasRelapsed({ state, application }: Applying, step: Step): boolean {
+  const guid = step.kind === 'service' && step.state === 'done' && guidOf(application, step.name);
+  const desired = guid && ownLrp(state, application.name, guid);
+  if (!desired || desired.generation !== step.definition || activeRollout(state, desired.guid)) return false;
+  return instancesOf(state, desired).some(
+    (records) => !serves(records) && ['crashed', 'unready'].includes(instanceProblemOf(records) ?? ''),
+  );
+}
+
 /** For an update that has replaced everything: the new instances are healthy, and no old one gets clients. */
 export const isAllNew = (judged: Omit<Judged, 'service'>): boolean =>
   instancesOf(judged.state, judged.desired).every(
     (records) => isGood(judged, records) && records.evacuating?.routable !== true,
   );
 
-function isGood({ desired, mustComplete, now }: Omit<Judged, 'service'>, records: IndexRecords): boolean {
+function isGood(
+  { desired, mustComplete, mustBeHealthy, now }: Omit<Judged, 'service'>,
+  records: IndexRecords,
+): boolean {
   const { state, since = 0, crashCount = 0, rollout } = records.ordinary ?? {};
-  if (state === 'COMPLETED') return true;
+  if (state === 'COMPLETED') return mustComplete || mustBeHealthy !== true;
   if (mustComplete || !serves(records)) return false;
   // It has passed its check, and its update has given it the time that the file asks for.
   const isProven = rollout !== undefined && crashCount === 0 && desired.healthcheck?.test !== undefined;

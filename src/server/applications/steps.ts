@@ -6,9 +6,10 @@ import { defaults } from '../../model/defaults.ts';
 import { imagePort, isGuarded, routeName } from '../../model/route.ts';
 import { stopTimeMs } from '../../model/sidecar-use.ts';
 import { isOver } from './after-steps.ts';
+import { conditionTexts } from './dependencies.ts';
 import { handoversOf, waitsFor } from './handover.ts';
-import { type Applying, guidOf, mustComplete, ownLrp } from './records.ts';
-import { hasStarted, judge } from './service-health.ts';
+import { type Applying, guidOf, mustBeHealthy, mustComplete, ownLrp } from './records.ts';
+import { hasRelapsed, hasStarted, judge } from './service-health.ts';
 import { mayOverlap, type Recall, recallOf, requiredBy, stepWatchedUntil, updateOf } from './watched.ts';
 
 /** A step that must wait for another one, or is left out because that one has failed. */
@@ -27,7 +28,9 @@ interface NextSteps {
 
 export function nextSteps(applying: Applying): NextSteps {
   const steps = applying.application.apply.steps.map((step) =>
-    step.state === 'going' ? judged(applying, step) : step,
+    step.state === 'going' || hasRelapsed(applying, step)
+      ? judged(applying, { ...step, state: 'going' })
+      : step,
   );
   const recalls = new Map<Step, Recall>();
   for (const [place, step] of steps.entries()) {
@@ -80,7 +83,14 @@ function judged({ state, application, revision, now }: Applying, step: Step): St
   if (!desired || service === undefined)
     return { ...step, state: 'failed', text: 'it was removed during the deployment' };
   const verdict = judge(
-    { state, desired, service, mustComplete: mustComplete(revision, step, desired), now },
+    {
+      state,
+      desired,
+      service,
+      mustComplete: mustComplete(revision, step, desired),
+      mustBeHealthy: mustBeHealthy(revision, step),
+      now,
+    },
     step,
   );
   return verdict.state === 'going' ? step : { ...step, ...verdict };
@@ -109,8 +119,6 @@ export function obstacleOf(applying: Applying, steps: readonly Step[], step: Ste
         : beforeService(applying, steps, step);
   return worstOf([...first.map((other) => behind(other, 'is removed')), ...own]);
 }
-
-const goals = { started: 'has started', healthy: 'is healthy', completed: 'has completed' } as const;
 
 /** The updates that a service relies on. One may still fail, although the services between the two are done. */
 const updatesUnder = (applying: Applying, steps: readonly Step[], name: string): Step[] =>
@@ -152,7 +160,7 @@ function beforeService(applying: Applying, steps: readonly Step[], step: Step) {
     const guid = other.state === 'going' ? guidOf(application, service) : undefined;
     const lrp = guid && condition === 'started' ? ownLrp(state, application.name, guid) : undefined;
     if (lrp && hasStarted(state, lrp, now)) return undefined;
-    return behind(other, goals[condition]);
+    return behind(other, conditionTexts[condition]);
   });
   return [
     ...givers.map((other) => behindAll(applying, other, 'is updated')),

@@ -13,7 +13,7 @@ import { spanOf } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { type CellId } from '../../model/ids.ts';
+import type { CellId } from '../../model/ids.ts';
 import { openPreparations, phaseOf, watchEndOf } from '../../model/rollout.ts';
 import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
@@ -21,7 +21,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { recordsOf } from '../rows.ts';
 import { placesOnCells } from '../volumes/data-places.ts';
 import { failureOf, isOver } from './after-steps.ts';
-import { type Applying, guidOf, isApplying, mustComplete, ownLrp } from './records.ts';
+import { type Applying, guidOf, isApplying, mustBeHealthy, mustComplete, ownLrp } from './records.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
 import { obstacleOf } from './steps.ts';
 import { volumesIn } from './volumes.ts';
@@ -225,7 +225,8 @@ function stepView(applying: Applying, step: Step): Step {
   const lrp = guid && ownLrp(state, application.name, guid);
   if (!lrp || lrp.generation !== step.definition || activeRollout(state, lrp.guid)) return { ...step, text };
   const { wanted, completed } = serviceHealth(state, lrp, now);
-  return { ...step, text, ...(wanted > 0 && completed === wanted && { state: 'done' }) };
+  const isDone = wanted > 0 && completed === wanted && !mustBeHealthy(applying.revision, step);
+  return { ...step, text, ...(isDone && { state: 'done' }) };
 }
 
 /** Its cell starts no second writer of a host directory or a `VOLUME`. */

@@ -9,9 +9,9 @@ import { type Rollout, watchEndOf } from '../../model/rollout.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import { afterSteps } from './after-steps.ts';
 import { hasCompleted } from './completed.ts';
-import { type Applying, guidOf, mustComplete, ownLrp } from './records.ts';
+import { type Applying, guidOf, mustBeHealthy, mustComplete, ownLrp } from './records.ts';
 import { hasDueSchedules } from './schedules.ts';
-import { isAllNew } from './service-health.ts';
+import { hasRelapsed, isAllNew } from './service-health.ts';
 
 /** The update to the definition of this step. An earlier apply may have begun it. */
 export function updateOf(
@@ -30,14 +30,18 @@ export function stepWatchedUntil(applying: Applying, step: Step): number | undef
   const until = watchEndOf(rollout);
   const desired = rollout && ownLrp(state, application.name, rollout.guid);
   if (until === undefined || desired === undefined) return undefined;
-  return isAllNew({ state, desired, now, mustComplete: mustComplete(revision, step, desired) })
-    ? until
-    : undefined;
+  const goals = {
+    mustComplete: mustComplete(revision, step, desired),
+    mustBeHealthy: mustBeHealthy(revision, step),
+  };
+  return isAllNew({ state, desired, now, ...goals }) ? until : undefined;
 }
 
 /** Undefined: more than watches is left of the apply, or nothing. */
 export function watchedUntil(applying: Applying): number | undefined {
-  const open = applying.application.apply.steps.filter(({ state }) => state !== 'done');
+  const open = applying.application.apply.steps.filter(
+    (step) => step.state !== 'done' || hasRelapsed(applying, step),
+  );
   const ends = open.flatMap((step) => stepWatchedUntil(applying, step) ?? []);
   if (open.length === 0 || ends.length < open.length || hasDueSchedules(applying, open)) return undefined;
   return Math.max(...ends);

@@ -3,17 +3,22 @@
  * last definition that it was told.
  */
 
+import { isSameHostname } from '../../api/cells/cell-protocol.ts';
 import type { AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
+import { hasMounts } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey, strayEndKey, taskKey } from '../../store/core/keys.ts';
 import { secretsStamp } from '../../store/core/secrets.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
+import { dependencyDepthOf } from '../applications/dependencies.ts';
 import { directoryGrantsFor } from '../limits/core/directory-grants.ts';
 import { runOrderFor } from '../lrps/earlier-runs.ts';
 import { mustAskFirst } from '../lrps/missed-starts.ts';
+import { awaitedPortsOf } from '../updates/core/client-ports.ts';
 import { volumesFor } from '../volumes/cell-view.ts';
+import { hostnameFor } from '../volumes/core/hostnames.ts';
 import {
   type AssignmentDifference,
   type AssignmentItem,
@@ -168,13 +173,21 @@ function claimItem(state: ClusterState, ref: ActualRef, sent: SentAssignments): 
   const desired = lrpOf(state, record.value) ?? told?.desired;
   if (desired === undefined) return undefined;
   const stamp = secretsStamp(state, desired);
+  const hostname = hasMounts(desired) ? hostnameFor(state, desired, record.value) : undefined;
   // The usual case: nothing changed since the last message.
-  if (told?.actual === record.value && told.desired === desired && told.secretsStamp === stamp) return before;
+  const isSame = told?.actual === record.value && told.desired === desired && told.secretsStamp === stamp;
+  if (isSame && isSameHostname(told.hostname, hostname)) return before;
+
+  const dependencyDepth = dependencyDepthOf(state, desired);
+  const awaitedPorts = awaitedPortsOf(state, record.value);
   const run = runOrderFor(state, desired, record.value);
   const lrp = {
     actual: record.value,
     desired,
     ...(run && { run }),
+    ...(hostname && { hostname }),
+    ...(dependencyDepth > 0 && { dependencyDepth }),
+    ...(awaitedPorts && { awaitedPorts }),
     ...(mustAskFirst(state, desired, record.value) && { asksFirst: true }),
     ...(stamp === undefined ? {} : { secretsStamp: stamp }),
   };

@@ -17,6 +17,7 @@ import { defaults } from '../../model/defaults.ts';
 import { encode } from '../../store/core/codec.ts';
 import { eventKey, presenceKey } from '../../store/core/keys.ts';
 import { mayBeCut } from '../../store/core/older-hosts.ts';
+import { unmetDependency } from '../applications/dependencies.ts';
 import { type CellContext, slotOf } from '../cell-report.ts';
 import { sourcesForCell } from '../images/registry-sources.ts';
 import { refuseMissedStart } from '../lrps/missed-starts.ts';
@@ -24,7 +25,7 @@ import { certificateForCell } from '../routes/https/sealed.ts';
 import { requestsForCell } from '../routes/open-requests.ts';
 import { valueForCell } from '../secrets/values.ts';
 import { targetOf } from '../sinks/targets.ts';
-import { openVolume, reportVolumes } from '../volumes/cell-requests.ts';
+import { openVolume, recordHostname, reportVolumes } from '../volumes/cell-requests.ts';
 import { confirmClaims } from './cell-confirm.ts';
 import { reportCrashed, reportStarted, reportStopped } from './cell-instances.ts';
 import { reportTaskCompleted, reportTaskRejected, reportTaskStarted } from './cell-tasks.ts';
@@ -69,7 +70,9 @@ const handlers: Handlers = {
   register,
   heartbeat,
   started: (context, params) =>
-    settledOnce(context, 'started', params, () => reportStarted(context, params)).then(empty),
+    settledOnce(context, 'started', params, () =>
+      reportStarted(context, params).then(() => recordHostname(context, params)),
+    ).then(empty),
   crashed: (context, params) =>
     settledOnce(context, 'crashed', params, () => reportCrashed(context, params)).then(empty),
   stopped: (context, params) =>
@@ -83,6 +86,7 @@ const handlers: Handlers = {
   sources: sourcesForCell,
   sink: (context, params) => targetOf(context, params, context.signal),
   mayStart: (context, params) => refuseMissedStart(context, params).then(empty),
+  unmetDependency,
   openVolume,
   reportVolumes,
   confirm: confirmClaims,

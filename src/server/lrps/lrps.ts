@@ -6,6 +6,7 @@ import { autoscaleChanges } from '../../api/lrps/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { hasHttpOptions } from '../../model/check.ts';
 import {
   updateLrp as applyUpdate,
   type DesiredLrp,
@@ -90,6 +91,7 @@ export async function createLrp(
   const later = laterOptionOf(body);
   if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
   if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
+  if (hasHttpOptions(body)) refuseOlderHosts(context.replica.state, capabilities.httpCheckOptions);
   if (logLimitOf(body)) refuseOlderHosts(context.replica.state, capabilities.logLimits);
   if (body.entrypoint !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'custom entrypoints');

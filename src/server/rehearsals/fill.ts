@@ -96,14 +96,16 @@ async function fill(
         stored,
         filled.map(({ set: _set, ...one }) => ({ ...one, isFilled: true })),
       ),
-      puts: filled.map(({ id, name, set }, place) => {
+      puts: filled.map(({ id, name, set, from }, place) => {
         const own = decodeRecord('volume', records[place]);
         if (own?.id !== id || own.isNew !== true)
           throw new SkepError(
             'ResourceConflict',
             `the test copy of volume ${name} was modified concurrently`,
           );
-        const { hold: _hold, ...next } = switchData(own, { id: set, cellId }, clock.now());
+        const real = realVolume(work, from);
+        const hostnames = (from.backup && real.backup?.last?.hostnames) ?? real.hostnames;
+        const { hold: _hold, ...next } = switchData(own, { id: set, cellId, hostnames }, clock.now());
         return put(volumeKey(own), next);
       }),
     }),

@@ -13,6 +13,7 @@ import { addressAt } from '../../model/service.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { listedInstance } from '../services/core/listed-service.ts';
+import { portAliasesOf } from '../updates/core/client-ports.ts';
 import type { EdgeReport } from './feed.ts';
 import { hostState, tooOld } from './host-state.ts';
 import { certificateViews } from './https/views.ts';
@@ -145,7 +146,7 @@ function countsOf(
   const [lrp, service] = [state.desired.get(guid)?.value, state.services.get(guid)?.value];
   if (lrp === undefined || !isLiving(state, guid)) return { ready: 0 };
   const ready = instancesOf(state, guid).filter((actual) => {
-    const listed = service && listedInstance(actual, service);
+    const listed = service && listedInstance(actual, service, portAliasesOf(state, guid));
     return listed?.ready && listed.ports.some((one) => one.containerPort === port && one.protocol === 'tcp');
   });
   return { ready: ready.length, wanted: wantedInstances(lrp) };

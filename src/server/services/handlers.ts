@@ -11,6 +11,7 @@ import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { meshSteps } from '../mesh/path-handlers.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { recordsOf } from '../rows.ts';
+import { portAliasesOf } from '../updates/core/client-ports.ts';
 import { listeningOf, withConnections } from './connections.ts';
 import { listedHead, listedInstance } from './core/listed-service.ts';
 import { findService, instanceSteps, parseDialled, traceService } from './core/service-trace.ts';
@@ -22,7 +23,7 @@ function viewOf(state: ClusterState, lrp: DesiredLrp): ServiceView | undefined {
   if (service === undefined) return undefined;
   const instances = [...(state.actual.get(lrp.guid)?.values() ?? [])]
     .flatMap((slots) => recordsOf(slots))
-    .flatMap((actual) => listedInstance(actual, service) ?? [])
+    .flatMap((actual) => listedInstance(actual, service, portAliasesOf(state, service.guid)) ?? [])
     .sort((a, b) => a.index - b.index);
   return { ...listedHead(lrp, service), instances, wanted: lrp.instances };
 }

@@ -14,6 +14,7 @@ import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Service } from '../../model/service.ts';
 import { actualKey, desiredKey, serviceKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { portAliasesOf } from '../updates/core/client-ports.ts';
 import type { ListDifference } from './core/list-parts.ts';
 import { listedHead, listedInstance, type ServiceHead } from './core/listed-service.ts';
 
@@ -144,7 +145,7 @@ export class ServiceCatalogue {
     const records = state.actual.get(service.guid)?.get(index);
     return slots.flatMap((slot) => {
       const record = records?.[slot];
-      const instance = record && listedInstance(record.value, service);
+      const instance = record && listedInstance(record.value, service, portAliasesOf(state, service.guid));
       if (instance === undefined) return [];
       const address = record?.value.netInfo?.address ?? '';
       const count = this.#hosts.get(instance.cell)?.count ?? 0;

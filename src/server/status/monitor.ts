@@ -13,6 +13,7 @@ import { DiskTrends } from '../cells/disk-trends.ts';
 import type { Dispatcher } from '../context.ts';
 import { type CensusContext, ImageCensus } from '../images/census.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
+import { BackendWatch } from '../routes/backend-watch.ts';
 import { RouteErrors } from '../routes/route-errors.ts';
 
 export interface MonitorOptions extends CensusContext, Pick<ExpiryOptions, 'authorities'> {
@@ -24,11 +25,13 @@ export class Monitor {
   readonly #options: MonitorOptions;
   readonly #disks = new DiskTrends();
   readonly #routes = new RouteErrors();
+  readonly #backends: BackendWatch;
   readonly #images: ImageCensus;
   readonly #expiry: ExpiryWatch;
 
   constructor(options: MonitorOptions) {
     this.#options = options;
+    this.#backends = new BackendWatch(options);
     this.#images = new ImageCensus(options);
     this.#expiry = new ExpiryWatch(options);
   }
@@ -36,6 +39,7 @@ export class Monitor {
   problems(state: ClusterState, now: Millis): FoundProblem[] {
     return [
       ...this.#disks.problems(state),
+      ...this.#backends.problems(state),
       ...this.#routes.problems(state, now),
       ...this.#images.problems,
       ...this.#expiry.problems(state, now),
@@ -49,7 +53,11 @@ export class Monitor {
     const stop = edge?.onReport(() =>
       this.#routes.count(replica.state, () => edge.reports().values(), clock.now()),
     );
-    const others = Promise.all([this.#images.run(signal), this.#expiry.run(signal)]);
+    const others = Promise.all([
+      this.#backends.run(signal),
+      this.#images.run(signal),
+      this.#expiry.run(signal),
+    ]);
     do {
       this.#disks.sample(replica.state, figures, clock.now());
     } while (await pause(clock, diskSampleMs, signal));

@@ -1,6 +1,6 @@
 /** Pauses an update, lets it continue, or returns to the definition before. */
 import { SkepError } from '../../base/core/errors.ts';
-import type { Rollout } from '../../model/rollout.ts';
+import { type Rollout, type RolloutProblemCode } from '../../model/rollout.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { continueUpdate, pauseUpdate, returnUpdate, type UpdateStep } from '../../store/core/updates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
@@ -22,6 +22,7 @@ export async function recallUpdate(
   { guid, id }: Rollout,
   text: string,
   call: Call,
+  code: RolloutProblemCode = 'earlier',
 ): Promise<void> {
   const { state } = context.replica;
   await write(context, call, [desiredKey(guid), rolloutKey(guid)], ([record, rolloutRecord]) => {
@@ -29,7 +30,7 @@ export async function recallUpdate(
     const change = stored?.change;
     if (stored?.id !== id || change === undefined || change.back !== undefined) return { result: undefined };
     const { ended: _ended, ...rollout } = stored;
-    const back = { now: context.clock.now(), problem: { code: 'earlier', text } };
+    const back = { now: context.clock.now(), problem: { code, text } };
     const step = returnUpdate(state, livingLrp(state, guid, record), { ...rollout, change }, back);
     const message = `rolling back to definition ${change.from} because ${text}`;
     const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });

@@ -18,6 +18,7 @@ import {
 } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import { type Rollout, rolloutAtOnceMax, watchEndOf } from '../../model/rollout.ts';
+import type { RouteSpec } from '../../model/route.ts';
 import { changedFields } from '../../model/same-meaning.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
@@ -38,6 +39,8 @@ export interface PinnedRequest extends UpdateRequest {
   readonly imageDigest: string | undefined;
   /** Routes that may lose their port, because the caller moves them afterwards. */
   readonly ownRoutes?: readonly string[];
+  /** What those routes will be afterwards. */
+  readonly nextRoutes?: readonly RouteSpec[];
 }
 
 export interface RequestedUpdate {

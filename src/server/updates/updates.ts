@@ -9,11 +9,12 @@ import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { hasHttpOptions } from '../../model/check.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import { scaledCause } from '../../model/event-facts.ts';
 import { logLimitOf } from '../../model/log-limit.ts';
-import type { Rollout, RolloutChange } from '../../model/rollout.ts';
+import { type Rollout, type RolloutChange, rolloutAtOnceMax } from '../../model/rollout.ts';
 import { hasSteps } from '../../model/step-tree.ts';
 import { lrpAt, newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
@@ -31,6 +32,8 @@ import { uniquesOf } from '../services/service-refusals.ts';
 import { storageUniques } from '../volumes/admit.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { findAwaitedPorts } from './awaited-ports.ts';
+import { clientPortsOf, nextPortAliases } from './core/client-ports.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
 import { unfinishedTask } from './unfinished-task.ts';
 import { openRollout, type PinnedRequest, type RequestedUpdate, requestedUpdate } from './update-request.ts';
@@ -78,12 +81,15 @@ export async function beginUpdate(
   const { state } = context.replica;
   const { guid } = shown;
   const { imageDigest } = body;
-  if (asksDockerDefaults(body.change) && !asksDockerDefaults(shown))
-    refuseOlderHosts(state, capabilities.dockerDefaults);
-  if (logLimitOf(body.change) && !logLimitOf(shown)) refuseOlderHosts(state, capabilities.logLimits);
-  if (hasSteps(body.change)) refuseOlderHosts(state, capabilities.steps);
-  const withoutImage = await cellsWithoutImages(context, shown, body, imageDigest, call.signal);
+  refuseUnsupported(state, shown, body);
+
   const service = body.service ?? undefined;
+  const reached = body.service === undefined ? shown : { service };
+  const ports = clientPortsOf(state, shown, reached, body.nextRoutes, body.ownRoutes);
+  const [withoutImage, awaitedPorts] = await Promise.all([
+    cellsWithoutImages(context, shown, body, imageDigest, call.signal),
+    findAwaitedPorts(context, shown, body, ports, call.signal),
+  ]);
   const notes = service && (await admitService(context, { ...shown, service }, shown, call.signal));
   await refuseSwarmPorts(context, body.change?.fixedPorts ?? [], shown, call.signal);
   const number = newNumber(state, shown);
@@ -111,7 +117,9 @@ export async function beginUpdate(
     if (isTaken || taskRecord !== undefined) throw changedMeanwhile(guid);
     const earlier = unfinishedTask(state, running, body.before !== undefined);
     const before = body.before === undefined ? earlier : { task, args: body.before };
-    const rollout = rolloutOf(context, call, requested, { ...body, before, withoutImage });
+    const portAliases = nextPortAliases(state, desired, next, ports);
+    const policy = { ...body, before, withoutImage, awaitedPorts, portAliases };
+    const rollout = withoutOldStarts(rolloutOf(context, call, requested, policy), desired, next);
     const author = { at, by: call.actor, message: body.message };
     const made = isKnown ? undefined : newDefinition(state, next, author, from);
     return {
@@ -136,12 +144,21 @@ export async function beginUpdate(
   return { revision, ...result, ...withNotes(notes, ofImages) };
 }
 
+function refuseUnsupported(state: ClusterState, shown: DesiredLrp, { change }: UpdateRequest): void {
+  if (asksDockerDefaults(change) && !asksDockerDefaults(shown))
+    refuseOlderHosts(state, capabilities.dockerDefaults);
+  if (logLimitOf(change) && !logLimitOf(shown)) refuseOlderHosts(state, capabilities.logLimits);
+  if (hasHttpOptions(change)) refuseOlderHosts(state, capabilities.httpCheckOptions);
+  if (hasSteps(change)) refuseOlderHosts(state, capabilities.steps);
+}
+
 const changedMeanwhile = (guid: string): SkepError =>
   new SkepError('ResourceConflict', `${guid} was modified concurrently: nothing was changed`, {
     hint: `review the latest changes: skep history ${guid}`,
   });
 
-type Policy = Omit<UpdateRequest, 'before'> & Pick<RolloutChange, 'before' | 'withoutImage'>;
+type Policy = Omit<UpdateRequest, 'before'> &
+  Pick<RolloutChange, 'before' | 'withoutImage' | 'awaitedPorts' | 'portAliases'>;
 
 function rolloutOf(
   { rng, clock }: ApiContext,
@@ -158,6 +175,8 @@ function rolloutOf(
     before,
     backPace,
     withoutImage = [],
+    awaitedPorts = [],
+    portAliases = [],
   }: Policy,
 ): Rollout {
   const rest = {
@@ -166,6 +185,8 @@ function rolloutOf(
     ...(before === undefined ? {} : { before }),
     ...(backPace === undefined ? {} : { backPace }),
     ...(withoutImage.length === 0 ? {} : { withoutImage }),
+    ...(awaitedPorts.length > 0 && { awaitedPorts }),
+    ...(portAliases.length > 0 && { portAliases }),
   };
   return {
     v: 1,
@@ -179,6 +200,14 @@ function rolloutOf(
     turns: [],
     change: { from, to: next.generation, steadyMs, watchMs, stopFirst, ...rest },
   };
+}
+
+/** An instance starts with the old definition until its turn, so those of a stopped service all get their turn at once. */
+function withoutOldStarts(rollout: Rollout, before: DesiredLrp, { instances }: DesiredLrp): Rollout {
+  const isStaged = (rollout.change?.before ?? rollout.change?.canary) !== undefined;
+  if (before.instances > 0 || before.everyCell || instances < 2 || isStaged) return rollout;
+  const length = Math.min(instances, rolloutAtOnceMax);
+  return { ...rollout, turns: Array.from({ length }, (_, index) => ({ index, since: rollout.at })) };
 }
 
 function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {

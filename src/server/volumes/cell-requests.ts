@@ -29,6 +29,7 @@ import {
   slotOf,
 } from '../cell-report.ts';
 import { put } from '../write.ts';
+import { withHostname, writtenVolumes } from './core/hostnames.ts';
 import { snapshotDue, type Writing, withSnapshot, withWriter, writerFacts } from './core/volume-snapshots.ts';
 import { earlierData, foundSets } from './found.ts';
 import { knownText, waysOn } from './known-text.ts';
@@ -223,6 +224,25 @@ function refuseOldDefinition(state: ClusterState, { guid, generation }: DesiredL
   const change = activeRollout(state, guid)?.change;
   if (change !== undefined && change.back === undefined) return;
   throw new SkepError('InvalidStateTransition', `definition ${generation} of ${guid} is no longer current`);
+}
+
+/** Records a running instance's hostname with the volumes that it writes to. */
+export async function recordHostname(
+  context: CellContext,
+  { guid, index, instanceGuid, hostname }: CellRequestParams<'started'>,
+): Promise<void> {
+  if (hostname === undefined) return;
+  const { state } = context.replica;
+  const actual = state.actual.get(guid)?.get(index)?.ordinary?.value;
+  if (actual?.instanceGuid !== instanceGuid || actual.cellId !== context.cellId) return;
+  const lrp = lrpOf(state, actual);
+  if (lrp === undefined) return;
+
+  for (const seen of writtenVolumes(state, lrp, actual)) {
+    await settle(context, seen, true, (volume) => ({
+      next: volume?.data === seen.data ? withHostname(volume, lrp, index, hostname) : volume,
+    }));
+  }
 }
 
 /** Stores the sizes that a cell has measured, and removes the orders to delete that it has dealt with. */

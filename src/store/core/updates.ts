@@ -3,6 +3,7 @@
 import { type Definition, definedBy } from '../../model/definition.ts';
 import { type DesiredLrp, redefineLrp } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
+import { withPublishedPortsOf } from '../../model/port-alias.ts';
 import type { Rollout, RolloutChange, RolloutProblem } from '../../model/rollout.ts';
 import { lrpAt } from './definitions.ts';
 import type { ClusterState } from './state.ts';
@@ -70,7 +71,8 @@ export function returnUpdate(
       back: { at: now, ...who, problem },
     },
   };
-  const lrp = redefineLrp(desired, definedBy(before), change.from, now);
+  const republished = withPublishedPortsOf(desired, change.from, change.portAliases);
+  const lrp = redefineLrp(republished, definedBy(before), change.from, now);
   const record = state.definitions.get(desired.guid)?.get(change.to);
   if (record === undefined) return { next, lrp };
   const failed = {

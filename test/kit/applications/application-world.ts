@@ -11,16 +11,17 @@ import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
 import type { HeldImage, ImageNews } from '../../../src/api/images/image-shapes.ts';
-import { type KeptData } from '../../../src/api/volumes/kept-data.ts';
+import type { InstanceActivity } from '../../../src/api/lrps/instance-activity.ts';
+import type { KeptData } from '../../../src/api/volumes/kept-data.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import { wordsOf } from '../../../src/model/capabilities.ts';
-import { type CellPresence } from '../../../src/model/cell.ts';
+import type { CellPresence } from '../../../src/model/cell.ts';
 import type { DesiredLrp } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
-import { type ImageDirectories } from '../../../src/model/image-data.ts';
+import type { ImageDirectories } from '../../../src/model/image-data.ts';
 import { createBrain } from '../../../src/scheduler/brain.ts';
 import { createPlanner } from '../../../src/scheduler/planner.ts';
 import { applier } from '../../../src/server/applications/applier.ts';
@@ -116,6 +117,10 @@ export class ApplicationWorld {
   readonly dockerVolumes: DockerVolume[] = [];
   /** The owner of each directory that has joined a volume, by its path from the mount. */
   readonly joined = new Map<string, string>();
+  /** Where every container listens. Undefined: the hosts cannot tell. */
+  listens: string[] | undefined;
+  /** What the hosts say they are doing with any instance. */
+  activity: Partial<InstanceActivity> = { phase: 'running' };
   readonly git = new FakeGit();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
@@ -136,7 +141,15 @@ export class ApplicationWorld {
             ? { held: this.#held(request.image) }
             : request.kind === 'volume' && request.ask.action === 'joined'
               ? { owner: this.joined.get(request.ask.below) }
-              : { taken: [], hostname: cellId, volumes: cellId === 'a' ? this.dockerVolumes : [] };
+              : {
+                  ...this.activity,
+                  cellId,
+                  at: 0,
+                  listens: this.listens,
+                  taken: [],
+                  hostname: cellId,
+                  volumes: cellId === 'a' ? this.dockerVolumes : [],
+                };
         await right.send(
           packFrame(
             'stdout',
@@ -200,6 +213,10 @@ export class ApplicationWorld {
     for (const cellId of ['a', 'b']) await world.setCell(cellId, true);
     await world.elect();
     return world;
+  }
+
+  get context(): ApiContext {
+    return this.#context;
   }
 
   get state(): ClusterState {

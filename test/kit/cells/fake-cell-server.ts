@@ -4,6 +4,7 @@
  * servers, quorum and connections.
  */
 import {
+  type AssignedLrp,
   type CellRequestName,
   type CellRequestParams,
   cellLinkPath,
@@ -90,6 +91,9 @@ export class FakeServers {
   /** Answers with the value of a secret or file. */
   secret: (asked: CellRequestParams<'secret'>) => string = ({ name }) => `value of ${name}`;
   secretsStamp: string | undefined;
+  /** Added to every assignment. */
+  startTerms: Partial<AssignedLrp> = {};
+  unmetDependency: string | undefined;
   presence: CellPresence | undefined;
   leaseId: string | undefined;
   #revision = 1;
@@ -330,6 +334,7 @@ export class FakeServers {
       sources: () => ({}),
       sink: () => ({}),
       mayStart: () => ({}),
+      unmetDependency: () => ({ reason: this.unmetDependency }),
       openVolume: () => ({}),
       reportVolumes: () => ({}),
     };

@@ -88,6 +88,7 @@ export function runFrom(container: FakeContainer, at: number, lines: readonly st
     finishedAt: undefined,
     exitCode: undefined,
     pid: 1_000 + number,
+    hostname: container.spec.options?.hostname ?? container.id,
     ipAddress: container.spec.networkOf
       ? ''
       : (container.spec.place?.address ?? `172.17.${number >> 8}.${number & 255}`),

@@ -1,7 +1,9 @@
 /** A state for each problem of LRPs, tasks, schedules, routes, images, repositories, alerts and sinks. */
+import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import { closedText } from '../../../src/server/alerts/core/health.ts';
 import { ImageCensus } from '../../../src/server/images/census.ts';
+import { BackendWatch } from '../../../src/server/routes/backend-watch.ts';
 import { RouteErrors } from '../../../src/server/routes/route-errors.ts';
 import { inlineDefinition } from '../../../src/store/core/definitions.ts';
 import { keyOf, pushedImagePrefix, routeKey } from '../../../src/store/core/keys.ts';
@@ -114,6 +116,20 @@ const sinkSays = (progress: object): Scenario => ({
   },
 });
 
+function orphanedRoute(): Scenario {
+  let watch: BackendWatch | undefined;
+  return {
+    records: [route('a.test', 'gone')],
+    context: () => ({ monitor: { problems: (state) => watch?.problems(state) ?? [] } }),
+    async prepare({ replica }) {
+      const dispatcher = { openStream: () => Promise.reject(new Error('no host is connected')) };
+      watch = new BackendWatch({ replica, dispatcher, clock: systemClock });
+      for (let checks = 0; checks < 2; checks++) await watch.check(new AbortController().signal);
+    },
+    advises: ['why a.test'],
+  };
+}
+
 function failingRoute(): Scenario {
   const errors = new RouteErrors();
   const reports = () => [{ rows: [{ route: 'a.test', guid: 'web', rate: 10, errorRate: 10 }] }] as never;
@@ -190,6 +206,7 @@ export const workScenarios = {
     ],
     advises: ['why a.test'],
   },
+  'route.unreachable': orphanedRoute(),
   'route.errors': failingRoute(),
   'certificate.unhealthy': {
     records: [

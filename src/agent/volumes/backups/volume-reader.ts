@@ -99,9 +99,16 @@ export class VolumeReader {
     options: Pick<PassOptions, 'of' | 'parent' | 'signal'>,
     newestMtime?: number,
   ): Promise<Pass> {
-    const { volume, writers } = this.ask;
+    const { volume, writers, hostnames } = this.ask;
     const source = typeof options.of === 'string' ? volume.data : `${volume.data}:copy`;
-    const notes = { volume: volumeText(volume), writers, source, syncedAt: this.#syncedAt, newestMtime };
+    const notes = {
+      volume: volumeText(volume),
+      writers,
+      hostnames,
+      source,
+      syncedAt: this.#syncedAt,
+      newestMtime,
+    };
     const onProgress = (percent: number): void => {
       if (options.of !== 'paused') this.#work.report(`${percent}% read`);
     };

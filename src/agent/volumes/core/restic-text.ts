@@ -1,8 +1,10 @@
 /** What restic is told, and what its answers mean. */
+
 import { z } from 'zod';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
 import type { BackupTarget } from '../../../model/backup-target.ts';
+import { recordedHostnameSchema } from '../../../model/hostname.ts';
 import type { Backup, BackupKeys, Retention, Writer } from '../../../model/volume-backup.ts';
 import { readOnlyPlaces } from './volume-doctor.ts';
 
@@ -17,6 +19,7 @@ export const unfinishedTag = 'skep-unfinished';
 export interface Notes {
   readonly volume: string;
   readonly writers: readonly Writer[];
+  readonly hostnames?: Backup['hostnames'];
   /** The set of data and the way in which it was read. Times of files compare only between passes with the same one. */
   readonly source: string;
   /** When all writes were last flushed to the disk before the pass. */
@@ -35,13 +38,21 @@ const tag = (name: string, value: string | number): string => `${name}=${`${valu
 export const volumeTag = (volume: string): string => tag('volume', volume);
 export const bytesTag = (bytes: number): string => tag('bytes', bytes);
 
-export const tagsOf = ({ volume, writers, source, syncedAt, newestMtime }: Notes): string[] => [
+export const tagsOf = ({
+  volume,
+  writers,
+  hostnames = [],
+  source,
+  syncedAt,
+  newestMtime,
+}: Notes): string[] => [
   unfinishedTag,
   volumeTag(volume),
   tag('source', source),
   tag('synced', syncedAt),
   ...(newestMtime === undefined ? [] : [tag('mtime', newestMtime)]),
   ...writers.map(({ guid, definition, image }) => tag('lrp', `${guid}#${definition}#${image}`)),
+  ...hostnames.map(({ service, index, name }) => tag('hostname', `${service}#${index}#${name}`)),
 ];
 
 const listSchema = z.array(
@@ -71,6 +82,10 @@ export function snapshotsIn(json: string): Snapshot[] {
       const [guid = '', definition, image = ''] = text.split('#');
       return { guid, definition: Number(definition) || 0, image };
     });
+    const hostnames = values('hostname').flatMap((text) => {
+      const [service, index, name] = text.split('#');
+      return recordedHostnameSchema.safeParse({ service, index: Number(index), name }).data ?? [];
+    });
     return [
       {
         id,
@@ -82,6 +97,7 @@ export function snapshotsIn(json: string): Snapshot[] {
         newestMtime: values('mtime').map(Number)[0],
         bytes: Number(values('bytes')[0]) || 0,
         writers,
+        ...(hostnames.length > 0 && { hostnames }),
       },
     ];
   });
@@ -89,8 +105,8 @@ export function snapshotsIn(json: string): Snapshot[] {
 }
 
 export const backupsAmong = (snapshots: readonly Snapshot[]): Backup[] =>
-  snapshots.flatMap(({ isBackup, id, at, volume, bytes, writers }) =>
-    isBackup ? [{ id, at, volume, bytes, writers }] : [],
+  snapshots.flatMap(({ isBackup, id, at, volume, bytes, writers, hostnames }) =>
+    isBackup ? [{ id, at, volume, bytes, writers, ...(hostnames && { hostnames }) }] : [],
   );
 
 const passLineSchema = z.object({

@@ -109,7 +109,9 @@ export class Causes {
     if (code === 'schedule.failed') return [this.#ofSchedule(one)];
     if (code === 'instance.stuck') return [this.#ofStuck(one)];
     if (code === 'task.failed' || code === 'task.unplaced') return [this.#ofTask(one)];
-    if (code === 'route.errors' || code === 'route.login') return [this.#ofRoute(one)];
+    if (code === 'route.errors')
+      return [this.#ofRoute(one) ?? this.#find(['route.unreachable'], one.subject)];
+    if (code === 'route.login') return [this.#ofRoute(one)];
     if (code === 'address.unhealthy')
       return chosenEdgeHosts(this.#scene.state).map((host) => this.#recent(this.#find(['cell.lost'], host)));
     if (code.startsWith('volume.')) return [this.#ofVolume(one)];

@@ -1,6 +1,6 @@
 /** The difference between what a cell was told last and what it must know now. */
 
-import type { AssignedLrp } from '../../../api/cells/cell-protocol.ts';
+import { type AssignedLrp, isSameHostname } from '../../../api/cells/cell-protocol.ts';
 import { definitionOf } from '../../../model/desired-lrp.ts';
 import type { Task } from '../../../model/task.ts';
 
@@ -47,6 +47,8 @@ function isSame(told: AssignmentItem | undefined, item: AssignmentItem): boolean
   if (!('lrp' in told && 'lrp' in item)) return true;
   const [before, after] = [told.lrp, item.lrp];
   return (
-    before.secretsStamp === after.secretsStamp && definitionOf(before.desired) === definitionOf(after.desired)
+    before.secretsStamp === after.secretsStamp &&
+    isSameHostname(before.hostname, after.hostname) &&
+    definitionOf(before.desired) === definitionOf(after.desired)
   );
 }

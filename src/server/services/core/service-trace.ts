@@ -7,6 +7,7 @@ import { hostProblemText } from '../../../api/status/status-text.ts';
 import type { HostProblem } from '../../../model/host-problem.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { tcpMappingOf } from '../../../model/port-alias.ts';
 import { applicationZone, networkZone, type Protocol, serviceZone } from '../../../model/service.ts';
 
 export interface Dialled {
@@ -216,7 +217,12 @@ export function instanceSteps(
   const steps = ready.map((one) =>
     unreached?.has(one.cell)
       ? silentStep(guid, one, unreached.get(one.cell))
-      : listenStep(guid, one, port, listening.get(one.instanceGuid)),
+      : listenStep(
+          guid,
+          one,
+          tcpMappingOf(one.ports, port)?.targetPort ?? port,
+          listening.get(one.instanceGuid),
+        ),
   );
   for (const one of waiting) {
     const text = `${instanceName(guid, one.index)} on ${one.cell} is running but not ready`;
@@ -242,7 +248,7 @@ function silentStep(
   };
 }
 
-function listenStep(
+export function listenStep(
   guid: string,
   { index, cell }: ListedInstance,
   port: number,

@@ -148,7 +148,13 @@ async function partOf({ context, signal }: Job, volume: Volume): Promise<Part> {
     volume,
     settings,
     note,
-    ask: { volume: { id, data, domain, name, epoch }, repository, ...who, mayCreate },
+    ask: {
+      volume: { id, data, domain, name, epoch },
+      repository,
+      hostnames: volume.hostnames,
+      ...who,
+      mayCreate,
+    },
   };
 }
 

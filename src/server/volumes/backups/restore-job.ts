@@ -237,7 +237,10 @@ function switchToRestored(volume: Volume, job: JobOf<Kind>, set: string, at: num
   // Nobody knows how old an archive is.
   const madeAt = backup?.at ?? (hadData ? 0 : at);
   const restored = { at, epoch: volume.epoch + 1, backup, aside: hadData ? volume.data : undefined };
-  return { ...switchData(volume, { id: set, cellId: job.to, at: madeAt }, at), restored };
+  return {
+    ...switchData(volume, { id: set, cellId: job.to, at: madeAt, hostnames: backup?.hostnames }, at),
+    restored,
+  };
 }
 
 function oldCopyText(before: Volume, after: Volume): string {

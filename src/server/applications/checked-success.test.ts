@@ -1,0 +1,137 @@
+/** A deployment succeeds only if its services work, and clients keep reaching them. */
+
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildService,
+  buildShop,
+  stepsOf,
+} from '../../../test/kit/applications/application-world.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { BackendWatch } from '../routes/backend-watch.ts';
+import { awaitedPortsOf } from '../updates/core/client-ports.ts';
+import { dependencyDepthOf, unmetDependency } from './dependencies.ts';
+
+const guid = 'shop_web' as ProcessGuid;
+const healthcheck = { test: ['CMD', 'false'], intervalMs: 2_000, retries: 2 };
+const failing = { check: 'cmd:false', purpose: 'liveness', output: 'no socket', isUnhealthy: true } as const;
+
+test('a dependency that exits with 0 does not satisfy service_healthy', async () => {
+  const world = await ApplicationWorld.begin();
+  const db = buildService('db', { run: 'exit 0', completes: 'may', healthcheck });
+  const view = await world.up(buildShop([db, buildService('web', {}, { db: 'healthy' })]));
+  expect(stepsOf(view)).toEqual(['db create failed', 'web create skipped']);
+});
+
+test('a service that crashes after its step has finished fails the deployment', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.apply(buildShop([buildService('db'), buildService('web', {}, { db: 'healthy' })]));
+  await world.until(() => world.lrp('web') !== undefined);
+  world.badImages.add('db:1');
+  expect(stepsOf(await world.ended())).toEqual(['db create failed', 'web create done']);
+});
+
+test.each(['create', 'update'])(
+  'an unhealthy container fails the %s before its start timeout',
+  async (action) => {
+    const world = await ApplicationWorld.begin();
+    if (action === 'update') await world.up(buildShop([buildService('db')]));
+    world.activity = { phase: 'checking', checks: [failing] };
+    const view = await world.up(
+      buildShop([buildService('db', { run: 'hang', healthcheck, startTimeoutMs: 0 })]),
+    );
+    expect(stepsOf(view)).toEqual([`db ${action} failed`]);
+    expect(view.apply.steps[0]?.text).toMatch(/shop_db\/0 is unhealthy.*no socket/);
+    expect(world.lrp('db')?.generation).toBe(1);
+  },
+);
+
+function site(port: number, image = `web:${port}`) {
+  const service = { name: 'web', publish: [{ hostPort: 9000, containerPort: port }] };
+  return buildShop([buildService('web', { image, expose: [{ port }], service })], {
+    routes: [{ host: 'a.test', https: 'off', targets: [{ guid, port }] }],
+  });
+}
+
+async function siteWorld(): Promise<ApplicationWorld> {
+  const world = await ApplicationWorld.begin();
+  await world.setCell('host-a', true);
+  for (const port of [81, 8080]) world.imagePorts.set(`web:${port}`, [port]);
+  world.listens = ['81'];
+  await world.up(site(81));
+  return world;
+}
+
+test.each([
+  [['81'], [8080]],
+  [['127.0.0.1:81'], undefined],
+  [undefined, undefined],
+])('if the old instance listens on %j, the new one must listen on %j', async (listens, awaited) => {
+  const world = await siteWorld();
+  world.listens = listens;
+  await world.apply(site(8080));
+  await world.until(() => world.instance('web')?.definition === 2);
+  const instance = world.instance('web');
+  expect(instance && awaitedPortsOf(world.state, instance)).toEqual(awaited);
+});
+
+test('a route has a ready backend throughout a port change', async () => {
+  const world = await siteWorld();
+  await world.apply(site(8080));
+  const ports = new Set<number | undefined>();
+  while (!ports.has(8080)) {
+    await world.pass(250);
+    const [target] = (await world.call('listRoutes', { query: {} })).rows[0]?.targets ?? [];
+    expect(target?.ready).toBeGreaterThan(0);
+    ports.add(target?.port);
+  }
+  expect([...ports]).toEqual([81, 8080]);
+});
+
+test('a failed port change points the published port back at the old container port', async () => {
+  const world = await siteWorld();
+  world.badImages.add('web:8080');
+  await world.up(site(8080));
+  expect(world.lrp('web')?.service?.publish).toMatchObject([{ hostPort: 9000, containerPort: 81 }]);
+});
+
+test('a route is a problem while its instances do not listen on its port', async () => {
+  const world = await siteWorld();
+  const watch = new BackendWatch(world.context);
+  const check = async () => {
+    await watch.check(world.server.life.signal);
+    return watch.problems(world.state).map(({ text }) => text);
+  };
+
+  world.listens = ['127.0.0.1:81'];
+  expect(await check()).toEqual([]);
+  expect(await check()).toEqual([expect.stringContaining('only listens on 127.0.0.1:81')]);
+  world.listens = ['81'];
+  expect(await check()).toEqual([]);
+});
+
+test("after a reboot, the dependency's host decides whether it is up, not its stale record", async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(buildShop([buildService('db'), buildService('web', {}, { db: 'healthy' })]));
+  const [lrp, { cellId, instanceGuid } = {}] = [world.lrp('web'), world.instance('web')];
+  const context = { ...world.server.contextOf(cellId), dispatcher: world.context.dispatcher };
+  const ask = () => instanceGuid && unmetDependency(context, { guid, index: 0, instanceGuid });
+  expect(lrp && dependencyDepthOf(world.state, lrp)).toBe(1);
+  expect(await ask()).toEqual({});
+
+  world.activity = { phase: 'crashed' };
+  expect(await ask()).toEqual({ reason: 'waiting until db is healthy' });
+
+  await world.call('updateLrp', { params: { guid: 'shop_db' }, body: { instances: 0 } });
+  expect(await ask()).toEqual({});
+});
+
+test('deploying a stopped service never starts its old definition', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(buildShop([buildService('web', { instances: 2 })]));
+  await world.call('updateLrp', { params: { guid }, body: { instances: 0 } });
+  await world.pass(10_000);
+  world.started.length = 0;
+  await world.up(buildShop([buildService('web', { instances: 2, image: 'web:2' })]));
+  expect(world.started.toSorted()).toEqual(['web/0 2', 'web/1 2']);
+});

@@ -1,0 +1,114 @@
+/** Tells a host that has just booted whether an instance's dependencies are up. */
+
+import { type CellRequestParams, type CellRequestResult } from '../../api/cells/cell-protocol.ts';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ApplicationService } from '../../model/application.ts';
+import type { Application } from '../../model/application-record.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
+import { isReady } from '../../model/instance-problem.ts';
+import { olderServer } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { askCells } from '../ask-cell.ts';
+import type { CellContext } from '../cell-report.ts';
+import { instancesOf } from '../routes/ports.ts';
+import { guidOf, isApplying, ownLrp, readRevision } from './records.ts';
+
+type Dependency = ApplicationService['dependsOn'][number];
+
+export const conditionTexts = {
+  started: 'has started',
+  healthy: 'is healthy',
+  completed: 'has completed',
+} as const;
+
+const revisionDeadlineMs = 1_000;
+/** Time for the hosts to start routing to an instance that has just become ready. */
+const routingMs = 1_000;
+const askedInstancesMax = 3;
+
+/** The length of the service's longest `depends_on` chain. */
+export function dependencyDepthOf(state: ClusterState, { domain, guid }: DesiredLrp): number {
+  const services = state.applications.get(domain)?.value.services;
+  if (services === undefined || olderServer(state, capabilities.bootOrder) !== undefined) return 0;
+
+  // Services are stored in dependency order.
+  const depths = new Map<string, number>();
+  for (const service of services) {
+    const depth = Math.max(0, ...service.needs.map((name) => 1 + (depths.get(name) ?? 0)));
+    if (service.guid === guid) return depth;
+    depths.set(service.name, depth);
+  }
+  return 0;
+}
+
+export async function unmetDependency(
+  context: CellContext,
+  { guid, index }: CellRequestParams<'unmetDependency'>,
+): Promise<CellRequestResult<'unmetDependency'>> {
+  const { state } = context.replica;
+  const actual = state.actual.get(guid)?.get(index)?.ordinary?.value;
+  const application = actual && state.applications.get(actual.domain)?.value;
+  if (application === undefined || actual?.cellId !== context.cellId) return {};
+
+  // Deployments, updates and restarts order their own starts.
+  const isFirstStart = actual.state === 'CLAIMED' && actual.crashCount === 0;
+  if (isFirstStart && (isApplying(application) || actual.rollout !== undefined)) return {};
+
+  for (const dependency of await readDependencies(context, application, guid)) {
+    if (!(await isMet(context, application, dependency)))
+      return { reason: `waiting until ${dependency.service} ${conditionTexts[dependency.condition]}` };
+  }
+  return {};
+}
+
+/** The conditions are in the revision, which needs a quorum. Without one, every dependency must be healthy. */
+async function readDependencies(
+  context: CellContext,
+  application: Application,
+  guid: string,
+): Promise<Dependency[]> {
+  const late = () => new SkepError('Timeout', 'timed out reading the revision');
+  try {
+    const { services } = await withDeadline(
+      context.clock,
+      revisionDeadlineMs,
+      context.signal,
+      late,
+      (signal) => readRevision(context, application, application.history[0].number, signal),
+    );
+    return services.find(({ lrp }) => lrp.guid === guid)?.dependsOn ?? [];
+  } catch {
+    const needs = application.services.find((one) => one.guid === guid)?.needs ?? [];
+    return needs.map((service) => ({ service, condition: 'healthy' }));
+  }
+}
+
+async function isMet(
+  context: CellContext,
+  application: Application,
+  { service, condition }: Dependency,
+): Promise<boolean> {
+  const { state } = context.replica;
+  const guid = guidOf(application, service);
+  const lrp = guid && ownLrp(state, application.name, guid);
+  // Waiting is pointless if the dependency is stopped or will not run again.
+  if (!lrp || wantedInstances(lrp) === 0) return true;
+  const instances = instancesOf(state, lrp.guid);
+  if (instances.some((one) => one.state === 'COMPLETED' || one.isFinal === true)) return true;
+  if (condition === 'completed') return false;
+
+  // A record may still say RUNNING from before the reboot, so ask the instance's host.
+  const isRouted = ({ updatedAt }: (typeof instances)[number]) =>
+    Math.abs(context.clock.now() - updatedAt) >= routingMs;
+  const questions = instances
+    .filter(({ presence }) => presence !== 'SUSPECT')
+    .filter((one) => condition === 'started' || (isReady(one) && isRouted(one)))
+    .flatMap(({ cellId, instanceGuid }) =>
+      cellId === undefined ? [] : { cellId, params: { instanceGuid } },
+    );
+  const { answers } = await askCells(context, 'doing', questions.slice(0, askedInstancesMax), context.signal);
+  const phases = condition === 'started' ? ['checking', 'running'] : ['running'];
+  return answers.some(({ answer }) => !('phase' in answer) || phases.includes(answer.phase));
+}

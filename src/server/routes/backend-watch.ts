@@ -1,0 +1,119 @@
+/** Finds routes whose services look healthy but cannot accept their traffic, even when no requests arrive. */
+
+import type { ListedInstance } from '../../api/services/service-list.ts';
+import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
+import { pause } from '../../base/clock.ts';
+import { lookAt } from '../../base/core/advice.ts';
+import { tcpMappingOf } from '../../model/port-alias.ts';
+import type { RouteSpec } from '../../model/route.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type Asking, askCells } from '../ask-cell.ts';
+import type { ApiContext } from '../context.ts';
+import { listedInstance } from '../services/core/listed-service.ts';
+import { listenStep } from '../services/core/service-trace.ts';
+import { portAliasesOf } from '../updates/core/client-ports.ts';
+import { isLiving, served } from './list.ts';
+import { instancesOf } from './ports.ts';
+
+type Target = RouteSpec['targets'][number];
+
+const backendCheckMs = 30_000;
+/** An instance that listens rarely stops doing so, and each question costs a connection. */
+const recheckMs = 10 * 60_000;
+/** Instances of a service nearly always listen on the same ports. */
+const askedInstancesMax = 3;
+
+export class BackendWatch {
+  readonly #context: Asking & Pick<ApiContext, 'replica'>;
+  /** By instance GUID. `listens` is undefined if the host cannot tell. */
+  readonly #seen = new Map<
+    string,
+    { readonly listens: readonly string[] | undefined; readonly at: number }
+  >();
+  /** The number of consecutive failed checks of each route. */
+  #failures = new Map<string, number>();
+
+  constructor(context: Asking & Pick<ApiContext, 'replica'>) {
+    this.#context = context;
+  }
+
+  problems(state: ClusterState): FoundProblem[] {
+    const all = [...this.#failures].flatMap(([name, count]) => {
+      // A program may take a moment to open its port.
+      const reason = count > 1 ? this.#whyUnreachable(state, name) : undefined;
+      if (reason === undefined) return [];
+      const short = `${name} has no reachable backend`;
+      return problem('route.unreachable', {
+        subject: name,
+        short,
+        text: `route ${short}: ${reason}`,
+        ...lookAt('why', name),
+      });
+    });
+    return withFewLines(all, 3, (count) => `${count} more routes have no reachable backend: skep routes`);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    while (await pause(this.#context.clock, backendCheckMs, signal)) {
+      await this.check(signal).catch((error: unknown) => {
+        if (!signal.aborted) throw error;
+      });
+    }
+  }
+
+  async check(signal: AbortSignal): Promise<void> {
+    const { replica, clock } = this.#context;
+    const { state } = replica;
+    for (const [key, { at }] of this.#seen)
+      if (Math.abs(clock.now() - at) > recheckMs) this.#seen.delete(key);
+
+    const due = [...state.edge.routes.values()]
+      .flatMap(({ value }) => value.targets)
+      // The host cannot see the sockets in a sandbox such as gVisor.
+      .filter(({ guid }) => state.desired.get(guid)?.value.placement.runtime === undefined)
+      .flatMap((target) =>
+        readyInstances(state, target).filter(
+          (one) => !this.#seen.has(one.instanceGuid) || this.#whyClosed(target, one),
+        ),
+      );
+    const hosts = new Map(due.map(({ instanceGuid, cell }) => [instanceGuid, cell]));
+    const questions = [...hosts].map(([instanceGuid, cellId]) => ({ cellId, params: { instanceGuid } }));
+    const { answers } = await askCells(this.#context, 'listening', questions, signal);
+    for (const { params, answer, at } of answers)
+      this.#seen.set(params.instanceGuid, { listens: answer.listens, at });
+
+    const failing = [...state.edge.routes.keys()].filter((name) => this.#whyUnreachable(state, name));
+    this.#failures = new Map(failing.map((name) => [name, 1 + (this.#failures.get(name) ?? 0)]));
+  }
+
+  /** A service without ready instances is either stopped on purpose or has a problem of its own. */
+  #whyUnreachable(state: ClusterState, name: string): string | undefined {
+    const route = state.edge.routes.get(name)?.value;
+    if (route === undefined || route.redirect !== undefined) return undefined;
+    const reasons = served(state, route)
+      .targets.filter(({ weight }) => weight > 0)
+      .flatMap((target) =>
+        isLiving(state, target.guid)
+          ? readyInstances(state, target).map((one) => this.#whyClosed(target, one))
+          : `service ${target.guid} was removed`,
+      );
+    return reasons.includes(undefined) ? undefined : reasons[0];
+  }
+
+  #whyClosed({ guid, port }: Target, instance: ListedInstance): string | undefined {
+    const mapping = tcpMappingOf(instance.ports, port);
+    if (mapping === undefined) return `${guid} does not expose port ${port}`;
+    const { listens } = this.#seen.get(instance.instanceGuid) ?? {};
+    const { ok, text } = listenStep(guid, instance, mapping.targetPort ?? port, listens);
+    return ok ? undefined : text;
+  }
+}
+
+function readyInstances(state: ClusterState, { guid }: Target): ListedInstance[] {
+  const service = state.services.get(guid)?.value;
+  if (service === undefined) return [];
+  return instancesOf(state, guid)
+    .flatMap((actual) => listedInstance(actual, service, portAliasesOf(state, guid)) ?? [])
+    .filter(({ ready }) => ready)
+    .slice(0, askedInstancesMax);
+}
