@@ -2,18 +2,19 @@
 # Makes an image of a real server from Debian's packages, with no registry, and prints the path of its `docker save` file.
 # The file is kept in node_modules/.cache/images. It needs root, Docker and apt-get.
 #
-#     scripts/debian-image.sh postgres|mariadb|sqlite|redis|nginx|tools    the image is skep-test/NAME:1
+#     scripts/debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools    the image is skep-test/NAME:1
 #
 # The databases start as the usual images do: as root, which gives the data folder to the user and then drops its rights.
 # `tools` has programs that need rights: sshd, ping, sudo and crontab. It has nginx too, and the user `tools`.
 set -eu
 
-name=${1:?usage: debian-image.sh postgres|mariadb|sqlite|redis|nginx|tools}
+name=${1:?usage: debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools}
 case $name in
   postgres) packages=postgresql port=5432 data=/var/lib/postgresql/data stop=SIGINT ;;
   mariadb) packages='mariadb-server-core mariadb-client-core' port=3306 data=/var/lib/mysql stop=SIGTERM ;;
   sqlite) packages=sqlite3 port='' data='' stop=SIGTERM ;;
   redis) packages=redis-server port=6379 data=/data stop=SIGTERM ;;
+  rabbitmq) packages=rabbitmq-server port=5672 data=/var/lib/rabbitmq stop=SIGTERM ;;
   nginx) packages=nginx port=80 data='' stop=SIGQUIT ;;
   tools) packages='openssh-server iputils-ping sudo cron libcap2-bin nginx' port='' data='' stop=SIGTERM ;;
   *) echo "debian-image.sh: there is no image $name" >&2 && exit 2 ;;
@@ -97,6 +98,11 @@ case $name in
     command='["postgres"]'
     ;;
   mariadb) command='["mariadbd", "--no-defaults", "--datadir=/var/lib/mysql", "--skip-name-resolve"]' ;;
+  rabbitmq)
+    path=/usr/lib/rabbitmq/bin:$path
+    command='["rabbitmq-server"]'
+    mkdir -p "$root/root" "$root/etc/rabbitmq"
+    ;;
   sqlite) command='["sh"]' ;;
   tools) command='["sh"]' && finish_tools ;;
   redis) command='["redis-server", "--protected-mode", "no"]' ;;
