@@ -82,6 +82,8 @@ remove() {
   nft delete table bridge skep 2>/dev/null
   nft delete table inet skep-frames 2>/dev/null
   nft delete table inet skep-front 2>/dev/null
+  nft delete table bridge skep-fence 2>/dev/null
+  nft delete table ip skep-nudge 2>/dev/null
   while from_host del 2>/dev/null; do :; done
   while unmarked del 2>/dev/null; do :; done
   ip route del "$range" dev lo 2>/dev/null

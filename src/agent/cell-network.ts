@@ -113,6 +113,10 @@ export class CellNetwork {
     return this.#options.router?.bindsAddresses === true;
   }
 
+  addressOf(instanceGuid: string): string | undefined {
+    return (this.#coming.get(instanceGuid) ?? this.#known.get(instanceGuid))?.local.address;
+  }
+
   engineFound(): void {
     this.#options.router?.engineFound();
   }

@@ -17,6 +17,8 @@ import type { CapacitySettings } from './core/capacity.ts';
 import type { SpecOwner } from './core/container-spec.ts';
 import type { CreateEmulator } from './emulator.ts';
 import type { Engine } from './engine.ts';
+import { type CellFailover } from './failover/cell-failover.ts';
+import { type FailoverPorts } from './failover/ports.ts';
 import type { Foreign } from './foreign.ts';
 import type { Host, HostProblemSource, Installer, Meter, OpenHostShell, Witness } from './host.ts';
 import type { ImageEngine, LayerSpool } from './images/ports.ts';
@@ -108,6 +110,8 @@ export interface CellOptions {
   readonly watchdog?: Watchdog | undefined;
   /** Absent: its volumes cannot move, and have no standby copies. */
   readonly copier?: Copier | undefined;
+  /** Absent on a host that cannot fence containers. */
+  readonly failoverPorts?: FailoverPorts | undefined;
   /** Absent: the bytes of its copies go through the leader. */
   readonly directSockets?: DirectSockets | undefined;
   /** Absent: this cell refuses containers with mounts. */
@@ -173,6 +177,7 @@ export interface CellParts {
   readonly secrets: CellSecrets;
   readonly logs: CellLogs | undefined;
   readonly volumes: CellVolumes;
+  readonly failover: CellFailover;
   readonly snapshots: UpdateSnapshots;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;

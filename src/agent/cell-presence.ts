@@ -23,6 +23,7 @@ export function presenceOf(
 ): CellPresence {
   const { config, lacks, router, addresses } = options;
   const { capacity, reserveMemoryMb } = config;
+  const failover = cell.failover.guard?.presence;
   const serving = options.serverRole?.capability();
   const { ok, name, reason, volumeDrivers = [], runtimes = [], swarm } = cell.engine.status;
   const whole = capacityOf(facts, { ...capacity, reserveMemoryMb });
@@ -55,6 +56,7 @@ export function presenceOf(
       ),
     ),
     ...ofMounts,
+    ...(failover && { failover }),
     ...isolationOf(options, cell, ofMounts),
     ...cell.imageVolumes.said,
     ...(serving === undefined ? {} : { serving }),

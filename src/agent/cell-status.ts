@@ -21,6 +21,8 @@ export interface Cell {
   status(): CellStatus;
   /** What it offers, and what the servers have given it. */
   work(): { readonly presence: CellPresence | undefined; readonly assigned: Assigned };
+  /** Undefined unless this host has used automatic failover. */
+  readonly failover: { announceReboot(): Promise<void> } | undefined;
   readonly meet: Links['meet'];
   readonly request: Links['request'];
   /** Call this when what its settings allow has changed. It then tells the servers. */

@@ -151,6 +151,10 @@ class RunningCell implements Cell {
     await this.#presence.stayFor(ttlMs);
   }
 
+  get failover(): Cell['failover'] {
+    return this.#cell.failover.guard;
+  }
+
   async #runUntilStopped(events: Promise<void>, images: ImageSupply): Promise<void> {
     const { lacks } = this.#options;
     const cleaner = { makeRoom: () => this.#freeDiskSpace(), tidy: () => images.tidy() };
@@ -203,6 +207,7 @@ class RunningCell implements Cell {
         this.#assigned = next;
         this.#requests.take(message);
         this.#cell.imageVolumes.heard();
+        this.#cell.failover.onAssignments();
         this.#instances.assign(next);
         this.#tasks.assign(next);
         this.#cell.network.look();
@@ -222,6 +227,7 @@ class RunningCell implements Cell {
       assigned: () => this.#assigned,
       units: () => [this.#instances, this.#tasks],
       held: () => this.#held(),
+      containers: () => (this.#instances.hasListed ? this.#running() : undefined),
       onChange: () => this.#presence.wake(),
       owner: () => this.#owner(),
       countRestart: (guid, instance) => this.#usage.countRestart(guid, instance),

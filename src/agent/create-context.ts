@@ -5,7 +5,9 @@ import type { CellContext } from './cell-context.ts';
 import { CellNetwork, type CellNetworkOptions } from './cell-network.ts';
 import type { CellOptions } from './cell-parts.ts';
 import type { Assigned } from './core/assignments.ts';
+import { type Container } from './core/container.ts';
 import { isEngineDiskFull } from './core/host-problems.ts';
+import { CellFailover } from './failover/cell-failover.ts';
 import type { ImageSupply } from './images/exchange.ts';
 import { sharedImages } from './images/pulls.ts';
 import { limit } from './limit.ts';
@@ -33,19 +35,31 @@ interface Running
   readonly assigned: () => Assigned;
   readonly units: ConstructorParameters<typeof CellSecrets>[0]['units'];
   readonly held: CellNetworkOptions['held'];
+  /** The running containers. Undefined until the engine has listed them. */
+  readonly containers: () => readonly Container[] | undefined;
   /** The presence may have changed. */
   readonly onChange: () => void;
 }
 
 export function createContext(options: CellOptions, images: ImageSupply, running: Running): CellContext {
   const { config, runtime, clock, rng, log, signal, prober, witness, metrics = noMetrics } = options;
-  const { assigned, units, held, onChange, ...own } = running;
+  const { assigned, units, held, containers, onChange, ...own } = running;
   const { engine, links, owner } = own;
   const parts = { ...options, cell: () => cell, assigned, onChange };
   const imageVolumes = new ImageVolumes(parts);
   const secrets = new CellSecrets({ ...parts, links, units });
   const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
   const volumes = new CellVolumes({ ...options, owner, gather });
+  const failover = new CellFailover({
+    ...options,
+    ports: options.failoverPorts,
+    cellId: config.cellId,
+    links,
+    volumes: () => assigned().volumes.records,
+    running: containers,
+    addressOf: (instanceGuid) => cell.network.addressOf(instanceGuid),
+    onPresenceChange: onChange,
+  });
   const cell: CellContext = {
     config,
     runtime,
@@ -62,6 +76,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     secrets,
     logs: startLogs(parts, secrets),
     volumes,
+    failover,
     snapshots: new UpdateSnapshots({ volumes, clock, rng, log, signal }),
     adopted: new AdoptedVolumes(options.foreign, parts.cell),
     mounts: new CellMounts(parts),
@@ -69,7 +84,16 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     steps: new CellSteps(options.stepHost, parts.cell),
     imageVolumes,
     creations: limit(config.maxCreations ?? defaultMaxCreations),
-    checks: healthChecks({ clock, prober, runtime, engine, witness, metrics, pauses: volumes.pauses }),
+    checks: healthChecks({
+      clock,
+      prober,
+      runtime,
+      engine,
+      witness,
+      metrics,
+      pauses: volumes.pauses,
+      failover,
+    }),
     restoredAt: () => assigned().restoredAt,
     isDiskFull: () => isEngineDiskFull(options.lacks?.troubles ?? []),
   };

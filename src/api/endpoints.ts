@@ -26,6 +26,7 @@ import {
   settingsChangeSchema,
 } from './cells/cell-shapes.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
+import { failoverRoutes } from './failover/routes.ts';
 import { followRoutes } from './follow/follow-routes.ts';
 import { peerRoutes } from './hosts/peer-routes.ts';
 import { upkeepRoutes } from './hosts/upkeep-routes.ts';
@@ -360,6 +361,7 @@ export const routes = {
   ...rehearsalRoutes,
   ...volumeRoutes,
   ...volumeCopyRoutes,
+  ...failoverRoutes,
   ...serverRoutes,
   ...authRoutes,
 } as const;

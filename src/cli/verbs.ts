@@ -169,6 +169,7 @@ export const clusterVerbs: readonly Verb[] = [
       'kept',
       'move',
       'standby',
+      'failover',
       'takeover',
       'use',
       'cancel',

@@ -3,12 +3,16 @@
  * when the servers know that. So a host that starts the next agent slowly loses no instance. It is a signal because a
  * cell without a server has no API. It is SIGURG because an older agent ignores that.
  */
+
+import { runShortProgram } from '../base/short-program.ts';
+import { isUnderSystemd } from '../base/systemd.ts';
 import { defaults } from '../model/defaults.ts';
 
 /** The part of a cell that this needs. */
 export interface StayingCell {
   /** Resolves when the cell's lease is that long, or after a few seconds. Never rejects. */
   stayFor(ttlMs: number): Promise<void>;
+  readonly failover?: { announceReboot(): Promise<void> } | undefined;
 }
 
 export interface RestartNotice {
@@ -40,6 +44,7 @@ export function restartNotice(): RestartNotice {
       // If both signals wait for a busy process, the kernel delivers SIGTERM first.
       await new Promise(setImmediate);
       await staying;
+      if (cell?.failover !== undefined && (await isHostShuttingDown())) await cell.failover.announceReboot();
     },
     async announce() {
       heed();
@@ -47,4 +52,16 @@ export function restartNotice(): RestartNotice {
     },
     close: () => void process.off('SIGURG', heed),
   };
+}
+
+async function isHostShuttingDown(): Promise<boolean> {
+  if (!isUnderSystemd()) return false;
+
+  const query = runShortProgram('systemctl', ['show', '--value', '--property=SystemState'], {
+    deadlineMs: 10_000,
+  });
+  return await query.then(
+    ({ stdout }) => stdout.trim() === 'stopping',
+    () => false,
+  );
 }

@@ -33,6 +33,7 @@ import { HostProxy, type HostProxyOptions } from '../router/routes/proxy/host-pr
 import { askHost, watchNeighbours } from '../router/watch.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
+import { fencedServices } from './fence.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
 import { checkDnsmasq, checkHaproxy, checkKeepalived } from './program-doctor.ts';
 import { scriptPath } from './script-path.ts';
@@ -132,9 +133,24 @@ export async function networkDoctor(
     checkKeepalived(join(dataDir, 'network', 'address'), limits),
   ]);
   return [
+    ...fenceChecks(fencedServices(dataDir)),
     ...problemChecks(router?.troubles ?? []),
     ...networkChecks(probe, router?.isOn ?? true),
     ...bindingChecks(router?.unbound),
     ...programs.flat(),
+  ];
+}
+
+function fenceChecks(services: string): Check[] {
+  if (services === '') return [];
+
+  const what = `traffic is blocked for ${services}, because this host lost contact with both the quorum and the standby host`;
+  return [
+    check(
+      'network.fence',
+      'bad',
+      what,
+      'reconnect this host. If the standby host is really down, run: skep unfence',
+    ),
   ];
 }

@@ -12,6 +12,7 @@ import { scheduleNameSchema } from './schedule.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { secretText, usesOf } from './secret-use.ts';
 import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
+import { failoverSettingSchema } from './volume-failover.ts';
 import { standbySettingSchema } from './volume-standby.ts';
 
 /** As the name of a Compose project. It is a part of host names. */
@@ -79,6 +80,8 @@ const volumeSchema = z.strictObject({
   driver: volumeDriverSchema.optional(),
   /** `false`: no standby copy. Absent: it stays as an operator has set it. */
   standby: standbySettingSchema.or(z.literal(false)).optional(),
+  /** Automatic failover, or `false` to disable it. Overrides the application's setting. */
+  failover: failoverSettingSchema.or(z.literal(false)).optional(),
   /** Whether the backups of the cluster hold it. Absent: it stays as an operator has set it. */
   backup: z.enum(['off', 'on']).optional(),
   /** `true`: it must exist already. */
@@ -119,6 +122,8 @@ export const applicationShape = {
   services: z.array(serviceSchema).max(limits.services),
   /** Volumes with settings. A volume that is only mounted is created too. */
   volumes: z.array(volumeSchema).max(limits.volumes).default([]),
+  /** Automatic failover for all volumes, or `false` to disable it. If omitted, each volume keeps its setting. */
+  failover: failoverSettingSchema.or(z.literal(false)).optional(),
   /** Their targets are LRPs of this application. */
   routes: z.array(applicationRouteSchema).max(limits.routes).default([]),
   /** Every secret and file that a service names. */

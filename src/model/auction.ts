@@ -18,6 +18,8 @@ export interface AuctionCell {
   readonly capacity: Resources;
   /** MiB of memory that are left to Docker Swarm, and so are not in `capacity`. */
   readonly swarmMb?: number | undefined;
+  /** Kept free for services that may fail over to this cell. */
+  readonly reserved?: Resources | undefined;
   /** MiB of memory that each container needs here on top of its own limit. Absent: none. */
   readonly overheadMemoryMb?: number | undefined;
   /** What all claims on the cell take, with that overhead. */
@@ -93,6 +95,8 @@ export interface LrpWork {
   readonly isRenewal?: boolean;
   /** The old instance has stopped for it. So the room is its own, and no work of higher priority comes before it. */
   readonly ownsRoom?: boolean;
+  /** In a plan: it would start on its standby host, in the reserved capacity, after all other replacements. */
+  readonly isFailingOver?: boolean;
   /** Host ports that it must have. */
   readonly fixedPorts: readonly number[];
   /** The number of the definition that all this is from. Absent: 1. */

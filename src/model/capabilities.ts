@@ -462,6 +462,19 @@ export const capabilities = {
       revision: httpCheckFields.map((field) => `services.lrp.${field}`),
     },
   },
+  failover: {
+    servers: 'failover',
+    cells: 'failover',
+    what: 'automatic failover',
+    format: 5,
+    fields: { volume: ['failover', 'sets.lostWrites'], revision: ['failover', 'volumes.failover'] },
+  },
+  // Hosts and the leader report these again if an older server drops them.
+  standbyChecks: {
+    what: 'checking standby hosts',
+    format: 1,
+    fields: { volume: ['standby.obstacle'], presence: ['failover'] },
+  },
   portTries: { cells: 'port-tries', what: 'port probes', format: 1 },
   // An older cell would run the command without them.
   execOptions: { cells: 'exec-options', what: '-e and -w for skep exec', format: 1 },

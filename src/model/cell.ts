@@ -13,6 +13,7 @@ import { lastStartSchema, lastStartsMax } from './last-start.ts';
 import { runSchema, runsMax } from './one-shot-run.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
 import { volumeDiskSchema } from './volume-disk.ts';
+import { failoverPresenceSchema } from './volume-failover.ts';
 
 export const resourcesSchema = z.object({
   memoryMb: z.number().int().nonnegative(),
@@ -99,6 +100,7 @@ export const cellPresenceSchema = z.object({
   hostShell: z.boolean().optional(),
   /** `true`: a container with a network of its own cannot forge addresses there, even with `NET_RAW`. */
   bindsAddresses: z.boolean().optional(),
+  failover: failoverPresenceSchema.optional(),
   /** What the host lacks now. Absent: nothing, or its agent is older. */
   troubles: z.array(hostProblemSchema).max(32).optional(),
   /** The public addresses that it holds or could hold. */

@@ -43,6 +43,8 @@ export const standbySchema = z.object({
     .optional(),
   /** The loss of the home, by its time, for which an event has offered the takeover. */
   offeredFor: z.number().optional(),
+  /** Why the standby host could not run the services that mount the volume. */
+  obstacle: z.string().optional(),
 });
 export type Standby = Readonly<z.infer<typeof standbySchema>>;
 

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { hostnamesSchema } from './hostname.ts';
 import { cellIdSchema, domainNameSchema } from './ids.ts';
 import { restoredDataSchema, suspendedBackupSchema, volumeBackupSchema } from './volume-backup.ts';
+import { disarmed, failoverSchema } from './volume-failover.ts';
 import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
@@ -63,6 +64,8 @@ export const dataSetSchema = z.object({
   baseline: baselineSchema.optional(),
   /** `true`: its cell was lost in a takeover, and the event log has not told of its return. */
   isAwaited: z.boolean().optional(),
+  /** For an old copy left by an automatic failover: the period whose writes only this copy has. */
+  lostWrites: z.object({ from: z.number(), until: z.number() }).optional(),
   /** Of an old copy: the periods whose writes it lacks. */
   gaps: gapsSchema.optional(),
   /** For an old copy, the hostnames of the instances that wrote it. */
@@ -100,6 +103,7 @@ export const volumeSchema = z.object({
   ended: z.record(z.string(), jobEndSchema).optional(),
   /** `false`: an operator turned it off. */
   standby: standbySchema.or(z.literal(false)).optional(),
+  failover: failoverSchema.optional(),
   spares: z.array(spareSchema).optional(),
   /** Its size. The home reports it when it has changed by a tenth. */
   bytes: z.number().optional(),
@@ -190,7 +194,7 @@ export function switchData(
   writtenUntil: number,
 ): Volume {
   const { isNew: _new, startsEmpty: _chosen, home, epoch, data: _old, gaps: _gaps, ...rest } = volume;
-  const { standby, spares } = volume;
+  const { standby, spares, failover } = volume;
 
   // An old copy brings its own gaps. Any other set has those of the data that it was copied from.
   const listed = volume.sets.find(({ id }) => id === next.id);
@@ -202,7 +206,11 @@ export function switchData(
     ...rest,
     ...(spares && { spares: spares.filter(({ id }) => id !== next.id) }),
     // The pauses of one disk say nothing about another.
-    ...(standby && next.cellId !== home && { standby: { ...standby, pause: undefined, failed: undefined } }),
+    ...(standby &&
+      next.cellId !== home && {
+        standby: { ...standby, pause: undefined, failed: undefined, obstacle: undefined },
+      }),
+    ...(failover && { failover: disarmed(failover) }),
     ...(gaps && { gaps }),
     ...(hostnames && { hostnames }),
     home: next.cellId,

@@ -5,6 +5,7 @@ import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
 import { clusterBackups } from './backups/loop.ts';
 import { callbackSender } from './callbacks/loop.ts';
+import { failoverLoop } from './failover/loop.ts';
 import { follower } from './follow/loop.ts';
 import { imageWatcher } from './images/watch/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
@@ -19,6 +20,7 @@ import { volumeJobs } from './volumes/jobs.ts';
 
 export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   volumeJobs(jobKinds),
+  failoverLoop,
   applier,
   preparer,
   rehearser,

@@ -3,6 +3,8 @@
 import { openApiRow } from './api/rows.ts';
 import type { ListedRow, Playable, Testbed } from './definition.ts';
 import { containerdStore, podman4, podman5 } from './engines/rows.ts';
+import { falseAlarms } from './failover/false-alarms.ts';
+import { failoverRows } from './failover/host-failures.ts';
 import { followRow } from './follow/rows.ts';
 import { hostAddRow } from './getting-started/host-add.ts';
 import { gettingStartedRow } from './getting-started/rows.ts';
@@ -140,6 +142,8 @@ export const rows: readonly ListedRow[] = [
     drillByHand,
     upgradeFromRelease,
     securityUpdates,
+    ...failoverRows,
+    falseAlarms,
     manualEtcdUpgrade,
   ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),

@@ -9,7 +9,8 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { Foreign, ForeignVolume } from '../foreign.ts';
 import type { SetLabel } from './core/set-label.ts';
-import { MountWait, onDisk } from './open.ts';
+import { MountWait } from './mount-wait.ts';
+import { onDisk } from './open.ts';
 
 /** A plan does not wait for the size of a volume with millions of files. */
 const measureMs = 3_000;

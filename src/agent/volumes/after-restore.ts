@@ -6,7 +6,7 @@ import type { CellParts } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { ContainerIdentity } from '../core/container.ts';
 import type { Starting } from './image-mounts.ts';
-import { MountWait } from './open.ts';
+import { MountWait } from './mount-wait.ts';
 
 /** Throws `MountWait` until a server has compared its definition with the last starts on all cells. */
 export async function requireConsent(

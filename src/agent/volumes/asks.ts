@@ -24,8 +24,17 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
         case 'backup':
           return await backups.serve(socket, ask.backup, signal);
         case 'send':
-        case 'receive':
           return await copies.serve(socket, ask, signal);
+        case 'receive':
+          cell.failover.guard?.recordSync(
+            ask.sets.map(({ id }) => id),
+            (id) => cell.volumes.isUsed(id),
+          );
+          return await copies.serve(socket, ask, signal);
+        case 'probe':
+          return await sendData(socket, (await options.failoverPorts?.probe(ask.address)) === true);
+        case 'standby':
+          return await sendData(socket, (await cell.failover.guard?.answerLeader(ask)) ?? 'unpaired');
         case 'foreign':
           return await sendData(socket, await cell.adopted.answer(ask.foreign, signal));
         case 'kept':

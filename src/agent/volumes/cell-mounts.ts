@@ -16,7 +16,8 @@ import type { HostPaths, ResolvedPath } from './host-paths.ts';
 import type { ImageFiles } from './image-files.ts';
 import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
 import { addImageMounts } from './image-mounts.ts';
-import { compareWriters, MountWait, onDisk, openVolume } from './open.ts';
+import { MountWait } from './mount-wait.ts';
+import { compareWriters, onDisk, openVolume } from './open.ts';
 import { requireOwners } from './remapped.ts';
 
 const firstLookMs = 100;
@@ -97,7 +98,7 @@ export class CellMounts {
   }
 
   async #try(starting: Starting, start: () => Promise<void>, isFirst: boolean): Promise<void> {
-    const { volumes, creations, config } = this.#options.cell();
+    const { volumes, creations, config, failover } = this.#options.cell();
     const { user, instanceGuid, work, signal } = starting;
     await requireConsent(this.#options.cell(), this.#options.assigned(), starting);
     const place = user.kind === 'lrp' ? { index: user.index, cellId: config.cellId } : {};
@@ -106,7 +107,11 @@ export class CellMounts {
       const prepared = await this.#prepare(starting, uses);
       this.#prepared.set(instanceGuid, prepared);
       await creations
-        .run(() => this.#startWatched(instanceGuid, prepared, start), signal)
+        .run(
+          () =>
+            this.#startWatched(instanceGuid, prepared, () => failover.start(starting, prepared.sets, start)),
+          signal,
+        )
         .finally(() => this.#prepared.delete(instanceGuid));
     };
     if (isFirst && uses.length > 0)

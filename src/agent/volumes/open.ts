@@ -13,13 +13,7 @@ import type { CellParts } from '../cell-parts.ts';
 import { isDefinite } from '../links/links.ts';
 import type { SetLabel } from './core/set-label.ts';
 import { disagreement, stampFor, writersWith } from './core/set-state.ts';
-
-/** The container cannot have its mounts now. That is not its fault, so it waits. */
-export class MountWait extends SkepError {
-  constructor(reason: string) {
-    super('Unavailable', reason);
-  }
-}
+import { MountWait } from './mount-wait.ts';
 
 const reportTries = 30;
 

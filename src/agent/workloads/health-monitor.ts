@@ -48,6 +48,8 @@ export interface HealthChecks {
   readonly witness?: Witness | undefined;
   /** The time in which the cell itself pauses a container says nothing about its health. */
   readonly pauses?: Pick<Pauses, 'pausedMs' | 'isPausing'> | undefined;
+  /** A fenced container fails its checks through no fault of its own. */
+  readonly failover?: { isFenced(instanceGuid: string): boolean } | undefined;
   readonly slots: Limit;
   readonly metrics?: Metrics | undefined;
   /** For the output of commands. */
@@ -146,7 +148,8 @@ async function outcomeOf(
   const pausedMs = checks.pauses?.pausedMs(id);
   const outcome = await askOnce(checks, check, watched.container, signal);
   const wasPaused = pausedMs !== checks.pauses?.pausedMs(id);
-  if (outcome.kind === 'failed' && wasPaused) return { kind: 'inconclusive' };
+  const isFenced = checks.failover?.isFenced(watched.container.identity.instanceGuid) === true;
+  if (outcome.kind === 'failed' && (wasPaused || isFenced)) return { kind: 'inconclusive' };
   if (outcome.kind !== 'failed' || check.kind === 'command') return outcome;
   if (checks.clock.monotonic() - watched.readAt > addressAgeMs) {
     watched.looking ??= lookAgain(checks, watched, signal);

@@ -174,6 +174,8 @@ export const applicationPlanSchema = z.object({
       differences: z.array(differenceSchema),
       /** How long a refresh of its standby copy would pause the containers. Only when that setting changes. */
       pause: z.string().optional(),
+      /** The sync interval and disk space that failover requires. Only when that setting changes. */
+      failover: z.string().optional(),
     }),
   ),
   /** What changes in the application itself, such as its middlewares. */

@@ -130,8 +130,9 @@ function volumeEntry({
   differences,
   adopts = [],
   pause,
+  failover,
 }: ApplicationPlan['volumes'][number]): Entry {
-  const details = [...differences.map(changeText), ...(pause === undefined ? [] : [pause])];
+  const details = [...differences.map(changeText), ...[failover ?? [], pause ?? []].flat()];
   switch (action) {
     case 'create':
     case 'update':

@@ -5,6 +5,7 @@
 
 import { z } from 'zod';
 import { adoptedSetSchema, engineSurveySchema, type ForeignAsk } from '../applications/foreign-shapes.ts';
+import { standbyAnswerSchema } from '../failover/protocol.ts';
 import { rebootAnswerSchema } from '../hosts/reboot-question.ts';
 import { copiesSchema } from '../images/image-copies.ts';
 import { storedImageSchema } from '../images/image-list-routes.ts';
@@ -110,6 +111,15 @@ export const cellQuestions = {
   setReady: {
     request: (set: ActionFields<VolumeAsk, 'ready'>) => aboutVolume({ action: 'ready', ...set }),
     answer: z.object({}),
+  },
+  /** Whether another host's kernel responds. */
+  probeHost: {
+    request: (host: ActionFields<VolumeAsk, 'probe'>) => aboutVolume({ action: 'probe', ...host }),
+    answer: z.boolean(),
+  },
+  standbyVerdict: {
+    request: (ask: ActionFields<VolumeAsk, 'standby'>) => aboutVolume({ action: 'standby', ...ask }),
+    answer: standbyAnswerSchema,
   },
   isCopying: {
     request: (of: ActionFields<VolumeAsk, 'copying'>) => aboutVolume({ action: 'copying', ...of }),

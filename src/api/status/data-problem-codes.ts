@@ -38,7 +38,21 @@ export const volumeKinds = {
     ...volumeWarning,
     means: "the volume's backups are unreachable, or are stored on the same host as the volume",
   },
-  'volume.standby': { ...volumeWarning, means: 'its standby copy is out of date, missing or unreachable' },
+  'volume.failed-over': {
+    ...volumeWarning,
+    subject: 'volume:copy',
+    means:
+      'it failed over automatically, and an old copy has the writes that were lost. Clears when you delete or reactivate that copy',
+  },
+  'volume.unprotected': {
+    ...volumeWarning,
+    means: 'failover is enabled, but the volume would not fail over if its host failed now',
+  },
+  'volume.standby': {
+    ...volumeWarning,
+    means:
+      'its standby copy is out of date, missing or unreachable, or the standby host cannot run its services',
+  },
   'volume.incomplete': {
     ...volumeWarning,
     means: "one of the image's `VOLUME` paths is missing from its backups and copies",

@@ -4,6 +4,7 @@ import { exactBackoffMs } from '../../base/core/backoff.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Standby, StandbySetting } from '../../model/volume-standby.ts';
+import { syncIntervalMs } from '../failover/rules.ts';
 
 /** The volume with this setting. `false` gives the copy up. The result is the same object when nothing changes. */
 export function withStandby(volume: Volume, setting: StandbySetting | false, now: number): Volume {
@@ -12,7 +13,13 @@ export function withStandby(volume: Volume, setting: StandbySetting | false, now
     if (!standby) return volume;
     const idle =
       job?.kind === 'move' ? {} : { spares: undefined, job: job?.kind === 'copy' ? undefined : job };
-    return { ...volume, ...idle, standby: false, sets: sets.filter(({ kind }) => kind !== 'standby') };
+    return {
+      ...volume,
+      ...idle,
+      standby: false,
+      failover: undefined,
+      sets: sets.filter(({ kind }) => kind !== 'standby'),
+    };
   }
   const { everyMs, pauseLimitMs, cell } = setting;
   if (!standby) return { ...volume, standby: { everyMs, pauseLimitMs, cell, since: now } };
@@ -42,10 +49,23 @@ export const isMuchSmaller = (copyBytes = Infinity, homeBytes = 0): boolean =>
  * @param isCopyInPlace the volume has a copy of its current data, on a cell that may keep it
  */
 export function refreshAt(
-  volume: Pick<Volume, 'sets' | 'ended' | 'spares' | 'bytes'>,
+  volume: Pick<Volume, 'sets' | 'ended' | 'spares' | 'bytes' | 'failover'>,
   standby: Standby,
   isCopyInPlace: boolean,
 ): number {
+  const usualAt = restedRefreshAt(volume, standby, isCopyInPlace);
+  const { failover, ended } = volume;
+  if (failover === undefined) return usualAt;
+
+  // The loss limit takes precedence over the rest after a pause.
+  const everyMs = syncIntervalMs(failover.maxLossMs);
+  const copy = standbyCopyOf(volume);
+  const dueAt = isCopyInPlace && copy !== undefined && copy.id !== failover.staleCopy ? copy.at + everyMs : 0;
+  const waitMs = exactBackoffMs({ firstMs: retryFirstMs, maxMs: everyMs }, standby.failed?.count ?? 1);
+  return Math.min(usualAt, Math.max(dueAt, (ended?.['copy']?.at ?? 0) + waitMs));
+}
+
+function restedRefreshAt(...[volume, standby, isCopyInPlace]: Parameters<typeof refreshAt>): number {
   const { everyMs, pauseLimitMs, pause, failed } = standby;
   const copy = standbyCopyOf(volume);
   // A first copy may be from before a database has made its files. Each later one leaves a spare.

@@ -2,6 +2,7 @@
 
 import { spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
+import { atText } from '../moments.ts';
 import { isMuchSmaller } from './standby.ts';
 import type { Takeover } from './volume-copy-routes.ts';
 import { sizeText } from './volume-text.ts';
@@ -38,3 +39,6 @@ function sizeLines({ bytes, homeBytes }: Takeover['copies'][number], home: strin
       : sizes,
   ];
 }
+
+export const lostPeriodText = ({ from, until }: { readonly from: Millis; readonly until: Millis }): string =>
+  `between the last sync ${atText(from)} and the failover ${atText(until)}`;

@@ -4,6 +4,8 @@ import { formatMb } from '../../base/core/text.ts';
 import { calmSpan, roughSpan, spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
 import { jobLabels, type VolumeJob } from '../../model/volume-job.ts';
+import { syncIntervalMs } from '../failover/rules.ts';
+import { failoverText } from '../failover/setting.ts';
 import { refreshAt, secondsText, standbyCopyOf } from './standby.ts';
 import type { VolumeView } from './volume-routes.ts';
 
@@ -39,10 +41,20 @@ export function copyAtLength(volume: VolumeView, now: Millis): string {
   const { standby } = volume;
   if (!standby) return '';
   const copy = standbyCopyOf(volume);
-  const { everyMs, pauseLimitMs, pause } = standby;
+  const { pauseLimitMs, pause } = standby;
+  const everyMs = Math.min(standby.everyMs, syncIntervalMs(volume.failover?.maxLossMs ?? Infinity));
   const stands = copy === undefined ? 'none yet' : `on ${copy.cellId}, ${calmSpan(now - copy.at)} old`;
   const inMs = refreshAt(volume, standby, copy?.epoch === volume.epoch) - now;
   const next = inMs > 0 && volume.homeState !== 'away' ? `, next in ${calmSpan(inMs)}` : '';
   const paused = pause === undefined ? '' : `Last pause ${secondsText(pause.ms)}, limit`;
   return `${stands}. Every ${spanOf(everyMs)}${next}. ${paused || 'Pause limit'} ${secondsText(pauseLimitMs)}`;
+}
+
+export function protectionText({ failover, failsOverTo, homeState }: VolumeView): string {
+  if (failover === undefined) return '';
+
+  const setting = failoverText(failover);
+  if (failsOverTo !== undefined) return `${setting}. Ready to fail over to ${failsOverTo}`;
+  if (failover.obstacle !== undefined) return `${setting}. Not ready: ${failover.obstacle.text}`;
+  return `${setting}. ${homeState === 'away' ? 'In progress' : 'Not ready until the standby copy is synced and checked'}`;
 }

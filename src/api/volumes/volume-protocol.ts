@@ -9,6 +9,7 @@ import {
   volumeDriverSchema,
   volumeNameSchema,
 } from '../../model/volume.ts';
+import { renewPairsRequest } from '../failover/protocol.ts';
 
 const volumeReportMax = 256;
 
@@ -32,6 +33,8 @@ const toldVolumeSchema = z.object({
   /** Sets of this cell that later copies will overwrite. */
   spares: z.array(drawnIdSchema),
   hasJob: z.boolean(),
+  /** Present if failover is enabled. `pairId` is set only for the two hosts of the pair. */
+  failover: z.object({ pairId: z.string().optional() }).optional(),
 });
 export type AssignedVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
 
@@ -89,6 +92,7 @@ export const diskWriterSchema = z.object({
 export type DiskWriter = Readonly<z.infer<typeof diskWriterSchema>>;
 
 export const volumeRequests = {
+  renewPairs: renewPairsRequest,
   /**
    * Asks a majority of the servers whether this instance or task may start on the volume in this epoch. `first` says
    * what the cell must do before it asks again. `ResourceConflict`: not now.

@@ -23,6 +23,8 @@ const problemSchema = z.object({
   ways: waysSchema.optional(),
   /** `true`: a takeover of the standby copy would help. */
   canTakeOver: z.boolean().optional(),
+  /** The ID of the old copy that the problem is about. */
+  oldCopy: z.string().optional(),
   /** `true`: some data below its mount is not in the volume. */
   isPartial: z.boolean().optional(),
 });
@@ -53,6 +55,8 @@ export const volumeViewSchema = volumeSchema.extend({
   ),
   /** The instances and tasks that mount it now, such as `db/0`. */
   mountedBy: z.array(z.string()),
+  /** The host that would take over automatically. Present only while the volume is protected. */
+  failsOverTo: z.string().optional(),
   /** `true`: a `VOLUME` of an image lies below its mount, and is not in the volume. */
   isPartial: z.boolean().optional(),
   /** What is wrong with it, and what to do. The worst comes first. */

@@ -15,6 +15,7 @@ const readingPosts: readonly RouteName[] = [
   'planFollow',
   'planDrill',
   'planStandby',
+  'planFailover',
   'listVolumeBackups',
 ];
 

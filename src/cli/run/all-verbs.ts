@@ -32,6 +32,12 @@ export const verbs: readonly Verb[] = [
     load: async () => (await import('./server-command.ts')).serverCommand,
   },
   {
+    name: 'unfence',
+    summary: 'unblock the services that failover has fenced on this host',
+    group: care,
+    load: async () => (await import('./unfence-command.ts')).unfenceCommand,
+  },
+  {
     name: 'ui',
     summary: 'open the terminal UI (the default command)',
     group: programs,

@@ -5,6 +5,7 @@ import type { Host } from '../io.ts';
 import { volumeExportCommand, volumeImportCommand } from './archive.ts';
 import { volumeBackupCommand, volumeBackupsCommand } from './backup.ts';
 import { volumeCreateCommand } from './create.ts';
+import { volumeFailoverCommand } from './failover.ts';
 import { volumeFilesCommand } from './files.ts';
 import { volumeCancelCommand } from './follow-job.ts';
 import { volumeGetCommand } from './get.ts';
@@ -48,6 +49,7 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeKeptCommand(host))
     .addCommand(volumeMoveCommand(host))
     .addCommand(volumeStandbyCommand(host))
+    .addCommand(volumeFailoverCommand(host))
     .addCommand(volumeTakeoverCommand(host))
     .addCommand(volumeUseCommand(host))
     .addCommand(volumeCancelCommand(host))

@@ -1,5 +1,6 @@
 /** `skep volume ls` and `skep volume show`. */
 
+import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -82,6 +83,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
   const facts = [
     ['Volume', volume.text],
     ...volumeFacts.map((fact) => [fact.label, (fact.long ?? fact.cell)(volume, now)]),
+    ['Failover', protectionText(volume)],
     ['Mounted by', volume.mountedBy.join(', ')],
     ['Locked', hold && `${hold.text}. The volume cannot be mounted right now`],
     // Somebody may be looking at the screen. `-o json` has the password.

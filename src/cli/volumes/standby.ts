@@ -34,7 +34,8 @@ times the length of that pause before syncing again. The command estimates the p
 you can preview it with --plan. The standby host needs free space for twice the size of the
 volume.
 
-If the volume's host fails, use 'skep volume takeover' to fail over to the copy.
+If the volume's host fails, use 'skep volume takeover' to fail over to the copy. To fail
+over automatically, see 'skep volume failover'.
 
 Examples:
   $ skep volume standby data

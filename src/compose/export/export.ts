@@ -20,6 +20,7 @@ import { pathOf, type SecretUser, usesOf, withoutVersions } from '../../model/se
 import { serviceNames } from '../../model/service.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { readProject } from '../read/read-project.ts';
+import { failoverExtensionOf } from '../translate/failover.ts';
 import { distinct, isObject, some } from '../translate/spot.ts';
 import { translate } from '../translate/translate.ts';
 import { composeService, Interpolated, isMountedAsFile, variablesOf } from './service.ts';
@@ -175,6 +176,7 @@ function fileOf(
     'x-skep': {
       stored: distinct(lrps.flatMap(variablesOf)).sort(),
       plain: distinct(plain),
+      failover: failoverExtensionOf(spec.failover),
       middlewares:
         lrps.length === 0 || Object.keys(spec.middlewares).length > 0
           ? new Kept(spec.middlewares)
@@ -232,6 +234,7 @@ function volumesOf({ name: application, services, volumes }: ApplicationSpec): D
       driver,
       external,
       adopt,
+      failover,
       fill: _fill,
       name: _name,
       ...settings
@@ -245,7 +248,7 @@ function volumesOf({ name: application, services, volumes }: ApplicationSpec): D
       external,
       driver: driver?.name,
       driver_opts: driver?.options,
-      'x-skep': { each, ...settings },
+      'x-skep': { each, ...settings, failover: failoverExtensionOf(failover) },
     };
     return [name, written(volume) === undefined ? null : volume];
   });

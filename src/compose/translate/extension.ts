@@ -14,6 +14,7 @@ import { reloadSignalSchema } from '../../model/secret.ts';
 import { stepSchema } from '../../model/step.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import type { Path } from '../read/finding.ts';
+import { failoverExtensionSchema } from './failover.ts';
 import { isObject, type Spot } from './spot.ts';
 
 /**
@@ -34,6 +35,8 @@ export const projectExtensionSchema = z.strictObject({
   /** Variables whose values the cluster has. If one is not set, its secret stays as it is. */
   stored: variables,
   middlewares: applicationShape.middlewares,
+  /** Enables automatic failover for all volumes, with the longest period of writes that it may lose, such as `15m`. */
+  failover: failoverExtensionSchema.optional(),
 });
 export type ProjectExtension = z.infer<typeof projectExtensionSchema>;
 
@@ -174,6 +177,8 @@ export const volumeExtensionSchema = z.strictObject({
   each: z.boolean().optional(),
   /** Keeps a copy on another cell. `false`: none. */
   standby: applicationShape.volumes.unwrap().element.shape.standby,
+  /** Overrides the application's `failover` for this volume. */
+  failover: failoverExtensionSchema.optional(),
   /** Backs it up to a target of its own. `off` and `on` say whether the backups of the cluster hold it. */
   backup: backupSchema.meta({ shortForm: { enum: ['off', 'on'] } }).optional(),
 });

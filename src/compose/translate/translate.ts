@@ -13,6 +13,7 @@ import { dialsInPairs, scan, textsOf } from './dialled.ts';
 import type { Earlier } from './directory-names.ts';
 import type { Disk } from './disk.ts';
 import { extensionOf, projectExtensionSchema, serviceExtensionSchema } from './extension.ts';
+import { failoverOf } from './failover.ts';
 import { type Carried, namedFilesOf, withSignals } from './files.ts';
 import { type Fields, type Job, type Member, replicasOf } from './job.ts';
 import { reportKeys } from './keys.ts';
@@ -120,6 +121,7 @@ export function translate(
     routes,
     secrets: job.contents.list(),
     middlewares: extension.middlewares,
+    ...failoverOf(extension.failover),
     externalNetworks: externalNetworksOf(job),
   });
 

@@ -8,6 +8,7 @@ import type { Volume } from '../read/project.ts';
 import { type Directory, directoryName, type Earlier, markedName, usualName } from './directory-names.ts';
 import { deviceOf, localPathOf } from './disk.ts';
 import { type BackupExtension, volumeExtensionOf } from './extension.ts';
+import { failoverOf } from './failover.ts';
 import type { Job, Member } from './job.ts';
 import type { Spot } from './spot.ts';
 
@@ -51,7 +52,7 @@ export class Volumes {
   }
 
   #declare(volume: Volume, spot: Spot): Declared {
-    const { each, backup, ...settings } = volumeExtensionOf(volume, spot);
+    const { each, backup, failover, ...settings } = volumeExtensionOf(volume, spot);
     const { driver = 'local', driver_opts: options = {}, external } = volume;
     const { type = '', o = '' } = options;
     if (driver === 'local' && type === 'tmpfs') return { tmpfs: o };
@@ -73,6 +74,7 @@ export class Volumes {
         external,
         driver: isLocal ? undefined : { name: driver, options },
         ...settings,
+        ...failoverOf(failover),
         ...cover,
       },
       spot,

@@ -11,6 +11,7 @@ import type { Log } from '../../base/log.ts';
 import { isPublicIp } from '../../model/ip.ts';
 import { foreignRoutes } from '../core/foreign-routes.ts';
 import { nameServers } from '../core/names.ts';
+import { establishedFlows, type TcpFlow } from '../core/stranded.ts';
 import type { Flows, Kernel } from '../kernel-port.ts';
 import { hasDockerChains } from './network-probe.ts';
 import { NftSession } from './nft-session.ts';
@@ -24,6 +25,7 @@ import {
   readTries,
 } from './read-tools.ts';
 import { deletesRoutingRule, hasRoutingRules } from './routing-rules.ts';
+import { StrandedClients } from './stranded-clients.ts';
 
 export interface KernelOptions {
   /** Holds the rules for the next start of the host. */
@@ -46,6 +48,7 @@ export function linuxKernel(options: KernelOptions): Kernel {
   const { folder, clock, log } = options;
   mkdirSync(folder, { recursive: true, mode: 0o755 });
   const session = new NftSession(clock);
+  const stranded = new StrandedClients(clock, log);
   return {
     obstacle,
     foreignRoutes: async (range, run) =>
@@ -82,7 +85,7 @@ export function linuxKernel(options: KernelOptions): Kernel {
     save: (rules) => writeDurably(join(folder, 'rules.nft'), rules, { mode: 0o640 }),
     setUpBridges,
     forget: async (flows, run) => {
-      for (const one of flows) await forgetFlows(one, run);
+      for (const one of flows) stranded.add(await forgetFlows(one, run), run.signal);
     },
     connectionsTo: async (address, run) => {
       const wanted = ['-L', '-p', 'tcp', '--state', 'ESTABLISHED', '-r', address];
@@ -222,16 +225,20 @@ function portsWithoutHairpin(bridge: string): string[] {
   }
 }
 
-/** conntrack fails when there is nothing to delete. */
-async function forgetFlows(flows: Flows, run: RunOptions): Promise<void> {
-  for (const filter of flows.kind === 'early' ? await earlyFilters(flows.ports, run) : filtersOf(flows)) {
-    await deleteFlows(filter, run);
-  }
+/** Returns the open connections whose server has gone. */
+async function forgetFlows(flows: Flows, run: RunOptions): Promise<TcpFlow[]> {
+  let deleted = '';
+  for (const filter of flows.kind === 'early' ? await earlyFilters(flows.ports, run) : filtersOf(flows))
+    deleted += await deleteFlows(filter, run);
+
+  return establishedFlows(deleted).filter(({ client }) => 'address' in flows && client !== flows.address);
 }
 
-export async function deleteFlows(filter: readonly string[], run: RunOptions): Promise<void> {
-  await runTool('conntrack', ['-D', ...filter], run).catch((error: unknown) => {
+/** Returns the deleted entries. conntrack fails when there are none. */
+export async function deleteFlows(filter: readonly string[], run: RunOptions): Promise<string> {
+  return await runTool('conntrack', ['-D', ...filter], run).catch((error: unknown) => {
     if (run.signal.aborted || !messageOf(error).includes(' 0 flow entries')) throw error;
+    return '';
   });
 }
 

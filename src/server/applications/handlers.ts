@@ -21,6 +21,7 @@ import { routeViewer } from '../routes/view.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { adoptVolumes } from './adopt.ts';
 import { runningBasis } from './basis.ts';
+import { withVolumeFailover } from './failover.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
 import { afterApply, afterDown } from './next-record.ts';
@@ -146,7 +147,11 @@ export async function applyCommit(
   );
   await adoptVolumes(context, call, name, prepared.adoptions);
   await noteEmptied(context, call, prepared.emptied);
-  await settleVolumes(context, call, withoutKeptVolumes(target, prepared.kept));
+  await settleVolumes(
+    context,
+    call,
+    withoutKeptVolumes(withVolumeFailover(prepared.state, target), prepared.kept),
+  );
   const author = { ...authorOf(context, call), ...(body.noSnapshot === true && { noSnapshot: true }) };
   const { revision } = await write(
     context,

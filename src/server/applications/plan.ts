@@ -17,6 +17,7 @@ import { leftDataWarning } from '../volumes/data-places.ts';
 import { directoriesAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
+import { failoverWarnings, withFailoverCosts } from './failover-plan.ts';
 import { unkept } from './image-volumes.ts';
 import { leftDataOf } from './left-data.ts';
 import { migrationNote } from './migrations.ts';
@@ -66,7 +67,7 @@ export async function planAnswer(
     secrets: secrets.flatMap(({ kind, name, change }) =>
       change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
     ),
-    volumes,
+    volumes: withFailoverCosts(prepared, volumes),
     differences,
     warnings: [
       ...new Set([
@@ -74,6 +75,7 @@ export async function planAnswer(
         ...prepared.warnings,
         ...migrations.flatMap((one) => one?.warning ?? []),
         ...ofPauses,
+        ...failoverWarnings(prepared),
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),

@@ -1,9 +1,11 @@
 /** What the plan of an application says about the pauses of the standby copies that it turns on or changes. */
 import { withStandby } from '../../api/volumes/standby.ts';
 import { type PauseOutlook, pauseOutlook } from '../../api/volumes/standby-pause.ts';
+import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { pauseFacts } from '../volumes/pause-facts.ts';
 import { togetherWith } from '../volumes/targets.ts';
+import { withVolumeFailover } from './failover.ts';
 import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
@@ -26,7 +28,9 @@ function outlookOf(
   { state, target }: Prepared,
   { name, action, adopts = [] }: VolumeChange,
 ): PauseOutlook | undefined {
-  const standby = target.volumes.find((one) => one.name === name)?.standby;
+  const entry = withVolumeFailover(state, target).volumes.find((one) => one.name === name);
+  const isImplied = entry?.failover && !recordsOf(state, target, name).some(({ standby }) => standby);
+  const standby = entry?.standby ?? (isImplied && standbySettingSchema.parse({}));
   if (!standby || action === 'leave') return undefined;
   const { pauseLimitMs: limitMs } = standby;
   const records = recordsOf(state, target, name).sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0));

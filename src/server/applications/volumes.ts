@@ -2,6 +2,7 @@
 
 import type { Adoption } from '../../api/applications/adoption.ts';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
+import { withFailover } from '../../api/failover/setting.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { withStandby } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -10,18 +11,22 @@ import { spanOf } from '../../base/core/words.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
 import { emptyDigest } from '../../model/application.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { coverVolumes } from '../backups/cover.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { refuseUnfitCluster } from '../failover/outlook.ts';
 import { ensureVolume } from '../volumes/admit.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { put, putEvent, write } from '../write.ts';
 import type { ServiceChange } from './compare-services.ts';
+import { failoverDifferences, refuseFailover, withVolumeFailover } from './failover.ts';
 import { withParts } from './refusals.ts';
 
 export type VolumeChange = ApplicationPlan['volumes'][number];
@@ -63,7 +68,8 @@ export function compareVolumes(
 ): VolumeChange[] {
   const had = mountedBy(compared.services.map(({ before }) => before));
   const wanted = mountedBy(compared.services.map(({ next }) => next));
-  const listed = new Map(target.volumes.map((volume) => [volume.name, volume]));
+  const listed = new Map(withVolumeFailover(state, target).volumes.map((volume) => [volume.name, volume]));
+  checkFailover(state, target, listed);
 
   const changes = [...new Set([...listed.keys(), ...wanted])].flatMap((name) => {
     const entry = listed.get(name) ?? { name };
@@ -78,6 +84,24 @@ export function compareVolumes(
   const earlier = new Set([...had, ...storedSinceDown(state, application, compared.current)]);
   const left = [...earlier].filter((name) => !wanted.has(name));
   return [...changes, ...left.map((name): VolumeChange => ({ name, action: 'leave', differences: [] }))];
+}
+
+/** Only enabling failover requires three servers, so that deployments still work after a server is removed. */
+function checkFailover(
+  state: ClusterState,
+  target: Revision,
+  entries: ReadonlyMap<string, ApplicationVolume>,
+): void {
+  const isEnabled = (name: string): boolean =>
+    recordsOf(state, target, name).some(({ failover }) => failover);
+  const willBeEnabled = (name: string): boolean => Boolean(entries.get(name)?.failover ?? isEnabled(name));
+  if ([target, ...entries.values()].some(({ failover }) => failover !== undefined))
+    refuseOlderHosts(state, capabilities.failover);
+
+  for (const entry of entries.values()) {
+    if (entry.failover && !isEnabled(entry.name)) refuseUnfitCluster(state);
+    refuseFailover(state, target, entry, willBeEnabled);
+  }
 }
 
 /** An entry of the file, and what the cluster has for it. */
@@ -96,7 +120,8 @@ function chooseChange(
 ): VolumeChange | undefined {
   const { name, fill } = entry;
   const [volume] = records;
-  const differences = volume === undefined ? settingsOfNew(entry) : changedSettings(entry, records, now);
+  const settings = volume === undefined ? settingsOfNew(entry) : changedSettings(entry, records, now);
+  const differences = [...settings, ...failoverDifferences(entry, records)];
   if (adopts.length > 0) return { name, action: 'adopt', adopts, differences };
 
   if (fill !== undefined) {
@@ -244,8 +269,8 @@ export async function settleVolumes(context: ApiContext, call: Call, target: Rev
   const { replica, clock } = context;
   await settleCovers(context, call, target);
 
-  for (const { name, driver, standby } of target.volumes) {
-    if (!driver && !standby && standby !== false) continue;
+  for (const { name, driver, standby, failover } of target.volumes) {
+    if ((driver ?? standby ?? failover) === undefined) continue;
 
     const each = isForEach(target, name);
     const isMissing = recordsOf(replica.state, target, name).length === 0;
@@ -253,13 +278,14 @@ export async function settleVolumes(context: ApiContext, call: Call, target: Rev
       ({ lrp }) => lrp.everyCell && volumeMounts(lrp).some(({ volume }) => volume === name),
     );
     // Later instances inherit the setting of the first one.
-    if (isMissing && (driver ?? standby) && !onEveryCell)
+    if (isMissing && (driver ?? standby ?? failover) && !onEveryCell)
       await create(context, call, { domain: target.name, name: each ? `${name}.0` : name, driver });
 
-    if (standby === undefined) continue;
+    if ((standby ?? failover) === undefined) continue;
     await changeVolumes(context, call, recordsOf(replica.state, target, name), {
       change(volume) {
-        const next = withStandby(volume, standby, clock.now());
+        const copied = standby === undefined ? volume : withStandby(volume, standby, clock.now());
+        const next = failover === undefined ? copied : withFailover(copied, failover, clock.now());
         return next !== volume && next.standby && each
           ? { ...next, standby: { ...next.standby, isForEach: true } }
           : next;

@@ -19,6 +19,7 @@ import { eventKey, presenceKey } from '../../store/core/keys.ts';
 import { mayBeCut } from '../../store/core/older-hosts.ts';
 import { unmetDependency } from '../applications/dependencies.ts';
 import { type CellContext, slotOf } from '../cell-report.ts';
+import { renewPairs } from '../failover/permits.ts';
 import { sourcesForCell } from '../images/registry-sources.ts';
 import { refuseMissedStart } from '../lrps/missed-starts.ts';
 import { certificateForCell } from '../routes/https/sealed.ts';
@@ -88,6 +89,7 @@ const handlers: Handlers = {
   mayStart: (context, params) => refuseMissedStart(context, params).then(empty),
   unmetDependency,
   openVolume,
+  renewPairs,
   reportVolumes,
   confirm: confirmClaims,
   consoleEvent: (context, params) => recordConsole(context, params).then(empty),

@@ -17,6 +17,7 @@ import { cellHandlers } from '../cells/cells.ts';
 import { drainHandlers } from '../cells/drain.ts';
 import { usageHandlers } from '../cells/usage.ts';
 import type { Handler } from '../context.ts';
+import { failoverHandlers } from '../failover/handlers.ts';
 import { followHandlers } from '../follow/handlers.ts';
 import { peerHandlers } from '../hosts/peers.ts';
 import { rebootHandlers } from '../hosts/reboot.ts';
@@ -118,6 +119,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...viewHandlers,
   ...volumeBackupHandlers,
   ...copyHandlers,
+  ...failoverHandlers,
   ...volumeHandlers,
   ...keptDataHandlers,
   ...besideHandlers,

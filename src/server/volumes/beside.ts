@@ -1,9 +1,8 @@
 /** The data that the users of a volume have beside it on its home. It stays there when the volume gets another home. */
 
 import { placeText } from '../../model/data-places.ts';
-import type { ProcessGuid } from '../../model/ids.ts';
 import { isSameVolume, volumesOf, volumeText } from '../../model/volume-use.ts';
-import { usersOf } from '../../store/core/volumes.ts';
+import { lrpsMounting } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
 import { placesOnCells } from './data-places.ts';
 import { keptPlaces } from './kept-places.ts';
@@ -16,9 +15,7 @@ const listDataBeside: Handler<'listDataBeside'> = async (context, { params }, { 
   const [{ home }] = volumes;
   if (home === undefined) return { rows: [] };
 
-  const users = volumes.flatMap((volume) => usersOf(state, volume)).filter(({ kind }) => kind === 'lrp');
-  const lrps = new Set(users.flatMap(({ guid }) => state.desired.get(guid as ProcessGuid)?.value ?? []));
-  const ofLrps = [...lrps].map(async (lrp) => {
+  const ofLrps = lrpsMounting(state, volumes).map(async (lrp) => {
     const follows = (index: number): boolean =>
       volumesOf(lrp, { index, cellId: home }).some((use) => volumes.some((one) => isSameVolume(one, use)));
     return [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))]

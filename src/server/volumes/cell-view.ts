@@ -33,6 +33,8 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
   const here = <S extends { cellId: CellId }>(sets: readonly S[]) =>
     sets.filter((set) => set.cellId === cellId);
   const sets = [...(home === cellId ? [{ id: data, bytes }] : []), ...here(volume.sets)];
+  const pair = volume.failover?.pair;
+  const isPaired = pair?.home.cellId === cellId || pair?.standby.cellId === cellId;
   return {
     domain,
     name,
@@ -48,5 +50,6 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
     sets: sets.map((set) => ({ id: set.id, bytes: set.bytes })),
     spares: here(spares).map(({ id }) => id),
     hasJob: volume.job !== undefined,
+    ...(volume.failover && { failover: { pairId: isPaired ? pair?.id : undefined } }),
   };
 }

@@ -202,6 +202,12 @@ const removeStandby: Handler<'removeStandby'> = async (context, { params }, call
   const all = togetherWith(state, existingVolume(state, params));
   await changeVolumes(context, call, all, {
     change(one) {
+      if (one.failover !== undefined)
+        throw refusal(
+          `volume ${volumeText(one)} needs its standby copy for automatic failover`,
+          `disable failover first: skep volume failover ${volumeText(one)} off`,
+        );
+
       // The copy may be all that is left.
       if (standbyCopyOf(one) !== undefined) requireHomeWithData(state, one);
       return withStandby(one, false, context.clock.now());

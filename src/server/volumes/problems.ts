@@ -16,6 +16,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { homeDownProblem, lostWriteProblems, unprotectedProblems } from '../failover/problems.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
@@ -66,7 +67,7 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
     // Each way without the home loses data.
     if (orderedAt !== undefined && now - orderedAt < rebootMs)
       return [{ severity, text, hint: 'wait for the host to finish rebooting' }];
-    return [{ severity, text, ...advice(...waysNow(state, volume, now)), ...offer }];
+    return [homeDownProblem(volume, { severity, text, ...advice(...waysNow(state, volume, now)), ...offer })];
   }
   if (disk?.problem !== undefined) {
     const text = `${home} cannot read ${disk.folder}: ${disk.problem}`;
@@ -181,6 +182,8 @@ function codedProblems(
     ...coded('volume.newer', laterWriterProblems(state, volume)),
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
+    ...coded('volume.failed-over', lostWriteProblems(state, volume)),
+    ...coded('volume.unprotected', unprotectedProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
     ...coded('volume.drill', drillProblems(volume)),
     ...coded('volume.backup-late', lateBackupProblems(volume, now)),
@@ -224,7 +227,11 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
         since: lostAt,
         short: `volume ${name} ${homeShort(state, volume)}`,
       };
-      const draft = { ...draftOf(code, name, one), ...ofHome };
+      const draft = {
+        ...draftOf(code, name, one),
+        ...ofHome,
+        ...(one.oldCopy && { subject: `${name}:${one.oldCopy}` }),
+      };
       problems.push(problem(code, draft));
       if (one.canTakeOver === true && one.severity === 'error')
         takeovers.push(problem('volume.takeover', { ...draft, short: `volume ${name} can fail over` }, []));
@@ -254,6 +261,8 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.backup-late': (volume) => `backup of ${volume} is overdue`,
   'volume.backup-target': (volume) => `${volume} needs another backup target`,
   'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
+  'volume.failed-over': (volume) => `${volume} failed over`,
+  'volume.unprotected': (volume) => `${volume} cannot fail over`,
   'volume.standby': (volume) => `standby copy of ${volume} needs attention`,
 };
 
@@ -279,7 +288,9 @@ const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }
 export function oldCopyNotes(state: ClusterState): string[] {
   const aside = [...state.volumes.all.values()].flatMap(({ value: volume }) =>
     volume.sets
-      .filter(({ kind }) => kind === 'aside' && laterSet(state, volume) === undefined)
+      .filter(
+        ({ kind, lostWrites }) => kind === 'aside' && !lostWrites && laterSet(state, volume) === undefined,
+      )
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
   if (aside.length === 0) return [];

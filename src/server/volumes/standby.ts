@@ -1,5 +1,6 @@
 /** Keeps the standby copies fresh, and offers the takeover when a home is lost. */
 
+import { withFailover } from '../../api/failover/setting.ts';
 import { atText } from '../../api/moments.ts';
 import {
   rankCells,
@@ -101,12 +102,23 @@ function isInPlace(state: ClusterState, volume: Volume, cell: CellId | undefined
   return cell === undefined || cell === copy.cellId || !mayTake(state, volume, cell);
 }
 
+/** A failover should not start a new version on data from before its migration. */
+function predatesDeployment({ applications }: ClusterState, volume: Volume): boolean {
+  const behindMs =
+    (applications.get(volume.domain)?.value.apply.endedAt ?? 0) - (standbyCopyOf(volume)?.at ?? 0);
+  return behindMs > 0 && behindMs < (volume.failover?.maxLossMs ?? 0);
+}
+
 /** When the next refresh is due. Undefined: none is wanted, or none is possible now. */
 function dueAt(state: ClusterState, volume: Volume, requested: CellId | undefined): Millis | undefined {
   const { standby, home, data, isNew, hold } = volume;
   if (!standby || home === undefined || isNew === true || hold !== undefined) return undefined;
   if (!hasSet(state, { cellId: home, id: data }) || !hasTarget(state, volume)) return undefined;
-  const at = refreshAt(volume, standby, isInPlace(state, volume, requested));
+  const at = refreshAt(
+    volume,
+    standby,
+    isInPlace(state, volume, requested) && !predatesDeployment(state, volume),
+  );
   const cellId = standbyCopyOf(volume)?.cellId;
   if (cellId === undefined || state.cells.has(cellId)) return at;
   // The brain notes the loss a moment later, unless an operator has forgotten the cell.
@@ -117,15 +129,18 @@ function dueAt(state: ClusterState, volume: Volume, requested: CellId | undefine
 /** Gives the volume of a further instance the setting of the first one. */
 function inheritSetting(state: ClusterState, volume: Volume, now: Millis) {
   if (volume.standby !== undefined) return undefined;
-  const first = volumeOf(state, { ...volume, name: volume.name.replace(/\.\d+$/, '.0') })?.standby;
-  return first && first.isForEach === true ? { volume: withStandby(volume, first, now) } : undefined;
+  const first = volumeOf(state, { ...volume, name: volume.name.replace(/\.\d+$/, '.0') });
+  if (!first?.standby || first.standby.isForEach !== true) return undefined;
+
+  return { volume: withFailover(withStandby(volume, first.standby, now), first.failover ?? false, now) };
 }
 
 /** Offers the takeover in the event log, once for each loss of the home. */
 function offerTakeover(state: ClusterState, volume: Volume) {
   const { standby, home } = volume;
   const copy = standbyCopyOf(volume);
-  const lostAt = home && lostAtOf(state, home);
+  const isAutomatic = volume.failover !== undefined && volume.failover.obstacle === undefined;
+  const lostAt = home && !isAutomatic && lostAtOf(state, home);
   if (!standby || !copy || !lostAt || standby.offeredFor === lostAt || !hasSet(state, copy)) return undefined;
   const message = `its host ${home} is lost. ${copy.cellId} has a standby copy, synced ${atText(copy.at)}. To fail over: skep volume takeover ${volumeText(volume)}`;
   return {
@@ -159,7 +174,9 @@ function chooseCell(
     .filter(({ value }) => mayTake(state, volume, value.cellId))
     .map(({ value: { cellId, zone, volumeDisk } }) => ({ cellId, zone, freeMb: volumeDisk?.freeMb ?? 0 }));
   const ranked = rankCells(volume, (volume.home && state.cells.get(volume.home)?.value.zone) ?? '', cells);
-  const settled = [volume.standby && volume.standby.cell, standbyCopyOf(volume)?.cellId];
+  const { cell: requested, obstacle } = volume.standby || {};
+  const mustMove = volume.failover !== undefined && obstacle !== undefined;
+  const settled = [requested, !mustMove && standbyCopyOf(volume)?.cellId];
   const isOfUse = (cellId: CellId) =>
     settled.includes(cellId) || explainer?.obstacleOn(state, volumes, cellId) === undefined;
   const chosen = ranked.slice(0, askedCellsMax).find(isOfUse) ?? ranked[0];
@@ -255,6 +272,15 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
     const { why, ways } = failure(state, volume, standby);
     return warn(`${stands}: ${why}`, ...ways);
   }
+  // With failover, `volume.unprotected` reports the remaining cases.
+  if (volume.failover !== undefined) return [];
+  if (copy !== undefined && standby.obstacle !== undefined)
+    return warn(`its standby ${standby.obstacle}`, {
+      text: 'show details',
+      command: ['host', 'show', copy.cellId],
+      onlyReads: true,
+    });
+
   const late = lateness(volume, standby, now);
   return late === undefined ? [] : warn(stands + late.why, ...late.ways);
 }

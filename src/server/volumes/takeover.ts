@@ -1,7 +1,9 @@
-/** Makes the standby copy of a volume the active copy, because its home is lost. Only an operator decides that. */
+/** Makes the standby copy of a volume the active copy, because its home is lost. */
 
+import { maySwitch } from '../../api/failover/rules.ts';
 import { atText } from '../../api/moments.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
+import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
 import type { Takeover } from '../../api/volumes/volume-copy-routes.ts';
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -10,7 +12,7 @@ import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
-import { type ApiContext, currentState, type Handler } from '../context.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { latestState } from '../write.ts';
 import { changeVolumes } from './change.ts';
 import { refuseOlderHome } from './image-data.ts';
@@ -152,6 +154,47 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
   });
   return takeover;
 };
+
+/**
+ * Fails over automatically, once the standby host has consented. Anything that a manual takeover would warn about
+ * prevents it.
+ * @param group the records that the consent was given for
+ */
+export async function failOver(
+  context: ApiContext,
+  call: Call,
+  group: readonly [Volume, ...Volume[]],
+): Promise<void> {
+  const [lead] = group;
+  const pairs = group.map((volume) => ({ volume, copy: requireCopy(context.replica.state, volume, lead) }));
+  for (const pair of pairs) await confirmCopy(context, pair.copy.cellId, pair, call.signal);
+
+  const now = context.clock.now();
+  const lostBy = (volume: Volume) => ({ from: requirePlannedCopy(volume, pairs, lead).at, until: now });
+  const change = (volume: Volume): Volume => {
+    const {
+      warnings: [warning],
+      copies,
+    } = planTakeover(context, lead).takeover;
+    if (warning !== undefined) throw new SkepError('InvalidStateTransition', warning);
+
+    const decided = group.find(({ id }) => id === volume.id)?.failover;
+    if (!maySwitch(volume.failover, decided) || copies.length !== group.length)
+      throw new SkepError('ResourceConflict', 'the volume changed during the failover');
+
+    const next = switchToCopy(volume, requirePlannedCopy(volume, pairs, lead), now, now);
+    const lostWrites = lostBy(volume);
+    return { ...next, sets: next.sets.map((set) => (set.id === volume.data ? { ...set, lostWrites } : set)) };
+  };
+
+  await changeVolumes(context, call, group, {
+    change,
+    line: (volume) => ({
+      type: 'volume.takeover',
+      message: `failed over automatically from ${volume.home} to ${pairs[0]?.copy.cellId}. Writes ${lostPeriodText(lostBy(volume))} exist only in old copy ${volumeText(volume)}@${volume.epoch}`,
+    }),
+  });
+}
 
 const copiesChanged = (named: VolumeId): SkepError =>
   new SkepError(

@@ -4,6 +4,7 @@ import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { instanceName, type Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { foundSets } from './found.ts';
@@ -28,6 +29,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
     ...(disk && volume.adopted?.set !== volume.data && { folder: `${disk.folder}/${volume.data}/data` }),
     ...(disk?.freeMb !== undefined && { freeBytes: disk.freeMb * 2 ** 20 }),
     users: usersOf(state, volume),
+    failsOverTo: failoverTarget(state, volume),
     mountedBy: [...new Set(mounters)],
     ...(directoryOutside(state, volume) && { isPartial: true }),
     problems: [...volumeProblems(state, volume, now), ...foundSets(state, volume).map(foundProblem)],

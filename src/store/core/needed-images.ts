@@ -2,13 +2,13 @@
 
 import { type Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { lrpOf } from './definitions.ts';
 import { nextStartsOn } from './next-starts.ts';
 import type { ClusterState } from './state.ts';
-import { usersOf, volumesOn } from './volumes.ts';
+import { lrpsMounting, volumesOn } from './volumes.ts';
 
 /** So that an LRP can go back while its registry is away. */
 const definitionsWithImage = 2;
@@ -46,9 +46,7 @@ export function* neededImages(
 
 /** The images of the LRPs that mount these volumes. */
 export function imagesForMove(state: ClusterState, volumes: readonly VolumeId[]): string[] {
-  const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
-  const lrps = users.flatMap(({ guid }) => state.desired.get(guid as ProcessGuid)?.value ?? []);
-  return [...new Set(lrps.flatMap(imagesToRun))];
+  return [...new Set(lrpsMounting(state, volumes).flatMap(imagesToRun))];
 }
 
 /** The images that the instances and tasks of a cell name, and those of instances that it will start. */
@@ -57,7 +55,11 @@ export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
     lrpOf(state, record.value),
   );
   const tasks = [...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value);
-  const coming = volumesOn(state, cellId).filter(({ job }) => job?.kind === 'move' && job.to === cellId);
+  const coming = volumesOn(state, cellId).filter(
+    ({ job, sets }) =>
+      (job?.kind === 'move' && job.to === cellId) ||
+      sets.some((set) => set.kind === 'standby' && set.cellId === cellId),
+  );
   const named = [...lrps, ...tasks, ...nextStartsOn(state, cellId)]
     .filter((work) => work !== undefined)
     .flatMap(imagesToRun);

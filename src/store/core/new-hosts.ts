@@ -15,6 +15,7 @@ import type { EdgeSettings } from '../../model/route.ts';
 import type { Schedule } from '../../model/schedule.ts';
 import { failTask, type Task } from '../../model/task.ts';
 import type { Volume } from '../../model/volume.ts';
+import { disarmed } from '../../model/volume-failover.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { kindOf } from './backup-format.ts';
 import { decode, encode } from './codec.ts';
@@ -97,6 +98,7 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
   const homeless: Volume = {
     ...kept,
     sets: [],
+    ...(kept.failover && { failover: disarmed(kept.failover) }),
     ...(standby && { standby: { ...standby, cell: heirOf(moving.heirs, standby.cell), failed: undefined } }),
     ...(backup && { backup: { ...backup, localTo: undefined } }),
   };

@@ -8,6 +8,7 @@ import { type Rehearsal, withResult } from '../../model/rehearsal.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { failTask, type Task } from '../../model/task.ts';
 import type { Volume } from '../../model/volume.ts';
+import { disarmed } from '../../model/volume-failover.ts';
 import type { VolumeJob } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { decode, encode } from './codec.ts';
@@ -82,7 +83,11 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   application: endApply,
   rollout: pauseOpenUpdate,
   rehearsal: cancelRehearsal,
-  volume: (volume, now) => ({ ...cancelJob(volume, now), restoredEpoch: volume.epoch }),
+  volume: (volume, now) => ({
+    ...cancelJob(volume, now),
+    ...(volume.failover && { failover: disarmed(volume.failover) }),
+    restoredEpoch: volume.epoch,
+  }),
   // The cell then keeps what containers have written to, and reports it.
   discard: (discard) => ({ ...discard, isCopy: true }),
   // Each backup holds the run that has made it. The next one waits for its time, so that the volumes can return first.

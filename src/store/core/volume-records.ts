@@ -65,7 +65,15 @@ const cellsOf = (volume: Volume | undefined): CellId[] =>
 const termsOf = (volume: Volume | undefined): string =>
   volume === undefined
     ? ''
-    : JSON.stringify([volume.id, volume.home, volume.epoch, volume.isNew, volume.hostnames, volume.hold]);
+    : JSON.stringify([
+        volume.id,
+        volume.home,
+        volume.epoch,
+        volume.isNew,
+        volume.failover?.isReady,
+        volume.hostnames,
+        volume.hold,
+      ]);
 
 export class VolumeRecords implements VolumeState {
   readonly all = new Map<string, Stored>();

@@ -137,6 +137,12 @@ export function usersOf(state: ClusterState, id: VolumeId): VolumeUser[] {
   return [...lrps, ...tasks, ...schedules];
 }
 
+/** The services that mount any of these volumes. */
+export function lrpsMounting(state: ClusterState, volumes: readonly VolumeId[]): DesiredLrp[] {
+  const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
+  return [...new Set(users.flatMap(({ guid }) => state.desired.get(guid as ProcessGuid)?.value ?? []))];
+}
+
 /** The volumes that an LRP mounts by its newest definition, also those of instances that it no longer has. */
 export function volumesKept(state: ClusterState, guid: ProcessGuid): Volume[] {
   const lrp = state.desired.get(guid)?.value;

@@ -336,6 +336,7 @@ export class FakeServers {
       mayStart: () => ({}),
       unmetDependency: () => ({ reason: this.unmetDependency }),
       openVolume: () => ({}),
+      renewPairs: () => [],
       reportVolumes: () => ({}),
     };
     return (handlers[method] as (params: unknown) => unknown)(params);

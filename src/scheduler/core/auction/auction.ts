@@ -27,6 +27,7 @@ import { freeDevices, needFilters } from './need-filters.ts';
 import { added, at, createPool, fits, type Pool, reserve } from './pool.ts';
 import { createPreemptor, type Preemptor } from './preempt.ts';
 import { type Allows, type Best, needKey } from './ranking.ts';
+import { failoverCapacity } from './reserve-filter.ts';
 import { diegoWeights, type ScoreWeights } from './scoring.ts';
 import { createSpread, type ProcessSpread, type Spread } from './spread.ts';
 
@@ -67,6 +68,7 @@ interface Auction {
   readonly positions: ReadonlyMap<CellId, number>;
   /** Positions of cells that the leader does not hear. Undefined when it hears all or none of them. */
   readonly unheard: ReadonlySet<number> | undefined;
+  readonly hasReserves: boolean;
   readonly refusals: Map<string, Refusal>;
   /** Work without a place. Another instance with equal needs has none either. */
   readonly refusedLrps: Map<string, LrpWork>;
@@ -128,6 +130,7 @@ function openAuction(cells: readonly AuctionCell[], work: readonly Work[], optio
     preemptor: createPreemptor(pool),
     positions,
     unheard: unheardAt(positions, options.unheard),
+    hasReserves: cells.some(({ reserved }) => reserved !== undefined),
     refusals: new Map(),
     refusedLrps: new Map(),
     placements: [],
@@ -145,7 +148,8 @@ function placeOne(run: Auction, work: Work): void {
     run.unplaced.push({ work, refusal: explainStartLimit(run.cells, run.starting) });
     return;
   }
-  const live = liveFiltersOf(work, run.conflicts.anyRepels);
+  const own = liveFiltersOf(work, run.conflicts.anyRepels);
+  const live = run.hasReserves && failoverCapacity.applies(work) ? [...own, failoverCapacity] : own;
   const layout = run.layouts.of(work);
   const position = isKnownToFail(run, work) ? -1 : bestOf(run, layout, work, live);
   if (position < 0) {

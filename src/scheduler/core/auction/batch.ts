@@ -17,6 +17,7 @@ export function workKey(work: Work): string {
 /** Tasks have no priority. They count like LRPs with the default priority. */
 function priorityOf(work: Work): number {
   if (work.kind === 'task') return 0;
+  if (work.isFailingOver === true) return Number.NEGATIVE_INFINITY;
   return work.ownsRoom === true ? Number.POSITIVE_INFINITY : work.priority;
 }
 

@@ -14,7 +14,7 @@ import { storageRefusal } from '../volumes/storage-filters.ts';
 import type { Filter, Seat } from './filter.ts';
 import { fixedFilters, homeOf, liveFilters, repelled } from './filters.ts';
 import { needFilters } from './need-filters.ts';
-import { at, freeOn, type Pool, seatOfCell } from './pool.ts';
+import { at, freeAt, freeOn, type Pool, seatOfCell } from './pool.ts';
 
 export interface RefusedWork {
   readonly cells: readonly AuctionCell[];
@@ -152,14 +152,6 @@ function obstaclesOf(
   const effort = failed.reduce((sum, filter) => sum + (filter.effort?.(seat, work) ?? 1), 0);
   const lack = shortage.reduce((sum, [name, amount]) => sum + amount / work.resources[name], 0);
   return { failed, shortage, startsTooMany, effort: effort + (shortage.length > 0 ? 1 : 0), lack };
-}
-
-function freeAt(pool: Pool, position: number): Resources {
-  return {
-    memoryMb: at(pool.freeMemoryMb, position),
-    diskMb: at(pool.freeDiskMb, position),
-    containers: at(pool.freeContainers, position),
-  };
 }
 
 function shortageOf(free: Resources, need: Resources): Shortage {

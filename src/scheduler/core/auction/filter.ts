@@ -2,10 +2,13 @@
 import type { AuctionCell, Work } from '../../../model/auction.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { RefusalCause } from '../../../model/refusal-cause.ts';
+import { type Resources } from '../../../model/resources.ts';
 
 /** A cell as it is now in the auction, with what was placed there. */
 export interface Seat {
   readonly cell: AuctionCell;
+  /** What this auction has left. Only for a cell with reserved capacity. */
+  free?(): Resources;
   /** How many instances of the LRP are here. 0 for LRPs that neither the work nor its rules name. */
   instancesOf(guid: ProcessGuid): number;
   isPortTaken(port: number): boolean;

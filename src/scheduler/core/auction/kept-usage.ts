@@ -46,6 +46,7 @@ export class KeptUsage {
       if (this.#kept.has(cellId)) this.#restated.add(cellId);
       else this.#unread?.add(cellId);
     }
+    for (const cellId of touched.volumeCells) this.#restated.add(cellId);
     for (const [cellId, keys] of touched.assignments) this.#hearClaims(state, cellId, keys);
   }
 
@@ -250,5 +251,6 @@ function nature(cell: AuctionCell): string {
     cell.runsSteps,
     cell.devices,
     cell.storage,
+    cell.reserved,
   ]);
 }

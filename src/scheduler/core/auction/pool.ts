@@ -57,7 +57,10 @@ export function createPool(
     size,
     cellIds: usable.map((cell) => cell.cellId),
     cells: usable,
-    seats: usable.map(seatOf),
+    seats: usable.map((cell, position) => {
+      const seat = seatOf(cell, position);
+      return cell.reserved === undefined ? seat : { ...seat, free: () => freeAt(pool, position) };
+    }),
     maxStarting,
     moves: [],
     freeMemoryMb: Float64Array.from(usable, (cell) => freeOn(cell).memoryMb),
@@ -86,6 +89,14 @@ export function createPool(
 export function freeOn({ capacity, used, overheadMemoryMb = 0 }: AuctionCell): Resources {
   const free = subtractResources(capacity, used);
   return overheadMemoryMb === 0 ? free : { ...free, memoryMb: free.memoryMb - overheadMemoryMb };
+}
+
+export function freeAt(pool: Pool, position: number): Resources {
+  return {
+    memoryMb: at(pool.freeMemoryMb, position),
+    diskMb: at(pool.freeDiskMb, position),
+    containers: at(pool.freeContainers, position),
+  };
 }
 
 /** A cell on which this auction has placed nothing. */

@@ -19,6 +19,7 @@ import { volumeRecords } from '../../../model/volume.ts';
 import { isFull } from '../../../model/volume-disk.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState, Touched } from '../../../store/core/state.ts';
+import { failoverReserve } from '../volumes/failover-reserve.ts';
 import { claimsOn, Tally } from './tally.ts';
 import { resourcesOf } from './work.ts';
 
@@ -48,9 +49,9 @@ export class LateUsage {
   readonly #known = new Map<CellId, AuctionCell>();
 
   /** Takes in a change of the state. */
-  hear({ all, settings, cells, assignments }: Touched): void {
+  hear({ all, settings, cells, volumeCells, assignments }: Touched): void {
     if (all || settings) this.#known.clear();
-    for (const cellId of [...cells, ...assignments.keys()]) this.#known.delete(cellId);
+    for (const cellId of [...cells, ...volumeCells, ...assignments.keys()]) this.#known.delete(cellId);
   }
 
   /** The same as `auctionCellsSteps`. */
@@ -70,7 +71,9 @@ export class LateUsage {
 
 /** The cell shares its sets and maps with the tally, so they change with it. */
 export function auctionCell(state: ClusterState, presence: CellPresence, tally: Tally): AuctionCell {
-  const cell = plainCell(state, presence, tally);
+  const plain = plainCell(state, presence, tally);
+  const reserved = failoverReserve(state, presence.cellId, presence.overheadMemoryMb);
+  const cell = reserved === undefined ? plain : { ...plain, reserved };
   if (state.settings?.value.preemption !== true) return cell;
   return { ...cell, evictable: evictableOn(state, presence) };
 }

@@ -5,14 +5,19 @@
 
 import { SkepError, unreachable } from '../../../base/core/errors.ts';
 import { allAtOnce, mapSteps } from '../../../base/core/steps.ts';
+import { exactSpan } from '../../../base/core/words.ts';
 import type { AuctionCell, LrpWork, Work } from '../../../model/auction.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
+import { majorityOf } from '../../../model/quorum.ts';
 import { type RosterMember, stormsOf } from '../../../model/roster.ts';
+import { volumeText } from '../../../model/volume-use.ts';
 import { refuseAutoscale } from '../../../store/core/autoscale.ts';
 import { lrpToStart } from '../../../store/core/definitions.ts';
 import { refuseScaling } from '../../../store/core/every-cell.ts';
+import { failoverTarget } from '../../../store/core/failover.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { volumesOn } from '../../../store/core/volumes.ts';
 import { auctionSteps } from '../auction/auction.ts';
 import { workKey } from '../auction/batch.ts';
 import { lastResorts } from '../auction/last-resort.ts';
@@ -168,7 +173,28 @@ function* planLoss(
   const played = yield* play(state, cells, work, yield* origins(instances));
   const isHeld = wouldBeHeld(state, cellIds);
   const summary = loseSummary({ cells: [...cellIds], zone, played, tasks: runningTasks, isHeld });
-  return answer(played, { summary, stops: [], tasks: runningTasks });
+  return answer(played, {
+    summary: [summary, ...failoverTexts(state, cellIds)].join('; '),
+    stops: [],
+    tasks: runningTasks,
+  });
+}
+
+function failoverTexts(state: ClusterState, lost: ReadonlySet<CellId>): string[] {
+  const volumes = [...lost].flatMap((cellId) =>
+    volumesOn(state, cellId).filter(({ home }) => home === cellId),
+  );
+  const survivors = [...state.servers.keys()].filter((server) => !lost.has(server as CellId));
+  const hasQuorum = survivors.length >= majorityOf(state.servers.size);
+
+  return volumes.flatMap((volume) => {
+    if (volume.failover === undefined) return [];
+
+    const to = failoverTarget(state, volume);
+    return to !== undefined && !lost.has(to) && hasQuorum
+      ? `volume ${volumeText(volume)} would fail over to ${to}, losing at most ${exactSpan(volume.failover.maxLossMs)} of writes`
+      : `volume ${volumeText(volume)} would not fail over`;
+  });
 }
 
 interface Played extends Pick<PlanOutcome, 'moves' | 'unplaced'> {

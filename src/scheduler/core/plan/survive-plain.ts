@@ -51,7 +51,10 @@ export function plainOutcome(
 ): { readonly unplaced: number; readonly reason: string } | undefined {
   const { count, tasks, largest, smallest } = displaced;
   if (count === 0) return { unplaced: 0, reason: '' };
-  if (!displaced.isPlain || cells.some(({ repels, rootless }) => (repels?.size ?? 0) > 0 || rootless))
+  if (
+    !displaced.isPlain ||
+    cells.some(({ repels, rootless, reserved }) => (repels?.size ?? 0) > 0 || (rootless ?? reserved))
+  )
     return undefined;
   const open = cells.filter((cell) => cell.unusable === undefined && cell.requiredTags.length === 0);
   const room = roomIn(open, largest);

@@ -24,7 +24,8 @@ export function* volumeMoves(
     .filter((volume) => !isOfItsCell(state, volume));
   if (volumes.length === 0) return [];
   const freed = work.map((item) => withoutHome(state, item));
-  const { placements } = yield* auctionSteps(cells.map(withoutPreemption), freed, settledOptions(state));
+  const open = cells.map((cell) => ({ ...withoutPreemption(cell), reserved: undefined }));
+  const { placements } = yield* auctionSteps(open, freed, settledOptions(state));
   const targets = new Map(
     placements.flatMap(
       ({ work: item, cellId }) => item.storage?.kin.map((key) => [key, cellId] as const) ?? [],

@@ -18,6 +18,7 @@ import {
   volumeText,
 } from '../../../model/volume-use.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
+import { failoverTarget } from '../../../store/core/failover.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { waysWithoutHome } from '../../../store/core/volume-ways.ts';
@@ -168,7 +169,16 @@ export function besideOld(state: ClusterState, work: LrpWork): LrpWork {
 
 /** The work of an instance that runs now, as it would be if its cell were lost. */
 export function afterLoss(state: ClusterState, work: LrpWork): LrpWork {
-  const old = work.storage && state.actual.get(work.guid)?.get(work.index)?.ordinary?.value;
+  const { storage } = work;
+  const [cellId, ...others] = storage?.volumes.map((id) => failoverTarget(state, volumeOf(state, id))) ?? [];
+  if (storage?.home && cellId !== undefined && others.every((other) => other === cellId))
+    return {
+      ...work,
+      isFailingOver: true,
+      storage: { ...storage, home: { ...storage.home, cellId }, text: storage.text + cellId },
+    };
+
+  const old = storage && state.actual.get(work.guid)?.get(work.index)?.ordinary?.value;
   return old === undefined ? work : waitForOldWriter(state, work, old, true);
 }
 

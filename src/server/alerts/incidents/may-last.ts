@@ -47,7 +47,8 @@ export function mayLast(
   const leader = state.leader && state.servers.get(state.leader.value.server)?.value;
   if (leader !== undefined && now - leader.startedAt < (relearnMs[code] ?? -Infinity)) return true;
   // A lost host reports nothing.
-  const host = code === 'volume.standby' ? volumeIn(state, one)?.home : hostOf(one);
+  const host =
+    code === 'volume.standby' || code === 'volume.unprotected' ? volumeIn(state, one)?.home : hostOf(one);
   const isLost =
     state.roster?.value.cells[host as CellId]?.lostAt !== undefined && !state.cells.has(host as CellId);
   return isLost && code !== 'cell.lost' && problemKinds[code].subject !== 'server';

@@ -40,6 +40,7 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'schedule.times': advice,
   'volume.times': advice,
   'lrp.memory': advice,
+  'volume.failed-over': { afterMs: 10 * second },
   'volume.standby': advice,
   'volume.backup-target': advice,
   'backup.local': advice,

@@ -237,6 +237,7 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     name: 'own',
     driver: needsOfDriver,
     standby: 'own',
+    failover: 'own',
     backup: 'own',
     external: 'own',
     // Every volume of a file has a Docker name. The usual one needs a grant only if a cell has such a volume.
@@ -248,6 +249,7 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     name: 'own',
     services: each(ofService),
     volumes: each(ofVolume),
+    failover: 'own',
     routes: each(ofRoute),
     secrets: each(({ kind, name }) => need(kind)(name)),
     // The files of other applications find them by name.

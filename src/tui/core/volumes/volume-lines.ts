@@ -1,5 +1,6 @@
 /** What pages and panes say about a volume. */
 
+import { protectionText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { volumeFacts } from '../../../api/volumes/volume-text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
@@ -22,7 +23,10 @@ export function endsOf({ ended = {} }: VolumeView) {
 
 export function volumeDetails(volume: VolumeView, context: PageContext): TextLine[] {
   const { problems, hold, mountedBy } = volume;
-  const facts = volumeFacts.map((fact) => ({ ...fact, text: (fact.long ?? fact.cell)(volume, context.now) }));
+  const facts = [
+    ...volumeFacts,
+    { title: 'FAILOVER', label: 'Failover', cell: protectionText, long: protectionText },
+  ].map((fact) => ({ ...fact, text: (fact.long ?? fact.cell)(volume, context.now) }));
   const short = facts.filter(({ long }) => long === undefined).map(({ label, text }) => `${label}: ${text}`);
   const lines: TextLine[] = [
     ...problems.flatMap(({ severity, text, hint }): TextLine[] => [

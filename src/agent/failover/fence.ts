@@ -1,0 +1,50 @@
+/** Keeps the kernel's fence in line with the permits. */
+import { messageOf } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { FailoverPorts, GuardedInstance } from './ports.ts';
+
+export class Fence {
+  readonly #ports: FailoverPorts;
+  readonly #log: Log;
+  readonly #kill: (instanceGuids: readonly string[]) => void;
+  #instances: readonly GuardedInstance[] = [];
+  /** False at first, since an earlier agent may have left a fence. */
+  #isOpen = false;
+
+  /** @param kill the last resort if the kernel rejects the fence */
+  constructor(ports: FailoverPorts, log: Log, kill: (instanceGuids: readonly string[]) => void) {
+    this.#ports = ports;
+    this.#log = log;
+    this.#kill = kill;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  covers(instanceGuid: string): boolean {
+    return this.#instances.some((one) => one.instanceGuid === instanceGuid);
+  }
+
+  /** Reloads a closed fence every time, because a firewall reload may have flushed it. Never throws. */
+  async apply(instances: readonly GuardedInstance[]): Promise<void> {
+    if (instances.length === 0 && this.#isOpen) return;
+
+    const [before, after] = [namesOf(this.#instances), namesOf(instances)];
+    if (after === '' && before !== '') this.#log.info('failover.unfenced', { services: before });
+    else if (after !== before) this.#log.warn('failover.fenced', { services: after });
+    this.#instances = instances;
+    this.#isOpen = false;
+
+    try {
+      await this.#ports.fence([...new Set(instances.flatMap(({ address }) => address || []))]);
+      this.#isOpen = instances.length === 0;
+    } catch (error) {
+      this.#log.error('failover.fence_failed', { reason: messageOf(error) });
+      this.#kill(instances.map(({ instanceGuid }) => instanceGuid));
+    }
+  }
+}
+
+export const namesOf = (instances: readonly GuardedInstance[]): string =>
+  [...new Set(instances.map(({ name }) => name))].sort().join(', ');

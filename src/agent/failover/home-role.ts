@@ -1,0 +1,83 @@
+/** The permits for volumes whose active copy is on this host. */
+import {
+  mayStart,
+  type PairVerdict,
+  type Permit,
+  permitAfterAttempt,
+  permitAfterGrant,
+  permitAtStart,
+  permitMs,
+  renewEveryMs,
+} from '../../api/failover/rules.ts';
+import type { FailoverPair } from '../../model/volume-failover.ts';
+import type { GuardedInstance, SavedFailover } from './ports.ts';
+
+type Home = Omit<SavedFailover['homes'][number], 'isFenced'> & { permit: Permit };
+
+export class HomeRole {
+  readonly #homes: Map<string, Home>;
+
+  constructor(saved: SavedFailover['homes']) {
+    this.#homes = new Map(
+      saved.map(({ isFenced, ...home }) => [home.pair.id, { ...home, permit: permitAtStart(isFenced) }]),
+    );
+  }
+
+  get saved(): SavedFailover['homes'] {
+    return [...this.#homes.values()].map(({ permit, ...home }) => ({ ...home, isFenced: permit.isFenced }));
+  }
+
+  pair(id: string): FailoverPair | undefined {
+    return this.#homes.get(id)?.pair;
+  }
+
+  mayStartOn(setId: string, now: number): boolean {
+    const allows = ({ isReplaced, isArmed, isLifted, permit }: Home): boolean =>
+      !isReplaced && (!isArmed || isLifted || mayStart(permit, now));
+    return [...this.#homes.values()].filter(({ pair }) => pair.data === setId).every(allows);
+  }
+
+  /** The servers are asked only while the standby host is not responding. */
+  needsQuorum(now: number): boolean {
+    return [...this.#homes.values()].some(({ permit }) => permit.until - now < permitMs - 2 * renewEveryMs);
+  }
+
+  countAttempt(now: number): void {
+    for (const home of this.#homes.values())
+      if (home.isArmed) home.permit = permitAfterAttempt(home.permit, now);
+  }
+
+  acceptStandbyGrant(pairId: string, sentAt: number, now: number): void {
+    const home = this.#homes.get(pairId);
+    if (home === undefined) return;
+
+    home.isArmed = true;
+    renew(home, sentAt, now);
+  }
+
+  acceptVerdict(pair: FailoverPair, verdict: PairVerdict, sentAt: number, now: number): void {
+    if (verdict === 'released') return void this.#homes.delete(pair.id);
+
+    const fresh = { pair, isArmed: false, isLifted: false, isReplaced: false, permit: permitAtStart(false) };
+    const home = this.#homes.get(pair.id) ?? fresh;
+    this.#homes.set(pair.id, home);
+
+    if (verdict === 'replaced') home.isReplaced = true;
+    if (verdict === 'granted') renew(home, sentAt, now);
+  }
+
+  liftFences(): void {
+    for (const home of this.#homes.values()) home.isLifted = home.permit.isFenced;
+  }
+
+  /** A replaced copy stays fenced until its last container has stopped. */
+  forgetStopped(instances: readonly GuardedInstance[]): void {
+    for (const [id, { isReplaced, pair }] of this.#homes)
+      if (isReplaced && !instances.some(({ sets }) => sets.includes(pair.data))) this.#homes.delete(id);
+  }
+}
+
+function renew(home: Home, sentAt: number, now: number): void {
+  home.permit = permitAfterGrant(home.permit, sentAt, now);
+  home.isLifted &&= home.permit.isFenced;
+}

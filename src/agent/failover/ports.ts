@@ -1,0 +1,53 @@
+/** What automatic failover needs from the host, and what it saves there. */
+import { z } from 'zod';
+import { failoverPairSchema } from '../../model/volume-failover.ts';
+
+export const savedFailoverSchema = z.object({
+  keys: z.object({ publicKey: z.string(), privateKey: z.string() }),
+  /** Pairs in which this host is the home. */
+  homes: z.array(
+    z.object({
+      pair: failoverPairSchema,
+      /** The standby host has responded, so the permit is enforced. */
+      isArmed: z.boolean(),
+      isFenced: z.boolean(),
+      /** Root lifted the fence. This lasts until the next permit. */
+      isLifted: z.boolean(),
+      isReplaced: z.boolean(),
+    }),
+  ),
+  /** Pairs in which this host is the standby. */
+  standbys: z.array(failoverPairSchema),
+  consents: z.array(z.string()),
+  /** The containers to fence, saved so that fencing never waits for Docker or a server. */
+  instances: z.array(
+    z.object({ instanceGuid: z.string(), name: z.string(), address: z.string(), sets: z.array(z.string()) }),
+  ),
+});
+export type SavedFailover = z.infer<typeof savedFailoverSchema>;
+export type GuardedInstance = SavedFailover['instances'][number];
+
+export interface FailoverPorts {
+  load(): SavedFailover | undefined;
+  /** Resolves once the state is durable. */
+  save(state: SavedFailover): Promise<void>;
+  createKeys(): SavedFailover['keys'];
+  /** Both hosts of a pair compute the same signature, and nobody else can. */
+  sign(text: string, privateKey: string, peerKey: string): string;
+  /** Opens the datagram socket, unless it is already open. */
+  listen(receive: (datagram: string) => void): void;
+  send(address: string, datagram: string): void;
+  /** Whether a host's kernel responds. Throws if this host cannot send the probe. */
+  probe(address: string): Promise<boolean>;
+  canFence(): boolean;
+  /** Drops all traffic to and from exactly these container addresses. */
+  fence(addresses: readonly string[]): Promise<void>;
+  /** Whether root has run `skep unfence` since the last call. */
+  takeLiftRequest(): boolean;
+}
+
+export function fencedInstances({ homes, instances }: Pick<SavedFailover, 'homes' | 'instances'>) {
+  const fenced = homes.filter(({ isFenced, isLifted, isReplaced }) => isReplaced || (isFenced && !isLifted));
+  const sets = new Set(fenced.map(({ pair }) => pair.data));
+  return instances.filter((instance) => instance.sets.some((set) => sets.has(set)));
+}

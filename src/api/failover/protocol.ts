@@ -1,0 +1,25 @@
+/** The messages that servers and hosts exchange about automatic failover. */
+import { z } from 'zod';
+import { failoverPairSchema } from '../../model/volume-failover.ts';
+import { pairVerdicts, standbyVerdicts } from './rules.ts';
+
+/** Asks a quorum about the pairs that a host has saved. The response also has any new ones. */
+export const renewPairsRequest = {
+  params: z.object({ pairs: z.array(failoverPairSchema).max(10_000) }),
+  result: z.array(z.object({ pair: failoverPairSchema, verdict: z.enum(pairVerdicts) })),
+};
+
+export const probeAskSchema = z.object({ action: z.literal('probe'), address: z.string() });
+
+export const standbyAskSchema = z.object({
+  action: z.literal('standby'),
+  /** The copies of volumes that are mounted together. */
+  copies: z.array(z.object({ pairId: z.string(), setId: z.string(), maxLossMs: z.number() })).min(1),
+  /** Asks for consent to take over. Without it, the host only reports whether it is ready. */
+  silentMs: z.number().optional(),
+});
+export type StandbyAsk = z.infer<typeof standbyAskSchema>;
+
+/** `unprobed`: the home's kernel does not respond to this host, so a dead agent would look like a dead host. */
+export const standbyAnswerSchema = z.enum([...standbyVerdicts, 'unprobed']);
+export type StandbyAnswer = z.infer<typeof standbyAnswerSchema>;

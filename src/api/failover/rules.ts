@@ -1,0 +1,157 @@
+/**
+ * The safety rules of automatic failover. Every time is read from one host's monotonic clock, and only durations cross
+ * hosts. See docs/internals/failover.md.
+ */
+import type { Volume } from '../../model/volume.ts';
+import type { Failover, FailoverPair } from '../../model/volume-failover.ts';
+
+export const renewEveryMs = 2_000;
+/** Counted from when the home sent its request, so a delayed response gains nothing. */
+export const permitMs = 30_000;
+/** An agent that restarts or stalls gets this many attempts before it fences. */
+const attemptsBeforeFencing = 10;
+/** How long the home must be silent. The time beyond `permitMs` is its margin for closing the fence. */
+export const failoverDelayMs = 60_000;
+/** How long a host that announced its shutdown has to come back. */
+export const rebootDelayMs = 15 * 60_000;
+/** The part of the loss limit that is set aside for detecting a failure and fencing the host. */
+const reactionMs = failoverDelayMs + 30_000;
+
+/** Leaves time for a slow sync, and for retrying one that fails. */
+export const syncIntervalMs = (maxLossMs: number): number => Math.floor((maxLossMs - reactionMs) / 3);
+
+// The home.
+
+export interface Permit {
+  readonly until: number;
+  /** Renewals attempted since the last one that was granted. */
+  readonly attempts: number;
+  readonly isFenced: boolean;
+}
+
+export const permitAtStart = (wasFenced: boolean): Permit => ({
+  until: -Infinity,
+  attempts: 0,
+  isFenced: wasFenced,
+});
+
+export const permitAfterAttempt = ({ until, attempts, isFenced }: Permit, now: number): Permit => ({
+  until,
+  attempts: Math.min(attempts + 1, attemptsBeforeFencing),
+  isFenced: isFenced || (now >= until && attempts >= attemptsBeforeFencing),
+});
+
+export function permitAfterGrant(permit: Permit, sentAt: number, now: number): Permit {
+  const until = sentAt + permitMs;
+  if (until <= Math.max(now, permit.until)) return permit;
+
+  const attempts = Math.min(permit.attempts, Math.floor((now - sentAt) / renewEveryMs));
+  return { until, attempts, isFenced: false };
+}
+
+/** Running containers get a grace period after an agent starts, but new ones do not. */
+export const mayStart = ({ until }: Permit, now: number): boolean => now < until;
+
+// The standby host.
+
+export interface Watch {
+  /** The last grant, or the agent's start, since an earlier agent may have granted a permit just before. */
+  readonly grantedAt: number;
+  /** The home has confirmed that it saved this pair and enforces its permit. */
+  readonly isAcknowledged: boolean;
+  readonly isHomeRebooting: boolean;
+  readonly hasConsented: boolean;
+}
+
+export const watchAtStart = (hasConsented: boolean, now: number): Watch => ({
+  grantedAt: now,
+  isAcknowledged: false,
+  isHomeRebooting: false,
+  hasConsented,
+});
+
+/** Returns undefined if the home's request is refused. */
+export function watchAfterRequest(
+  watch: Watch,
+  { isArmed, isRebooting }: { readonly isArmed: boolean; readonly isRebooting: boolean },
+  now: number,
+): Watch | undefined {
+  if (watch.hasConsented) return undefined;
+
+  const isAcknowledged = watch.isAcknowledged || isArmed;
+  return { ...watch, grantedAt: now, isAcknowledged, isHomeRebooting: isRebooting };
+}
+
+export const standbyVerdicts = [
+  'ready',
+  'waiting',
+  'rebooting',
+  'unpaired',
+  'consented',
+  'unknown-age',
+  'too-old',
+] as const;
+export type StandbyVerdict = (typeof standbyVerdicts)[number];
+
+export interface CopyFacts {
+  /** Measured from the start of its sync. Undefined if an earlier agent received it. */
+  readonly ageMs: number | undefined;
+  readonly maxLossMs: number;
+}
+
+/** Whether the volume would fail over if its home failed now. */
+export function readiness(watch: Watch, { ageMs, maxLossMs }: CopyFacts, now: number): StandbyVerdict {
+  if (watch.hasConsented) return 'consented';
+  if (ageMs === undefined) return 'unknown-age';
+  if (!watch.isAcknowledged || now - watch.grantedAt >= permitMs) return 'unpaired';
+  return ageMs + reactionMs <= maxLossMs ? 'ready' : 'too-old';
+}
+
+/**
+ * Whether the standby host may take over now.
+ * @param silentMs how long the servers have refused permits, with no response from the home's kernel
+ */
+export function consent(watch: Watch, copy: CopyFacts, silentMs: number, now: number): StandbyVerdict {
+  if (copy.ageMs === undefined) return 'unknown-age';
+  if (!watch.isAcknowledged) return 'unpaired';
+
+  const cutOffMs = Math.min(silentMs, now - watch.grantedAt);
+  const fencedForMs = cutOffMs - failoverDelayMs;
+  if (watch.isHomeRebooting && cutOffMs < rebootDelayMs) return 'rebooting';
+  if (fencedForMs < 0) return 'waiting';
+  return copy.ageMs - fencedForMs <= copy.maxLossMs ? 'ready' : 'too-old';
+}
+
+// The servers.
+
+/** A gap between probes counts only up to this long, since the home may have been reachable during it. */
+const probeGapMaxMs = 10_000;
+
+export const silenceAfterProbe = (silentMs: number, isHomeUp: boolean, sinceLastMs: number): number =>
+  isHomeUp ? 0 : silentMs + Math.min(sinceLastMs, probeGapMaxMs);
+
+/** `wait` grants nothing and changes nothing. `released` ends the pair, and `replaced` fences its containers for good. */
+export const pairVerdicts = ['granted', 'wait', 'released', 'replaced'] as const;
+export type PairVerdict = (typeof pairVerdicts)[number];
+
+/**
+ * What a quorum tells a host about one of its pairs.
+ * @param isInDoubt the store was restored, and may have forgotten a failover of this pair
+ */
+export function pairVerdict(
+  pair: Pick<FailoverPair, 'id' | 'epoch' | 'data'>,
+  volume: Pick<Volume, 'epoch' | 'data' | 'failover'> | undefined,
+  isInDoubt: boolean,
+): PairVerdict {
+  if (volume !== undefined && volume.epoch > pair.epoch && volume.data !== pair.data) return 'replaced';
+  if (isInDoubt) return 'wait';
+  if (volume?.failover?.pair?.id !== pair.id) return 'released';
+  return volume.failover.attempt === undefined ? 'granted' : 'wait';
+}
+
+/** The switch may reach the store late, after the home has returned or the limit has changed. */
+export const maySwitch = (stored: Failover | undefined, decided: Failover | undefined): boolean =>
+  stored?.attempt !== undefined &&
+  stored.attempt === decided?.attempt &&
+  stored.pair?.id === decided.pair?.id &&
+  stored.maxLossMs === decided.maxLossMs;

@@ -1,0 +1,77 @@
+/** `skep volume failover`. */
+import { protectionText } from '../../api/volumes/volume-copy-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type FailoverSetting, failoverSettingSchema } from '../../model/volume-failover.ts';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
+import { parseDurationMs } from '../core/quantity.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { confirm } from '../prompt.ts';
+import { findVolume, parseVolume, volumeArgument } from './find.ts';
+
+const manual = `
+If the volume's host fails, its services restart on the standby host after about a minute.
+Writes since the last sync are lost, but never more than the period you specify. If the
+standby copy is too old for that, Skep waits for you to run 'skep volume takeover'.
+
+Failover requires at least three servers. Volumes that are mounted together share the
+setting. See docs/guides/high-availability.md.
+
+Examples:
+  $ skep volume failover shop/data 15m
+  $ skep volume failover shop/data off`;
+
+export function volumeFailoverCommand(host: Host): Command {
+  const command: Command = new Command('failover')
+    .summary('enable or disable automatic failover')
+    .description("Enables or disables automatic failover to a volume's standby copy.")
+    .argument(...volumeArgument)
+    .argument('<max-loss>', 'longest period of writes you can afford to lose, such as 15m, or "off"')
+    .details(manual)
+    .plannable()
+    .action((volume: string, maxLoss: string) =>
+      runCli(host, command, (cli) =>
+        maxLoss === 'off'
+          ? disable(cli, parseVolume(volume))
+          : enable(cli, parseVolume(volume), parseSetting(maxLoss)),
+      ),
+    );
+  return withGlobals(command);
+}
+
+function parseSetting(text: string): FailoverSetting {
+  const { data, error } = failoverSettingSchema.safeParse({ maxLossMs: parseDurationMs('MAX-LOSS', text) });
+  if (data !== undefined) return data;
+
+  throw new SkepError('InvalidRequest', `the maximum data loss ${error?.issues[0]?.message} (got ${text})`);
+}
+
+async function enable(cli: Cli, params: VolumeId, body: FailoverSetting): Promise<undefined> {
+  const name = volumeText(params);
+  await findVolume(cli, name);
+
+  const { volumes, notes, warnings } = await cli.client.call('planFailover', { params, body }, cli);
+  for (const note of notes) cli.note(note);
+  for (const warning of warnings) cli.warn(`Warning: ${warning}`);
+  await confirm(cli, `Enable automatic failover for ${volumes.join(', ')}?`);
+
+  await cli.client.call('setFailover', { params, body }, cli);
+  const volume = await findVolume(cli, name);
+  if (isData(cli)) return void (await printData(cli, volume));
+
+  cli.print(`Failover for ${volumes.join(', ')}: ${protectionText(volume)}.`);
+  if (volume.failsOverTo === undefined) cli.note(`To check its progress: skep volume show ${name}`);
+}
+
+async function disable(cli: Cli, params: VolumeId): Promise<undefined> {
+  const name = volumeText(params);
+  const { standby } = await findVolume(cli, name);
+
+  const result = await cli.client.call('removeFailover', { params }, cli);
+  if (isData(cli)) return void (await printData(cli, result));
+
+  cli.print(`Automatic failover is disabled for ${result.volumes.join(', ')}.`);
+  if (standby) cli.note(`The standby copy is still synced. To delete it: skep volume standby ${name} --off`);
+}

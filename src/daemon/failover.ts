@@ -1,0 +1,107 @@
+/** Builds the failover guard's ports on a state file, a UDP socket and nftables. */
+import {
+  createHmac,
+  createPrivateKey,
+  createPublicKey,
+  diffieHellman,
+  generateKeyPairSync,
+} from 'node:crypto';
+import { createSocket, type Socket } from 'node:dgram';
+import type { FailoverPorts } from '../agent/failover/ports.ts';
+import type { Clock } from '../base/clock.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
+import type { Log } from '../base/log.ts';
+import { copyPort } from '../model/firewall.ts';
+import { askHost } from '../router/watch.ts';
+import { applyFence, failoverFiles } from './fence.ts';
+
+/** Long enough for TCP to resend a lost probe. */
+const probeTimeoutMs = 2_000;
+
+interface Options {
+  readonly config: { readonly dataDir: string; readonly address: string };
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export function failoverPorts(options: Options, canFence: () => boolean, signal: AbortSignal): FailoverPorts {
+  const { config, clock } = options;
+  return {
+    ...failoverFiles(config.dataDir),
+    ...datagrams(options, signal),
+    createKeys,
+    sign: signer(),
+    probe: (address) => probe(address, clock),
+    canFence,
+    fence: applyFence,
+  };
+}
+
+function createKeys(): ReturnType<FailoverPorts['createKeys']> {
+  const { publicKey, privateKey } = generateKeyPairSync('x25519');
+  return {
+    publicKey: publicKey.export({ type: 'spki', format: 'der' }).toString('base64'),
+    privateKey: privateKey.export({ type: 'pkcs8', format: 'der' }).toString('base64'),
+  };
+}
+
+/** HMAC with an X25519 shared secret, so the cluster state holds only public keys. */
+function signer(): FailoverPorts['sign'] {
+  const secrets = new Map<string, Buffer>();
+  const der = (base64: string) => ({ key: Buffer.from(base64, 'base64'), format: 'der' }) as const;
+
+  return (text, privateKey, peerKey) => {
+    const secret =
+      secrets.get(peerKey) ??
+      diffieHellman({
+        privateKey: createPrivateKey({ ...der(privateKey), type: 'pkcs8' }),
+        publicKey: createPublicKey({ ...der(peerKey), type: 'spki' }),
+      });
+    secrets.set(peerKey, secret);
+    return createHmac('sha256', secret).update(text).digest('base64');
+  };
+}
+
+function datagrams({ config, log }: Options, signal: AbortSignal): Pick<FailoverPorts, 'listen' | 'send'> {
+  let socket: Socket | undefined;
+  const close = (): void => {
+    socket?.close();
+    socket = undefined;
+  };
+  signal.addEventListener('abort', close, { once: true });
+
+  return {
+    listen(receive) {
+      if (socket !== undefined || signal.aborted) return;
+
+      socket = createSocket('udp4', (datagram) => {
+        try {
+          receive(datagram.toString());
+        } catch (error) {
+          log.debug('failover.invalid_datagram', { reason: messageOf(error) });
+        }
+      });
+      socket.on('error', (error) => {
+        log.warn('failover.socket_failed', { reason: messageOf(error) });
+        close();
+      });
+      socket.bind(copyPort, config.address);
+    },
+    // A datagram that cannot be sent counts as lost.
+    send: (address, datagram) => socket?.send(datagram, copyPort, address, () => undefined),
+  };
+}
+
+async function probe(address: string, clock: Clock): Promise<boolean> {
+  const { promise, resolve, reject } = Promise.withResolvers<boolean>();
+  const cancel = askHost(address, (answer) =>
+    answer === 'alive' ? resolve(true) : reject(new SkepError('Unavailable', 'could not open a socket')),
+  );
+  // After a stall, timers run before a response that has already arrived is read.
+  const timer = clock.after(probeTimeoutMs, () => setImmediate(resolve, false));
+
+  return await promise.finally(() => {
+    timer.cancel();
+    cancel();
+  });
+}

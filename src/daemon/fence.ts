@@ -1,0 +1,79 @@
+/** The fence and its state file, which the agent shares with `skep unfence` and `skep doctor`. */
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { namesOf } from '../agent/failover/fence.ts';
+import { fencedInstances, type SavedFailover, savedFailoverSchema } from '../agent/failover/ports.ts';
+import { SkepError } from '../base/core/errors.ts';
+import { writeDurably } from '../base/durable.ts';
+import { fenceText } from '../router/core/fence.ts';
+import { runTool } from '../router/kernel/program.ts';
+
+const nftTimeoutMs = 10_000;
+
+const statePath = (dataDir: string): string => join(dataDir, 'failover.json');
+const liftPath = (dataDir: string): string => join(dataDir, 'unfence');
+
+/** Without a readable file, the agent creates new keys, and the leader pairs its volumes again. */
+function readState(dataDir: string): SavedFailover | undefined {
+  try {
+    return savedFailoverSchema.parse(JSON.parse(readFileSync(statePath(dataDir), 'utf8')));
+  } catch {
+    return undefined;
+  }
+}
+
+export const failoverFiles = (dataDir: string) => ({
+  load: () => readState(dataDir),
+  save: (state: SavedFailover) => writeDurably(statePath(dataDir), JSON.stringify(state)),
+  takeLiftRequest(): boolean {
+    if (!existsSync(liftPath(dataDir))) return false;
+    try {
+      rmSync(liftPath(dataDir));
+      return true;
+    } catch {
+      // A request that cannot be deleted would lift every later fence.
+      return false;
+    }
+  },
+});
+
+/** Ignores the agent's shutdown, which must not leave a fence half applied. */
+export async function applyFence(addresses: readonly string[]): Promise<void> {
+  const { signal } = new AbortController();
+  await runTool('nft', ['-f', '-'], { signal, input: fenceText(addresses), deadlineMs: nftTimeoutMs });
+}
+
+/** The names of the services that are fenced on this host, or an empty string. */
+export function fencedServices(dataDir: string): string {
+  const state = readState(dataDir);
+  return state === undefined ? '' : namesOf(fencedInstances(state));
+}
+
+/** Works with or without a running agent. Returns the names of the services that were fenced. */
+export async function liftFence(
+  dataDir: string,
+  confirm: (services: string) => Promise<void>,
+): Promise<string> {
+  if (process.getuid?.() !== 0)
+    throw new SkepError('InvalidRequest', 'only root can lift a fence', {
+      hint: 'run the command with sudo',
+    });
+
+  const { homes = [], instances = [] } = readState(dataDir) ?? {};
+  const replaced = fencedInstances({ homes: homes.filter(({ isReplaced }) => isReplaced), instances });
+  const liftable = fencedInstances({ homes, instances }).filter((one) => !replaced.includes(one));
+  if (liftable.length === 0 && replaced.length > 0)
+    throw new SkepError(
+      'InvalidStateTransition',
+      `${namesOf(replaced)} already failed over to another host`,
+      {
+        hint: 'to see where the data is now: skep volumes',
+      },
+    );
+  if (liftable.length === 0) return '';
+
+  await confirm(namesOf(liftable));
+  await writeDurably(liftPath(dataDir), '');
+  await applyFence(replaced.flatMap(({ address }) => address || []));
+  return namesOf(liftable);
+}

@@ -1,0 +1,65 @@
+/** Automatic failover to a volume's standby copy: the setting, and the state that the leader keeps with it. */
+import { z } from 'zod';
+import { cellIdSchema } from './ids.ts';
+
+/** Detecting a failure and fencing the host take up half of this. */
+export const maxLossMinMs = 180_000;
+export const maxLossMaxMs = 7 * 86_400_000;
+
+export const failoverSettingSchema = z.strictObject({
+  /** The longest period of writes that a failover may lose. */
+  maxLossMs: z
+    .number()
+    .int()
+    .min(maxLossMinMs, 'must be at least 3m')
+    .max(maxLossMaxMs, 'must be at most 7 days'),
+  /** `false` always uses periodic copies, even for a database. */
+  mirror: z.literal(false).optional(),
+});
+export type FailoverSetting = Readonly<z.infer<typeof failoverSettingSchema>>;
+
+/** What a host reports once it stores a volume with failover and is able to fence containers. */
+export const failoverPresenceSchema = z.object({
+  publicKey: z.string().max(128),
+  /** The latest pairs that this host agreed to take over. A restored store may have forgotten them. */
+  consents: z.array(z.string().max(64)).max(256),
+});
+
+const peerSchema = z.object({ cellId: cellIdSchema, address: z.string(), publicKey: z.string() });
+
+/** A volume's home and standby host. A pair never changes: a new host, address or epoch gets a new ID. */
+export const failoverPairSchema = z.object({
+  id: z.string(),
+  volumeId: z.string(),
+  epoch: z.number(),
+  /** The ID of the active copy. */
+  data: z.string(),
+  /** When the store that created the pair was restored, or 0. */
+  restoredAt: z.number(),
+  home: peerSchema,
+  standby: peerSchema,
+});
+export type FailoverPair = Readonly<z.infer<typeof failoverPairSchema>>;
+
+const obstacleSchema = z.object({ text: z.string(), hint: z.string() });
+export type FailoverObstacle = Readonly<z.infer<typeof obstacleSchema>>;
+
+export const failoverSchema = z.object({
+  ...failoverSettingSchema.shape,
+  pair: failoverPairSchema.optional(),
+  /** The last check found that the volume would fail over within `maxLossMs`. */
+  isReady: z.boolean().optional(),
+  /** Why the volume cannot fail over. */
+  obstacle: obstacleSchema.optional(),
+  /** Identifies a failover in progress. While it is set, servers do not renew the home's permit. */
+  attempt: z.string().optional(),
+  /** The ID of a standby copy that is too old, or of unknown age. */
+  staleCopy: z.string().optional(),
+});
+export type Failover = Readonly<z.infer<typeof failoverSchema>>;
+
+/** Keeps only the setting, so that both hosts must confirm a new pair. */
+export const disarmed = ({ maxLossMs, mirror }: FailoverSetting): FailoverSetting => ({
+  maxLossMs,
+  ...(mirror === false && { mirror }),
+});

@@ -1,0 +1,42 @@
+/** The capacity that a standby host keeps free, so that other workloads cannot block a failover. */
+import { isWanted } from '../../../model/desired-lrp.ts';
+import type { CellId } from '../../../model/ids.ts';
+import { addResources, noResources, type Resources, withOverhead } from '../../../model/resources.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { isSameVolume, volumesOf } from '../../../model/volume-use.ts';
+import { claimant } from '../../../store/core/claims.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { lrpsMounting, volumesOn } from '../../../store/core/volumes.ts';
+import { resourcesOf } from '../auction/work.ts';
+
+/** Enough for the failure of any one host. Undefined if nothing is reserved. */
+export function failoverReserve(state: ClusterState, cellId: CellId, overheadMb = 0): Resources | undefined {
+  if (!state.volumes.byCell.has(cellId)) return undefined;
+
+  const expected = volumesOn(state, cellId).filter((volume) => isExpectedOn(volume, cellId));
+  const needs = [...Map.groupBy(expected, ({ home }) => home).values()]
+    .map((volumes) => withOverhead(unplacedNeeds(state, volumes, cellId), overheadMb))
+    .filter(({ containers }) => containers > 0);
+  if (needs.length === 0) return undefined;
+
+  const largest = (name: keyof Resources): number => Math.max(...needs.map((need) => need[name]));
+  return { memoryMb: largest('memoryMb'), diskMb: largest('diskMb'), containers: largest('containers') };
+}
+
+/** A volume has no pair right after a failover, when its instances still have to be scheduled on the new home. */
+function isExpectedOn({ failover, standby, home }: Volume, cellId: CellId): boolean {
+  if (failover === undefined || !standby || standby.obstacle !== undefined) return false;
+  return (failover.pair?.standby.cellId ?? home) === cellId;
+}
+
+function unplacedNeeds(state: ClusterState, volumes: readonly Volume[], cellId: CellId): Resources {
+  let total = noResources;
+  for (const lrp of lrpsMounting(state, volumes)) {
+    for (const [index, { ordinary }] of state.actual.get(lrp.guid) ?? []) {
+      const mounts = volumesOf(lrp, { index }).some((use) => volumes.some((one) => isSameVolume(one, use)));
+      const isPlaced = ordinary !== undefined && claimant(ordinary.value) === cellId;
+      if (mounts && !isPlaced && isWanted(lrp, index)) total = addResources(total, resourcesOf(lrp));
+    }
+  }
+  return total;
+}

@@ -1,0 +1,82 @@
+/** Applies an application's failover settings to its volumes, and describes them in its plan. */
+
+import { failoverText, withFailover } from '../../api/failover/setting.ts';
+import type { Difference } from '../../api/status/plan-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ApplicationVolume } from '../../model/application.ts';
+import type { Revision } from '../../model/application-record.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeMounts } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
+import { refuseUnfenceable } from '../failover/outlook.ts';
+
+const servicesMounting = ({ services }: Revision, name: string) =>
+  services.flatMap(({ lrp }) => (volumeMounts(lrp).some(({ volume }) => volume === name) ? lrp : []));
+
+/** Gives the application's setting to each mounted volume that can fail over and has no setting of its own. */
+export function withVolumeFailover(state: ClusterState, target: Revision): Revision {
+  const { failover } = target;
+  if (failover === undefined) return target;
+
+  const entries = new Map<string, ApplicationVolume>(target.volumes.map((entry) => [entry.name, entry]));
+  for (const { volume: name } of target.services.flatMap(({ lrp }) => volumeMounts(lrp))) {
+    const entry = entries.get(name) ?? { name };
+    if (whyIneligible(state, target, entry) === undefined)
+      entries.set(name, { ...entry, failover: entry.failover ?? failover });
+  }
+  return { ...target, volumes: [...entries.values()] };
+}
+
+export function whyIneligible(
+  state: ClusterState,
+  target: Revision,
+  entry: ApplicationVolume,
+): string | undefined {
+  if (entry.driver ?? volumeOf(state, { domain: target.name, name: entry.name })?.driver)
+    return 'it uses a driver';
+  if (entry.standby === false) return 'its standby copy is disabled';
+
+  const global = servicesMounting(target, entry.name).find(({ everyCell }) => everyCell);
+  return global && `${global.guid} runs on every host`;
+}
+
+/** @param hasFailover whether a volume will have failover after the deployment */
+export function refuseFailover(
+  state: ClusterState,
+  target: Revision,
+  entry: ApplicationVolume,
+  hasFailover: (name: string) => boolean,
+): void {
+  if (!hasFailover(entry.name)) return;
+
+  const refusal = (reason: string, hint: string) =>
+    new SkepError('InvalidRequest', `volume ${entry.name} cannot fail over, because ${reason}`, { hint });
+  const reason = whyIneligible(state, target, entry);
+  if (reason !== undefined) throw refusal(reason, 'set "failover: off" in the volume\'s x-skep');
+
+  const users = servicesMounting(target, entry.name);
+  refuseUnfenceable(state, users);
+
+  const isLocal = (name: string) => volumeOf(state, { domain: target.name, name })?.driver === undefined;
+  const other = users.flatMap(volumeMounts).find(({ volume }) => isLocal(volume) && !hasFailover(volume));
+  if (other !== undefined)
+    throw refusal(
+      `it is mounted together with ${other.volume}, which does not have failover enabled`,
+      'enable failover for both volumes, or for the whole application',
+    );
+}
+
+/** A file without the setting leaves the volume as it is. */
+export function failoverDifferences(
+  { failover }: ApplicationVolume,
+  records: readonly Volume[],
+): Difference[] {
+  if (failover === undefined) return [];
+  if (records.length === 0) return failover ? [{ field: 'failover', after: failoverText(failover) }] : [];
+
+  const changed = records.find((volume) => withFailover(volume, failover, 0) !== volume);
+  return changed
+    ? [{ field: 'failover', before: failoverText(changed.failover), after: failoverText(failover) }]
+    : [];
+}

@@ -1,0 +1,73 @@
+/** Enables and disables automatic failover. */
+import { failoverText, withFailover } from '../../api/failover/setting.ts';
+import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
+import { exactSpan } from '../../base/core/words.ts';
+import type { Volume } from '../../model/volume.ts';
+import type { FailoverSetting } from '../../model/volume-failover.ts';
+import { standbySettingSchema } from '../../model/volume-standby.ts';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { lrpsMounting } from '../../store/core/volumes.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { besideHandlers } from '../volumes/beside.ts';
+import { changeVolumes } from '../volumes/change.ts';
+import { existingVolume } from '../volumes/lookup.ts';
+import { pauseFacts } from '../volumes/pause-facts.ts';
+import { refuseFixed, togetherWith } from '../volumes/targets.ts';
+import type { Group } from './obstacles.ts';
+import { costText, fencingWarning, refuseUnfenceable, refuseUnfitCluster } from './outlook.ts';
+
+function eligibleGroup(state: ClusterState, id: VolumeId): Group {
+  const group = togetherWith(state, existingVolume(state, id));
+  for (const volume of group) refuseFixed(state, volume);
+  refuseUnfenceable(state, lrpsMounting(state, group));
+  refuseUnfitCluster(state);
+  return group;
+}
+
+const planFailover: Handler<'planFailover'> = async (context, { params, body }, call) => {
+  const state = await currentState(context, call.signal);
+  const group = eligibleGroup(state, params);
+  const volumes = group.map(volumeText);
+
+  const standby = group[0].standby || standbySettingSchema.parse({});
+  const pause = pauseOutlook(pauseFacts(state, group, standby.pauseLimitMs));
+  const { rows: leftBehind } = await besideHandlers.listDataBeside(context, { params }, call);
+
+  return {
+    volumes,
+    notes: [
+      `A failover can lose up to ${exactSpan(body.maxLossMs)} of writes to ${volumes.join(', ')}.`,
+      costText(body, standby, group),
+      `Each sync pauses the containers. ${pause.text}`,
+    ],
+    warnings: [
+      ...(pause.advice ? [`syncs may exceed the pause limit and fail. Try: ${pause.advice.hint}`] : []),
+      ...leftBehind.map(({ text }) => `after a failover, ${text}`),
+      fencingWarning,
+    ],
+  };
+};
+
+async function saveFailover(
+  context: ApiContext,
+  call: Call,
+  volumes: readonly Volume[],
+  setting: FailoverSetting | false,
+): Promise<{ volumes: string[] }> {
+  await changeVolumes(context, call, volumes, {
+    change: (volume) => withFailover(volume, setting, context.clock.now()),
+    line: { type: 'volume.changed', message: `failover is now ${failoverText(setting)}` },
+  });
+  return { volumes: volumes.map(volumeText) };
+}
+
+const setFailover: Handler<'setFailover'> = async (context, { params, body }, call) =>
+  await saveFailover(context, call, eligibleGroup(await currentState(context, call.signal), params), body);
+
+const removeFailover: Handler<'removeFailover'> = async (context, { params }, call) => {
+  const state = await currentState(context, call.signal);
+  return await saveFailover(context, call, togetherWith(state, existingVolume(state, params)), false);
+};
+
+export const failoverHandlers = { planFailover, setFailover, removeFailover };

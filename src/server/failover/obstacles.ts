@@ -1,0 +1,171 @@
+/** Why a group of volumes that are mounted together cannot fail over. */
+import type { StandbyAnswer } from '../../api/failover/protocol.ts';
+import { rebootDelayMs } from '../../api/failover/rules.ts';
+import { standbyCopyOf } from '../../api/volumes/standby.ts';
+import { exactSpan, spanOf } from '../../base/core/words.ts';
+import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import { copyPort } from '../../model/firewall.ts';
+import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { majorityOf } from '../../model/quorum.ts';
+import { alivePort } from '../../model/reserved-ports.ts';
+import { stormsOf } from '../../model/roster.ts';
+import type { Volume } from '../../model/volume.ts';
+import type { FailoverObstacle, FailoverPair } from '../../model/volume-failover.ts';
+import { type Mounting, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { lrpOf } from '../../store/core/definitions.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { mountersOf, volumeOf } from '../../store/core/volumes.ts';
+import { laterStateProblem } from '../volumes/later-state.ts';
+import { hasSet } from '../volumes/targets.ts';
+
+/** The first volume has a failover setting if any does. */
+export type Group = readonly [Volume, ...Volume[]];
+export type Workload = Mounting & Pick<DesiredLrpSpec, 'networkMode'> & { readonly guid: string };
+
+export const serversMin = 3;
+export const addServersHint =
+  "add hosts with 'skep host add' until there are three, and check them with 'skep server ls'";
+
+const showHint = (volume: Volume): string => `for details: skep volume show ${volumeText(volume)}`;
+
+/** A fence blocks a container's own address, so it cannot stop these workloads. */
+export function whyUnfenceable(state: Pick<ClusterState, 'volumes'>, work: Workload): string | undefined {
+  if (work.networkMode === 'host') return `${work.guid} uses host networking, so Skep cannot fence it`;
+
+  const shared = volumesOf(work).find((use) => use.mount.readOnly !== true && volumeOf(state, use)?.driver);
+  return (
+    shared && `${work.guid} also writes to the external volume ${volumeText(shared)}, which Skep cannot fence`
+  );
+}
+
+/** Everything that the records alone can tell. */
+export function recordedObstacle(
+  state: ClusterState,
+  group: Group,
+  home: CellId,
+): FailoverObstacle | undefined {
+  const ofVolumes = group.flatMap(
+    (volume) => settingObstacle(state, volume, group[0]) ?? copyObstacle(state, volume, group[0]) ?? [],
+  );
+  return homeObstacle(state, home) ?? ofVolumes[0] ?? clusterObstacle(state, home);
+}
+
+function homeObstacle(state: ClusterState, home: CellId): FailoverObstacle | undefined {
+  if (state.cellSpecs.get(home)?.value.drain === undefined) return undefined;
+
+  return {
+    text: `failover is suspended while ${home} is drained or rebooting`,
+    hint: `when the maintenance is finished: skep host undrain ${home}`,
+  };
+}
+
+function settingObstacle(state: ClusterState, volume: Volume, lead: Volume): FailoverObstacle | undefined {
+  const name = volumeText(volume);
+  if (volume.failover === undefined)
+    return {
+      text: `it is mounted together with ${name}, which does not have failover enabled`,
+      hint: `to enable it: skep volume failover ${name} ${exactSpan(lead.failover?.maxLossMs ?? 0)}`,
+    };
+  if (volume.hold !== undefined)
+    return { text: `${name} is locked: ${volume.hold.text}`, hint: showHint(volume) };
+  if (laterStateProblem(state, volume) !== undefined)
+    return { text: `${name} has conflicting copies`, hint: showHint(volume) };
+
+  const [text] = workloadsOn(state, volume).flatMap((work) => whyUnfenceable(state, work) ?? []);
+  return text === undefined
+    ? undefined
+    : { text, hint: `change that service, or disable failover: skep volume failover ${name} off` };
+}
+
+/** Uses the definitions that are running, which an update may not have replaced yet. */
+const workloadsOn = (state: ClusterState, volume: Volume): Workload[] =>
+  mountersOf(state, volume).flatMap(({ guid, instance }): Workload | [] => {
+    if (instance === undefined) return state.tasks.get(guid as TaskGuid)?.value ?? [];
+
+    const actual = state.actual.get(guid as ProcessGuid)?.get(instance.index)?.[instance.slot]?.value;
+    return (actual && lrpOf(state, actual)) ?? [];
+  });
+
+function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): FailoverObstacle | undefined {
+  const [copy, leadCopy] = [standbyCopyOf(volume), standbyCopyOf(lead)];
+  const hint = showHint(volume);
+
+  if (copy?.epoch !== volume.epoch) return { text: 'the standby copy has not finished syncing', hint };
+  if (!hasSet(state, copy)) return { text: `the standby copy on ${copy.cellId} is unavailable`, hint };
+  if (copy.at !== leadCopy?.at || copy.cellId !== leadCopy.cellId)
+    return { text: 'the volumes that are mounted together have not been synced together yet', hint };
+
+  const unable = [volume.home, copy.cellId].find((host) => {
+    const presence = host && state.cells.get(host)?.value;
+    return presence !== undefined && presence.failover === undefined;
+  });
+  return (
+    unable && {
+      text: `${unable} has not confirmed that it can fence containers`,
+      hint: 'fencing requires service networking and nftables bridge support. To check both: skep doctor',
+    }
+  );
+}
+
+function clusterObstacle(state: ClusterState, home: CellId): FailoverObstacle | undefined {
+  if (stormsOf(state.roster?.value).some(({ lost }) => lost.includes(home)))
+    return {
+      text: 'replacements are paused because many hosts failed at once',
+      hint: 'if those hosts are really down: skep brain confirm-loss',
+    };
+  if (!state.cells.has(home)) return undefined;
+
+  const servers = [...state.servers.keys()];
+  if (servers.length < serversMin)
+    return { text: 'the cluster has fewer than three servers', hint: addServersHint };
+
+  const isDown = (server: string): boolean =>
+    state.quorum?.value.silentSince[server] !== undefined ||
+    (!state.cells.has(server as CellId) && state.roster?.value.cells[server as CellId] !== undefined);
+  const survivors = servers.filter((server) => server !== home && !isDown(server));
+  if (survivors.length >= majorityOf(servers.length)) return undefined;
+  return {
+    text: `the cluster would lose quorum if ${home} failed`,
+    hint: 'bring back or replace the servers that are down. To list them: skep server ls',
+  };
+}
+
+export function standbyObstacle(
+  answer: StandbyAnswer,
+  volume: Volume,
+  { home: { cellId: home }, standby: { cellId: standby } }: FailoverPair,
+): FailoverObstacle | undefined {
+  const limit = exactSpan(volume.failover?.maxLossMs ?? 0);
+
+  switch (answer) {
+    case 'ready':
+    case 'waiting':
+      return undefined;
+    case 'rebooting':
+      return {
+        text: `${home} was shut down cleanly, so Skep waits ${spanOf(rebootDelayMs)} for it to restart`,
+        hint: `start ${home}`,
+      };
+    case 'consented':
+    case 'unpaired':
+      return {
+        text: `the standby host ${standby} is not receiving heartbeats from ${home}`,
+        hint: `if this persists, allow UDP port ${copyPort} between the two hosts`,
+      };
+    case 'unprobed':
+      return {
+        text: `the standby host ${standby} cannot check whether ${home} is up`,
+        hint: `allow TCP port ${alivePort} between the two hosts`,
+      };
+    case 'unknown-age':
+      return {
+        text: `the standby copy needs another sync before ${standby} can verify its age`,
+        hint: showHint(volume),
+      };
+    case 'too-old':
+      return {
+        text: `the standby copy is too old to keep data loss within ${limit}`,
+        hint: `raise the limit, or see why syncs are slow or failing: skep volume show ${volumeText(volume)}`,
+      };
+  }
+}

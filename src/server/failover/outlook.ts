@@ -1,0 +1,58 @@
+/** What a plan says about enabling failover, and the setups that it rejects. */
+import { permitMs, syncIntervalMs } from '../../api/failover/rules.ts';
+import { sizeText } from '../../api/volumes/volume-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { spanOf } from '../../base/core/words.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { type DataUser, dataPlaces } from '../../model/data-places.ts';
+import type { Volume } from '../../model/volume.ts';
+import type { FailoverSetting } from '../../model/volume-failover.ts';
+import { type StandbySetting, standbySettingSchema } from '../../model/volume-standby.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { addServersHint, serversMin, type Workload, whyUnfenceable } from './obstacles.ts';
+
+export function refuseUnfitCluster(state: ClusterState): void {
+  refuseOlderHosts(state, capabilities.failover);
+  if (state.servers.size >= serversMin) return;
+
+  throw new SkepError(
+    'InvalidStateTransition',
+    `automatic failover requires at least three servers, but this cluster has ${state.servers.size}`,
+    {
+      hint: `${addServersHint}. With two hosts, use a manual standby copy instead: skep volume standby VOLUME`,
+    },
+  );
+}
+
+export function refuseUnfenceable(state: Pick<ClusterState, 'volumes'>, users: readonly Workload[]): void {
+  const [reason] = users.flatMap((work) => whyUnfenceable(state, work) ?? []);
+  if (reason === undefined) return;
+
+  throw new SkepError('InvalidRequest', `automatic failover is not possible: ${reason}`, {
+    hint: "change that service, or turn failover off for the service's volumes",
+  });
+}
+
+export function costText(
+  { maxLossMs }: FailoverSetting,
+  standby: StandbySetting | false | undefined,
+  volumes: readonly Volume[],
+): string {
+  const everyMs = Math.min(syncIntervalMs(maxLossMs), (standby || standbySettingSchema.parse({})).everyMs);
+  const bytes = volumes.reduce((sum, volume) => sum + (volume.bytes ?? 0), 0);
+  const space = bytes === 0 ? '' : `, currently ${sizeText(2 * bytes)}`;
+  return `Syncs about every ${spanOf(everyMs)}. The standby host needs disk space for two copies${space}.`;
+}
+
+export const fencingWarning = `if a host can reach neither a quorum of servers nor its standby host for ${spanOf(permitMs)}, it blocks all traffic for services with failover until it reconnects. To override this, run 'skep unfence' on that host`;
+
+export const bindMountWarnings = (users: readonly (Workload & DataUser)[]): string[] =>
+  users.flatMap((work) =>
+    dataPlaces(work)
+      .filter(({ kind }) => kind === 'host')
+      .map(
+        ({ source }) =>
+          `failover does not copy the bind mount ${source}. After a failover, ${work.guid} uses whatever the standby host has at that path`,
+      ),
+  );

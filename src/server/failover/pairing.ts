@@ -1,0 +1,35 @@
+/** Chooses the failover pair for a volume whose home is up. */
+import { standbyCopyOf } from '../../api/volumes/standby.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { disarmed, type FailoverPair } from '../../model/volume-failover.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+type Peer = FailoverPair['home'];
+
+/** Returns the same object while its pair is valid, or while no other pair is possible. */
+export function withCurrentPair(state: ClusterState, volume: Volume, drawId: () => string): Volume {
+  const { failover, id: volumeId, epoch, data } = volume;
+  const home = peerOf(state, volume.home);
+  const standby = peerOf(state, standbyCopyOf(volume)?.cellId);
+  if (!failover || !home || !standby || home.cellId === standby.cellId) return volume;
+
+  // A standby host that has consented refuses the old pair for good.
+  const { pair: old } = failover;
+  const isSpent = state.cells.get(standby.cellId)?.value.failover?.consents.includes(old?.id ?? '');
+  const isSameData = old?.volumeId === volumeId && old.epoch === epoch && old.data === data;
+  if (isSameData && !isSpent && isSamePeer(old.home, home) && isSamePeer(old.standby, standby)) return volume;
+
+  const restoredAt = state.restored?.value.at ?? 0;
+  const pair = { id: drawId(), volumeId, epoch, data, restoredAt, home, standby };
+  return { ...volume, failover: { ...disarmed(failover), pair } };
+}
+
+function peerOf({ cells }: ClusterState, host: CellId | undefined): Peer | undefined {
+  const presence = host && cells.get(host)?.value;
+  if (presence?.failover === undefined) return undefined;
+  return { cellId: presence.cellId, address: presence.address, publicKey: presence.failover.publicKey };
+}
+
+const isSamePeer = (a: Peer, b: Peer): boolean =>
+  a.cellId === b.cellId && a.address === b.address && a.publicKey === b.publicKey;

@@ -1,0 +1,55 @@
+/** The problems that automatic failover reports before, during and after a failover. */
+import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
+import type { VolumeView } from '../../api/volumes/volume-routes.ts';
+import { setName } from '../../api/volumes/volume-text.ts';
+import { advice, type Way } from '../../base/core/advice.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { failoverTarget } from '../../store/core/failover.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+type Problems = VolumeView['problems'];
+
+export function unprotectedProblems(state: ClusterState, volume: Volume): Problems {
+  const { failover, home, isNew } = volume;
+  if (failover === undefined || home === undefined || isNew === true || !state.cells.has(home)) return [];
+  if (failoverTarget(state, volume) !== undefined) return [];
+
+  const { text, hint } = failover.obstacle ?? {
+    text: 'the standby host has not been checked yet',
+    hint: `for details: skep volume show ${volumeText(volume)}`,
+  };
+  return [{ severity: 'warning', text: `it cannot fail over automatically: ${text}`, hint }];
+}
+
+/** Offers the manual options only if failover is not going to handle the failure. */
+export function homeDownProblem({ failover }: Volume, manual: Problems[number]): Problems[number] {
+  if (failover === undefined) return manual;
+
+  const { obstacle, pair } = failover;
+  if (obstacle !== undefined)
+    return { ...manual, text: `${manual.text}, and it cannot fail over automatically: ${obstacle.text}` };
+  if (pair === undefined) return manual;
+
+  const hint = `wait for the automatic failover to ${pair.standby.cellId}, which takes about a minute`;
+  return { severity: manual.severity, text: manual.text, hint };
+}
+
+/** Each one lasts until someone deletes the old copy or switches back to it. */
+export const lostWriteProblems = (state: ClusterState, volume: Volume): Problems =>
+  volume.sets.flatMap((set) => {
+    if (set.lostWrites === undefined) return [];
+
+    const name = setName(volume, set);
+    const review: Way = state.cells.has(set.cellId)
+      ? { text: 'list the affected files', command: ['volume', 'files', name, '--changed'], onlyReads: true }
+      : { text: `bring ${set.cellId} back to recover them` };
+    const discard: Way = {
+      text: 'delete the old copy',
+      command: ['volume', 'rm', name],
+      loses: 'those writes',
+    };
+
+    const text = `it failed over from ${set.cellId}. Writes ${lostPeriodText(set.lostWrites)} exist only in old copy ${name}`;
+    return { severity: 'warning', text, oldCopy: set.id, ...advice(review, discard) };
+  });
