@@ -15,6 +15,7 @@ import { type FakeRuntime, fakeRuntime } from '../kit/cells/fake-runtime.ts';
 import { fakeEmulator } from '../kit/console/fake-emulator.ts';
 import type { SimDisk } from './disk.ts';
 import { type EngineWatch, gatedProber, gatedRuntime } from './engine-gate.ts';
+import { SimFailover } from './failover-ports.ts';
 import type { SimImageVolumes } from './image-volumes.ts';
 import { SimProcess } from './process.ts';
 import { SimSecretDirectory } from './secret-directory.ts';
@@ -54,6 +55,7 @@ export class SimHost {
   readonly overheadMemoryMb: number;
   readonly engine: FakeRuntime;
   readonly steps: SimSteps;
+  readonly failover: SimFailover;
   readonly disk: SimDisk | undefined;
   readonly #options: HostOptions;
   #agent: Agent | undefined;
@@ -71,6 +73,7 @@ export class SimHost {
     this.cellId = cellIdSchema.parse(options.name);
     this.zone = options.zone;
     this.disk = options.disk;
+    this.failover = new SimFailover(options.world, options.name);
     this.capacity = options.capacity;
     this.overheadMemoryMb = options.overheadMemoryMb;
     const { clock, images } = options.world;
@@ -132,6 +135,7 @@ export class SimHost {
       meter: fakeMeter(process.clock),
       createEmulator: fakeEmulator,
       ...this.disk?.portsFor(process),
+      failoverPorts: this.failover.portsFor(process),
       clock: process.clock,
       rng: seededRng(intBetween(world.rng, 1, 2 ** 31)),
       log: world.log.logOf(this.name),
@@ -174,6 +178,7 @@ export class SimHost {
     this.#options.world.network.dark.add(this.name);
     this.#endAgent('loses its power', true);
     this.#secrets = new SimSecretDirectory();
+    this.failover.fenced = [];
     for (const { id } of this.engine.running()) this.engine.exit(id, 137);
   }
 

@@ -46,6 +46,7 @@ export class Network {
   readonly #listeners = new Map<string, Listener>();
   /** Hosts without power: they do not even refuse. */
   readonly dark = new Set<string>();
+  readonly datagramReceivers = new Map<string, (text: string) => void>();
 
   constructor(options: NetworkOptions) {
     this.#options = options;
@@ -65,6 +66,13 @@ export class Network {
   heal(path: Path): void {
     path.cuts -= 1;
     for (const wire of this.#wires.get(path) ?? []) wire.kick();
+  }
+
+  /** Unlike a socket's message, a datagram on a cut path is lost. */
+  sendDatagram(from: string, to: string, text: string): void {
+    const path = this.path(from, to);
+    if (path.cuts === 0)
+      this.#options.clock.after(this.#latency(path), () => this.datagramReceivers.get(to)?.(text));
   }
 
   listen(host: string, listener: Listener): void {

@@ -45,6 +45,7 @@ export class RandomOperator {
   /** Some commands, a restore to a backup from their time, and the way back to the newest state. */
   async playRound(): Promise<void> {
     await this.#save();
+    if (this.#shop.file.failover) await this.#type('lose a host', () => this.#failHost(this.#isTrue(0.5)));
     for (let count = intBetween(this.#rng, 2, 4); count > 0; count--) await this.#typeAny();
     await this.#type('restore the store', () => this.#restore());
     if (this.#isTrue(0.5)) await this.#type('remove old copies', () => this.#removeOldCopies());
@@ -65,6 +66,20 @@ export class RandomOperator {
     const isUp = (service: Database) => shop.instance(service)?.state === 'RUNNING';
     await shop.stage.until(() => databases.every(isUp), 120_000);
     await shop.settle();
+  }
+
+  /** For longer than a failover takes. */
+  async #failHost(isPartition: boolean): Promise<void> {
+    const shop = this.#shop;
+    await shop.stage.advance(intBetween(this.#rng, 0, 40_000));
+    const home = shop.volume(this.#volumeOf(this.#oneOf(withVolumes)))?.home;
+    const host = shop.stage.cluster.hosts.find(({ name }) => name === home);
+    if (host === undefined) return;
+
+    const recover = isPartition ? shop.isolate(host) : () => host.startAgent();
+    if (!isPartition) host.lose();
+    await shop.stage.advance(100_000);
+    recover();
   }
 
   #typeAny(): Promise<void> {

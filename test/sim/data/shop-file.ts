@@ -8,6 +8,7 @@ export type Database = (typeof databases)[number];
 
 /** What people edit. */
 export interface ShopFile {
+  failover?: ApplicationInput['failover'];
   /** The name of the volume, or of the directory in `/srv`. */
   readonly places: Record<Database, string>;
   readonly versions: Record<Database | 'migrate', number>;
@@ -52,7 +53,7 @@ const service = (name: string, lrp: object) => ({
   update: { steadyMs: 500, watchMs: 500, timeoutMs: 50_000, stopFirst: true, noOverlap: true },
 });
 
-export function specOf({ places, versions, pull, cache }: ShopFile): ApplicationInput {
+export function specOf({ places, versions, pull, cache, failover }: ShopFile): ApplicationInput {
   const path = '/data';
   const database = (name: Database, mount: object = { kind: 'volume', volume: places[name] }) => ({
     image: `db:${versions[name]}`,
@@ -62,6 +63,7 @@ export function specOf({ places, versions, pull, cache }: ShopFile): Application
   const secrets = [{ name: 'shop_password' }];
   return {
     name: 'shop',
+    failover,
     services: [
       service('db', { ...database('db'), secrets }),
       service('vpn', { sidecars: [{ name: 'db', ...size, ...database('vpn') }] }),

@@ -12,11 +12,12 @@ import { operations } from '../../../src/server/http/operations.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
 import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { FakeGit } from '../../kit/applications/fake-git.ts';
+import { type SimHost } from '../host.ts';
 import { SimImageVolumes } from '../image-volumes.ts';
 import { Stage } from '../stage.ts';
 import { saveStore } from '../store-backups.ts';
 import { firstFile, shopImages, specOf } from './shop-file.ts';
-import { WriteChecker } from './write-checker.ts';
+import { maxLossMs, WriteChecker } from './write-checker.ts';
 
 type Operation = keyof typeof routes;
 type Part = 'params' | 'query' | 'body';
@@ -29,24 +30,27 @@ export class Shop {
   readonly file = firstFile();
   readonly #git = new FakeGit();
 
-  private constructor(seed: number) {
+  private constructor(seed: number, hasFailover: boolean) {
     const cluster = {
-      servers: 1,
-      cells: 2,
+      servers: hasFailover ? 3 : 1,
+      cells: hasFailover ? 3 : 2,
       alike: true,
       hasApplications: true,
       duplicates: 0,
       lostAnswers: 0,
     };
     this.stage = new Stage({ ...cluster, rng: seededRng(seed), git: this.#git });
-    this.writes = new WriteChecker(this.stage.cluster);
+    this.writes = new WriteChecker(this.stage.cluster, () =>
+      [...this.state.volumes.all.values()].flatMap(({ value }) => value.sets),
+    );
   }
 
-  static async open(seed = 1, { hasCache = false } = {}): Promise<Shop> {
-    const shop = new Shop(seed);
+  static async open(seed = 1, { hasCache = false, hasFailover = false } = {}): Promise<Shop> {
+    const shop = new Shop(seed, hasFailover);
     const { cluster } = shop.stage;
     Object.assign(cluster.world.images, shopImages());
     if (hasCache) shop.file.cache = 1;
+    if (hasFailover) shop.file.failover = { maxLossMs };
     for (const host of hasCache ? cluster.hosts : []) host.imageVolumes = new SimImageVolumes(host.engine);
     cluster.calm();
     cluster.start();
@@ -58,7 +62,7 @@ export class Shop {
   }
 
   get #api(): ApiContext {
-    return this.stage.cluster.servers[0]?.running?.api as ApiContext;
+    return this.stage.cluster.servers.find(({ running }) => running)?.running?.api as ApiContext;
   }
 
   get state(): ClusterState {
@@ -203,6 +207,19 @@ export class Shop {
 
   async use(text: string, set: string | undefined): Promise<void> {
     await this.ask('useVolumeSet', { params: volumeIdOf(text), body: { set } });
+  }
+
+  /** Cuts a host off from all others. Returns the function that reconnects it. */
+  isolate({ name }: SimHost): () => void {
+    const { network, servers, hosts } = this.stage.cluster;
+    const paths = [...servers, ...hosts].flatMap((peer) => [
+      network.path(name, peer.name),
+      network.path(peer.name, name),
+    ]);
+    for (const path of paths) network.cut(path);
+    return () => {
+      for (const path of paths) network.heal(path);
+    };
   }
 
   save(): Promise<Uint8Array> {

@@ -1,13 +1,16 @@
 /**
  * Plays the programs of `shop`. Each database writes rows into what its container has mounted, and the next container
- * must find them. It reads only containers and disks, and no record.
+ * must find them. It reads only containers and disks, and the periods that failovers report as lost.
  */
+
+import { type DataSet } from '../../../src/model/volume.ts';
 import type { FakeContainer } from '../../kit/cells/fake-container.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimHost } from '../host.ts';
 
 const lookEveryMs = 250;
 const writeEveryMs = 2_000;
+export const maxLossMs = 180_000;
 
 /** A row is a file, whose name is its service and its time. */
 type Directory = Map<string, string>;
@@ -15,12 +18,22 @@ type Directory = Map<string, string>;
 const serviceOf = (row: string): string => row.split('@')[0] ?? '';
 const timeOf = (row: string): number => Number(row.split('@')[1]);
 
+const isFenced = ({ engine, failover }: SimHost, { spec }: FakeContainer): boolean =>
+  engine
+    .running()
+    .some(
+      (one) =>
+        one.spec.identity.instanceGuid === spec.identity.instanceGuid &&
+        failover.fenced.includes(one.ipAddress),
+    );
+
 export class WriteChecker {
   /** The image of each migration that has started. */
   readonly migrations: string[] = [];
   /** How often a new container has found rows of an earlier one. */
   reads = 0;
   readonly #cluster: Cluster;
+  readonly #oldCopies: () => readonly DataSet[];
   readonly #hostDirectories = new Map<string, Directory>();
   readonly #wroteAt = new WeakMap<FakeContainer, number>();
   /** By service: the container that gets the clients. */
@@ -34,7 +47,8 @@ export class WriteChecker {
   /** The migrations that must not start again. */
   readonly #done = new Set<string>();
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, oldCopies: () => readonly DataSet[]) {
+    this.#oldCopies = oldCopies;
     this.#cluster = cluster;
     const tick = (): void => {
       for (const host of cluster.hosts) this.#runContainers(host);
@@ -88,10 +102,17 @@ export class WriteChecker {
       open.add(directory);
       if (service === undefined) continue;
       if (wroteAt === undefined) {
+        if (this.#isServedElsewhere(service, host) && this.#isReportedLost(`@${now - 20_000}`))
+          fail(`${service} fails over before it is fenced`);
         this.#read(service, image, directory);
         this.#newest.set(service, container);
       }
-      if (isDue && this.#newest.get(service) === container && container.isPaused !== true)
+      if (
+        isDue &&
+        this.#newest.get(service) === container &&
+        container.isPaused !== true &&
+        !isFenced(host, container)
+      )
         this.#write(`${service}@${now}`, directory);
     }
   }
@@ -120,9 +141,23 @@ export class WriteChecker {
     const own = [...this.#readable].filter((row) => serviceOf(row) === service);
     const missing = own.filter((row) => !directory.has(row));
     if (own.length > missing.length) this.reads += 1;
-    if (missing.length > 0 && !this.#mayLeave.delete(service))
+    if (!missing.every((row) => this.#isReportedLost(row)) && !this.#mayLeave.delete(service))
       fail(`${service} starts without ${missing.length} of its ${own.length} rows, and nobody has agreed`);
     for (const row of missing) this.#readable.delete(row);
+  }
+
+  #isReportedLost(row: string): boolean {
+    const periods = this.#oldCopies().flatMap(({ lostWrites }) => lostWrites ?? []);
+    return periods.some(
+      ({ from, until }) => from <= timeOf(row) && timeOf(row) <= Math.min(until, from + maxLossMs),
+    );
+  }
+
+  #isServedElsewhere(service: string, here: SimHost): boolean {
+    const old = this.#newest.get(service);
+    return this.#cluster.hosts.some(
+      (host) => host !== here && old && host.engine.running().includes(old) && !isFenced(host, old),
+    );
   }
 
   #write(row: string, directory: Directory): void {

@@ -16,7 +16,7 @@ const rounds = 2;
 let reads = 0;
 
 test.each(seeds)('seed %i loses no write, and repeats no migration', async (seed) => {
-  const shop = await Shop.open(seed, { hasCache: seed % 2 === 0 });
+  const shop = await Shop.open(seed, { hasCache: seed % 2 === 0, hasFailover: seed % 4 === 3 });
   const operator = new RandomOperator(shop, seed);
   try {
     for (let round = 0; round < rounds; round++) await operator.playRound();

@@ -1,0 +1,233 @@
+/** Automatic failover with the real servers and agents. The write checker fails on any loss that Skep did not report. */
+import { describe, expect, test } from 'vitest';
+import { volumeIdOf } from '../../../src/model/volume-use.ts';
+import type { SimHost } from '../host.ts';
+import { Shop } from './shop.ts';
+
+async function protectedShop(service: 'db' | 'vpn' = 'db') {
+  const shop = await Shop.open(1, { hasFailover: true });
+  const { stage } = shop;
+  const { cluster } = stage;
+  const text = `shop/${shop.file.places[service]}`;
+  const params = volumeIdOf(text);
+
+  const hostNamed = (name: string | undefined) => cluster.hosts.find((host) => host.name === name) as SimHost;
+  const until = (isMet: () => unknown, ms = 240_000) => stage.until(() => Boolean(isMet()), ms);
+  const untilReady = () => until(() => shop.volume(text)?.failover?.isReady);
+  await stage.advance(20_000);
+  await untilReady();
+
+  const home = hostNamed(shop.volume(text)?.home);
+  const standby = hostNamed(shop.volume(text)?.failover?.pair?.standby.cellId);
+  const problems = async () => JSON.stringify((await shop.ask('getVolume', { params })).problems);
+  const hasMoved = () =>
+    shop.instance(service)?.state === 'RUNNING' && shop.instance(service)?.cellId === standby.name;
+  const epoch = () => shop.volume(text)?.epoch;
+  return { shop, stage, cluster, text, params, home, standby, until, untilReady, problems, hasMoved, epoch };
+}
+type Scene = Awaited<ReturnType<typeof protectedShop>>;
+
+describe('a failed home', () => {
+  test('is replaced, reported and kept, and the volume gets a new standby', async () => {
+    const { shop, text, params, home, standby, until, untilReady, problems, hasMoved, stage } =
+      await protectedShop();
+    const plan = await shop.ask('plan', { body: { kind: 'loseCells', cells: [home.name] } });
+    expect(plan.moves).toContainEqual({ guid: 'shop_db', index: 0, from: home.name, to: standby.name });
+    expect(plan.summary).toContain(`${text} would fail over to ${standby.name}, losing at most 3m`);
+
+    home.lose();
+    await stage.advance(40_000);
+    expect(await problems()).toContain('wait for the automatic failover');
+    await until(hasMoved, 50_000);
+    await untilReady();
+    expect(await problems()).toMatch(/Writes between the last sync at .* exist only in old copy/);
+
+    home.startAgent();
+    await stage.advance(60_000);
+    await shop.settle();
+    expect([shop.volume(text)?.home, await problems()]).toEqual([
+      standby.name,
+      expect.stringContaining('--changed'),
+    ]);
+
+    await shop.ask('removeVolume', { params, query: { set: '1' } });
+    expect(await problems()).toBe('[]');
+  });
+
+  test.each(['db', 'vpn'] as const)(
+    'fences %s first if it is only partitioned, even across an agent restart',
+    async (service) => {
+      const { shop, home, until, hasMoved, stage } = await protectedShop(service);
+      const heal = shop.isolate(home);
+      await stage.advance(15_000);
+      home.killAgent();
+      home.startAgent();
+      await until(hasMoved);
+      expect(home.failover.fenced).not.toEqual([]);
+
+      heal();
+      await until(() => home.failover.fenced.length === 0);
+      expect(home.engine.running().map(({ spec }) => spec.identity.guid)).not.toContain(`shop_${service}`);
+    },
+  );
+
+  test('is replaced when the leader fails too', async () => {
+    const { cluster, home, until, hasMoved, stage, epoch } = await protectedShop();
+    home.lose();
+    await stage.advance(50_000);
+    cluster.servers.find(({ isLeading }) => isLeading)?.kill();
+    await until(hasMoved);
+    expect(epoch()).toBe(2);
+  });
+
+  test('stays fenced when a restored store has forgotten the failover', async () => {
+    const { shop, home, until, hasMoved, stage } = await protectedShop();
+    const backup = await shop.save();
+    const heal = shop.isolate(home);
+    await until(hasMoved);
+
+    await stage.cluster.restore(backup);
+    heal();
+    await stage.advance(60_000);
+    expect(home.failover.fenced).not.toEqual([]);
+  });
+});
+
+const harmless: Record<string, (scene: Scene) => [forMs: number, undo: () => void]> = {
+  'a dead agent': ({ home }) => {
+    home.killAgent();
+    return [100_000, () => home.startAgent()];
+  },
+  'a stalled agent': ({ home }) => {
+    home.agent?.process.pause();
+    return [100_000, () => home.agent?.process.resume()];
+  },
+  'a dead standby host': ({ standby }) => {
+    standby.killAgent();
+    return [100_000, () => standby.startAgent()];
+  },
+  'a short partition': ({ shop, home }) => [15_000, shop.isolate(home)],
+  'a lost quorum, with agent restarts': ({ cluster, home, standby }) => {
+    const undo = cluster.loseQuorum();
+    for (const host of [home, standby]) {
+      host.killAgent();
+      host.startAgent();
+    }
+    return [100_000, undo];
+  },
+};
+
+test.each(Object.entries(harmless))('%s causes neither fencing nor failover', async (_name, cause) => {
+  const scene = await protectedShop();
+  const [forMs, undo] = cause(scene);
+  await scene.stage.advance(forMs);
+  undo();
+
+  await scene.stage.advance(30_000);
+  await scene.untilReady();
+  expect([scene.epoch(), scene.home.failover.hasEverFenced]).toEqual([1, false]);
+});
+
+const waits: Record<string, [reason: string, prepare: (scene: Scene) => Promise<unknown>]> = {
+  'the copy is too old': [
+    'too old to keep data loss within 3m',
+    ({ home, stage }) => {
+      home.killAgent();
+      return stage.advance(150_000);
+    },
+  ],
+  'the host is drained': [
+    'drained or rebooting',
+    ({ shop, home }) => shop.ask('drainCell', { params: { id: home.name }, body: { anyway: true } }),
+  ],
+  'the host announced a reboot': [
+    'was shut down cleanly',
+    ({ home, stage }) => Promise.all([home.agent?.cell.failover?.announceReboot(), stage.advance(500)]),
+  ],
+};
+
+test.each(Object.entries(waits))('Skep waits if %s', async (_name, [reason, prepare]) => {
+  const scene = await protectedShop();
+  await prepare(scene);
+  scene.home.lose();
+  await scene.stage.advance(120_000);
+
+  expect(scene.epoch()).toBe(1);
+  expect(await scene.problems()).toMatch(new RegExp(`${reason}.*skep volume takeover`));
+});
+
+test('losing the quorum and the standby fences the home until root lifts the fence', async () => {
+  const { shop, cluster, home, stage, epoch } = await protectedShop();
+  const undo = [cluster.loseQuorum(), shop.isolate(home)];
+  await stage.advance(40_000);
+  expect(home.failover.fenced).not.toEqual([]);
+
+  home.failover.isLiftRequested = true;
+  await stage.advance(60_000);
+  expect(home.failover.fenced).toEqual([]);
+
+  for (const heal of undo) heal();
+  await stage.advance(20_000);
+  shop.isolate(home);
+  await stage.advance(40_000);
+  expect([epoch(), home.failover.fenced.length > 0]).toEqual([1, true]);
+});
+
+test('nothing is fenced or fails over once failover is off', async () => {
+  const { shop, home, stage, epoch, params } = await protectedShop();
+  await expect(shop.ask('removeStandby', { params })).rejects.toThrow('needs its standby copy');
+  shop.file.failover = false;
+  await shop.up();
+  await stage.advance(10_000);
+
+  shop.isolate(home);
+  await stage.advance(120_000);
+  expect([epoch(), home.failover.hasEverFenced]).toEqual([1, false]);
+});
+
+test('a volume counts as protected only while its standby host could take over', async () => {
+  const { shop, cluster, home, standby, stage, problems } = await protectedShop();
+  cluster.network.cut(cluster.network.path(home.name, standby.name));
+  await stage.advance(45_000);
+
+  expect(await problems()).toContain('allow UDP port 7404');
+  const { unplaced } = await shop.ask('plan', { body: { kind: 'loseCells', cells: [home.name] } });
+  expect(unplaced.map(({ guid }) => guid)).toContain('shop_db');
+});
+
+test('the standby host has the images in advance, and keeps capacity free', async () => {
+  const { shop, home, standby, stage, until, hasMoved, untilReady } = await protectedShop();
+  shop.file.versions.db += 5;
+  await shop.up();
+  await stage.advance(40_000);
+  await untilReady();
+  expect(standby.engine.calls).toContain(`pull db:${shop.file.versions.db}`);
+
+  await shop.ask('desireLrp', {
+    body: { guid: 'filler', image: 'web', instances: 190, memoryMb: 1, diskMb: 1, priority: 5 },
+  });
+  await stage.advance(30_000);
+  home.lose();
+  await until(hasMoved);
+});
+
+test('protection returns after a move, a rehearsal and a restore of the store', async () => {
+  const { shop, text, untilReady } = await protectedShop();
+  const pairs = new Set([shop.volume(text)?.failover?.pair?.id]);
+
+  await shop.rehearse(40_000);
+  await shop.settle();
+  const copies = [...shop.state.volumes.all.values()].filter(({ value }) => value.domain !== 'shop');
+  expect(copies.map(({ value }) => value.failover)).toEqual([undefined, undefined]);
+
+  for (const change of [() => shop.move(text), async () => await shop.restore(await shop.save())]) {
+    await change();
+    await shop.settle();
+    await untilReady();
+    pairs.add(shop.volume(text)?.failover?.pair?.id);
+  }
+  expect([pairs.size, shop.stage.cluster.hosts.some(({ failover }) => failover.hasEverFenced)]).toEqual([
+    3,
+    false,
+  ]);
+});

@@ -1,0 +1,54 @@
+/** The failover guard's disk, datagrams and fence on a simulated host. */
+import type { FailoverPorts, SavedFailover } from '../../src/agent/failover/ports.ts';
+import type { SimProcess } from './process.ts';
+import type { World } from './world.ts';
+
+export class SimFailover {
+  /** The container addresses that the kernel blocks. */
+  fenced: readonly string[] = [];
+  hasEverFenced = false;
+  isLiftRequested = false;
+  readonly #world: World;
+  readonly #name: string;
+  #saved: SavedFailover | undefined;
+
+  constructor(world: World, name: string) {
+    this.#world = world;
+    this.#name = name;
+  }
+
+  portsFor(process: SimProcess): FailoverPorts {
+    const { network } = this.#world;
+    const name = this.#name;
+    const hostAt = (address: string): string => `c${address.split('.').at(-1)}`;
+
+    return {
+      load: () => structuredClone(this.#saved),
+      save: async (state) => {
+        await process.clock.sleep(20, process.death);
+        this.#saved = structuredClone(state);
+      },
+      createKeys: () => ({ publicKey: process.name, privateKey: process.name }),
+      sign: (text, ...keys) => btoa([text, ...keys.sort()].join()),
+      listen: (receive) =>
+        network.datagramReceivers.set(name, (text) => process.deliver(() => receive(text))),
+      send: (address, text) => network.sendDatagram(name, hostAt(address), text),
+      async probe(address) {
+        const to = hostAt(address);
+        const isUp = !network.dark.has(to) && network.path(name, to).cuts + network.path(to, name).cuts === 0;
+        await process.clock.sleep(isUp ? 2 : 2_000, process.death);
+        return isUp;
+      },
+      canFence: () => true,
+      fence: async (addresses) => {
+        this.fenced = addresses;
+        this.hasEverFenced ||= addresses.length > 0;
+      },
+      takeLiftRequest: () => {
+        const wasRequested = this.isLiftRequested;
+        this.isLiftRequested = false;
+        return wasRequested;
+      },
+    };
+  }
+}
