@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
 /** Detecting a failure and fencing the host take up half of this. */
-export const maxLossMinMs = 180_000;
-export const maxLossMaxMs = 7 * 86_400_000;
+const maxLossMinMs = 180_000;
+const maxLossMaxMs = 7 * 86_400_000;
 
 export const failoverSettingSchema = z.strictObject({
   /** The longest period of writes that a failover may lose. */

@@ -6,7 +6,9 @@ import { buildService, buildShop, knowingCell } from '../../test/kit/application
 import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { CellRequests } from '../../test/kit/cells/cell-requests.ts';
 import { testVault } from '../../test/kit/secrets/vault.ts';
+import { buildVolume } from '../../test/kit/volumes/volume-play.ts';
 import { routes } from '../api/endpoints.ts';
+import { withFailover } from '../api/failover/setting.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
@@ -47,6 +49,11 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const home = 'a' as CellId;
     const volume: Volume = { v: 1, ...id, home, epoch: 1, data: 's1', sets: [], createdAt: 0, job };
     return seed(context, call, volumeKey(id), volume);
+  },
+  // It has no standby copy, and that is stored.
+  failover: (context, call) => {
+    const volume = withFailover(buildVolume('data', 'a'), { maxLossMs: 180_000 }, 0);
+    return seed(context, call, volumeKey(volume), volume);
   },
   async applications(context, call) {
     const [params, spec] = [{ name: 'shop' }, buildShop([buildService('web')])];

@@ -7,6 +7,7 @@ import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';
 import { avoidMs, dialDeadlineMs } from '../../../src/agent/volumes/direct-line.ts';
 import { copyWaitMs } from '../../../src/agent/volumes/lease.ts';
 import { draftKeptMs, snapshotPauseMs } from '../../../src/agent/volumes/update-snapshots.ts';
+import { failoverDelayMs, permitMs, rebootDelayMs } from '../../../src/api/failover/rules.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
 import { restFactor } from '../../../src/api/volumes/standby.ts';
 import { pauseBytesPerSecond } from '../../../src/api/volumes/standby-pause.ts';
@@ -37,7 +38,13 @@ export const dataTopics: readonly Topic[] = [
       ['Concurrent moves', count(moveKind.atOnce)],
       ['Estimated sync pause without snapshots', `1 s per ${count(pauseBytesPerSecond / 2 ** 20)} MiB`],
       ['Concurrent standby syncs', count(standbyKind.atOnce)],
-      ['Minimum interval between syncs', `${count(restFactor)} times the last pause`],
+      [
+        'Minimum interval between syncs, unless failover needs a shorter one',
+        `${count(restFactor)} times the last pause`,
+      ],
+      ['Isolation before a host fences its services', time(permitMs)],
+      ['Delay before an automatic failover', time(failoverDelayMs)],
+      ['Failover delay after a clean shutdown', time(rebootDelayMs)],
       ['Sync delay that triggers a warning', time(graceMs.waiting)],
       ['Delay before replacing a standby host that is down', time(absenceMs)],
       ['Large files per sync deferred until after the pause (XFS and btrfs)', count(clonesMax)],

@@ -1,4 +1,6 @@
 /** The problems that automatic failover reports before, during and after a failover. */
+
+import { withTimes } from '../../api/moments.ts';
 import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
@@ -9,6 +11,9 @@ import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 type Problems = VolumeView['problems'];
+
+/** Clients print problems without converting their times. */
+const utcText = (at: number): string => `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 
 export function unprotectedProblems(state: ClusterState, volume: Volume): Problems {
   const { failover, home, isNew } = volume;
@@ -50,6 +55,6 @@ export const lostWriteProblems = (state: ClusterState, volume: Volume): Problems
       loses: 'those writes',
     };
 
-    const text = `it failed over from ${set.cellId}. Writes ${lostPeriodText(set.lostWrites)} exist only in old copy ${name}`;
+    const text = `it failed over from ${set.cellId}. Writes ${withTimes(lostPeriodText(set.lostWrites), utcText)} exist only in old copy ${name}`;
     return { severity: 'warning', text, oldCopy: set.id, ...advice(review, discard) };
   });

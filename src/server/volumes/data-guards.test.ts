@@ -197,6 +197,15 @@ const operations: Record<string, Operation> = {
     run: moveVolume,
     outcomes: outsideVolumes,
   },
+  'automatic failover': {
+    covers: 'planFailover setFailover failover',
+    first: withConf,
+    async run({ world }) {
+      await world.addServers();
+      return (await world.call('planFailover', { ...conf, body: { maxLossMs: 180_000 } })).warnings;
+    },
+    outcomes: outsideVolumes,
+  },
   'a new home while it is stopped': {
     first: withConf,
     run: after('stop', moveVolume),
@@ -232,7 +241,7 @@ describe.each(Object.entries(operations))('%s', (_name, operation) => {
 const harmless = `
   desireLrp stopRestart plan stopRebalance desireTask cancelTask deleteTask callbacks upsertDomain updateSettings
   setVolumeBackup removeVolumeBackup startVolumeBackup listVolumeBackups createVolume cancelVolumeJob
-  listVolumeFiles setStandby removeStandby setLrpStandby recoverKeptData removeKeptData
+  listVolumeFiles setStandby removeStandby removeFailover setLrpStandby recoverKeptData removeKeptData
   planApplication planStandby planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow
   cordonCell labelCell uncordonCell undrainCell removeImage pruneImages preparations setRegistry logoutRegistry

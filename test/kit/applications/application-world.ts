@@ -41,7 +41,7 @@ import { secretUpdater } from '../../../src/server/secrets/updater.ts';
 import { preparer } from '../../../src/server/updates/preparer.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { lrpOf } from '../../../src/store/core/definitions.ts';
-import { leaderKey, presenceKey } from '../../../src/store/core/keys.ts';
+import { leaderKey, presenceKey, serverKey } from '../../../src/store/core/keys.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
 import { buildCell } from '../builders.ts';
 import { CellRequests, netInfo } from '../cells/cell-requests.ts';
@@ -229,6 +229,20 @@ export class ApplicationWorld {
 
   instance(service: string, slot: 'ordinary' | 'suspect' = 'ordinary'): ActualLrp | undefined {
     return this.state.actual.get(`shop_${service}` as ProcessGuid)?.get(0)?.[slot]?.value;
+  }
+
+  async addServers(servers = 3, knows = wordsOf('servers')): Promise<void> {
+    for (const server of ['host-a', 'host-b', 'host-c'].slice(0, servers)) {
+      const record = {
+        server,
+        apiAddress: `${server}:7400`,
+        memberId: server,
+        version: '0',
+        startedAt: 0,
+        knows,
+      };
+      await this.server.put(serverKey(server), encode('server', { v: 1, ...record }));
+    }
   }
 
   async setCell(cellId: string, isPresent: boolean, more: Partial<CellPresence> = {}): Promise<void> {

@@ -148,7 +148,32 @@ export const volumeScenarios = {
     records: [volume('a', { backup: { ...backup, localTo: a } })],
     advises: ['volume backup data --to TARGET'],
   },
+  'volume.unprotected': {
+    records: [volume('a', { failover: { maxLossMs: 180_000 } })],
+    advises: ['volume show data'],
+  },
+  'volume.failed-over': {
+    records: [
+      volume('a', {
+        epoch: 2,
+        sets: [
+          { id: 'old', kind: 'aside', cellId: b, epoch: 1, at: now, lostWrites: { from: 0, until: now } },
+        ],
+      }),
+    ],
+    advises: ['volume rm data@1'],
+  },
   'volume.standby': [
+    {
+      records: [
+        { cells: [cell('a'), cell('b')] },
+        volume('a', {
+          ...copyOn('b'),
+          standby: { everyMs: 60_000, pauseLimitMs: 100, since: now, obstacle: 'host b is full' },
+        }),
+      ],
+      advises: ['host show b'],
+    },
     { records: standby({ failed: { count: 1 } }), advises: ['volume standby data --now'] },
     {
       records: standby({ failed: { count: 1 }, pause: { at: now, ms: 9, ranOut: true } }),

@@ -50,7 +50,10 @@ describe('a failed home', () => {
       expect.stringContaining('--changed'),
     ]);
 
-    await shop.ask('removeVolume', { params, query: { set: '1' } });
+    await shop.ask('removeVolume', {
+      params,
+      query: { set: shop.volume(text)?.sets.find(({ lostWrites }) => lostWrites)?.id },
+    });
     expect(await problems()).toBe('[]');
   });
 
@@ -86,6 +89,7 @@ describe('a failed home', () => {
     const heal = shop.isolate(home);
     await until(hasMoved);
 
+    await stage.advance(5_000);
     await stage.cluster.restore(backup);
     heal();
     await stage.advance(60_000);
@@ -201,7 +205,7 @@ test('the standby host has the images in advance, and keeps capacity free', asyn
   await shop.up();
   await stage.advance(40_000);
   await untilReady();
-  expect(standby.engine.calls).toContain(`pull db:${shop.file.versions.db}`);
+  expect(standby.engine.pulls.join()).toContain(`db:${shop.file.versions.db}`);
 
   await shop.ask('desireLrp', {
     body: { guid: 'filler', image: 'web', instances: 190, memoryMb: 1, diskMb: 1, priority: 5 },

@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest';
+import { ApplicationWorld } from '../../../test/kit/applications/application-world.ts';
+import { lineOf, specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
+import { wordsOf } from '../../model/capabilities.ts';
+
+const file = ({ top = 'failover: 15m', db = '', data = '', logs = '' } = {}): string => `
+x-skep: {${top}}
+services:
+  db: {image: "db:1", restart: always, volumes: ["data:/data", "logs:/logs", "/srv/conf:/conf"], ${db}}
+volumes:
+  data: {${data}}
+  logs: {${logs}}
+`;
+const spec = (parts?: Parameters<typeof file>[0]) => specOf(translated(file(parts)));
+
+async function cluster(servers = 3, knows = wordsOf('servers')) {
+  const world = new ApplicationWorld();
+  await world.begin();
+  await world.setCell('a', true, {
+    hostMounts: { writable: ['/srv'], readOnly: [], sockets: [], own: [], allowDockerSocket: false },
+  });
+  await world.addServers(servers, knows);
+  return world;
+}
+
+test.each([
+  ['1h30m', { maxLossMs: 5_400_000 }],
+  ['{maxLoss: 3m, mirror: false}', { maxLossMs: 180_000, mirror: false }],
+  ['off', false],
+  ['false', false],
+])('reads failover: %s', (value, setting) => {
+  expect(spec({ top: `failover: ${value}` }).failover).toEqual(setting);
+});
+
+test.each([
+  ['15', 'must be a duration such as 15m'],
+  ['true', 'must be a duration such as 15m'],
+  ['lossless', 'must be a duration such as 15m'],
+  ['30s', 'at least 3m'],
+  ['{maxLoss: 1m}', 'at least 3m'],
+  ['{maxLoss: 15m, mirror: true}', 'failover.mirror'],
+])('rejects failover: %s', (value, reason) => {
+  const { spec, findings } = translated(file({ top: `failover: ${value}` }));
+  expect([spec, findings.map(lineOf).join()]).toEqual([undefined, expect.stringContaining(reason)]);
+});
+
+test('the plan states the loss, the costs and the limits', async () => {
+  const { volumes, warnings } = await (await cluster()).plan(spec({ logs: 'x-skep: {failover: 1h}' }));
+
+  expect(volumes).toMatchObject(
+    ['15m', '1h'].map((limit) => ({
+      differences: [{ field: 'failover', after: expect.stringContaining(limit) }],
+      failover: expect.stringContaining('disk space'),
+      pause: expect.stringContaining('pauses the containers'),
+    })),
+  );
+  expect(warnings.join()).toMatch(/skep unfence.*bind mount \/srv\/conf/);
+});
+
+test.each([
+  [{ db: 'network_mode: host' }, 'uses host networking'],
+  [{ logs: 'x-skep: {failover: off}' }, 'mounted together with logs'],
+  [{ logs: 'driver_opts: {type: nfs, o: addr=nas, device: ":/logs"}' }, 'external volume'],
+  [{ data: 'x-skep: {failover: 5m, standby: false}' }, 'standby copy is disabled'],
+  [{ data: 'x-skep: {failover: 5m}', db: 'deploy: {mode: global}' }, 'runs on every host'],
+])('the plan rejects %j', async (parts, reason) => {
+  await expect((await cluster()).plan(spec(parts))).rejects.toThrow(reason);
+});
+
+test('the plan rejects two servers, and older ones', async () => {
+  await expect((await cluster(2)).plan(spec())).rejects.toThrow('at least three servers');
+
+  const older = wordsOf('servers').filter((word) => word !== 'failover');
+  await expect((await cluster(3, older)).plan(spec())).rejects.toThrow('does not support automatic failover');
+});
+
+test('the setting is applied once, and removing the line warns that it stays', async () => {
+  const world = await cluster();
+  await world.up(spec());
+  expect([...world.state.volumes.all.values()].map(({ value }) => value.failover?.maxLossMs)).toEqual([
+    900_000, 900_000,
+  ]);
+  expect((await world.plan(spec())).volumes).toEqual([]);
+
+  expect((await world.plan(spec({ top: '' }))).warnings.join()).toContain(
+    'failover stays enabled for volume data',
+  );
+});
