@@ -14,8 +14,7 @@ volumes:
 const spec = (parts?: Parameters<typeof file>[0]) => specOf(translated(file(parts)));
 
 async function cluster(servers = 3, knows = wordsOf('servers')) {
-  const world = new ApplicationWorld();
-  await world.begin();
+  const world = await ApplicationWorld.begin();
   await world.setCell('a', true, {
     hostMounts: { writable: ['/srv'], readOnly: [], sockets: [], own: [], allowDockerSocket: false },
   });

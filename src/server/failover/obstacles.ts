@@ -5,6 +5,7 @@ import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { exactSpan, spanOf } from '../../base/core/words.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { copyPort } from '../../model/firewall.ts';
+import { boundDirectory } from '../../model/host-mounts.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { majorityOf } from '../../model/quorum.ts';
 import { alivePort } from '../../model/reserved-ports.ts';
@@ -32,7 +33,10 @@ const showHint = (volume: Volume): string => `for details: skep volume show ${vo
 export function whyUnfenceable(state: Pick<ClusterState, 'volumes'>, work: Workload): string | undefined {
   if (work.networkMode === 'host') return `${work.guid} uses host networking, so Skep cannot fence it`;
 
-  const shared = volumesOf(work).find((use) => use.mount.readOnly !== true && volumeOf(state, use)?.driver);
+  const isExternal = (volume: Volume | undefined) => volume?.driver !== undefined && !boundDirectory(volume);
+  const shared = volumesOf(work).find(
+    (use) => use.mount.readOnly !== true && isExternal(volumeOf(state, use)),
+  );
   return (
     shared && `${work.guid} also writes to the external volume ${volumeText(shared)}, which Skep cannot fence`
   );

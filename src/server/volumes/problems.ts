@@ -247,7 +247,9 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
       problem('volume.unknown', { ...draftOf('volume.unknown', name, foundProblem(set)), subject }),
     );
   }
-  problems.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
+  const rank = ({ severity, code }: FoundProblem) =>
+    severity === 'error' ? 2 : Number(code === 'volume.failed-over');
+  problems.sort((a, b) => rank(b) - rank(a));
   const more = (count: number): string => `${count} more volume problems: skep volumes`;
   return [...takeovers, ...withFewLines(problems, shownMax, more)];
 }

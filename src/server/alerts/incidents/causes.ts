@@ -6,6 +6,7 @@ import type { FoundProblem } from '../../../api/status/problem.ts';
 import type { ProblemCode } from '../../../api/status/problem-codes.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
+import { lossesSurvived } from '../../../model/quorum.ts';
 import { stormsOf } from '../../../model/roster.ts';
 import { lastBadRun, serviceOf } from '../../../model/schedule.ts';
 import type { Task } from '../../../model/task.ts';
@@ -229,6 +230,13 @@ export class Causes {
     if (code === 'volume.takeover') return this.#find(['volume.home'], subject);
     if (code === 'volume.home') return this.#find(['cell.lost', ...diskBroken], volume.home);
     if (code === 'volume.backup' || code === 'volume.backup-late') return this.#find(hostBroken, volume.home);
+    if (code === 'volume.unprotected') {
+      const needed = [
+        standbyCopyOf(volume)?.cellId,
+        ...(lossesSurvived(state.servers.size) <= 1 ? state.servers.keys() : []),
+      ];
+      return this.#all('cell.lost').find((loss) => needed.includes(loss.subject));
+    }
     if (code === 'volume.standby')
       return this.#find(['cell.lost', ...diskBroken], standbyCopyOf(volume)?.cellId);
     if (code !== 'volume.changed') return undefined;
