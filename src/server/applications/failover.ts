@@ -29,7 +29,7 @@ export function withVolumeFailover(state: ClusterState, target: Revision): Revis
 }
 
 export function whyIneligible(
-  state: ClusterState,
+  state: Pick<ClusterState, 'volumes'>,
   target: Revision,
   entry: ApplicationVolume,
 ): string | undefined {
@@ -43,7 +43,7 @@ export function whyIneligible(
 
 /** @param hasFailover whether a volume will have failover after the deployment */
 export function refuseFailover(
-  state: ClusterState,
+  state: Pick<ClusterState, 'volumes'>,
   target: Revision,
   entry: ApplicationVolume,
   hasFailover: (name: string) => boolean,

@@ -98,9 +98,10 @@ function checkFailover(
   if ([target, ...entries.values()].some(({ failover }) => failover !== undefined))
     refuseOlderHosts(state, capabilities.failover);
 
+  const after = { volumes: volumesAfter(state, target) };
   for (const entry of entries.values()) {
     if (entry.failover && !isEnabled(entry.name)) refuseUnfitCluster(state);
-    refuseFailover(state, target, entry, willBeEnabled);
+    refuseFailover(after, target, entry, willBeEnabled);
   }
 }
 
