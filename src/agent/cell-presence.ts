@@ -78,7 +78,7 @@ function isolationOf(
 ): Partial<CellPresence> {
   const rootless = rootlessOf(config, status);
   if (rootless === undefined) return status.remappedTo ? { remappedTo: ownerText(status.remappedTo) } : {};
-  const problem = 'its agent is not running as root, so it cannot preserve file ownership';
+  const problem = "the host's agent is not running as root, so Skep cannot preserve file ownership";
   return {
     rootless,
     requiredTags: [...(config.requiredTags ?? []), rootlessTag],

@@ -252,7 +252,7 @@ class RunningCell implements Cell {
     if (clusterId !== undefined) return { clusterId, cellId, address, outerAddress, arch: process.arch };
     throw new SkepError(
       'Unavailable',
-      'this host does not know its cluster yet, because it has not connected to a server',
+      'the cluster ID is unknown because this host has not connected to a server yet',
     );
   }
 

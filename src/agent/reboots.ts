@@ -26,7 +26,7 @@ export async function answerReboot(
   { order }: RebootRequest,
 ): Promise<RebootAnswer> {
   if (rebooter === undefined)
-    throw new SkepError('InvalidStateTransition', 'its kernel does not report a boot ID');
+    throw new SkepError('InvalidStateTransition', "the host's kernel does not report a boot ID");
   const { hostBoot, hasSystemd } = rebooter;
   const obstacle = config?.allowReboot !== true ? 'not-allowed' : hasSystemd ? undefined : 'no-systemd';
   if (order === undefined) {

@@ -56,9 +56,13 @@ export class Stats implements StreamService<StatsRequest> {
   async serve(socket: Socket, request: StatsRequest, signal: AbortSignal): Promise<void> {
     const look: Look = { instanceGuid: request.instanceGuid };
     if (look.instanceGuid !== undefined && this.#wanted([look]).length === 0) {
-      throw new SkepError('NotRunning', 'no usage data, because its container is not running', {
-        hint: 'see "skep why" for the reason',
-      });
+      throw new SkepError(
+        'NotRunning',
+        'no resource usage is available, because the container is not running',
+        {
+          hint: "run 'skep why' for details",
+        },
+      );
     }
     const gone = Promise.withResolvers<void>();
     signal.addEventListener('abort', () => gone.resolve(), { once: true });

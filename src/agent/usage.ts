@@ -92,7 +92,7 @@ export class Usage implements StreamService<StatsRequest> {
 
   async serve(socket: Socket, request: StatsRequest, signal: AbortSignal): Promise<void> {
     if (request.history !== undefined) {
-      if (this.#history === undefined) throw new SkepError('Unavailable', 'it does not store metrics');
+      if (this.#history === undefined) throw new SkepError('Unavailable', 'the host does not store metrics');
       return await this.#history.serve(socket, request.history, signal);
     }
     if (request.kept === undefined) return await this.#live.serve(socket, request, signal);

@@ -56,8 +56,8 @@ export interface Caller {
 }
 
 const howToBeKnown =
-  'use a context (`skep ctx ls`), or run on a server as root or a member of the skep group; ' +
-  'to create a context, run `skep user add` on a server';
+  "use a context ('skep ctx ls'), or run on a server as root or a member of the skep group; " +
+  "to create a context, run 'skep user add' on a server";
 
 const howToRenew = ({ name, isHost }: NonNullable<Caller['expired']>): string =>
   isHost
@@ -105,25 +105,25 @@ export function closedTo({
     ? 'plan, rehearse, deploy and roll back this application, push its images, and view its state and logs'
     : "view this application's state and logs";
   const more = mayApply
-    ? 'Other applications and commands require a different user'
+    ? 'To access other applications or commands, use a different Skep user'
     : `To plan or deploy it, ask an admin to run: skep user add NAME --app ${application} --role operator`;
   return new SkepError('Unauthorized', `${name} is restricted to ${application}, and can only ${what}`, {
-    hint: `view it with \`skep apps ${application}\`. ${more}`,
+    hint: `view the application with 'skep apps ${application}'. ${more}`,
   });
 }
 
 /** What to do when a host was removed from the servers and should be one again. */
 export const serverAgain = (name: string): string =>
-  `to make it a server again, run \`skep server add ${name}\` on a server. If it is a server-only host, run \`skep cert revoke ${name}\`, then rejoin with a new token`;
+  `to make this host a server again, run 'skep server add ${name}' on a server. If it is a server-only host, run 'skep cert revoke ${name}', then rejoin with a new token`;
 
 function hintFor(right: Right): string {
   const people = rolesWith(right).filter((role) => (userRoles as readonly Role[]).includes(role));
   const enough = (people.length > 0 ? people : rolesWith(right)).join(' or ');
   if (right === 'console')
-    return 'required role: console; an admin can grant it with `skep user add NAME --console`';
+    return "required role: console; an admin can grant it with 'skep user add NAME --console'";
   if (right === 'host' || right === 'server' || right === 'cell')
     return `this requires a ${enough} certificate`;
-  return `required role: ${enough}; an admin can grant it with \`skep user add NAME --role ROLE\``;
+  return `required role: ${enough}; an admin can grant it with 'skep user add NAME --role ROLE'`;
 }
 
 /**
@@ -150,7 +150,7 @@ export function authorizeHostShell(caller: Caller): void {
   if (caller.how === 'nothing') authorize(caller, 'console');
   const has = caller.roles.length === 0 ? 'no role' : caller.roles.join('+');
   throw new SkepError('Unauthorized', `${caller.name} (${has}) is not allowed to open a host shell`, {
-    hint: 'required roles: admin and console; an admin can grant them with `skep user add NAME --role admin --console`',
+    hint: "required roles: admin and console; an admin can grant them with 'skep user add NAME --role admin --console'",
   });
 }
 

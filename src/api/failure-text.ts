@@ -42,7 +42,7 @@ export function statusText(status: number, body: string, secrets: readonly strin
 const networkFailures = (sender: string, noun: string): readonly (readonly [RegExp, string])[] => [
   [/ECONNREFUSED/, 'connection refused'],
   [/ENOTFOUND|EAI_AGAIN/, `the ${sender} cannot resolve the hostname`],
-  [/EHOSTUNREACH|ENETUNREACH/, `the ${sender} has no route to that host`],
+  [/EHOSTUNREACH|ENETUNREACH/, `the ${sender} has no network route to that host`],
   [/ECONNRESET|EPIPE/, 'the endpoint closed the connection without responding'],
   [/wrong version number|packet length too long/, 'that port does not use TLS: check the scheme and port'],
   [

@@ -9,6 +9,6 @@ export function checkedRequestId(text: string, source: string): string {
   const message = `${source} must be 1 to ${requestIdMaxChars} letters, digits, "_", "-", "." or ":", and start with a letter or digit`;
   throw new SkepError('InvalidRequest', message, {
     field: source,
-    hint: 'omit it to generate an ID automatically',
+    hint: 'omit the value to generate a request ID automatically',
   });
 }

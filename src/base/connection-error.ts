@@ -18,7 +18,7 @@ export function connectionError(error: unknown, address: string): SkepError {
     case 'EPERM':
       return new SkepError('Unauthorized', `permission denied while connecting to ${address}`, {
         ...details,
-        hint: 'run the command with sudo, or join the skep group: `sudo usermod -aG skep $USER`, then log in again',
+        hint: "run the command with sudo, or join the skep group: 'sudo usermod -aG skep $USER', then log in again",
       });
     case 'ENOENT':
       return new SkepError('Unavailable', `cannot connect to the agent: there is no socket at ${address}`, {
@@ -43,14 +43,14 @@ export function connectionError(error: unknown, address: string): SkepError {
         `cannot verify the certificate of ${address}: ${messageOf(error)}`,
         {
           ...details,
-          hint: 'another process may be listening there, or your context is for a different cluster: `skep ctx show`',
+          hint: "another process may be listening there, or your context is for a different cluster. To check it, run 'skep ctx show'",
         },
       );
     case 'ECONNRESET':
     case 'EPROTO':
       return new SkepError('Unavailable', `the connection to ${address} failed: ${messageOf(error)}`, {
         ...details,
-        hint: "to connect to a cluster that uses TLS, use a context (`skep ctx ls`) or a server's local socket. For details, run `journalctl -u skep` on that host",
+        hint: "to connect to a cluster that uses TLS, use a context ('skep ctx ls') or a server's local socket. For details, run 'journalctl -u skep' on that host",
       });
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
@@ -61,7 +61,7 @@ export function connectionError(error: unknown, address: string): SkepError {
     default:
       return new SkepError('Unavailable', `the connection to ${address} failed: ${messageOf(error)}`, {
         ...details,
-        hint: 'check that the agent is running on that host: `systemctl status skep`; for its logs: `journalctl -u skep`',
+        hint: "check that the agent is running on that host with 'systemctl status skep', and view its logs with 'journalctl -u skep'",
       });
   }
 }

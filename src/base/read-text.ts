@@ -21,7 +21,7 @@ export function readText(path: string): string {
       total += count;
     }
     throw new SkepError('InvalidConfig', `${path} is larger than ${maxMib} MiB`, {
-      hint: 'check that it is the right file',
+      hint: 'check that you specified the right file',
     });
   } finally {
     closeSync(file);

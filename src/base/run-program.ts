@@ -50,7 +50,10 @@ export async function runProgram(
   const child = spawn(program, args, { cwd, env: variables });
   await once(child, 'spawn').catch((cause: unknown) => {
     if (errnoOf(cause) !== 'ENOENT') throw cause;
-    throw new SkepError('InvalidConfig', `${program} is not installed: apt-get install ${program}`);
+    throw new SkepError(
+      'InvalidConfig',
+      `${program} is not installed. To install it: apt-get install ${program}`,
+    );
   });
   const [failed, over] = [new AbortController(), new AbortController()];
   void yieldToContainers(child.pid, clock, over.signal);

@@ -27,7 +27,7 @@ export const applicationVerbs = [
   {
     name: 'rehearsal',
     plural: 'rehearsals',
-    summary: 'manage update rehearsals and restore drills',
+    summary: 'manage test deployments (rehearsals) and restore drills',
     group: applications,
     commands: ['ls', 'show', 'rm'],
     reads: ['ls', 'show'],

@@ -198,7 +198,7 @@ export async function addressOf(
     const message = `${source}: ${JSON.stringify(given)} requires a context, but none is selected`;
     throw new SkepError('InvalidRequest', message, {
       field: source,
-      hint: 'add --context NAME; run `skep ctx ls` to list contexts',
+      hint: "add --context NAME; run 'skep ctx ls' to list contexts",
     });
   }
   const isOurs =

@@ -57,7 +57,7 @@ export function withGlobals(command: Command, more: readonly Format[] = []): Com
     )
     .option(
       '--context <name>',
-      'context to use, from `skep ctx ls` (default: SKEP_CONTEXT, or the current context)',
+      "context to use, from 'skep ctx ls' (default: SKEP_CONTEXT, or the current context)",
     )
     .option('-o, --output <format>', `output format: ${choices}`)
     .option('--no-headers', 'omit table headers')

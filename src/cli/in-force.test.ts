@@ -148,7 +148,7 @@ test('a command waits for a slow edge host, but not for ever', async () => {
   expect(await skep('route set ok.test --sticky')).toMatch(/^0: /);
   report = () => ({ ...well, isCurrent: false });
   expect(await skep('route set ok.test --no-sticky')).toMatch(
-    /^6: .*not taken effect yet.*c-2: it has not loaded/s,
+    /^6: .*not taken effect yet.*c-2: the host has not loaded/s,
   );
 });
 

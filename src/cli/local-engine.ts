@@ -39,7 +39,7 @@ export const noManager = ({ Swarm }: EngineInfo): SkepError =>
     Swarm?.LocalNodeState === 'active'
       ? 'this host is not a Swarm manager'
       : 'this host is not part of a Swarm',
-    { hint: 'run this command on a manager node, where `docker node ls` works' },
+    { hint: "run this command on a manager node, where 'docker node ls' works" },
   );
 
 export interface Listed {

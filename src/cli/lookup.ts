@@ -53,7 +53,7 @@ export async function findLrp(cli: Cli, name: string): Promise<LrpView> {
     `${name} is a sidecar of ${guid}, but this command applies to a whole service`,
     {
       field: 'name',
-      hint: `specify ${guid} instead. To target just the sidecar, use skep logs, exec or update`,
+      hint: `specify ${guid} instead. To target just the sidecar, use 'skep logs', 'skep exec' or 'skep update'`,
     },
   );
 }
@@ -118,7 +118,7 @@ async function refuseUnknown(cli: Cli, name: string): Promise<void> {
     'ResourceNotFound',
     `service "${name}" is not in the restored cluster state, but these instances are still running: ${placesOf(strays)}`,
     {
-      hint: `stop them with 'skep rm ${name}', or recreate the service with 'skep run ${name}'`,
+      hint: `stop the instances with 'skep rm ${name}', or recreate the service with 'skep run ${name}'`,
     },
   );
 }

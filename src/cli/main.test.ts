@@ -16,7 +16,7 @@ describe('usage', () => {
     [['frobnicate'], /unknown command "frobnicate"/],
     [['pss'], /did you mean "ps"/],
     [['get', 'all'], /hint: to list resources/],
-    [['stack', 'deploy'], /hint: use skep up -f FILE/],
+    [['stack', 'deploy'], /hint: use 'skep up -f FILE/],
     [['env', 'web'], /hint: .*skep update NAME --env KEY=VALUE/],
     [['ps', '--frob'], /--frob/],
     [['run', 'web'], /^skep: IMAGE is missing.*\n {2}hint: usage: skep run \[OPTIONS\] NAME IMAGE /],

@@ -52,7 +52,7 @@ async function askOne({ client, clock, signal }: AskCells, cell: CellId): Promis
     });
   } catch (error) {
     signal.throwIfAborted();
-    const remedy = 'on that host: skep doctor; systemctl status skep';
+    const remedy = "run 'skep doctor' and 'systemctl status skep' on that host";
     return { cellId: cell, checks: [check('agent', 'bad', messageOf(error), remedy)] };
   }
 }

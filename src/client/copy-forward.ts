@@ -83,6 +83,7 @@ export async function openDataStream(
 
 function explainOlderServer(error: unknown): never {
   if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
-  const message = 'the server is running an older release that does not support skep cp and skep forward';
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });
+  const message =
+    "the server is running an older Skep version that does not support 'skep cp' or 'skep forward'";
+  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the server first: skep upgrade' });
 }

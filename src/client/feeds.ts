@@ -45,7 +45,7 @@ async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): Async
   if (signal.aborted) return;
   const { code, reason } = await socket.closed;
   throw new SkepError('Unavailable', `the server closed the connection: ${reason || `code ${code}`}`, {
-    hint: 'try again, or check the cluster with `skep status`',
+    hint: "try again, or check the cluster with 'skep status'",
   });
 }
 

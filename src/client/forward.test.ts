@@ -181,5 +181,5 @@ test('a cell without root never takes the address of a container for one of its 
 test('an older server is named as such', async () => {
   const old = server();
   old.refusals.push(new SkepError('InvalidRequest', 'kind: must be one of logs, exec', { field: 'kind' }));
-  await expect(forwarded(80, [old])).rejects.toThrow('the server is running an older release');
+  await expect(forwarded(80, [old])).rejects.toThrow('the server is running an older Skep version');
 });

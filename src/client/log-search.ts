@@ -6,7 +6,7 @@ import { parseJson } from './stream.ts';
 
 /** What an older server means. It has no place among the reasons of cells. */
 export const olderServerText =
-  'this server is running an older release that cannot search the logs of previous containers';
+  'this server is running an older Skep version that cannot search the logs of previous containers';
 
 /**
  * The messages of the answer. An older server gives none. Ends when the signal aborts, and throws `Unavailable` when
@@ -41,7 +41,7 @@ export async function* searchLogs(
     'Unavailable',
     `the search was interrupted: ${reason || `the connection was lost (code ${code})`}`,
     {
-      hint: 'try again, or check the cluster with `skep status`',
+      hint: "try again, or check the cluster with 'skep status'",
     },
   );
 }

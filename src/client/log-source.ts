@@ -129,7 +129,7 @@ async function readOnce(
   if (!query.follow && end.code === 1000) return {};
   const why = end.reason || `closed unexpectedly by the server or host (code ${end.code})`;
   throw new SkepError('Unavailable', `lost the log stream of ${query.target}: ${why}`, {
-    hint: 'try again, or check the cluster with `skep status`',
+    hint: "try again, or check the cluster with 'skep status'",
   });
 }
 

@@ -151,7 +151,7 @@ class Follower {
       (end) => ({ end }),
       (error: unknown) => {
         if (this.#current.has(id)) return { error };
-        const text = `its host is down, so the latest log lines are missing. When the host reconnects, run: skep logs ${name} --history`;
+        const text = `the instance's host is down, so the latest log lines are missing. When the host reconnects, run: skep logs ${name} --history`;
         return this.#away.has(id) ? { error: new SkepError('Unavailable', text) } : { end: {} };
       },
     );

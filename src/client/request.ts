@@ -85,7 +85,7 @@ export async function requestJson(
 function explained(error: SkepError, { address }: Endpoint): SkepError {
   if (error.code !== 'ResourceNotFound' || !error.message.startsWith('there is nothing at ')) return error;
   return new SkepError(error.code, error.message, {
-    hint: `${address} is probably running an older release than this client. Upgrade the cluster first: skep upgrade`,
+    hint: `${address} is probably running an older Skep version than this client. Upgrade the cluster first: skep upgrade`,
   });
 }
 

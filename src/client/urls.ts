@@ -68,7 +68,7 @@ export async function openWithArguments(
     if (!(error instanceof SkepError) || error.field !== 'argsFollow') throw error;
     const message = `the arguments are too long for this server: the URL is ${length} bytes, and the limit is ${urlMaxChars}`;
     throw new SkepError('TooLarge', message, {
-      hint: 'the server is running an older release. Upgrade it, or pass a script on standard input: skep exec -i NAME -- sh < FILE',
+      hint: 'the server is running an older Skep version. Upgrade it, or pass a script on standard input: skep exec -i NAME -- sh < FILE',
       cause: error,
     });
   });
@@ -86,7 +86,7 @@ async function openWithProcess(
     if (!(error instanceof SkepError) || error.field !== 'arg') throw error;
     throw new SkepError(
       'InvalidStateTransition',
-      'the server is running an older release that does not support -e and -w',
+      'the server is running an older Skep version that does not support -e and -w',
       {
         hint: "upgrade the cluster with 'skep upgrade'. Until then, set variables with: skep exec NAME -- env NAME=VALUE COMMAND",
         cause: error,

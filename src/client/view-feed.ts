@@ -96,7 +96,7 @@ async function* readMessages(
     'Unavailable',
     reason === '' ? 'the connection to the server was lost' : `the server closed the connection: ${reason}`,
     {
-      hint: 'try again, or check the cluster with `skep status`',
+      hint: "try again, or check the cluster with 'skep status'",
     },
   );
 }

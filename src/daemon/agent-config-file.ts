@@ -58,7 +58,7 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
   );
   throw refusal(reports.join('\n'), {
     field: String(checked.problems[0]?.path.join('.')),
-    hint: 'see docs/reference/settings.md or "skep agent --help" for all settings',
+    hint: "see docs/reference/settings.md or 'skep agent --help' for all settings",
   });
 }
 

@@ -181,7 +181,8 @@ export async function renewServer(
     // If the CAs have changed meanwhile, this write fails, and nothing signed by the old ones is kept.
     const compare = [{ key: caSetKey, revision: records[0]?.revision ?? 0 }];
     const [outcome] = await bbs.commit([{ compare, puts }], { signal });
-    if (outcome?.committed !== true) throw new SkepError('Busy', "the cluster's CAs have just changed");
+    if (outcome?.committed !== true)
+      throw new SkepError('Busy', "the cluster's CA certificates changed during the request");
     certificates.replace(host);
   } catch (error) {
     if (!signal.aborted && certificates.isStoreDue(context.clock.now()))

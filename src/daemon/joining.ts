@@ -67,7 +67,10 @@ export async function joinAsServer(
   const store = await x509Maker.request(context.config.name);
   const keys = { key: host.cluster.key, storeKey: store.key };
   const asServer = { ...context, config: { ...context.config, server: true } };
-  let last: unknown = new SkepError('Unavailable', 'the promotion request lists no servers to contact');
+  let last: unknown = new SkepError(
+    'Unavailable',
+    'the request to promote this host to a server lists no servers to contact',
+  );
   for (const address of servers) {
     try {
       return await askToJoin(asServer, address, parseToken(token), keys, signal);
@@ -114,7 +117,7 @@ const tokenFileMaxChars = 4_096;
 /** Throws `InvalidConfig`. The error never repeats the content, which is secret. */
 function readToken(file: string | undefined): TokenText {
   const hint =
-    'run `skep token add --role cell` on a server, or use `--role server` to join as a server. Save the token to a file (mode 0600) and use --token-file FILE, or pipe it to --token-file -';
+    "run 'skep token add --role cell' on a server, or use `--role server` to join as a server. Save the token to a file (mode 0600) and use --token-file FILE, or pipe it to --token-file -";
   if (file === undefined) {
     throw new SkepError(
       'InvalidConfig',

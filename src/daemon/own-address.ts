@@ -27,7 +27,7 @@ export async function untilOwnAddress(
   if (!listens || (await isHere(address))) return;
   const reason = `the agent on ${name} is waiting for address ${address} to be assigned to this host`;
   const hint =
-    'start the network interface or VPN that provides this address (check with `ip address`), or fix the "address" setting';
+    'start the network interface or VPN that provides this address (check with \'ip address\'), or fix the "address" setting';
   const notice = cellNotice(context, new SkepError('Unavailable', reason, { field: 'address', hint }));
   await notice.open();
   try {

@@ -122,7 +122,7 @@ export class PkiDirectory {
   }
 
   readSecretsKey() {
-    const hint = 'move this file aside. If another server has the key, it will be restored automatically';
+    const hint = 'rename this file. If another server has the key, Skep restores the key automatically';
     return this.#read('secrets-key.json', secretsKeySchema, hint);
   }
 

@@ -101,7 +101,7 @@ export async function askToReload(pid: number, load: () => AgentConfig, clock: C
     await clock.sleep(lookEveryMs, new AbortController().signal);
   }
   throw new SkepError('Timeout', `the agent did not respond within ${answerDeadlineMs / 1_000} s`, {
-    hint: 'check its log: journalctl -u skep. Changing "socket" requires a restart: systemctl restart skep',
+    hint: 'check the agent\'s log: journalctl -u skep. Changing "socket" requires a restart: systemctl restart skep',
   });
 }
 

@@ -119,7 +119,10 @@ class Role implements HostRole {
     await this.#watching;
     if (certificates !== undefined) {
       if (token === undefined)
-        throw new SkepError('InvalidRequest', 'this host uses TLS, but the promotion request has no token');
+        throw new SkepError(
+          'InvalidRequest',
+          'this host uses TLS, but the request to promote it to a server has no join token',
+        );
       await certificates.requestInTurn(async () => {
         const host = await joinAsServer(this.#context, certificates.host, { token, servers }, this.#signal);
         certificates.replace(host);
@@ -249,7 +252,7 @@ class Role implements HostRole {
 function noServerHere({ name, dataDir }: AgentConfig, reason: string): SkepError {
   return new SkepError('InvalidConfig', reason, {
     field: 'server',
-    hint: `this host runs no containers, so the agent has nothing left to do. To rejoin, run \`skep cert revoke ${name}\` on a server, move ${dataDir} aside, and start with a new token`,
+    hint: `this host runs no containers, so the agent has no remaining role. To rejoin, run 'skep cert revoke ${name}' on a server, rename ${dataDir}, and start the agent with a new join token`,
   });
 }
 

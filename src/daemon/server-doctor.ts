@@ -144,7 +144,7 @@ function ownCertificates(config: AgentConfig): Check[] {
   try {
     return certificateChecks(hostCertificateFacts(config), systemClock.now());
   } catch (error) {
-    const remedy = `ls -l ${config.dataDir}/pki; restore it, or move it aside and rejoin with a token`;
+    const remedy = `check the certificate files in ${config.dataDir}/pki. Restore that directory, or rename it and rejoin with a token`;
     return [check('certificate.files', 'bad', messageOf(error), remedy)];
   }
 }

@@ -80,7 +80,7 @@ export class ServerVault implements Vault, BackupLock {
     const key = held.keys.get(id);
     if (key !== undefined) return key;
     throw new SkepError('Unavailable', `server ${this.#options.server} has no key to decrypt ${name}`, {
-      hint: 'set it again, or check which servers have the key: skep doctor',
+      hint: "set the value again, or run 'skep doctor' to see which servers have the encryption key",
     });
   }
 

@@ -192,7 +192,8 @@ function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSp
   if (circle.length > 0) yield `dependency cycle detected: ${circle.join(', ')}`;
   for (const route of routes) {
     const other = route.targets.find(({ guid }) => !guids.includes(guid));
-    if (other) yield `route ${routeName(route)} points to ${other.guid}, which is not a service of ${name}`;
+    if (other)
+      yield `route ${routeName(route)} points to ${other.guid}, which is not a service in application ${name}`;
   }
   for (const { kind, name: own, external, base64 } of secrets) {
     if (external && base64 !== undefined) yield `${kind} ${own} is external, so it cannot have a value`;
@@ -227,9 +228,9 @@ function* serviceProblems(
   for (const { service, condition } of dependsOn) {
     const other = services.find((one) => one.name === service);
     if (other === undefined)
-      yield `service ${name} depends on ${service}, which is not a service of ${application}`;
+      yield `service ${name} depends on ${service}, which is not a service in application ${application}`;
     else if (condition === 'completed' && other.lrp.completes === undefined)
-      yield `service ${name} waits for ${service} to complete, but ${service} is restarted whenever it exits`;
+      yield `service ${name} waits for ${service} to complete, but ${service} is configured to restart whenever it exits`;
   }
   for (const use of usesOf(lrp).map(secretText))
     if (!secrets.has(use)) yield `service ${name} refers to ${use}, which is not defined`;

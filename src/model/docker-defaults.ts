@@ -27,4 +27,4 @@ export function withoutDockerDefaults<Spec extends Pick<ApplicationSpec, 'servic
 
 /** @param host such as `cell host-b` */
 export const heldBackText = (host: string): string =>
-  `${host} is running an older Skep release, so services run with restricted capabilities, an open stdin and no swap. They are also restarted even with restart: "no". To fix this, run 'skep upgrade', then 'skep up'`;
+  `${host} is running an older Skep version, so services run with restricted capabilities, an open stdin and no swap. They are also restarted even with restart: "no". To fix this, run 'skep upgrade', then 'skep up'`;

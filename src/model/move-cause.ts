@@ -30,14 +30,14 @@ const phrases = {
   'cells-fit': ({ count }) => (count === 1 ? '1 host is eligible' : `${count} hosts are eligible`),
   bound: ({ cellId }) => `its assignment to host ${cellId} has changed`,
   'cell-unfit': ({ cellId }) => `host ${cellId} is no longer eligible`,
-  'cell-forgotten': ({ cellId }) => `host ${cellId} was removed with skep host forget`,
+  'cell-forgotten': ({ cellId }) => `host ${cellId} was removed with 'skep host forget'`,
   'not-started': ({ cellId, minutes }) => `host ${cellId} did not start it within ${minutes} minutes`,
   'not-stopped': ({ cellId, minutes }) => `host ${cellId} did not stop it within ${minutes} minutes`,
 
   drained: ({ cellId }) => `host ${cellId} is being drained`,
   'drained-by-force': ({ cellId }) => `host ${cellId} is being forcibly drained`,
   'drain-deadline': ({ cellId }) => `timed out draining host ${cellId}`,
-  stays: ({ cellId }) => `it can stay on host ${cellId}, because no replacement is running yet`,
+  stays: ({ cellId }) => `the instance can stay on host ${cellId}, because no replacement is running yet`,
   empty: () => 'no instances or tasks remain on the host',
   rebooted: () => 'the host has finished rebooting',
 
@@ -50,7 +50,7 @@ const phrases = {
   updated: ({ definition }) => `updating to definition ${definition}`,
   returned: ({ definition }) => `rolling back to definition ${definition}`,
   'not-replaced': () => 'its replacement was cancelled',
-  'gives-way': () => 'it must stop before its replacement can start',
+  'gives-way': () => 'the instance must stop before its replacement can start',
   renewed: ({ count, of }) => `${count} of ${of} replaced`,
 
   'moves-left': ({ count, of }) => `${count} of ${of} moves remaining`,

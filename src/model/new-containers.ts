@@ -15,5 +15,5 @@ export function noNewContainers(problems: readonly HostProblem[] = []): string |
     ({ code, figure, ofEngine }) =>
       ofEngine === true && (takingNothing.includes(code) || (code === 'disk.full' && figure === 0)),
   );
-  return disk && `the disk at ${disk.path} cannot hold new containers`;
+  return disk && `the disk at ${disk.path} cannot store new containers`;
 }

@@ -152,7 +152,7 @@ export function refusalText(cause: RefusalCause): string {
     case 'service-addresses':
       return `${noCell} with service networking, which its egress rules require`;
     case 'sidecars':
-      return `${noCell} with a release that supports sidecars`;
+      return `${noCell} with a Skep version that supports sidecars`;
     case 'steps':
       return `${noCell} with a statically linked busybox, which is required to run steps such as setup commands`;
     case 'rootless':
@@ -184,7 +184,7 @@ function mountsText(code: MountCode, { wanted = [], cellId, said }: RefusalCause
     case 'host-folders':
       return `${noCell} that allows mounting ${what}`;
     case 'mounts':
-      return `${noCell} with a release that supports mounts`;
+      return `${noCell} with a Skep version that supports mounts`;
   }
 }
 

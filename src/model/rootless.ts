@@ -21,12 +21,12 @@ export const requiredTagsOf = (cell: {
   cell.rootless === undefined ? cell.requiredTags : cell.requiredTags.filter((tag) => tag !== rootlessTag);
 
 const needs = {
-  lrp: { what: 'services', without: 'run it as a task' },
+  lrp: { what: 'services', without: 'run the workload as a task' },
   memory: { what: 'memory limits', without: 'use -m 0' },
   cpu: { what: 'CPU limits', without: 'remove --cpus and --cpu-weight' },
   pids: { what: 'process limits', without: 'use --pids 0' },
   volumes: { what: 'volumes', without: 'use a bind mount instead of the volume' },
-  network: { what: 'service networking and firewall rules', without: 'run it outside an application' },
+  network: { what: 'service networking and firewall rules', without: 'run the task outside an application' },
   owners: { what: 'ownership of secrets and files', without: 'remove uid and gid' },
   privileged: { what: 'privileged containers', without: 'remove --privileged' },
 } as const;

@@ -81,7 +81,7 @@ const useSchema = z
   )
   .refine(
     ({ folder, ref, env, mode, signal }) => !folder || (ref ?? env ?? mode ?? signal) === undefined,
-    'a directory cannot have ref, env, mode or signal',
+    'ref, env, mode and signal cannot be used with a directory',
   );
 export type SecretUse = Readonly<z.infer<typeof useSchema>>;
 

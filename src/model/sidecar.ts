@@ -76,7 +76,8 @@ const sidecarSchema = z
   .strictObject(sidecarShape)
   .refine(({ after, completes }) => completes === undefined || after !== undefined, {
     path: ['completes'],
-    message: 'requires "after", because a sidecar that starts before the main container must keep running',
+    message:
+      'requires the "after" setting, because a sidecar that starts before the main container must keep running',
   });
 export type Sidecar = Readonly<z.infer<typeof sidecarSchema>>;
 /** The same before defaults are filled in. */

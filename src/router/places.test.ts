@@ -161,7 +161,7 @@ test('networks go when nobody has used them for an hour, and at once when anothe
   );
   places.holds(held);
   const refused = expect(choose('c', 'mail')).rejects.toThrow(
-    'no free network on this host for application mail: 2 are in use by other applications',
+    'no free subnet on this host for application mail: 2 are in use by other applications',
   );
   await clock.advance(1_000);
   await refused;

@@ -150,7 +150,7 @@ class EnginePlaces implements RunningPlaces {
     if (second !== undefined) return second;
     throw new SkepError(
       'InsufficientResources',
-      `no free network on this host for application ${application}: ${this.#rooms.length} are in use by other applications`,
+      `no free subnet on this host for application ${application}: ${this.#rooms.length} are in use by other applications`,
       { hint: 'group related services into one application, or run some of them on other hosts' },
     );
   }

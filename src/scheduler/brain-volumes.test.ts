@@ -76,7 +76,7 @@ describe('a new volume', () => {
 });
 
 test.each([
-  ['an older cell', mountOf('new'), { knows: [] }, {}, 'with a release that supports mounts'],
+  ['an older cell', mountOf('new'), { knows: [] }, {}, 'with a Skep version that supports mounts'],
   ['a driver', mountOf('ceph'), {}, { volumeDrivers: ['rbd'] }, 'with required volume drivers'],
   [
     'a host directory',
@@ -313,7 +313,9 @@ test('plans and why know the home', async () => {
     buildVolume('data', 'a', { bytes: 7 }),
     buildVolume('idle', 'a'),
   );
-  expect(scorePlacement(state, web, 0, builtAt)?.summary).toBe('it runs on a, because volume data is there');
+  expect(scorePlacement(state, web, 0, builtAt)?.summary).toBe(
+    'the instance runs on a, because volume data is stored there',
+  );
   expect(plan(state, { kind: 'loseCells', cells: [a] }, builtAt).summary).toContain(
     '(volume data is on host a, which is down)',
   );

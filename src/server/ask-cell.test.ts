@@ -54,9 +54,9 @@ test('each cell has an answer or a reason, in the order of the questions', async
       { cellId: '3', answer: false, at: began + 100 },
     ],
     silent: [
-      { cellId: '1', why: 'it did not respond within 3 s' },
+      { cellId: '1', why: 'the host did not respond within 3 s' },
       { cellId: '2', why: 'it has no link' },
-      { cellId: '4', why: 'its response is not supported by this Skep version' },
+      { cellId: '4', why: "this Skep version cannot parse the host's response" },
     ],
   });
 });
@@ -73,8 +73,8 @@ test('the deadline is for all together, and a cell that was not asked is named',
   await clock.advance(3_000);
   const { answers, silent } = await replies;
   expect([answers.length, silent.length, streams.ever, streams.open]).toEqual([64, 65, 128, 0]);
-  expect(silent[0]?.why).toBe('it did not respond within 1 s');
-  expect(silent.at(-1)?.why).toBe('it was skipped because the request timed out on other hosts');
+  expect(silent[0]?.why).toBe('the host did not respond within 1 s');
+  expect(silent.at(-1)?.why).toBe('the host was skipped because the request timed out on other hosts');
 });
 
 test('when the caller leaves, the streams close and no more cells are asked', async () => {

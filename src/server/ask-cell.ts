@@ -35,7 +35,8 @@ export async function askCell<N extends QuestionName>(
 ): Promise<QuestionAnswer<N>> {
   // The compiler cannot see that each name has its own row here.
   const { request, answer } = cellQuestions[name] as Question<unknown>;
-  const late = (): SkepError => new SkepError('Timeout', `it did not respond within ${deadlineMs / 1_000} s`);
+  const late = (): SkepError =>
+    new SkepError('Timeout', `the host did not respond within ${deadlineMs / 1_000} s`);
   return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
     const socket = await dispatcher.openStream(cellId, request(params), { signal: within });
     const stop = (): void => socket.close(1000, 'request cancelled');
@@ -79,7 +80,7 @@ export async function askCells<
     for (const [place, asked] of waiting) {
       try {
         if (leftMs <= 0)
-          throw new SkepError('Timeout', 'it was skipped because the request timed out on other hosts');
+          throw new SkepError('Timeout', 'the host was skipped because the request timed out on other hosts');
         const answer = await askCell(asking, asked.cellId, name, asked.params, signal, leftMs);
         answers[place] = { ...asked, answer, at: asking.clock.now() };
       } catch (error) {
@@ -111,13 +112,13 @@ async function answerOn<T>(socket: Socket, answer: z.ZodType<T>): Promise<T> {
       throw new SkepError(isErrorCode(control.code) ? control.code : 'Unavailable', control.message);
     }
   }
-  throw new SkepError('Unavailable', 'it sent no response');
+  throw new SkepError('Unavailable', 'the host sent no response');
 }
 
 function readAs<T>(schema: z.ZodType<T>, payload: Uint8Array): T {
   const parsed = schema.safeParse(parsedJson(payload));
   if (parsed.success) return parsed.data;
-  throw new SkepError('Unavailable', 'its response is not supported by this Skep version');
+  throw new SkepError('Unavailable', "this Skep version cannot parse the host's response");
 }
 
 /** Undefined when the text is not JSON. The schema then refuses it. */

@@ -81,7 +81,7 @@ export async function settleReport<R>(context: CellContext, report: Report<R>): 
     }
   }
   const message = `${report.subject} changed ${maxFreshTries} times while applying the report from host ${context.cellId}`;
-  throw new SkepError('ResourceConflict', message, { hint: 'send the report again' });
+  throw new SkepError('ResourceConflict', message, { hint: 'retry the status report' });
 }
 
 /** A stored record, or 'corrupt' when it cannot be read. */
@@ -98,7 +98,7 @@ export function slotOf<K extends Key['kind']>(
 export function corruptRefusal(subject: string): Decision {
   const message = `the stored record for ${subject} cannot be read`;
   const hint =
-    'run skep status to find its key. The container is left unchanged until the record is repaired';
+    "run 'skep status' to find the record's etcd key. The container is left unchanged until the record is repaired";
   return { kind: 'refuse', error: new SkepError('Unavailable', message, { hint }) };
 }
 

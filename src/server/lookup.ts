@@ -31,7 +31,7 @@ export function noSuchLrp(state: ClusterState, guid: string): SkepError {
 }
 
 export function noSuchTask(state: ClusterState, guid: string): SkepError {
-  const hint = didYouMean(guid, state.tasks.keys()) ?? 'list tasks with `skep task ls`';
+  const hint = didYouMean(guid, state.tasks.keys()) ?? "list tasks with 'skep task ls'";
   return new SkepError('ResourceNotFound', `task "${guid}" not found`, { field: 'guid', hint });
 }
 
@@ -61,7 +61,7 @@ export function noSuchInstance(state: ClusterState, guid: ProcessGuid, index: nu
   if (desired !== undefined && isWanted(desired, index)) {
     return new SkepError('ResourceNotFound', `instance ${guid}/${index} does not exist yet`, {
       field: 'index',
-      hint: `the scheduler will create it shortly. To see what it is waiting for: skep why ${guid}`,
+      hint: `the scheduler will create the instance shortly. To see what it is waiting for: skep why ${guid}`,
     });
   }
   const stopped = stoppedLrp(state, guid, 'ResourceNotFound');
@@ -73,6 +73,6 @@ export function noSuchInstance(state: ClusterState, guid: ProcessGuid, index: nu
       : `${/^\d+$/.test(valid) ? 'the only valid index is' : 'valid indexes:'} ${valid}`;
   return new SkepError('ResourceNotFound', `service "${guid}" has no instance ${index}: ${range}`, {
     field: 'index',
-    hint: `list its instances with \`skep ps ${guid}\``,
+    hint: `list its instances with 'skep ps ${guid}'`,
   });
 }

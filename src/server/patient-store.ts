@@ -20,7 +20,7 @@ const againAfterMs = 100;
 const graceMs = 1_200;
 
 const seconds = defaults.changeDeadlineMs / 1_000;
-const seeStatus = '`skep status` shows which servers are down or unreachable';
+const seeStatus = "run 'skep status' to see which servers are down or unreachable";
 
 const isPassing = (error: unknown): error is StoreFailure =>
   error instanceof StoreFailure && (error.kind === 'lost' || error.kind === 'refused');

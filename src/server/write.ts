@@ -124,7 +124,7 @@ export async function catchUp(context: ApiContext, revision: number, signal: Abo
     signal.throwIfAborted();
     const message = `nothing was changed, because server ${context.server} does not have the latest cluster state`;
     const hint =
-      'try again, or use another server; `skep status` shows which servers are down or unreachable';
+      "try again, or use another server; run 'skep status' to see which servers are down or unreachable";
     throw new SkepError('Unavailable', message, { hint, cause: error });
   }
 }
@@ -150,7 +150,7 @@ export function decodeRecord<K extends Key['kind']>(
   const decoded = decode(kind, record.value);
   if (decoded.ok) return decoded.value;
   throw new SkepError('Internal', `record ${record.key} cannot be read: ${decoded.reason}`, {
-    hint: `\`skep status\` lists unreadable records. To discard this one: etcdctl del ${record.key} (see docs/reference/hosts.md, Servers)`,
+    hint: `'skep status' lists unreadable records. To discard this one: etcdctl del ${record.key} (see docs/reference/hosts.md, Servers)`,
   });
 }
 

@@ -140,7 +140,7 @@ function json(text: string): unknown {
 function damaged(path: string, what: string): SkepError {
   return new SkepError('InvalidRequest', `${path} is damaged or truncated: ${what}`, {
     field: 'file',
-    hint: 'this backup cannot be restored: use another one',
+    hint: 'this backup cannot be restored: use another backup',
   });
 }
 

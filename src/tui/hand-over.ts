@@ -161,7 +161,7 @@ function act(
     case 'help':
       return say(help);
     case 'unknown':
-      return say(`that key does nothing; ${help}`);
+      return say(`that key is not bound; ${help}`);
   }
 }
 

@@ -52,7 +52,7 @@ const waitingMaxBytes = 16 * 1024 * 1024;
 const pieceBytes = 8 * 1024;
 
 const pauseReasons = {
-  unacknowledged: 'keystrokes may have been lost, because this host runs an older Skep release',
+  unacknowledged: 'keystrokes may have been lost, because this host runs an older Skep version',
   overflow: 'the 16 MiB input buffer is full, so further input was discarded',
 };
 

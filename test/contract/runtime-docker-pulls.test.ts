@@ -109,7 +109,7 @@ describe('a question about a tag', () => {
 
   test.skipIf(because(onlyOn('podman')))('is refused by Podman, with the reason', async () => {
     const { image } = await registryWith();
-    await expect(runtime.registryImage(image, { signal })).rejects.toThrow('needs Podman 6 or Docker');
+    await expect(runtime.registryImage(image, { signal })).rejects.toThrow('requires Podman 6 or Docker');
   });
 });
 

@@ -34,7 +34,7 @@ hostTest('no request fails while an LRP wakes, grows and shrinks', async () => {
   await net.api().call('desireLrp', { body }, limits);
   await skep('route add shop.test web --https off');
   await has(0);
-  expect(await skep('why web')).toContain('shop.test wakes it');
+  expect(await skep('why web')).toContain('shop.test starts the service');
 
   const [few, many] = [await visit(500), await visit(50)];
   try {
@@ -47,5 +47,7 @@ hostTest('no request fails while an LRP wakes, grows and shrinks', async () => {
   for (const load of [few, many]) {
     expect(await load.stop()).toMatchObject({ failed: [], firstAnswerAt: expect.any(Number) });
   }
-  expect(await skep('events web')).toMatch(/scaled to zero after.*woken by a request.*1 → 2.*2 → 1/s);
+  expect(await skep('events web')).toMatch(
+    /scaled to zero after.*scaled up from zero by a request.*1 → 2.*2 → 1/s,
+  );
 });

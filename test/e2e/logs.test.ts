@@ -155,7 +155,7 @@ longTest(
     );
     disk.free();
     await shows('logs web --since 1h --grep round', 'round 2');
-    await shows('logs web --since 1h --grep round', 'the host could not write them');
+    await shows('logs web --since 1h --grep round', 'the host could not write the lines');
     await eventually('it is over', async () => expect(await said('status')).not.toContain('cannot store'));
   },
 );

@@ -67,6 +67,6 @@ it('status says which loss would be survived', async () => {
   });
   const { stdout } = await cluster.skep(['status']);
   expect(stdout).toMatch(
-    /^Tolerance {2}cannot lose \S+ \(needed for quorum\); can lose any one other host; only one zone$/m,
+    /^Tolerance {2}cannot lose \S+ \(needed for quorum\); can tolerate the failure of any other single host; only one zone$/m,
   );
 });

@@ -207,8 +207,8 @@ test('take over a volume', async () => {
   await terminal.untilScreen(/✗ +volume data/);
   await press('!', /cell-2.* down[^]*fail over to the copy/);
   await select(/fail over to the copy/);
-  await press('\r', /Fail over to the copy of shop\/data[^]*will be missing/);
-  await press('\t\r', /cell-1 is now the home/);
+  await press('\r', /Fail over to the standby copy of shop\/data[^]*will be missing/);
+  await press('\t\r', /cell-1 now has the active copy/);
   expect((await volume()).home).toBe('cell-1');
 });
 

@@ -361,7 +361,7 @@ describe('trouble', () => {
 
     // The CLI does not reconnect, so no input can follow the gap.
     await expect(cli.ended).resolves.toBe(255);
-    expect(cli.output()).toContain('your last keystrokes may not have arrived');
+    expect(cli.output()).toContain('your last keystrokes may have been lost');
 
     const [terminal] = shells;
     terminal.type(`${keys.prefix}q`);

@@ -183,7 +183,7 @@ test.each<[string, RouteName, object]>([
 test.each([
   ['volumes shop/db|ctrl-d', 'is in use by shop_db'],
   ['volumes shop/db|G ctrl-d', 'only removed by the retention policy'],
-  ['volumes shop/db|t', 'cannot fail over while the home host'],
+  ['volumes shop/db|t', "cannot fail over while the volume's host"],
   ['volumes', 'shop_search; the restore'],
   ['volumes shop/search', 'Last restore: failed 4m ago: host-a is full'],
   ['volumes|M', 'host-c is down'],

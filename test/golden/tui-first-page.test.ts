@@ -107,7 +107,7 @@ test('a way out opens its plan, and runs nothing before the operator agrees', as
   await press('!');
   select('fail over');
   await press('enter');
-  expect(screen()).toContain('Fail over to the copy of shop/uploads');
+  expect(screen()).toContain('Fail over to the standby copy of shop/uploads');
   await press('escape', 'down', 'enter');
   expect([screen(), app.model.workspace.panes]).toEqual([
     expect.stringContaining('You lose all its data'),

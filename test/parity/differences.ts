@@ -22,7 +22,7 @@ export const differences: readonly Difference[] = [
   {
     fact: 'names, a port that nobody declares',
     skep: 'fails',
-    finding: 'Skep blocks undeclared ports',
+    finding: 'Skep blocks traffic between services on undeclared ports',
     manual: '| Undeclared ports | Closed',
   },
   {

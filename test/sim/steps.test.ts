@@ -94,7 +94,7 @@ async function killAtEachPointOfATask(death: Death): Promise<void> {
       expect(done.filter((what) => order.includes(what)).toSorted()).toEqual(order.toSorted());
       expect(done.filter((what) => order.slice(4).includes(what))).toEqual(order.slice(4));
     } else if (death === 'agent')
-      expect(failureReason).toMatch(/before the task started|may not have arrived/);
+      expect(failureReason).toMatch(/before the task started|may not have been delivered/);
   }
   expect(count).toBeGreaterThan(20);
   if (death === 'agent') expect(successes).toBeGreaterThanOrEqual(count - 3);

@@ -63,7 +63,8 @@ export class SimSteps {
       },
       upload: async (place, { from }) => {
         await change(place.signal, () => {
-          if (this.#marks.has(this.#keyOf(place))) throw new StepError('the file may not have arrived');
+          if (this.#marks.has(this.#keyOf(place)))
+            throw new StepError('the file may not have been delivered');
           this.#marks.set(this.#keyOf(place), 0);
         });
         return await change(place.signal, () => this.#note(place, `upload ${from}`));

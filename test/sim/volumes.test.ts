@@ -228,7 +228,7 @@ describe('the service runs on', () => {
     await stage.advance(30_000);
     expect([instanceOf(scenario), volume().job?.progress?.text]).toEqual([
       before,
-      'waiting for skep cp to finish',
+      "waiting for 'skep cp' to finish",
     ]);
     copying.mockRestore();
     await until(() => instanceOf(scenario) !== before);

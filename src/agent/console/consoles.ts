@@ -119,7 +119,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     if (session !== undefined) return session;
     throw new SkepError('ResourceNotFound', `console ${id} does not exist, or has ended`, {
       field: 'session',
-      hint: 'list the open consoles: skep console ls. To see why one ended: skep events',
+      hint: 'list the open consoles: skep console ls. To see why a console ended: skep events',
     });
   }
 
@@ -155,7 +155,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     const container = find(instanceGuid);
     if (container?.state === 'running') return containerPlace({ runtime, clock, container, args, user });
     throw new SkepError('NotRunning', 'its container is not running', {
-      hint: 'see "skep why" for the reason',
+      hint: "run 'skep why' for details",
     });
   }
 
@@ -184,7 +184,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
         hint:
           oldest.length === 0
             ? 'all consoles are in use. To list them: skep console ls'
-            : `close an unused one: skep console close ID. The oldest are ${oldest.join(', ')}`,
+            : `close an unused console: skep console close ID. The oldest consoles are ${oldest.join(', ')}`,
       },
     );
   }

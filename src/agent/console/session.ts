@@ -320,7 +320,7 @@ export class ConsoleSession {
       kind: 'notice',
       code: 'Unauthorized',
       message: 'this session is read-only, so input is ignored',
-      hint: `to send input, attach without --watch: skep console --session ${this.#options.id}`,
+      hint: `to send input, reattach without --watch: skep console --session ${this.#options.id}`,
     });
   }
 

@@ -45,7 +45,7 @@ export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void>
   const { found, stat, isMount } = await find(copy, request.path, follows);
   if (request.kind === 'copyIn' && isMount && found.kind === 'file')
     throw new SkepError('InvalidRequest', `${found.path} is a mounted file and cannot be replaced`, {
-      hint: 'edit the source file, then run skep up or skep file set',
+      hint: "edit the source file, then run 'skep up' or 'skep file set'",
     });
   await (request.kind === 'copyIn' ? copyIn(copy, found) : copyOut(copy, request.path, found, stat));
 }

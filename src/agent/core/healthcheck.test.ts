@@ -43,7 +43,7 @@ test("a service of a Compose file that never passes fails after Docker's time, a
   );
   const failed = probeEnded(health, 0, { kind: 'failed', output: 'no curl' }, 2_000);
   expect(checkStartDeadline(failed, 5_999).phase).toBe('starting');
-  expect(checkStartDeadline(failed, 6_000).verdict).toMatch(/no curl .*image's own.*disable: true/);
+  expect(checkStartDeadline(failed, 6_000).verdict).toMatch(/no curl .*image's HEALTHCHECK.*disable: true/);
 });
 
 /** The seconds at which it is asked, and at which it has failed. */

@@ -15,7 +15,7 @@ export interface ImageHealthcheck extends Healthcheck {
   readonly shell?: readonly string[] | undefined;
 }
 
-const ofImage = " (the image's own check; `healthcheck: {disable: true}` turns it off)";
+const ofImage = " (this is the image's HEALTHCHECK; `healthcheck: {disable: true}` disables it)";
 
 export function withHealthcheck(
   plan: HealthPlan & SecretUser & Pick<Defined, 'healthcheck' | 'dockerDefaults'>,

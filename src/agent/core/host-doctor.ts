@@ -166,14 +166,14 @@ function engineChecks(engine: Found<EngineFacts>, kernel: HostProbe['kernel']): 
       ? check(
           'engine.cgroups',
           'warn',
-          'version 1: Podman reports out-of-memory kills only as exit status 137',
+          'cgroup v1: Podman reports out-of-memory kills only as exit status 137',
           bootWith('systemd.unified_cgroup_hierarchy=1', kernel),
         )
       : check('engine.cgroups', 'ok', `version ${cgroupVersion}`),
   ];
   if (!podman) checks.push(liveRestoreCheck(engine.found));
   if (remappedTo !== undefined) {
-    const value = `root in containers is mapped to ${ownerText(remappedTo)}. Volumes, backups and exports keep these IDs, so they only work on hosts with the same mapping`;
+    const value = `root in containers is mapped to ${ownerText(remappedTo)}. Volumes, backups and exports keep these IDs, so their data is only usable on hosts with the same mapping`;
     checks.push(check('engine.userns-remap', 'ok', value));
   }
   const limits = warnings.filter((text) => /No (memory|pids|cpu)/i.test(text));
@@ -282,7 +282,7 @@ function kernelChecks(kernel: HostProbe['kernel']): Check[] {
     check(
       'kernel.forwarding',
       forwarding ? 'ok' : 'bad',
-      forwarding ? 'on' : 'off: container ports are unreachable',
+      forwarding ? 'on' : 'IP forwarding is disabled, so container ports are unreachable',
       'sysctl -w net.ipv4.ip_forward=1   # to persist it: echo net.ipv4.ip_forward=1 > /etc/sysctl.d/60-skep.conf',
     ),
   ];
@@ -330,7 +330,7 @@ function liveRestoreCheck({ liveRestore, isInSwarm }: EngineFacts): Check {
   return check(
     id,
     liveRestore ? 'ok' : 'warn',
-    liveRestore ? 'on' : 'off: restarting Docker stops every container on this host',
+    liveRestore ? 'on' : 'live-restore is disabled, so restarting Docker stops every container on this host',
     'set "live-restore": true in /etc/docker/daemon.json, then: systemctl reload docker',
   );
 }

@@ -60,18 +60,18 @@ const at = (kind: NonNullable<ActivityView['deed']>['kind'], seconds: number) =>
 });
 
 test.each<Row>([
-  ['not begun', {}, {}, 'the host has not started it yet'],
+  ['not begun', {}, {}, 'the host has not started the instance yet'],
   [
     'its cell does not know its containers yet',
     { looked: false },
     {},
-    'the host has not started it yet: the host is still listing its containers',
+    'the host has not started the instance yet: the host is still listing its containers',
   ],
   [
     'the engine is away',
     {},
     { engineAway: 'connection refused' },
-    'the host has not started it yet; the container engine is not responding: connection refused',
+    'the host has not started the instance yet; the container engine is not responding: connection refused',
   ],
   ['the image is looked for', at('image', 7), {}, 'the host has been checking for image team/app:2 for 7 s'],
   [
@@ -166,7 +166,7 @@ test.each<Row>([
     'nobody claims it',
     { assigned: undefined, container: container('running') },
     {},
-    'the host has been stopping its container: it is no longer assigned to this host; the host is checking whether to keep the container',
+    'the host has been stopping its container: the instance is no longer assigned to this host; the host is checking whether to keep the container',
   ],
   [
     'it crashed, and no server has heard it',

@@ -143,7 +143,7 @@ function unwantedText(seen: ActivityView): string | undefined {
   if (seen.ended) return 'its exit has been recorded';
   const unwanted = whyUnwanted(seen);
   if (unwanted !== undefined || seen.assigned !== undefined) return unwanted;
-  return 'it is no longer assigned to this host; the host is checking whether to keep the container';
+  return 'the instance is no longer assigned to this host; the host is checking whether to keep the container';
 }
 
 /** If the container has ended, it only has to be removed. */

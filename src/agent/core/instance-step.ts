@@ -223,7 +223,7 @@ export function dueInstanceReport(
 
 /** The cell hides its own short pauses, so somebody else paused it. The cell leaves it paused. */
 const pausedText =
-  'its container is paused. To resume it, run docker unpause (or podman unpause) on its host';
+  "its container is paused. To resume it, run 'docker unpause' or 'podman unpause' on its host";
 
 export type HostAddresses = Pick<NetInfo, 'address' | 'outerAddress'>;
 type Exposed = Readonly<NonNullable<NetInfo['exposed']>>;

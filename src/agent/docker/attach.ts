@@ -30,7 +30,7 @@ export async function attachTo(
     throw new SkepError('NotRunning', `cannot ${what}: it is ${state.Status}, not running`);
   if (stdin && !config.OpenStdin) {
     throw new SkepError('InvalidRequest', `cannot ${what} with input: its stdin is closed`, {
-      hint: 'attach without input, or use skep exec. To keep stdin open for a Compose service, set stdin_open: true',
+      hint: "attach without input, or use 'skep exec'. To keep stdin open for a Compose service, set stdin_open: true",
     });
   }
   const connection = await engine.call({ what, signal }, (docker, abortSignal) =>

@@ -32,8 +32,8 @@ interface Rule {
   readonly podmanHint?: string;
 }
 
-const startEngine = 'start it: systemctl start docker (or: systemctl start podman.socket)';
-const startPodman = 'start it: systemctl enable --now podman.socket';
+const startEngine = 'start the container engine: systemctl start docker (or: systemctl start podman.socket)';
+const startPodman = 'start the container engine: systemctl enable --now podman.socket';
 
 const rules: readonly Rule[] = [
   {
@@ -54,7 +54,7 @@ const rules: readonly Rule[] = [
     connection: /./,
     code: 'Unavailable',
     say: (text, address) => `the connection to the container engine at ${address} failed: ${text}`,
-    hint: 'check its status and logs: systemctl status docker; journalctl -u docker',
+    hint: "check the container engine's status and logs: systemctl status docker; journalctl -u docker",
   },
   {
     text: /^(failed to set up container networking: )?address already in use$/i,
@@ -79,7 +79,7 @@ const rules: readonly Rule[] = [
     text: /cannot assign requested address/i,
     code: 'InvalidRequest',
     say: (text) => `the bind address for host ports is not assigned to this host: ${text}`,
-    hint: "set the host's address to one that `ip address` shows",
+    hint: "set the host's address to one of those listed by 'ip address'",
   },
   {
     text: /error processing tar file.*unlinkat .*: device or resource busy/i,

@@ -133,7 +133,10 @@ export function connectEngine(options: {
         'Unavailable',
         `the container engine did not respond within ${deadlineMs / 1_000} s (${what}, at ${where})`,
         {
-          hint: engineHint('check its status and logs: systemctl status docker; journalctl -u docker', where),
+          hint: engineHint(
+            "check the container engine's status and logs: systemctl status docker; journalctl -u docker",
+            where,
+          ),
         },
       );
     try {

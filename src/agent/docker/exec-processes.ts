@@ -96,7 +96,7 @@ async function refuseIfRunning(engine: Engine, exec: Docker.Exec, signalName: st
     'Unavailable',
     `cannot send ${signalName} to the command: its process is not visible from the host, so it keeps running`,
     {
-      hint: "under gVisor, run kill in another skep exec. Otherwise, run the agent directly on the engine's host, not in a container",
+      hint: "under gVisor, run 'kill' from another 'skep exec' session. Otherwise, run the agent directly on the container engine's host, not in a container",
     },
   );
 }

@@ -46,7 +46,7 @@ test('the config is found between the other fields of the answer', async () => {
 
 test.each<[string, Parameters<typeof ask>[0]]>([
   ['404', undefined],
-  ['returned no config', (stream) => stream.end()],
+  ['returned no image configuration', (stream) => stream.end()],
   ['too large', (stream) => stream.end(Buffer.alloc(9_000_000))],
   ['config of image web:1', (stream) => stream.session?.destroy()],
 ])('an engine without an answer is an error: %s', async (reason, resolve) => {

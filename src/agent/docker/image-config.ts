@@ -82,7 +82,7 @@ async function messageIn(answer: AsyncIterable<Buffer>): Promise<Buffer> {
   for await (const part of answer) {
     parts.push(part);
     bytes += part.length;
-    if (bytes > 2 * configMaxBytes) throw new Error("the builder's response is too large");
+    if (bytes > 2 * configMaxBytes) throw new Error("the image builder's response is too large");
   }
   return Buffer.concat(parts).subarray(frameBytes);
 }
@@ -111,5 +111,5 @@ function bytesField(message: Buffer, number: number): Buffer {
     if (key >>> 3 === number) return message.subarray(at, at + length);
     at += length;
   }
-  throw new Error('the builder returned no config');
+  throw new Error('the image builder returned no image configuration');
 }

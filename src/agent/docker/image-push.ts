@@ -93,7 +93,8 @@ async function mustReach(engine: Engine, endpoint: LoopbackRegistry, signal: Abo
     // Podman logs in without TLS only under this name.
     return logIn(host).catch(() => logIn(host.replace('127.0.0.1', 'https://localhost')));
   });
-  if (!endpoint.wasReached()) throw new Error("the engine cannot reach this machine's loopback interface");
+  if (!endpoint.wasReached())
+    throw new Error("the container engine cannot reach this machine's loopback interface");
 }
 
 /** The image has a name at the endpoint while `use` runs. */

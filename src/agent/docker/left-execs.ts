@@ -40,6 +40,6 @@ export async function refuseMoreLeft(
   if (execs.size < leftMax) return;
   throw new SkepError(
     'ResourceConflict',
-    `${execs.size} earlier runs timed out and are still running, because this host cannot kill them. Run skep restart to stop them, and add a timeout to the command itself`,
+    `${execs.size} earlier runs timed out and are still running, because this host cannot kill them. Run 'skep restart' to stop them, and add a timeout to the command itself`,
   );
 }

@@ -51,7 +51,7 @@ export class RegistryClient {
     const part = (name: string) => new RegExp(`\\b${name}="([^"]*)"`, 'i').exec(challenge)?.[1];
     const url = new URL(part('realm') ?? '', this.#origin);
     if (url.protocol !== 'https:' && this.#origin.startsWith('https:'))
-      throw new Error(`it requests credentials without TLS, at ${url.origin}`);
+      throw new Error(`the registry requests credentials without TLS, at ${url.origin}`);
     const service = part('service');
     if (service !== undefined) url.searchParams.set('service', service);
     for (const scope of part('scope')?.split(' ') ?? []) url.searchParams.append('scope', scope);
@@ -60,7 +60,7 @@ export class RegistryClient {
     if (answer.statusCode === 401 || answer.statusCode === 403) return undefined;
     if (token) return `Bearer ${token}`;
     throw new Error(
-      `its authentication server ${url.origin} returned no token (HTTP status ${answer.statusCode})`,
+      `the registry's authentication server ${url.origin} returned no token (HTTP status ${answer.statusCode})`,
     );
   }
 
@@ -76,7 +76,7 @@ export class RegistryClient {
       answer.destroy();
       url = new URL(location, url);
     }
-    throw new Error(`it redirects more than ${redirectsMax} times`);
+    throw new Error(`the registry redirected the request more than ${redirectsMax} times`);
   }
 
   #send(url: URL, { method, headers = {}, signal }: Asking): Promise<IncomingMessage> {

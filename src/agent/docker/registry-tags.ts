@@ -56,7 +56,7 @@ export class RegistryTags {
       if (!(error instanceof SkepError && error.message === `cannot ${what}: Not Found`)) throw error;
       const { name } = await readEngineInfo(engine, signal, true);
       if (!isPodman(name)) throw error;
-      throw new SkepError('Unavailable', `${name} cannot ${what}; that needs Podman 6 or Docker`);
+      throw new SkepError('Unavailable', `${name} cannot ${what}; this requires Podman 6 or Docker`);
     });
     if (this.#known.size >= rememberedMax) this.#known.clear();
     this.#known.set(image, answer);

@@ -173,7 +173,7 @@ class Repository {
       `the tag ${tag}`,
       async ({ headers }) => {
         const digest = digestSchema.safeParse(headers['docker-content-digest']).data;
-        if (digest === undefined) throw new Error(`it returned no digest for the tag ${tag}`);
+        if (digest === undefined) throw new Error(`the registry returned no digest for the tag ${tag}`);
         if (/index|list/.test(headers['content-type'] ?? '')) this.indexes.add(digest);
         return digest;
       },
@@ -201,7 +201,7 @@ class Repository {
     for (let query: string | undefined = `?n=${pageTags}`, pages = 0; query !== undefined; pages++) {
       if (pages === pagesMax || versions.size > versionTagsMax || clock.monotonic() > end)
         throw new Error(
-          `its list of tags is too long: Skep stopped after ${pages} pages. Watch a floating tag instead, such as 17`,
+          `the repository's tag list is too long: Skep stopped after ${pages} pages. Watch a floating tag instead, such as 17`,
         );
       query = await this.#ask('GET', `/tags/list${query}`, 'its list of tags', async (answer) => {
         const { tags } = await readAs(pageSchema, 'list of tags', answer);

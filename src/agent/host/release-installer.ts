@@ -173,7 +173,9 @@ async function ended(folder: string, clock: Clock, signal: AbortSignal): Promise
       await clock.sleep(pollMs, inner);
     }
   });
-  const log = await readFile(join(folder, 'log'), 'utf8').catch(() => 'its output is unavailable');
+  const log = await readFile(join(folder, 'log'), 'utf8').catch(
+    () => "the installer's output is unavailable",
+  );
   const lines = log.split('\n').filter((line) => line.trim() !== '');
   return { code, lines: lines.slice(-reportLines).map((line) => line.slice(0, lineChars)) };
 }

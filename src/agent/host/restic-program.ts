@@ -172,7 +172,7 @@ export class Restic {
       if ((await ask(this.#options, find, this.#signal)) !== '')
         throw new SkepError(
           'InvalidRequest',
-          `${this.#repository.target} contains other files: choose a new directory`,
+          `${this.#repository.target} contains files that are not part of a backup repository: choose a new directory`,
         );
     }
     await this.run(['init']);

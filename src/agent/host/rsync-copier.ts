@@ -237,7 +237,7 @@ function notStarted(program: string, cause: Error): SkepError {
   if (errnoOf(cause) !== 'ENOENT')
     return new SkepError('Unavailable', `cannot start ${program}: ${cause.message}`);
   return new SkepError('InvalidConfig', `${program} is not installed`, {
-    hint: program === 'rsync' ? 'install it there: apt-get install rsync' : undefined,
+    hint: program === 'rsync' ? 'install rsync on that host: apt-get install rsync' : undefined,
   });
 }
 

@@ -45,7 +45,8 @@ function makeRoot(root: string): void {
   // The socket may come there later, and users must reach it.
   if (mkdirSync(dirname(root), { recursive: true }) !== undefined) chmodSync(dirname(root), 0o755);
   mkdirSync(root, { recursive: true, mode: 0o700 });
-  if (!isPrivate(root)) throw new SkepError('InvalidConfig', `other users have access to ${root}: remove it`);
+  if (!isPrivate(root))
+    throw new SkepError('InvalidConfig', `${root} is accessible to other users: remove the directory`);
 }
 
 /** Gives a file to a user of a container. Root of a container is this agent's user, unless the engine remaps it. */

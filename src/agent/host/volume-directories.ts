@@ -174,7 +174,7 @@ class DiskFolders implements VolumeDirectories {
   }
 
   disk(): Promise<VolumeDisk> {
-    return onDisk('measure the volume disk', async () => {
+    return onDisk('get the usage of the disk that stores volumes', async () => {
       await this.#requireMounted();
       let path = this.root;
       while ((await orMissing(fs.stat(path))) === undefined) path = dirname(path);
@@ -278,7 +278,7 @@ class DiskFolders implements VolumeDirectories {
     const mark = join(this.root, markName);
     if ((await orMissing(fs.stat(mark))) !== undefined) return;
     if ((await orMissing(fs.readFile(this.#memory, 'utf8'))) !== this.root) return;
-    const message = `${this.root} is not the directory that held the volumes. Mount the volume disk. If that disk is permanently lost, run: touch ${mark}`;
+    const message = `${this.root} is no longer the directory where this host stored its volumes. Mount the disk that contains them. If that disk is permanently lost, run: touch ${mark}`;
     throw new SkepError('Unavailable', message);
   }
 

@@ -146,7 +146,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     if (images === undefined)
       throw new SkepError(
         'Unavailable',
-        "cannot determine which images are in use: the host's server is disconnected from the cluster, or the cluster state was restored in the last 24 hours",
+        'cannot determine which images are in use: the server that this host is connected to is disconnected from the cluster, or the cluster state was restored in the last 24 hours',
       );
     return { needed: new Set(images), named: new Set([...images, ...olderImages]) };
   }

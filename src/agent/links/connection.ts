@@ -160,6 +160,6 @@ function parseMessage(data: string | Uint8Array, address: string): ServerMessage
   throw new SkepError(
     'Internal',
     `server ${address} sent a message that this host cannot parse: ${issue?.path.join('.')}: ${issue?.message}`,
-    { hint: 'install the same version of Skep on this host and the server' },
+    { hint: 'install the same Skep version on this host and the server' },
   );
 }

@@ -37,7 +37,7 @@ export function target(
   }
   if (request.kind !== 'logs' && container.state !== 'running') {
     throw new SkepError('NotRunning', 'its container is not running', {
-      hint: 'see "skep why" for the reason',
+      hint: "run 'skep why' for details",
     });
   }
   return container;

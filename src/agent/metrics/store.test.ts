@@ -56,7 +56,7 @@ test('a name stands for its instances, and the limit keeps the heaviest', async 
   expect(await names({ name: 'web/1' })).toEqual(['web/1']);
   expect(await read(store, { sort: 'cpu', limit: 1 })).toMatchObject({ series: [{ name: 'task' }], more: 4 });
   expect((await read(store, { since: 0, until: start })).gaps).toEqual([
-    'it has no metrics from before 2026-11-01',
+    'the host has no metrics from before 2026-11-01',
   ]);
 });
 

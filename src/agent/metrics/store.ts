@@ -127,10 +127,10 @@ export class MetricStore {
     }
     const gaps: string[] = [];
     if (all[0] !== undefined && startOf(all[0]) >= until)
-      gaps.push(`it has no metrics from before ${all[0]}`);
+      gaps.push(`the host has no metrics from before ${all[0]}`);
     if (trimmed.length > 0)
       gaps.push(
-        `it deleted the metrics of short-lived tasks and instances up to ${trimmed.at(-1)} to save space`,
+        `the host deleted the metrics of short-lived tasks and instances up to ${trimmed.at(-1)} to save space`,
       );
     return { daysOf, gaps };
   }
@@ -141,10 +141,10 @@ export class MetricStore {
     return [
       ...(this.#failure === undefined
         ? []
-        : [`it cannot write metrics (${this.#failure}), and is keeping the latest in memory`]),
+        : [`the host cannot write metrics (${this.#failure}), and is keeping the latest samples in memory`]),
       ...(isHit
         ? [
-            `it could not write some metrics: the first failure was ${atText(dropped.from)}, and the last ${atText(dropped.to)}`,
+            `the host could not write some metrics: the first failure was ${atText(dropped.from)}, and the last ${atText(dropped.to)}`,
           ]
         : []),
     ];

@@ -112,7 +112,7 @@ test('nothing is written to a folder that other users can enter', async () => {
   const world = await fixture();
   await world.run();
   chmodSync(join(world.source(), '../..'), 0o755);
-  expect(() => world.folder.write('other', '0', Buffer.from('x'))).toThrow('other users have access');
+  expect(() => world.folder.write('other', '0', Buffer.from('x'))).toThrow('is accessible to other users');
 });
 
 test('a new value goes into the same file, and its signal survives a dying agent', async () => {

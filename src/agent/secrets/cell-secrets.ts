@@ -117,7 +117,7 @@ export class CellSecrets {
         },
       );
     if (this.#held.get(owner)?.knows(hides) !== true) {
-      if (work === undefined) throw refusal('no longer runs the same definition');
+      if (work === undefined) throw refusal('no longer runs the same version');
       await this.ensure(owner, work, signal).catch((error: unknown) => {
         throw refusal(messageOf(error));
       });

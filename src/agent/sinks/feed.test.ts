@@ -218,7 +218,7 @@ test.each([(text: string) => text.slice(0, -9), () => '', () => '\0\0\0', () => 
     await fixture.start().seconds(3);
     expect([fixture.kept, fixture.feed.progress?.note]).toEqual([
       ['1', '1', '2'],
-      expect.stringContaining('damaged'),
+      expect.stringContaining('is corrupted'),
     ]);
   },
 );
@@ -251,7 +251,7 @@ test('a log that cannot be read holds up no other', async () => {
     return read(key, options);
   };
   await fixture.start().seconds(3);
-  expect([fixture.kept, fixture.feed.progress?.note]).toEqual([['2'], 'a log of web cannot be read: EIO']);
+  expect([fixture.kept, fixture.feed.progress?.note]).toEqual([['2'], 'cannot read a log file for web: EIO']);
 });
 
 test('the lines before a position are on the disk before that position is', async () => {

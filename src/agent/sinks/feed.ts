@@ -82,7 +82,9 @@ export class Feed {
       isLasting: clock.monotonic() - this.#failure.beganAt >= lastingMs,
     };
     const isDamaged = clock.monotonic() - this.#damagedAt < damageShownMs;
-    const damage = isDamaged ? 'the saved log position was damaged, so the logs are being resent' : undefined;
+    const damage = isDamaged
+      ? 'the checkpoint that tracks forwarded logs is corrupted, so the logs are being resent'
+      : undefined;
     const note = this.#readNote ?? this.#saveNote ?? damage;
     return { behindMs: behindMs < behindMinMs ? 0 : behindMs, failure, refused, deleted, note };
   }
@@ -139,7 +141,7 @@ export class Feed {
         if (await this.#sendLog(one, sender, signal)) hasMore = true;
       } catch (error) {
         if (error instanceof SinkError || signal.aborted) throw error;
-        readNote = `a log of ${clipped(one.guid, 200)} cannot be read: ${reasonOf(error)}`;
+        readNote = `cannot read a log file for ${clipped(one.guid, 200)}: ${reasonOf(error)}`;
       }
     }
     this.#readNote = readNote;

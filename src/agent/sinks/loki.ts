@@ -124,7 +124,7 @@ export class LokiSender implements Sender {
   /** Throws when a harmless line is rejected too. Then a setting is wrong, and the lines must wait. */
   async #probe({ status }: Rejection, signal: AbortSignal): Promise<void> {
     const { clock, secrets } = this.#options;
-    const text = `a request failed with status ${status}, so Skep is sending smaller batches`;
+    const text = `a request failed with status ${status}, so Skep is sending logs in smaller batches`;
     const rejection = await this.#push([ownLine(clock.now(), text)], signal);
     if (rejection !== undefined)
       throw new SinkError(statusText(rejection.status, withoutLabels(rejection.text), secrets));

@@ -252,7 +252,7 @@ test('an upload is repeated after a status of 500, and not when nobody knows whe
     files.requestsOf('/up').length === 1 ? response.writeHead(500).end() : response.destroy(),
   );
   await expect(upload(url)).rejects.toThrow('closed unexpectedly');
-  await expect(upload(url)).rejects.toThrow('the file may not have arrived');
+  await expect(upload(url)).rejects.toThrow('the file may not have been delivered');
   const sent = { method: 'PUT', body: 'report', headers: { 'content-length': '6' } };
   expect(files.requestsOf('/up')).toMatchObject([sent, sent]);
 });

@@ -122,7 +122,7 @@ export class Transfers {
         await this.#save(transfer, runner.output({ ...transfer, user: step.user }, 'read', step.from), sum);
         if ((await runner.call(transfer, 'claim', `${place.number}`)) !== 'first')
           throw new StepError(
-            'the agent or the engine restarted during the transfer, so the file may not have arrived',
+            'the agent or the container engine restarted during the transfer, so the file may not have been delivered',
           );
         const md5 = sum.digest('base64');
         await this.#tries(transfer, () => this.#send(transfer, step, md5), false);

@@ -107,7 +107,7 @@ function filledUrl(url: string, fill: (text: string) => string): string {
   for (const [whole, name] of url.matchAll(/\$\{([\w.-]+)\}/g))
     if (fill(whole) === whole)
       throw new StepError(
-        `its URL contains ${whole}, but no secret is mapped to that variable: add --secret NAME,ref=${name}`,
+        `the step's URL contains ${whole}, but no secret is mapped to that variable: add --secret NAME,ref=${name}`,
       );
   return fill(url);
 }

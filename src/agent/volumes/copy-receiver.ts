@@ -109,7 +109,7 @@ async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): P
     if (old !== undefined)
       throw new SkepError(
         'InvalidStateTransition',
-        `it already has a newer version of ${old.name} (epoch ${known}), so it rejected a copy from epoch ${old.epoch}`,
+        `the destination host already has a newer version of ${old.name} (epoch ${known}), so it rejected a copy from epoch ${old.epoch}`,
       );
   }
 }

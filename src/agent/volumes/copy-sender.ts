@@ -233,7 +233,7 @@ class Sender {
     if (!marked.includes(true)) return;
     throw new SkepError(
       'InvalidStateTransition',
-      'the volume contains a nested image VOLUME, and the leader is running an older release that may move it to a host that cannot mount that data; finish `skep upgrade` first',
+      "the volume contains data from a nested image VOLUME. The leader runs an older Skep version and might move the volume to a host that cannot mount that data. Finish 'skep upgrade' first",
     );
   }
 

@@ -106,7 +106,7 @@ export class DirectLines {
     await this.#clock.sleep(waitMs, signal);
     onBroken();
     throw new SkepError('Unavailable', 'the connection to the other host was lost', {
-      hint: 'try again; the next attempt is relayed through the leader',
+      hint: 'try again; Skep will relay the next transfer through the cluster leader',
     });
   }
 

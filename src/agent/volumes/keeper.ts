@@ -226,7 +226,7 @@ export class VolumeKeeper {
     if (label !== undefined && !isDiscarded(assigned, label)) {
       log.warn('volume.set_kept', {
         set: id,
-        reason: 'it may have been used more recently than the cluster state shows',
+        reason: 'the volume may have been used more recently than the cluster state shows',
       });
       await report();
       return;

@@ -57,7 +57,7 @@ test('labels follow a rename that the agent has missed, and the old name is free
     { id: 'now', domain: 'shop', name: 'orders', epoch: 2, hasCounted: true },
     { id: 's1', ...dataVolume },
   ]);
-  expect(world.waitsFor()).not.toContain('data with that name');
+  expect(world.waitsFor()).not.toContain('a volume with that name');
 });
 
 test.each([

@@ -151,7 +151,7 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
     volumes.leases.isCopying([record.volumeId]) &&
     (await volumes.mounting(record.volumeId, signal)).length > 0
   )
-    throw new MountWait(`the snapshot of volume ${text} is waiting for skep cp to finish`);
+    throw new MountWait(`the snapshot of volume ${text} is waiting for 'skep cp' to finish`);
 
   opening.onWait(`the host is taking a snapshot of volume ${text}`);
   try {
@@ -160,7 +160,7 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
     signal.throwIfAborted();
     cell.log.warn('volume.snapshot_failed', { volume: text, reason: messageOf(error) });
     if (!isUpdate) return 'none';
-    const message = `the snapshot of volume ${text} failed, so the update did not touch its data: ${messageOf(error)}. To skip the snapshot, add --no-snapshot to skep update or skep up. You will not be able to roll back the data`;
+    const message = `the snapshot of volume ${text} failed, so the update did not modify its data: ${messageOf(error)}. To skip the snapshot, add --no-snapshot to 'skep update' or 'skep up'. Without a snapshot, you cannot roll back the data`;
     throw new SkepError('InvalidStateTransition', message);
   }
 }

@@ -146,7 +146,9 @@ test('a container that the engine has locked holds no other beyond the limit, an
 
 test('work during which a container ran does not count', async () => {
   const { runtime, during, volumes, signal } = await fixture();
-  expect(await during(async () => runtime.setPaused('c1', false))).toContain('unpaused during the pause');
+  expect(await during(async () => runtime.setPaused('c1', false))).toContain(
+    'unpaused while the volume was being copied',
+  );
   await expect(volumes.whileStopped('v1', signal, never)).rejects.toThrow('still in use');
 });
 

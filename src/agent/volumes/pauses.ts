@@ -154,7 +154,10 @@ export class Pauses {
   async #requireStillPaused(containers: readonly Container[], signal: AbortSignal): Promise<void> {
     const now = await Promise.all(containers.map(({ id }) => this.#options.runtime.inspect(id, { signal })));
     if (now.every((one) => one?.isPaused === true)) return;
-    throw new SkepError('ResourceConflict', 'a container was stopped or unpaused during the pause');
+    throw new SkepError(
+      'ResourceConflict',
+      'a paused container was stopped or unpaused while the volume was being copied',
+    );
   }
 
   #begin(id: string): void {

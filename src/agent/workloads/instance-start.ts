@@ -45,7 +45,7 @@ export function startingOf(
 
 export function definitionFor({ desired, guid }: Instance): DesiredLrp {
   if (desired === undefined)
-    throw new SkepError('Internal', `cannot start ${guid}: its definition is missing`);
+    throw new SkepError('Internal', `cannot start ${guid}: the service configuration is missing`);
   return desired;
 }
 

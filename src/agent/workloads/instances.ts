@@ -368,7 +368,7 @@ const refusals = {
 
 function refused(instance: Instance, due: InstanceReport, error: SkepError): boolean {
   if (error.code !== 'ResourceNotFound' && error.code !== refusals[due.method]) return false;
-  if (due.method === 'started') instance.refused = `the servers rejected it: ${error.message}`;
+  if (due.method === 'started') instance.refused = `the servers rejected the instance: ${error.message}`;
   else instance.ended = true;
   return true;
 }

@@ -68,7 +68,7 @@ export function sawTaskContainer(attempt: TaskAttempt, container: Container | un
 function whyUnread(error: unknown, path: string, runtime: string | undefined): string {
   if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') return messageOf(error);
   return isGvisor(runtime)
-    ? 'gVisor hides files outside a volume from the host. Write the result into a volume, or use --upload'
+    ? 'under gVisor, the host can only read files that are in a volume. Write the result file to a volume, or use --upload'
     : `${path} does not exist`;
 }
 

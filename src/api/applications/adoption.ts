@@ -137,7 +137,7 @@ function refuseSilence(
 
 function refuseUnfit({ domain }: Adoptable, { entry, name, cellId, volume }: Adoption): void {
   const what = `Docker volume ${volume.name} on ${cellId}`;
-  const otherwise = `To start without its data, use --empty ${entry}`;
+  const otherwise = `To start without the existing data, use --empty ${entry}`;
   if (volume.isForbidden === true)
     throw new SkepError(
       'InvalidStateTransition',
@@ -151,7 +151,7 @@ function refuseUnfit({ domain }: Adoptable, { entry, name, cellId, volume }: Ado
       'InvalidStateTransition',
       `${what} uses a driver or driver options, so Skep cannot adopt it`,
       {
-        hint: `copy the settings from \`docker volume inspect ${volume.name}\` to driver and driver_opts. ${otherwise}`,
+        hint: `copy the settings from 'docker volume inspect ${volume.name}' to driver and driver_opts. ${otherwise}`,
       },
     );
   if (volume.set !== undefined && (volume.set.domain !== domain || volume.set.name !== name))

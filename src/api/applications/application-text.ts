@@ -144,7 +144,7 @@ function volumeEntry({
         ...adopts.map(
           (one) => `${one.name === name ? '' : `${one.name} `}adopts Docker volume ${foundText(one)}`,
         ),
-        'The files stay in the Docker volume. `docker system prune --volumes` deletes them if no container is using the volume',
+        "The files stay in the Docker volume. 'docker system prune --volumes' deletes them if no container is using the volume",
         ...details,
       ];
     case 'fill':
@@ -153,14 +153,14 @@ function volumeEntry({
       return [
         '~',
         `volume ${name}`,
-        `${folder} has changed since the volume was populated. The volume keeps its data unless you refill it with skep up`,
+        `${folder} has changed since it was copied into the volume. The volume keeps its current data unless you run 'skep up' with --refill`,
         ...details,
       ];
     case 'refill':
       return [
         '~',
         `volume ${name}`,
-        `its data is replaced with ${folder}. The previous data is kept as an old copy`,
+        `its data is replaced with the contents of ${folder}. A copy of the previous data is retained`,
         ...details,
       ];
     case 'leave':

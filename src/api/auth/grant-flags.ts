@@ -9,7 +9,12 @@ export const grantFlags: Readonly<Record<GrantKind, ReturnType<typeof row>>> = {
   networks: row('shared network', 'network', 'name', 'a shared network'),
   reach: row('connections to', 'reach', 'app', 'another application that this application may connect to'),
   secrets: row('secret or file', 'secret', 'name', 'a secret or file from outside the application'),
-  images: row('image', 'image', 'name', 'an image pushed by an operator, or available only on the hosts'),
+  images: row(
+    'image',
+    'image',
+    'name',
+    'an image the application may run that an operator pushed, or that exists only on the hosts',
+  ),
   registries: row(
     'credentials for',
     'registry',
@@ -29,7 +34,12 @@ export const grantFlags: Readonly<Record<GrantKind, ReturnType<typeof row>>> = {
     'name',
     'an existing Docker volume that the application may adopt',
   ),
-  volumeDrivers: row('volume driver', 'volume-driver', 'name', 'a volume driver, with any options'),
+  volumeDrivers: row(
+    'volume driver',
+    'volume-driver',
+    'name',
+    'a volume driver that the application may use with any options',
+  ),
   backupTargets: row(
     'backup target',
     'backup-target',

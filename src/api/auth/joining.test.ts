@@ -113,7 +113,7 @@ describe('who may join', () => {
       'a used token',
       applicant,
       { token: { ...token, usesLeft: 0 }, host: undefined },
-      'token abc has no uses left',
+      'token abc has reached its usage limit',
     ],
   ])('refuses %s', (_, asks, known, why) => {
     expect(() => admit(asks, known, now)).toThrow(why);

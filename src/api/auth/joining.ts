@@ -57,7 +57,7 @@ export function parseToken(text: string): TokenText {
   if (match === null) {
     throw new SkepError('InvalidRequest', 'invalid join token', {
       field: 'token',
-      hint: 'a token is a single line starting with SKEP1-. Create one with `skep token add --role cell`',
+      hint: "a join token is a single line starting with SKEP1-. Create one with 'skep token add --role cell'",
     });
   }
   const [, hash = '', id = '', secret = ''] = match;
@@ -161,7 +161,7 @@ export function admit(
   { token, host }: KnownApplicant,
   now: number,
 ): JoinToken | undefined {
-  const hint = `create a new token on a server: \`skep token add --role ${role}\``;
+  const hint = `create a new token on a server: skep token add --role ${role}`;
   const refusal = (message: string): SkepError => new SkepError('Unauthenticated', message, { hint });
   if (token === undefined || !hasSecret)
     throw refusal('unknown join token: it was revoked, belongs to another cluster, or predates a restore');
@@ -173,7 +173,7 @@ export function admit(
   if (now >= expiresAt) throw refusal(`token ${id} expired at ${new Date(expiresAt).toISOString()}`);
   if (host?.keyHash === keyHash) return undefined;
   if (host !== undefined && host.notAfter > now) throw nameTaken(name, host);
-  if (usesLeft === 0) throw refusal(`token ${id} has no uses left`);
+  if (usesLeft === 0) throw refusal(`token ${id} has reached its usage limit`);
   return { ...token, usesLeft: usesLeft - 1 };
 }
 
@@ -200,7 +200,7 @@ export class FailedJoins {
     const mine = this.#failed.filter((one) => one.from === from).length;
     if (mine < failuresMax.fromOne && this.#failed.length < failuresMax.together) return;
     throw new SkepError('Busy', 'too many failed join attempts in the last minute', {
-      hint: 'wait a minute, and check the token with `skep token ls` on a server',
+      hint: "wait a minute, and check the token with 'skep token ls' on a server",
     });
   }
 

@@ -28,8 +28,8 @@ export const isOfValidCa = ({ authority }: CertificateRecord, { authorities }: T
 
 /** Undefined: it may return. */
 export function whyNoReturn({ record, isMember }: Listed, trust: TrustNow, now: Millis): string | undefined {
-  if (!isMember) return 'it is no longer a cluster member';
-  if (!isOfValidCa(record, trust)) return 'the CAs were rotated while it was down';
+  if (!isMember) return 'the host is no longer a cluster member';
+  if (!isOfValidCa(record, trust)) return 'the CAs were rotated while the host was down';
   // The restored store lacks the revocations that came after its backup.
   if (record.issuedAt <= (trust.restoredAt ?? -Infinity))
     return 'the cluster state was restored after its last certificate renewal';

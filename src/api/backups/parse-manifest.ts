@@ -13,9 +13,9 @@ export function parseManifest(text: string): Manifest {
   if (head !== undefined && (head.format > manifestFormat || head.storeFormat > newestFormat))
     throw new SkepError(
       'InvalidRequest',
-      `this backup was created by a newer release of Skep: ${head.release}`,
+      `this backup was created by a newer Skep version: ${head.release}`,
       {
-        hint: 'use that release or later',
+        hint: 'use that Skep version or a later one',
       },
     );
   const manifest = manifestSchema.safeParse(json).data;

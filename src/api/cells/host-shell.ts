@@ -13,6 +13,6 @@ export function hostShellIsOff(cell: string): SkepError {
 /** The caller needs `admin` and `console`. */
 export function mayNotEnterHost(cell: string): SkepError {
   return new SkepError('Unauthorized', `a host shell on ${cell} requires the admin and console roles`, {
-    hint: 'grant these roles with `skep user add NAME --role admin --console`, or run as root on a server: sudo skep',
+    hint: "grant these roles with 'skep user add NAME --role admin --console', or run as root on a server: sudo skep",
   });
 }

@@ -26,7 +26,7 @@ export function ignoredFilesText(name: string, stored: readonly string[]): strin
 export const staleLines = ({ name, staleVolumes = [] }: FollowView): string[] =>
   staleVolumes.map(
     (volume) =>
-      `changes to ${volume.folder} were not applied, because Git deployments do not populate volumes. To replace all data in the volume, run this in a checkout: skep up -p ${name} --refill ${volume.name}`,
+      `changes to ${volume.folder} were not applied, because Git deployments do not populate volumes. To replace all data in the volume, run this in a local clone of the repository: skep up -p ${name} --refill ${volume.name}`,
   );
 
 export const commitText = ({ commit, subject }: { commit: string; subject: string }): string =>

@@ -24,7 +24,7 @@ export const rebootObstacles = {
     hint: 'on that host, set "allowReboot: true" under "cell:" in /etc/skep/agent.yaml, then run: systemctl reload skep',
   },
   'no-systemd': {
-    text: 'Skep cannot reboot it because its agent is not managed by systemd',
+    text: 'Skep cannot reboot the host because its agent is not managed by systemd',
     hint: "run 'skep host drain', reboot the host manually, then run 'skep host undrain'",
   },
 } as const satisfies Record<NonNullable<RebootAnswer['obstacle']>, object>;

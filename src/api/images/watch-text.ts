@@ -22,7 +22,7 @@ export function watchText(watch: WatchImage | undefined): string {
 export function withoutNewsText(image: string, highestTag: string | undefined): string {
   const { tag = 'latest' } = splitImage(image);
   if (highestTag === tag || !/\d/.test(tag)) return 'up to date';
-  if (highestTag === undefined) return 'the tag is unchanged; other tags were not checked';
+  if (highestTag === undefined) return 'the tag still points to the same image; other tags were not checked';
   return `latest in its release series; ${highestTag} is also available`;
 }
 

@@ -96,9 +96,9 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
     case 'service-addresses':
       return 'egress rules need a host with service networking';
     case 'sidecars':
-      return 'sidecars need a host with a newer release';
+      return 'sidecars need a host with a newer Skep version';
     case 'steps':
-      return 'steps need a host with busybox-static';
+      return 'setup and other steps need a host with busybox-static';
     case 'rootless':
       return 'needs a host whose agent runs as root';
     case 'none':
@@ -130,7 +130,7 @@ function roomText({ cause, nearest }: Refusal, need: Need | undefined): string {
 }
 
 function tagsText({ cells, counts }: Refusal, wanted: readonly string[], lostWith: LostWith): string {
-  if (wanted.length === 0) return 'every host requires a tag that it does not have';
+  if (wanted.length === 0) return 'every host requires a tag that the workload does not have';
   const tags = `tag${wanted.length === 1 ? '' : 's'} ${wanted.join(', ')}`;
   const lost = lostWith(wanted);
   const [first] = lost;

@@ -122,7 +122,7 @@ function phaseText(doing: InstanceActivity): string {
   const after = reason === undefined ? '' : `, after a crash: ${reason}`;
   switch (phase) {
     case 'waiting':
-      return `the host has not started it yet${because}`;
+      return `the host has not started the instance yet${because}`;
     case 'looking':
       return `the host has been checking for image ${image}${span}${after}`;
     case 'pulling':

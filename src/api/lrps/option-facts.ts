@@ -36,7 +36,7 @@ export function optionFacts(work: Work): readonly Fact[] {
     ['host name', work.hostname, 'container ID'],
     ['domain name', work.domainname, 'none'],
     flag('templates', work.templates),
-    ['reserved memory', reserved === undefined ? undefined : `${reserved} MiB`, 'same as the limit'],
+    ['reserved memory', reserved === undefined ? undefined : `${reserved} MiB`, 'same as the memory limit'],
     list('more groups', work.groupAdd),
     list('security options', work.securityOpt),
     flag('processes of the host', work.pidMode === 'host'),

@@ -18,7 +18,7 @@ export const meshJoinRequestSchema = z.strictObject({
 export type MeshJoinRequest = z.infer<typeof meshJoinRequestSchema>;
 
 export const wayToMove =
-  'create a new cluster with `install.sh --mesh` and migrate your applications to it: docs/guides/firewalls.md';
+  "create a new cluster with 'install.sh --mesh' and migrate your applications to it: docs/guides/firewalls.md";
 
 export const noMesh = (): SkepError =>
   new SkepError('InvalidRequest', 'the mesh network cannot be enabled on an existing cluster', {
@@ -32,7 +32,7 @@ export function checkRange(name: string, range: string, routes: readonly string[
   if (route === undefined) return;
   throw new SkepError('InvalidConfig', `route ${route} on ${name} conflicts with the mesh range ${range}`, {
     field: 'mesh.range',
-    hint: 'remove that route (`ip route show table all`), or create the cluster with a different --mesh-range',
+    hint: "remove that route ('ip route show table all'), or create the cluster with a different --mesh-range",
   });
 }
 

@@ -47,4 +47,4 @@ export function fewPaths(all: readonly MeshPath[]): { shown: readonly MeshPath[]
 }
 
 export const morePathsText = (more: number): string =>
-  `showing the least healthy connections; to see the other ${more}: skep mesh paths`;
+  `showing the connections with the most problems; to see the other ${more}: skep mesh paths`;

@@ -26,7 +26,7 @@ export function nameProblem(
   const { address, detail } = wrong;
   const record = `the ${address.includes(':') ? 'AAAA' : 'A'} record`;
   if (edges.includes(address))
-    return `${host} points to the edge host at ${address}, but Skep is not responding on port 80 (${detail}). Run on that host: skep doctor`;
+    return `${host} points to the edge host at ${address}, but Skep is not responding on port 80 (${detail}). Run 'skep doctor' on that host`;
   const found = `${record} for ${host} points to ${address}, where ${other ? 'another web server' : 'nothing'} is responding on port 80 (${detail})`;
   if (isReached) return `${found}. Fix or delete this record`;
   return `${found}. Point the record to an edge host. If it already does, but the address is only reachable from outside your network: skep https set --nat-address ${address}`;

@@ -49,7 +49,7 @@ export function certificateView(
     return {
       ...facts,
       state,
-      reason: state === 'valid' ? undefined : `${why}. Replace it: skep https add FILE KEY`,
+      reason: state === 'valid' ? undefined : `${why}. To replace the certificate: skep https add FILE KEY`,
     };
   }
   const due = dueAt(certificate, settings);

@@ -4,7 +4,7 @@ import { refusalText } from './acme-text.ts';
 
 export const dnsProviderSchema = z.strictObject({
   /** Its code in `lego dnshelp`. */
-  name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, 'must be a provider code listed by "lego dnshelp"'),
+  name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be a provider code listed by 'lego dnshelp'"),
   /** As `lego dnshelp -c NAME` lists them. Skep keeps them encrypted, and no answer has them. */
   variables: z
     .array(
@@ -48,7 +48,7 @@ export function unknownVariable({ name, variables }: DnsProvider, help: string):
   const known = new Set(help.match(/\b[A-Z][A-Z0-9]*_\w+/g));
   const at = variables.findIndex((variable) => !known.has(variable.name));
   const unknown = variables[at];
-  return unknown && `${called(unknown.name, at)} is not listed by "lego dnshelp -c ${name}"`;
+  return unknown && `${called(unknown.name, at)} is not listed by 'lego dnshelp -c ${name}'`;
 }
 
 /** A pasted token that ends with "=" looks like a name. */

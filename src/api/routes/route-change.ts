@@ -103,7 +103,7 @@ function loginOf(
     throw refusal(
       'forwardAuth',
       'the route has no forward auth service',
-      'specify one with --forward-auth SERVICE:PORT/PATH',
+      'specify the service with --forward-auth SERVICE:PORT/PATH',
     );
   return { guid: place.guid, port: place.port, path: place.path, ...(headers.length > 0 && { headers }) };
 }
@@ -123,7 +123,7 @@ function portFor(
     throw refusal(
       'port',
       `${guid} exposes multiple ports: ${all.join(', ')}`,
-      `specify one, for example: ${flag}${only}`,
+      `specify a port, for example: ${flag}${only}`,
     );
   if (all.includes(port)) return port;
   throw refusal(
@@ -141,7 +141,7 @@ export function refuseHash({ name, hash }: { readonly name: string; readonly has
   throw refusal(
     'users',
     `the password hash for ${name} ${why}`,
-    `generate it with \`htpasswd -5\`, or enter the password interactively with --user ${name}`,
+    `generate the hash with 'htpasswd -5', or enter the password interactively with --user ${name}`,
   );
 }
 
@@ -199,7 +199,7 @@ export function refuseUseless(route: RouteSpec): void {
   }
   const hint = 'remove that option, or omit the port to create an HTTP route';
   if (route.https !== 'off')
-    throw refusal('https', `${name} is a TCP route, so TLS is handled by its instances`, hint);
+    throw refusal('https', `${name} is a TCP route, so TLS is handled by the service itself`, hint);
   for (const [field, what] of Object.entries(onlyHttp))
     if (field in route) throw refusal(field, `${name} is a TCP route, which does not support ${what}`, hint);
 }

@@ -40,7 +40,11 @@ export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'us
     list.map(({ name, value }) => `${value === '' ? 'removes' : 'sets'} ${of} header ${name}`);
   const https = { redirect: undefined, both: 'HTTP and HTTPS', off: 'HTTP only' }[route.https];
   return [
-    route.protocol === 'http' ? https : route.host === undefined ? 'TCP' : 'TCP by TLS server name',
+    route.protocol === 'http'
+      ? https
+      : route.host === undefined
+        ? 'TCP'
+        : 'TCP, routed by TLS server name (SNI)',
     route.endsTls && 'TLS terminated at the edge',
     route.redirect && `redirects to ${route.redirect.to}`,
     route.stripPath && `strips ${barePath(route.path)}`,

@@ -74,5 +74,5 @@ export const newestLog = ({ runs }: ScheduleView): string | undefined =>
 export function endedJobText(task: Task): string | undefined {
   const { guid, schedule = guid, inside } = task;
   if (inside === undefined || !isOpenTask(task)) return undefined;
-  return `job ${schedule} is running inside ${inside.instance} and will fail if that instance stops. To wait for it: skep task wait ${guid}`;
+  return `job ${schedule} is running inside ${inside.instance} and will fail if that instance stops. To wait for the job: skep task wait ${guid}`;
 }

@@ -12,7 +12,7 @@ export const linesText = (applications: readonly string[]): string =>
   applications.length === 0 ? 'all logs' : `logs from ${applications.join(', ')}`;
 
 export const olderText = (cells: readonly Pick<SinkCell, 'cellId'>[]): string =>
-  `${cellsText(cells)} ${cells.length === 1 ? 'is running' : 'are running'} an older release that cannot forward logs`;
+  `${cellsText(cells)} ${cells.length === 1 ? 'is running' : 'are running'} an older Skep version that cannot forward logs`;
 
 /** What will never arrive from these cells. `at`: when it happened last. */
 export function lossesOf(cells: readonly SinkCell[]): { readonly text: string; readonly at: number }[] {

@@ -15,6 +15,6 @@ export function refusePastLimit(kind: keyof typeof clusterLimits, stored: number
   throw new SkepError(
     'InvalidRequest',
     `the cluster has ${stored} ${kind}s, and adding ${added} would exceed the limit of ${max}`,
-    { hint: `list them with \`${list}\`, and remove any you no longer need: ${remove}` },
+    { hint: `run '${list}', and remove any entries you no longer need: ${remove}` },
   );
 }

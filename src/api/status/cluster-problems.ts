@@ -58,7 +58,7 @@ export function serverProblems(facts: ServerFacts): FoundProblem[] {
   }
   if (!hasLeader) {
     const text = 'no leader: nothing can be scheduled or replaced until the servers have quorum';
-    const hint = 'on each server that is down: systemctl start skep';
+    const hint = 'on each server that is down, run: systemctl start skep';
     problems.push(problem('leader.none', { short: 'no leader', text, hint }, [text]));
   }
   if (untold !== '') {
@@ -133,7 +133,7 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
 const wayBack = (lost: readonly ServerState[]): string =>
   lost.every(({ isBehind }) => isBehind === true)
     ? 'check the network: every server must be able to reach the others on the etcd peer port (7402 by default)'
-    : 'on each unresponsive server: systemctl start skep';
+    : 'on each unresponsive server, run: systemctl start skep';
 
 function lostVoters(lost: readonly ServerState[]): string {
   const behind = lost.filter(({ isBehind }) => isBehind === true).map(({ server }) => server);
@@ -171,7 +171,7 @@ function agentProblems(servers: readonly ServerState[]): FoundProblem[] {
     (some) => {
       const named = someNames(some.map(({ server, agentProblem }) => `${server} (${agentProblem})`));
       const text = `the agent on ${named} is not responding, but ${some.length === 1 ? 'its' : 'their'} etcd still counts toward quorum`;
-      const hint = 'on that host: systemctl start skep';
+      const hint = 'on that host, run: systemctl start skep';
       return { text, hint, tail: `: ${hint}` };
     },
   );
@@ -185,7 +185,10 @@ export interface CellEngine {
 /** @param cells all that are present */
 export function engineProblems(cells: readonly CellEngine[]): FoundProblem[] {
   if (cells.length === 0) {
-    const [text, hint] = ['no hosts are connected, so nothing can run', 'on each host: systemctl start skep'];
+    const [text, hint] = [
+      'no hosts are connected, so nothing can run',
+      'on each host, run: systemctl start skep',
+    ];
     return [problem('cells.none', { short: 'no hosts are connected', text, hint }, [text])];
   }
   return sharingLine(
@@ -195,8 +198,8 @@ export function engineProblems(cells: readonly CellEngine[]): FoundProblem[] {
     (some) => {
       const named = some.map(({ cellId, engine }) => `${cellId} (${engine.reason ?? 'unknown reason'})`);
       return {
-        text: `the container engine is not responding on ${someNames(named)}: nothing new will be scheduled there`,
-        hint: 'on that host: systemctl restart docker   # stops its containers, unless live-restore is on',
+        text: `the container engine is not responding on ${someNames(named)}: no new workloads will be scheduled there`,
+        hint: 'on that host, run: systemctl restart docker   # stops its containers, unless live-restore is on',
         tail: '',
       };
     },

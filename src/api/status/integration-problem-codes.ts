@@ -10,7 +10,7 @@ export const integrationKinds = {
   'alert.server': {
     subject: 'server',
     warning: 'servers cannot send alerts',
-    means: 'the server is running an older release, so no alerts are sent while it is the leader',
+    means: 'the server is running an older Skep version, so no alerts are sent while it is the leader',
   },
   'follow.failed': {
     subject: 'application',
@@ -21,17 +21,19 @@ export const integrationKinds = {
   'follow.waiting': {
     subject: 'application',
     warning: 'commits need approval',
-    means: 'the latest commit in its repository removes a service, affects data, or was force-pushed',
+    means:
+      "the latest commit in the application's repository removes a service, affects data, or was force-pushed",
   },
   'follow.failing': {
     subject: 'application',
     warning: 'repositories cannot be synced',
-    means: 'for 5 minutes, Skep has been unable to fetch the latest commit or start its rehearsal',
+    means:
+      'for 5 minutes, Skep has been unable to fetch the latest commit or start the rehearsal (test deployment) for that commit',
   },
   'follow.paused': {
     subject: 'application',
     warning: 'applications have Git sync paused',
-    means: 'deployments from its repository were paused by a rollback or a cluster state restore',
+    means: "the application's Git deployments were paused by a rollback or a cluster state restore",
   },
   'sink.failing': {
     subject: 'sink',
@@ -46,6 +48,6 @@ export const integrationKinds = {
   'sink.older': {
     subject: 'sink',
     warning: 'log sinks get no logs from some hosts',
-    means: 'a host is running an older release that cannot forward logs',
+    means: 'a host is running an older Skep version that cannot forward logs',
   },
 } as const;

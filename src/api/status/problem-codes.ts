@@ -40,24 +40,24 @@ const kinds = {
     subject: 'volume',
     list: 'volumes',
     error: 'volumes can fail over',
-    means: 'its data is unreachable, and a standby copy is ready for manual failover',
+    means: "the volume's data is unreachable, and a standby copy is ready for manual failover",
   },
   'lrp.unhealthy': {
     ...lrp,
     error: 'services down',
     warning: 'services need attention',
-    means: 'no instance is ready (error), or some are not ready or crashed recently',
+    means: 'the service has no ready instances (error), or some instances are not ready or crashed recently',
   },
   'lrp.older': {
     ...lrp,
     error: 'restored services may not match their data',
     means:
-      'the service changed its mounts, or ran a newer image on a bind mount, after the restored backup was taken. Skep does not start the older definition',
+      "after the restored backup was taken, the service's mounts changed, or a newer image used its bind mount. Skep does not start the service with its older, restored configuration",
   },
   'update.waiting': {
     ...lrp,
     warning: 'updates are paused or awaiting approval',
-    means: 'its update is paused, or its canary is awaiting approval',
+    means: "the service's update is paused, or its canary is awaiting approval",
   },
   'image.rollback': {
     ...lrp,
@@ -69,7 +69,7 @@ const kinds = {
     ...lrp,
     coveredBy: ['image.rollback'],
     warning: 'updates failed',
-    means: 'its update or restart failed',
+    means: "the service's update or restart failed",
   },
   'lrp.memory': {
     ...lrp,
@@ -86,7 +86,7 @@ const kinds = {
   'mesh.host': {
     ...host,
     error: 'hosts are disconnected from the mesh network',
-    means: 'its WireGuard interface is down (error), or it cannot register its key or endpoint',
+    means: "the host's WireGuard interface is down (error), or the host cannot register its key or endpoint",
   },
   'mesh.port': {
     ...network,
@@ -97,7 +97,7 @@ const kinds = {
   'mesh.path': { ...path, error: 'mesh paths down', means: 'two running hosts cannot reach each other' },
   'mesh.mtu': {
     ...path,
-    error: 'mesh paths drop large packets',
+    error: 'mesh connections are dropping large packets',
     means: 'small packets get through between the two hosts, but 1280-byte packets are dropped',
   },
   'mesh.servers': {
@@ -118,7 +118,7 @@ const kinds = {
     ...disk,
     subject: 'host',
     warning: 'disks nearly full',
-    means: 'its fullest disk is 85% full (warning) or 95% full (error)',
+    means: "the host's fullest disk is 85% full (warning) or 95% full (error)",
   },
   'disk.filling': {
     subject: 'host',
@@ -137,7 +137,7 @@ const kinds = {
     subject: 'host',
     list: 'cells',
     error: 'engines down',
-    means: 'its container engine is not responding',
+    means: "the host's container engine is not responding",
   },
   'network.docker': {
     subject: 'host',
@@ -159,7 +159,8 @@ const kinds = {
     subject: 'floating IP',
     error: 'floating IPs are not working',
     warning: 'floating IPs need attention',
-    means: 'the IP is assigned to no host or to several (error), or an edge host reports a problem with it',
+    means:
+      'the floating IP is assigned to no host or to several (error), or an edge host reports a problem with it',
   },
   'network.names': { ...network, means: 'a DNS server for service names is not working' },
   'network.port': {
@@ -197,20 +198,20 @@ const kinds = {
     list: 'cells',
     age: 'oldest',
     warning: 'hosts are out of service',
-    means: 'it is drained because a reboot or removal has not finished',
+    means: 'the host is still drained because its reboot or removal has not finished',
   },
   'task.failed': {
     subject: 'task',
     list: 'tasks',
     age: 'single',
     error: 'tasks failed',
-    means: 'it failed in the last day, and its logs have not been viewed',
+    means: 'the task failed in the last 24 hours, and its logs have not been viewed',
   },
   'schedule.failed': {
     subject: 'schedule',
     age: 'single',
     error: 'jobs failed',
-    means: 'its last run failed or was missed. Clears after the next successful run',
+    means: "the scheduled job's last run failed or was missed. Clears after the next successful run",
   },
   'schedule.blocked': {
     subject: 'schedule',
@@ -222,7 +223,7 @@ const kinds = {
     subject: 'schedule',
     warning: 'jobs have ambiguous schedules',
     means:
-      'the schedule was saved by an older release and is ambiguous. Either standard cron interprets its day fields differently, or its time zone, such as BST, has several meanings',
+      'the schedule was saved by an older Skep version and is ambiguous. Either standard cron interprets its day fields differently, or its time zone, such as BST, has several meanings',
   },
   'task.callback': {
     subject: 'task',
@@ -240,7 +241,7 @@ const kinds = {
   'route.login': {
     subject: 'route',
     error: 'routes have an unavailable forward auth service',
-    means: 'its forward auth service has no ready instances, so all access is denied',
+    means: "the route's forward auth service has no ready instances, so all access is denied",
   },
   'route.unreachable': {
     subject: 'route',
@@ -274,7 +275,7 @@ const kinds = {
     isNotice: true,
     warning: 'offline hosts have expiring certificates',
     means:
-      'it is down, and its certificate has expired or expires within eight days. It can still rejoin. Reported only in alerts and `skep status` notes',
+      'the host is down, and its certificate has expired or expires within eight days. The host can still rejoin. Reported only in alerts and `skep status` notes',
   },
   'certificate.user': {
     subject: 'user',
@@ -287,7 +288,7 @@ const kinds = {
   'store.backup': {
     subject: 'server',
     warning: 'servers cannot back up etcd',
-    means: 'its last etcd backup failed',
+    means: "the server's last etcd backup failed",
   },
   'certificate.unhealthy': {
     subject: 'certificate',
@@ -336,19 +337,19 @@ const kinds = {
     subject: 'server',
     coveredBy: withoutMajority,
     warning: 'servers are unavailable',
-    means: 'its etcd member is not responding, or is isolated from the others',
+    means: "the server's etcd member is not responding, or is isolated from the other members",
   },
   'server.peers': {
     subject: 'server',
     coveredBy: withoutMajority,
     warning: 'servers cannot reach all other servers',
-    means: 'it cannot connect to the etcd peer port of another server, which reduces fault tolerance',
+    means: 'the server cannot connect to the etcd peer port of another server, which reduces fault tolerance',
   },
   'server.agent': {
     subject: 'server',
     coveredBy: ['cell.lost'],
     warning: 'server agents are not responding',
-    means: 'its agent is not responding, but its etcd member still counts toward quorum',
+    means: "the server's agent is not responding, but its etcd member still counts toward quorum",
   },
   'servers.unknown': { warning: '', means: 'server health could not be determined' },
   'disk.slow': {
@@ -368,7 +369,7 @@ const kinds = {
     ...host,
     subject: 'host:LRP',
     means:
-      'the agent crashed during a backup, and the `--after` command then failed. Clears after a restart or the next backup',
+      'the agent crashed during a backup, and the post-backup command (`--after`) then failed. Clears after a restart or the next backup',
   },
   'network.off': { ...host, means: 'service networking is unavailable on the host' },
   'host.other': {

@@ -58,7 +58,7 @@ export function survivesText(survives: Survives, servers: Servers = []): string 
       ? [safe && (unknownTolerance(servers) ?? `can lose any one ${safe}`)]
       : [
           `cannot lose ${essential.join(' or ')} (needed for quorum)`,
-          cellCount > essential.length && 'can lose any one other host',
+          cellCount > essential.length && 'can tolerate the failure of any other single host',
         ];
 
   if (!cell) parts.push(failurePointText('host', worstCells));
@@ -144,7 +144,7 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
   }),
   'network.off': ({ reason }) => ({
     what: `service networking is unavailable on this host: ${reason}`,
-    remedy: 'run on the host: skep doctor',
+    remedy: 'on that host, run: skep doctor',
   }),
   'network.names': ({ reason }) => ({
     what: `a DNS server for service names is not working: ${reason}`,
@@ -154,7 +154,7 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
     what: `cannot serve routes on port ${figure}, because it is in use by ${reason || 'another process'}`,
     remedy:
       reason === outgoingConnection
-        ? 'use a route port below 20000, or add this port to the net.ipv4.ip_local_reserved_ports sysctl and close that connection'
+        ? 'use a route port below 20000, or add this port to the net.ipv4.ip_local_reserved_ports sysctl and close the connection that is using it'
         : 'stop that process, or choose different edge hosts: skep route edge HOST…',
   }),
   'network.proxy': ({ reason }) => ({
@@ -167,7 +167,7 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
   }),
   'network.docker': () => ({
     what: "Docker's firewall rules were removed, so no new containers are scheduled on this host",
-    remedy: 'on that host: systemctl restart docker   # stops its containers, unless live-restore is on',
+    remedy: 'on that host, run: systemctl restart docker   # stops its containers, unless live-restore is on',
   }),
   'network.address': ({ reason }) => ({
     what: `the configured address ${reason} is not assigned to this host`,
@@ -175,7 +175,7 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
       'restore that address, or update "address" in /etc/skep/agent.yaml and run: systemctl restart skep',
   }),
   'network.firewall-rules': ({ reason }) => ({
-    what: `its firewall may block new hosts and traffic to new routes: ${reason}`,
+    what: `the host's firewall may block new hosts and traffic to new routes: ${reason}`,
     remedy: 'check the firewall on that host: ufw status, or firewall-cmd --state',
   }),
   'network.old-address': ({ reason }) => ({
@@ -202,7 +202,7 @@ export function hostProblemText({ code, path = '', reason = '', figure = 0 }: Ho
 export const loopbackText = (host: string, address: string): ReturnType<Say> => ({
   what: `${host} advertises the address ${address}, so service names, published ports and routes do not work`,
   remedy:
-    'advertise its IPv4 network address instead. On that host, run: /opt/skep/current/install.sh --advertise-addr ADDRESS',
+    "advertise the host's IPv4 network address instead. On that host, run: /opt/skep/current/install.sh --advertise-addr ADDRESS",
 });
 
 export interface UnhealthyHost {

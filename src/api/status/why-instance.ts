@@ -56,7 +56,7 @@ export function explainInstance(
     const summary = `has been stopping on ${lrp.cellId} ${sinceText(since)}: ${reason}${toldText(state, lrp, now)}`;
     if (overdueAt === undefined) return { summary };
     return {
-      summary: `${summary}; the host did not stop it in time`,
+      summary: `${summary}; the host did not stop the container in time`,
       hint: `check the container engine and the agent on ${lrp.cellId}`,
     };
   }
@@ -73,7 +73,7 @@ export function explainInstance(
     case 'COMPLETED':
       return {
         summary: `completed on ${lrp.completed?.cellId} ${atText(lrp.since)}`,
-        hint: `to run it again with the same definition: skep restart ${lrp.guid}`,
+        hint: `to run it again with the same configuration: skep restart ${lrp.guid}`,
       };
   }
 }
@@ -87,7 +87,7 @@ function explainSuspect(
   if (state.desired?.get(lrp.guid)?.value.everyCell === true) {
     return {
       summary: `is waiting for its host ${lrp.cellId}, which has been down ${sinceText(lrp.updatedAt)}`,
-      hint: `it cannot run on any other host. If the host is permanently gone: skep host forget ${lrp.cellId}`,
+      hint: `the instance cannot run on any other host. If the host is permanently gone: skep host forget ${lrp.cellId}`,
     };
   }
   const lost = `may be down: its host ${lrp.cellId} has been unreachable ${sinceText(lrp.updatedAt)}`;
@@ -259,14 +259,14 @@ export function explainRefusal(refusal: Refusal): Explanation {
       : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
   return {
     summary: `${refusal.message} (${looked})${nearest}`,
-    hint: `${refusal.change ?? 'request fewer resources, stop another workload, or add a host'}; it will be scheduled as soon as there is capacity`,
+    hint: `${refusal.change ?? 'request fewer resources, stop another workload, or add a host'}; the instance will be scheduled as soon as there is capacity`,
   };
 }
 
 function explainCrashed(state: Surroundings, lrp: ActualLrp, now: Millis): Explanation {
   const name = instanceName(lrp.guid, lrp.index);
   const isOnly = state.desired?.get(lrp.guid)?.value.instances === 1;
-  const again = isOnly ? `skep restart ${lrp.guid}` : `skep stop ${name}, which replaces it`;
+  const again = isOnly ? `skep restart ${lrp.guid}` : `skep stop ${name} (Skep then starts a new instance)`;
   if (lrp.isFinal === true) {
     return {
       summary: `failed: ${lastCrashText(lrp)}. It may have partially completed, so it is not retried automatically`,
@@ -315,18 +315,18 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
     case 'command':
       return `use a command that exists in the image: ${update} -- COMMAND`;
     case 'start-timeout':
-      return `it was stopped because its health check did not pass in time. If it is just slow to start, increase start_period in its Compose file, or run: ${update} --start-timeout TIME${output}`;
+      return `the container was stopped because its health check did not pass in time. If it is just slow to start, increase start_period in its Compose file, or run: ${update} --start-timeout TIME${output}`;
     case 'out-of-memory':
-      return `it exceeded its memory limit. To raise the limit: ${update} -m SIZE${output}`;
+      return `the container exceeded its memory limit. To raise the limit: ${update} -m SIZE${output}`;
   }
   // A process that never started has no output.
   if (neverRan(cause))
     return `fix the reported error. Skep retries automatically. To retry now, stop the instance so that Skep replaces it: skep stop ${name}`;
   // Without an event log, a cell cannot know every kill for memory.
   if (cause?.code === 'exited' && cause.signal === 'SIGKILL')
-    return `it was killed, possibly by the kernel's OOM killer. To raise the memory limit: ${update} -m SIZE${output}`;
+    return `the container was killed, possibly by the kernel's OOM killer. To raise the memory limit: ${update} -m SIZE${output}`;
   if (endedByItself(cause))
-    return `its process exited successfully. If it is meant to run only once, run it as a task (skep task run)${output}`;
+    return `the container's process exited successfully. If it is meant to run only once, run it as a task (skep task run)${output}`;
   return isReadable
     ? `view the crash logs: skep logs ${name} --previous`
     : `the crash logs are no longer available. To follow the logs of the next start attempt: skep logs -f ${name}`;

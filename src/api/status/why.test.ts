@@ -66,7 +66,7 @@ test('during an update each instance starts with the checks of its own definitio
   const why = explain(state, { guid: 'web', now, rollout });
   expect(why?.instances.map(({ summary }) => /tcp:\d+/.exec(summary)?.[0])).toEqual(['tcp:80', 'tcp:81']);
   expect(why?.head).toBe(
-    '0 of 2 ready; the update to definition 2 is in progress: 0 of 2 instances replaced. To watch it: skep update --watch web',
+    '0 of 2 ready; the update to definition 2 is in progress: 0 of 2 instances replaced. To follow its progress: skep update --watch web',
   );
 });
 
@@ -279,9 +279,11 @@ describe('an LRP', () => {
     expect(summary(buildDesired({ instances: 2 }), [])).toContain(
       'the scheduler has not created the instances yet',
     );
-    expect(summary(buildDesired({ instances: 0 }), [])).toBe('it is scaled to 0, so nothing is running');
+    expect(summary(buildDesired({ instances: 0 }), [])).toBe(
+      'the service is scaled to 0, so nothing is running',
+    );
     expect(summary(buildDesired({ removedAt: 1 }), [running(0)])).toBe(
-      'it was removed; instances still stopping: 1',
+      'the service was removed; instances still stopping: 1',
     );
   });
 
@@ -385,7 +387,7 @@ describe('an instance that waits for another', () => {
     const lrp = buildActual({ state: 'RUNNING', cellId: 'a', retire });
     const told = explainInstance({ cells: new Map(), leader: {} }, lrp, undefined, now);
     expect(told).toMatchObject({
-      summary: expect.stringContaining('the host did not stop it in time'),
+      summary: expect.stringContaining('the host did not stop the container in time'),
       hint: expect.stringContaining('on a'),
     });
   });

@@ -191,7 +191,7 @@ function countedText(
     return all(
       first === undefined
         ? 'it was removed'
-        : `it was removed; instances still stopping: ${instances.length}`,
+        : `the service was removed; instances still stopping: ${instances.length}`,
     );
   }
   const wanted = wantedInstances(desired);
@@ -204,8 +204,8 @@ function countedText(
     const needs = [needsOf(desired)?.text ?? [], folders].flat().join('; ');
     return all(
       isNowhere
-        ? `no host is currently eligible; it will start on any host that becomes eligible${needs ? `. Requirements: ${needs}` : ''}`
-        : 'it is scaled to 0, so nothing is running',
+        ? `no host is currently eligible; the service will start on any host that becomes eligible${needs ? `. Requirements: ${needs}` : ''}`
+        : 'the service is scaled to 0, so nothing is running',
     );
   }
   const well = instances.filter(({ actual }) => isWell(actual)).length;
@@ -238,7 +238,7 @@ function crashingText(wanted: number, crashing: readonly Instance[]): string {
 function noSuchIndex(desired: DesiredLrp | undefined, guid: string, index: number): SkepError {
   const said =
     desired !== undefined && isWanted(desired, index)
-      ? 'the scheduler has not created it yet'
+      ? 'the scheduler has not created the instance yet'
       : `valid indexes: ${desired === undefined ? 'none' : indexesText(desired)}`;
   return new SkepError('ResourceNotFound', `service "${guid}" has no instance ${index}: ${said}`, {
     field: 'index',

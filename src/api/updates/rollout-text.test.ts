@@ -24,7 +24,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
     {},
     undefined,
-    'the update to definition 3 is in progress: 1 of 3 instances replaced. To watch it: skep update --watch web',
+    'the update to definition 3 is in progress: 1 of 3 instances replaced. To follow its progress: skep update --watch web',
   ],
   [
     { phase: 'preparing', before: 'web-before-3' },
@@ -49,7 +49,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
     { phase: 'returning', problem: crashed },
     'failed',
-    'the service is rolling back to definition 2 because web/0 crashed. To watch it: skep update --watch web',
+    'the service is rolling back to definition 2 because web/0 crashed. To follow its progress: skep update --watch web',
   ],
   [
     { phase: 'ended', problem: crashed },

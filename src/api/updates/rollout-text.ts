@@ -32,7 +32,7 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
   const count = `${done} of ${of} instances replaced`;
   const because = problem === undefined ? '' : ` because ${problem.text}`;
   const steer = `To continue: skep resume ${guid}. To roll back to definition ${from}: skep cancel ${guid}`;
-  const watch = `To watch it: skep update --watch ${guid}`;
+  const watch = `To follow its progress: skep update --watch ${guid}`;
   switch (phase) {
     case 'preparing':
       return `${name} is waiting for its pre-update command. To see the output: skep task logs ${before}`;

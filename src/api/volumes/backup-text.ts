@@ -58,7 +58,7 @@ export function targetWarning(volume: Volume, homeAddress: string | undefined): 
   if (backup === undefined || backup.ofCluster !== undefined || target === undefined || home === undefined)
     return undefined;
   if (backup.localTo === home || (target.kind !== 'folder' && target.host === homeAddress))
-    return `its backups are on the same host (${home}) and would be lost with it`;
+    return `its backups are on the same host as the volume (${home}) and would be lost if that host is lost`;
   if (target.kind === 'folder' && backup.localTo !== undefined)
     return `its backups are in a directory on ${backup.localTo}, which its new host ${home} cannot access`;
   return undefined;
@@ -129,7 +129,7 @@ export function oldCopyText(
 ): string {
   if (volume?.home === undefined || volume.isNew === true) return 'The volume has no data yet.';
   const what = backup === undefined ? 'The current data is' : `All writes ${sinceText(backup.at)} are`;
-  const kept = `${what} kept as an old copy on ${volume.home} until you remove it.`;
+  const kept = `${what} retained as a separate copy on ${volume.home} until you delete it.`;
   return volume.homeState === 'away'
     ? `${kept} ${volume.home} is unreachable and may still be writing to the volume.`
     : `${kept} Containers that mount the volume will stop briefly.`;
@@ -190,9 +190,9 @@ export function refuseOlderCell(
 ): void {
   const isOwn = volume !== undefined && !isForeign && backup.at >= volume.createdAt;
   if (cellKnows(words, capabilities.provedCopies) || (isOwn && volume.adopted === undefined)) return;
-  const message = `host ${to} is running an older release that may restore this backup as an empty volume`;
+  const message = `host ${to} is running an older Skep version that may restore this backup as an empty volume`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'cell',
-    hint: 'upgrade that host first with `skep upgrade`, or choose another host with --host HOST',
+    hint: "upgrade that host first with 'skep upgrade', or choose another host with --host HOST",
   });
 }

@@ -48,7 +48,7 @@ export type KeptAsk = z.infer<typeof keptAskSchema>;
 const keptText = `The host retains that data for ${keptDays} days. To list it: skep volume kept`;
 
 export const leavesText = (name: string, folders: readonly string[]): string =>
-  `${name} will leave behind its data in ${folders.join(', ')}. ${keptText}`;
+  `${name} will no longer have access to its data in ${folders.join(', ')}. ${keptText}`;
 
 /** For a row of `listDataBeside`. */
 export const besideText = ({

@@ -9,7 +9,7 @@ const commandsOf = (facts: Partial<PauseFacts>) =>
 
 test('a volume that is too large for its limit gets the figure and the ways that work', () => {
   expect(outlook({}).text).toBe(
-    'If all 5G changes between syncs, as is typical for a database, each sync pauses the containers for about 17 s. This exceeds the limit of 5 s.',
+    'If all 5G changes between syncs, as is typical for a database, each sync pauses the containers for about 17 s. This exceeds the pause limit of 5 s.',
   );
   expect(commandsOf({ betterHome: 'b' })).toEqual([
     'volume standby data --pause-limit 26s --now',
@@ -32,7 +32,7 @@ test.each<[string, Partial<PauseFacts>, string, boolean]>([
   ['a home with snapshots', { canSnapshot: true }, 'rather than their size', false],
   ['a home that is away', { canSnapshot: undefined }, '17 s, unless the host uses XFS or btrfs', true],
   ['a small volume', { bytes: 4_096 }, 'less than 1 s', false],
-  ['the limit alone', { bytes: undefined }, 'About 1.5G can be read within the limit of 5 s', false],
+  ['the limit alone', { bytes: undefined }, 'About 1.5G can be read within the pause limit of 5 s', false],
 ])('the estimate comes from %s', (_name, facts, words, isTooLong) => {
   const { text, advice } = outlook(facts);
   expect([text, advice !== undefined]).toEqual([expect.stringContaining(words), isTooLong]);

@@ -48,7 +48,10 @@ export function pauseOutlook(facts: PauseFacts): PauseOutlook {
   const { text, ms } = estimate(facts);
   if (ms === undefined) return { text };
   if (ms <= limitMs) return { text: `${text} The limit is ${limitText(limitMs)}.` };
-  return { text: `${text} This exceeds the limit of ${limitText(limitMs)}.`, advice: pauseAdvice(facts) };
+  return {
+    text: `${text} This exceeds the pause limit of ${limitText(limitMs)}.`,
+    advice: pauseAdvice(facts),
+  };
 }
 
 /** What has happened says more than the size. Without `ms` there is no figure. */
@@ -81,7 +84,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
   if (bytes === undefined || readMs === undefined) {
     const fitting = formatBytes((limitMs / 1_000) * pauseBytesPerSecond);
     return {
-      text: `The volume's size is not known yet. Each changed file is read in full during the pause${unless}. About ${fitting} can be read within the limit of ${limitText(limitMs)}.`,
+      text: `The volume's size is not known yet. Containers are paused while each changed file is read in full${unless}. About ${fitting} can be read within the pause limit of ${limitText(limitMs)}.`,
     };
   }
   const takes = readMs < 1_000 ? 'less than 1 s' : `about ${secondsText(readMs)}`;
@@ -94,7 +97,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
 /** The ways on from a pause that does not fit. */
 export function pauseAdvice(facts: PauseFacts): Advice {
   const { volume, canSnapshot, betterHome, isInFile } = facts;
-  const replication = 'for a database, use its built-in replication instead of a standby copy';
+  const replication = "for a database, use the database's built-in replication instead of a standby copy";
   return advice(
     ...longerPause(facts),
     ...(canSnapshot === true

@@ -67,6 +67,6 @@ test('only a first copy is refreshed in spite of its long pause, and at once whe
 test('a takeover shows both sizes', () => {
   const copies = [{ volume: 'data', id: 'copy', at, epoch: 1, bytes: 4_096, homeBytes: 38 * 2 ** 20 }];
   expect(takeoverLines({ from: cell('a'), to: cell('b'), copies, warnings: [] }, at, String)).toContain(
-    'The copy contains 4K; a last reported 38M. WARNING: most of the data may be missing from the copy.',
+    'The standby copy contains 4K; a last reported 38M. WARNING: most of the data may be missing from the standby copy.',
   );
 });

@@ -17,25 +17,25 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
       ? [`Writes since ${timeOf(oldest)} will be missing. The data is no longer on ${from}'s disk.`]
       : [
           `Writes from ${timeOf(oldest)} until ${from} was lost at ${timeOf(lostAt)} (${spanOf(lostAt - oldest)}) will be missing.`,
-          `${from} may just be unreachable and still writing. Those writes will be missing too. Power it off if you can.`,
+          `${from} may still be running and writing to the volume. Those writes will also be missing after the failover. Power off that host if you can.`,
         ];
   return [
     ...copies.flatMap((copy) => [
-      `The copy of ${copy.volume} on ${to} is ${spanOf(now - copy.at)} old.`,
+      `The standby copy of ${copy.volume} on ${to} is ${spanOf(now - copy.at)} old.`,
       ...sizeLines(copy, from),
     ]),
     ...loss,
-    `If the data on ${from} becomes available again, Skep keeps it as old copy ${asides}. The copies are not merged.`,
+    `If the data on ${from} becomes available again, Skep retains it separately as ${asides}. It is not merged into the active volume.`,
     ...warnings,
   ];
 }
 
 function sizeLines({ bytes, homeBytes }: Takeover['copies'][number], home: string): string[] {
   if (bytes === undefined || homeBytes === undefined) return [];
-  const sizes = `The copy contains ${sizeText(bytes)}; ${home} last reported ${sizeText(homeBytes)}.`;
+  const sizes = `The standby copy contains ${sizeText(bytes)}; ${home} last reported ${sizeText(homeBytes)}.`;
   return [
     isMuchSmaller(bytes, homeBytes)
-      ? `${sizes} WARNING: most of the data may be missing from the copy.`
+      ? `${sizes} WARNING: most of the data may be missing from the standby copy.`
       : sizes,
   ];
 }

@@ -14,13 +14,13 @@ export function undoLines({ guid, from, to, volumes, warnings }: UndoPlan, now: 
     ...(others.length === 0
       ? []
       : [
-          `  It is also used by ${others.join(', ')}, which will be stopped during the rollback${snapshot ? '. Their writes will be rolled back too' : ''}.`,
+          `  The volume is also used by ${others.join(', ')}, which will be stopped during the rollback${snapshot ? '. Their writes will be rolled back too' : ''}.`,
         ]),
   ]);
   return [
     `${guid} will stop, then restart with definition ${to}${from === to ? '' : ` instead of ${from}`}.`,
     ...ofVolumes,
-    'The newer data stays on disk until you remove it.',
+    'A copy of the current data stays on disk until you delete it.',
     ...warnings.map((text) => `Warning: ${text}`),
   ];
 }

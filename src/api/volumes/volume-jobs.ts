@@ -30,7 +30,7 @@ export function refuseMoreOldCopies(volume: Volume): void {
     'InvalidRequest',
     `volume ${text} has ${length} old copies (the limit is ${oldCopiesMax})`,
     {
-      hint: `list them with \`skep volume show ${text}\`, and remove any you no longer need: skep volume rm ${text}@EPOCH`,
+      hint: `list the copies with 'skep volume show ${text}', and remove any you no longer need: skep volume rm ${text}@EPOCH`,
     },
   );
 }

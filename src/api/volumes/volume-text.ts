@@ -63,7 +63,7 @@ export function setName(volume: Volume, set: DataSet): string {
 }
 
 export function setPlace({ kind, cellId, before }: DataSet): string {
-  const snapshot = before ? `snapshot taken before definition ${before.to} of ${before.lrp}` : 'snapshot';
+  const snapshot = before ? `snapshot taken before version ${before.to} of ${before.lrp}` : 'snapshot';
   const what = { standby: 'standby copy', snapshot, aside: 'old copy' }[kind];
   return `${what} on ${cellId}`;
 }
@@ -88,7 +88,7 @@ export function inUse(
     first?.kind === 'task'
       ? `skep ${first.isSchedule ? 'schedule rm' : 'task cancel'} ${first.guid}`
       : `skep rm ${first?.guid}, or skep update ${first?.guid} --volume-rm ${first?.path}`;
-  const usual = first === undefined ? 'try again when it has stopped' : `first run: ${end}`;
+  const usual = first === undefined ? 'try again when the workload has stopped' : `first run: ${end}`;
   return new SkepError('ResourceConflict', `volume ${text} is in use by ${names.join(', ')}`, {
     hint: isAway
       ? `if the data is permanently lost, start over with an empty volume: skep volume rm --lost ${text}`
@@ -110,7 +110,7 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
   const sentences = [
     `This removes volume ${text}${home === undefined || adopted?.set === volume.data ? '' : ` and deletes ${data} on ${home}`}${isAway ? ' if that host reconnects' : ''}.`,
     adopted &&
-      `Docker volume ${adopted.name} on ${adopted.cellId} is not deleted, and \`skep up\` would reuse it. To delete it, run on that host: docker volume rm ${adopted.name}`,
+      `Docker volume ${adopted.name} on ${adopted.cellId} is not deleted, and 'skep up' would reuse it. To delete it, log in to that host and run: docker volume rm ${adopted.name}`,
     driver && "Files in the volume driver's storage are not deleted.",
     copy && `This also deletes the copy on ${copy.cellId}, last synced ${spanOf(now - copy.at)} ago.`,
     copy && isLost && `To fail over to that copy instead: skep volume takeover ${text}`,

@@ -167,7 +167,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'gauge',
     labels: ['domain'],
-    help: '1 for each domain marked as fresh (its desired state is up to date) through the API. Limited to 1,000 series.',
+    help: '1 for each domain (group of services) whose desired state an API client has marked as up to date. Limited to 1,000 series.',
   },
   skep_server_replica_revision: {
     part: 'server',
@@ -191,7 +191,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'gauge',
     labels: ['code', 'subject', 'severity'],
-    help: '1 for each problem that warrants an alert. Side effects of other problems or of planned changes are excluded. Each code and severity reports up to 100 subjects; any others are grouped under the subject *.',
+    help: '1 for each problem that triggers an alert, excluding side effects of other problems or planned changes. Limited to 100 affected resources per code and severity; the rest share the subject label *.',
   },
   skep_lrp_instances_desired: {
     part: 'server',
@@ -387,7 +387,7 @@ export const metricCatalogue = {
     part: 'cell',
     type: 'gauge',
     labels: ['state'],
-    help: 'Servers known to this host: live (connected) or lost.',
+    help: 'Number of servers known to this host, by connection state: live (connected) or lost.',
   },
   skep_cell_registered: {
     part: 'cell',

@@ -66,7 +66,7 @@ function notPinned(address: string): SkepError {
     'Unauthenticated',
     `the server at ${address} does not belong to the cluster that issued this token`,
     {
-      hint: "check the server's address. If the CAs were rotated (`skep cert rotate-ca`) after the token was issued, create a new token. Otherwise, someone may be intercepting the connection. The token was not sent",
+      hint: "check the server's address. If the CAs were rotated ('skep cert rotate-ca') after the token was issued, create a new token. Otherwise, someone may be intercepting the connection. The token was not sent",
     },
   );
 }

@@ -70,7 +70,7 @@ export function addCommand(host: Host): Command {
       "email sender (default: the SMTP user, or skep@DOMAIN using the recipient's domain)",
     )
     .option('--ca <file>', 'trust the private CA in this file, for this channel only')
-    .option('--replace', 'replace the channel with the same --name, including all its options')
+    .option('--replace', 'overwrite the existing channel with this --name, resetting any options you omit')
     .option('--no-test', 'skip the test message')
     .details(manual)
     .plannable()
@@ -110,7 +110,7 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
       await printData(cli, { name: channel.name, kind, shown: channel.shown, signingKey, test });
   }
   if (test?.failure === undefined) return 0;
-  cli.warn(`The channel was saved. To try again: skep alert test ${channel.name}`);
+  cli.warn(`The channel was saved. To send another test message: skep alert test ${channel.name}`);
   cli.warn(`To correct the channel's settings: skep alert add URL --name ${channel.name} --replace`);
   return 1;
 }

@@ -108,7 +108,7 @@ test.each([
   ['alert add smtp://me:s3cret@127.0.0.1', 2, 'add --to ADDRESS'],
   ['alert add http://127.0.0.1/s3cret --heartbeat http://127.0.0.1/s3cret2', 2, 'each channel or heartbeat'],
   ['alert add http://127.0.0.1/s3cret --type pager', 2, 'webhook'],
-  ['alert add http://127.0.0.1/s3cret --heartbeat --app shop', 2, 'cannot have filters'],
+  ['alert add http://127.0.0.1/s3cret --heartbeat --app shop', 2, 'alert filters do not apply'],
   ['alert add --from-file missing', 2, '--from-file'],
   ['alert add', 2, 'the URL is missing'],
   ['alert test', 3, 'skep alert add URL'],

@@ -55,6 +55,8 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   if (isData(cli)) await printData(cli, { name, revision });
   cli.note(`Removed channel ${name}.`);
   if (channel?.kind === 'heartbeat')
-    cli.note('Also remove the check from your monitoring service, or it will report an outage.');
+    cli.note(
+      'Also remove the heartbeat check from your monitoring service, or that service will report an outage.',
+    );
   else if (reachesNobody(channels.filter((one) => one !== channel))) cli.warn(`Warning: ${noChannelText}.`);
 }

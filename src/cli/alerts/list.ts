@@ -19,8 +19,8 @@ import type { Host } from '../io.ts';
 export function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list channels, active alerts and mutes')
-    .description('Lists alert channels and their health, active alerts, and mutes.')
+    .summary('list channels, active alerts and mute rules')
+    .description('Lists alert channels and their health, active alerts, and mute rules.')
     .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);

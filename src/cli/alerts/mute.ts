@@ -60,9 +60,9 @@ async function mute(cli: Cli, target: string | undefined, flags: Flags): Promise
 
 export function unmuteCommand(host: Host): Command {
   const command = new Command('unmute')
-    .summary('unmute alerts before the mute expires')
-    .description('Unmutes alerts before the mute expires.')
-    .argument('[target]', 'what to unmute, as shown by `skep alert ls` (default: everything)')
+    .summary('unmute alerts before their mute period ends')
+    .description('Unmutes alerts before their mute period ends.')
+    .argument('[target]', "what to unmute, as shown by 'skep alert ls' (default: everything)")
     .plannable()
     .action((target: string | undefined) => runCli(host, command, (cli) => unmute(cli, target)));
   return withGlobals(command);

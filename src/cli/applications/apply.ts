@@ -134,7 +134,7 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
   if (error instanceof SkepError && (error.field === 'only' || error.field === 'keep'))
     throw new SkepError(
       'Unavailable',
-      "the server is running an older release that cannot update a subset of an application's services",
+      "the server is running an older Skep version that cannot update a subset of an application's services",
       {
         hint: "upgrade the server with 'skep upgrade'. Until then, omit service names and pass --profile for every profile that is running",
       },
@@ -144,7 +144,7 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
     if (!(cause instanceof SkepError) || cause.code !== 'ResourceNotFound') return;
     throw new SkepError(
       'Unavailable',
-      'the server is running an older release that does not support applications',
+      'the server is running an older Skep version that does not support applications',
       {
         hint: 'upgrade the server: skep upgrade',
       },

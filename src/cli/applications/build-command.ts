@@ -26,7 +26,7 @@ function callOf(build: Build, { folder, platform = dockerPlatform(process.arch) 
 export function commandWarning(build: Build, where: Where): string {
   const { words, directory } = callOf(build, where);
   const line = words.map(shellWord).join(' ');
-  return `to build ${build.service}, skep up will run this command from the Compose file on your machine, as your user, in ${directory}: ${line}`;
+  return `to build ${build.service}, 'skep up' will run a command from the Compose file on this machine with your permissions. It runs in ${directory}: ${line}`;
 }
 
 export async function runBuildCommand(cli: Cli, build: Build, where: Where): Promise<void> {

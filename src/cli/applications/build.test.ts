@@ -208,7 +208,7 @@ test('a missing Dockerfile is a reason to name other builders', async () => {
 test('a command of the file is in the plan, and runs only when somebody agrees', async () => {
   write(withBuilder(`[/bin/sh, -c, 'echo "$$0 $$1" >../ran; exit 3', '{image}', '{platform}', "\\e[2J\\n"]`));
   const warning =
-    /run this command from the Compose file on your machine, as your user, in .*\/web: \/bin\/sh -c .* shop-web:skep-build/;
+    /run a command from the Compose file on this machine with your permissions\. It runs in .*\/web: \/bin\/sh -c .* shop-web:skep-build/;
   const args = ['up', '--plan', '-o', 'json', '-f', at('compose.yml'), 'shop'];
   const { warnings } = JSON.parse((await fixture.skep(args, { env: { PATH: top } })).out);
   expect(warnings).toContainEqual(expect.stringMatching(warning));

@@ -176,7 +176,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   if (pushed?.id !== undefined && pushed.id === (await pushedAs(cli, before))?.id) return before;
   if (/:built-[a-f\d]{12}$/.test(before))
     cli.note(
-      `The image for ${service} was built by an older Skep release that did not record a hash of the source files. The image may be replaced once even if those files are unchanged.`,
+      `The image for ${service} was built by an older Skep version that did not record a hash of the source files. The image may be replaced once even if those files are unchanged.`,
     );
   return name;
 }

@@ -26,7 +26,7 @@ Examples:
 export function exportCommand(host: Host): Command {
   const command = new Command('export')
     .description('Prints a running application as a Compose file.')
-    .argument('<app>', 'application name, as shown by `skep apps`')
+    .argument('<app>', "application name, as shown by 'skep apps'")
     .details(manual)
     .action((name: string) => runCli(host, command, (cli) => write(cli, name)));
   return withGlobals(command);
@@ -51,11 +51,11 @@ async function write(cli: Cli, name: string): Promise<undefined> {
   let text = spec === undefined ? exportLrps(name, byHand) : exportApplication(await withBackups(cli, spec));
   if (spec === undefined) {
     cli.warn(
-      `These services were created manually: ${names}. Deploying this file creates services named ${name}_SERVICE, so remove the old ones first. Their routes are not exported.`,
+      `These services were created manually: ${names}. Deploying this file creates services named ${name}_SERVICE, so remove the original services first. Their routes are not exported.`,
     );
   } else if (byHand.length > 0) {
     cli.warn(
-      `These services were created manually and are exported only as comments: ${names}. \`skep up\` does not change them.`,
+      `These services were created manually and are exported only as comments: ${names}. 'skep up' does not change them.`,
     );
     text += `\n# These services were created manually:\n${describe(name, byHand).replace(/^(?=.)/gm, '# ')}`;
   }

@@ -52,7 +52,9 @@ async function wantsRefill(cli: Cli, domain: string, name: string, path: string)
   const question = `Replace the data in volume ${text} with the contents of ${path}? A copy of the previous data is retained. [y/N]`;
   if (cli.flags.yes !== true && mayAsk(cli) && /^y(es)?$/i.test(await askFor(cli, question, '--refill')))
     return true;
-  cli.warn(`Volume ${text} keeps its data. To replace it with ${path}: skep up --refill ${name}`);
+  cli.warn(
+    `Volume ${text} keeps its current data. To replace the data with the contents of ${path}: skep up --refill ${name}`,
+  );
   return false;
 }
 

@@ -120,7 +120,7 @@ async function tellEnd(
   if (lrp?.rollout?.data !== undefined) cli.warn(`Warning: ${lrp.rollout.data}`);
   const isMixed = apply.steps.some(({ state, action }) => state === 'done' && action !== 'keep');
   if (apply.kind !== 'down' && isMixed && history.some(({ outcome }) => outcome === 'done'))
-    cli.warn(`  hint: completed steps remain in effect. To undo them: skep rollback --app ${name}`);
+    cli.warn(`  hint: completed steps remain in effect. To roll them back: skep rollback --app ${name}`);
   return exitCodes.failed;
 }
 

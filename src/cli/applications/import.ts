@@ -25,7 +25,7 @@ role.`,
     name: 'docker',
     what: 'project or container',
     summary: 'generate a Compose file for each project and container on this host',
-    more: "If you still have a project's Compose file, you can pass it directly to `skep up`.",
+    more: "If you still have a project's Compose file, you can pass it directly to 'skep up'.",
     run: importDocker,
   },
 ];

@@ -16,7 +16,7 @@ export function defaultLines(project: Project, { services }: ApplicationSpec): s
   );
   return [
     services.length > 1 &&
-      'Unlike Compose, Skep blocks undeclared ports between services. To open one: expose: [PORT]',
+      'Unlike Compose, Skep blocks traffic between services on undeclared ports. To declare a port, add "expose: [PORT]" to the service',
     isRestarted &&
       'Unlike Compose, Skep restarts failed instances by default. To disable this: restart: "no"',
     services.some(({ lrp }) => lrp.noRestart) &&

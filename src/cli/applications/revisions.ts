@@ -57,7 +57,7 @@ function oneServiceText({ services }: ApplicationView): string | undefined {
   const changed = services.filter(({ definition = 1 }) => definition > 1).map(({ guid }) => guid);
   if (changed.length === 0) return undefined;
   const which = changed.length === 1 ? changed[0] : `NAME (${someOf(changed, 5)})`;
-  return `to undo the last change to a single service: skep rollback ${which}`;
+  return `to roll back the last change to a single service: skep rollback ${which}`;
 }
 
 export async function rollBackApplication(

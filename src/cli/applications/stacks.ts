@@ -124,7 +124,7 @@ async function finish(
   );
   const hasSecrets = await takeSecrets(cli, secrets);
   cli.note(
-    `Review each file, then migrate the applications one at a time: skep up -f ${results[0]?.path} --take-over`,
+    `Review each generated Compose file, then migrate the applications one at a time: skep up -f ${results[0]?.path} --take-over`,
   );
   return networks && hasSecrets && results.every(({ isWritten }) => isWritten)
     ? exitCodes.done
@@ -215,7 +215,7 @@ async function take(
   { client, signal, note }: Cli,
   { name, holders }: SwarmSecret,
 ): Promise<string | undefined> {
-  let why = 'no running container on a Skep host uses it';
+  let why = 'no running container on a Skep host uses the secret';
   for (const holder of holders.slice(0, 3)) {
     try {
       const body = { ...holder, cellId: holder.cellId as CellId };

@@ -149,7 +149,7 @@ class TakeOver {
     if ((await this.#applyAgain(this.#scene.spec, 'finish the migration', [], quiet)) !== exitCodes.done)
       return exitCodes.partial;
     this.#cli.note(
-      `${this.#spec.name} is now running on Skep. Do not redeploy the old version: it would write to the same volumes.`,
+      `${this.#spec.name} is now running on Skep. Do not redeploy it with Docker: both deployments would write to the same volumes.`,
     );
     this.#tellWayBack(this.#cli.note);
     return await applicationInForce(this.#cli, { name: this.#spec.name, routes: [] });
@@ -232,7 +232,7 @@ class TakeOver {
     const request = { params: { name: this.#spec.name }, body };
     const limits = { signal: cli.signal, deadlineMs: surveyDeadlineMs };
     await follow(cli, {
-      what: 'the shutdown of the old services',
+      what: 'the shutdown of the original Docker services',
       howToWatch: 'docker ps',
       everyMs: lookEveryMs,
       ask: () => cli.client.call('planApplication', request, limits).then(() => undefined, refusalOf),
@@ -259,7 +259,9 @@ class TakeOver {
         ask: async () =>
           obstacleOf(names, await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal })),
         isDone: (why, waitedMs) => why === '' || waitedMs > certificateMs,
-        news: whenChanged((why: string) => why && `The old services are still running because ${why}`),
+        news: whenChanged(
+          (why: string) => why && `The original Docker services are still running because ${why}`,
+        ),
       },
     );
     if (obstacle !== '') return false;
@@ -276,7 +278,7 @@ class TakeOver {
     await new OldServices(steady, this.#move.project, this.#spec).stop(holders);
     return await this.#applyAgain(
       inOneStep(this.#spec),
-      'take over ports from the old services',
+      'take over ports from the original Docker services',
       holders,
       steady,
     );

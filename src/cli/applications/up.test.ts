@@ -44,7 +44,7 @@ test('--plan ends with 11 and changes nothing, and without a terminal it needs -
 
 test('the plan says once that undeclared ports are closed, and that changes no status', async () => {
   const text = 'services: { web: { image: "web:1" }, db: { image: "db:1" } }';
-  const line = /Skep blocks undeclared ports/g;
+  const line = /Skep blocks traffic between services on undeclared ports/g;
   expect((await up('--plan', text)).out.match(line)).toHaveLength(1);
   expect(await up('--check', text)).toMatchObject({ code: 0, err: expect.stringMatching(line) });
 });

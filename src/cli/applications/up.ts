@@ -59,9 +59,12 @@ export function upCommand(host: Host): Command {
     );
   withFileOptions(command)
     .option('-p, --project-name <name>', 'application name; all arguments are then treated as services')
-    .option('--check', 'validate and print the configuration offline; exit with 0 if it is fully supported')
+    .option(
+      '--check',
+      'validate and print the configuration offline; exit with status 0 if Skep supports every option',
+    )
     .addOption(
-      new Option('--plan', 'preview the changes; exit with 11 if there are any, or 0 if not').alias(
+      new Option('--plan', 'preview the changes; exit with status 11 if there are any, or 0 if not').alias(
         '--dry-run',
       ),
     )
@@ -77,7 +80,7 @@ export function upCommand(host: Host): Command {
     )
     .option(
       '--pause-limit <time>',
-      'fail if --rehearse would pause containers for longer than this (default: 15s)',
+      'fail if --rehearse would pause the live containers for longer than this (default: 15s)',
       (text) => parseWithin('--pause-limit', text, '1h'),
     )
     .option('--message <text>', 'message to record in the deployment history')

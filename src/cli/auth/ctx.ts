@@ -73,7 +73,7 @@ async function list(cli: Cli): Promise<void> {
     ],
     rows,
     nameOf: (row) => row.name,
-    none: 'No contexts. Add one with `skep ctx add FILE`.',
+    none: "No contexts. Add one with 'skep ctx add FILE'.",
   });
 }
 
@@ -104,7 +104,7 @@ function addCommand(host: Host): Command {
     .alias('create')
     .summary('import a context file')
     .description('Imports a context file. The first context you import becomes the current one.')
-    .argument('<file>', 'file created by `skep user add`')
+    .argument('<file>', "file created by 'skep user add'")
     .option('--name <name>', 'context name (default: the cluster ID)')
     .action((file: string, flags: { name?: string }) =>
       offline(host, command, ({ io, note }) => {
@@ -173,7 +173,7 @@ function nameOrCurrent({ flags, io }: Cli, given: string | undefined): string {
   const name = given ?? flags.context ?? (io.env['SKEP_CONTEXT'] || io.contexts.current);
   if (name !== undefined) return name;
   throw new SkepError('ResourceNotFound', 'no current context is set', {
-    hint: 'list contexts with `skep ctx ls`',
+    hint: "list contexts with 'skep ctx ls'",
   });
 }
 

@@ -48,7 +48,7 @@ test.skipIf(because(noRoot))('the doctor refuses such a user, and blames no agen
 
 test.skipIf(because(noRoot))('a refusal names the smallest user that would do', async () => {
   const { skep, env } = await withUser();
-  expect((await skep(['export', 'shpo'], false, env)).err).toContain('Other applications');
+  expect((await skep(['export', 'shpo'], false, env)).err).toContain('other applications');
   const { out } = await skep(['user', 'add', 'eye', '--app', 'shop', '--role', 'viewer'], true);
   const { err } = await skep(['export', 'shop'], false, { SKEP_CONTEXT_DATA: out });
   expect(err).toContain('--app shop --role operator');

@@ -111,7 +111,7 @@ function abortCommand(host: Host): Command {
     .alias('abort')
     .summary('roll back to the old CAs')
     .description(
-      'Rolls back to the old CAs. If the new CAs have already signed a certificate, run `skep cert rotate-ca finish` afterwards to remove them.',
+      "Rolls back to the old CAs. If the new CAs have already signed a certificate, run 'skep cert rotate-ca finish' afterwards to remove them.",
     )
     .plannable()
     .action(() =>
@@ -151,7 +151,7 @@ function standing(rotation: Rotation, now: number): string[] {
     lines.push(`Down:       ${listed(away)} (skipped; hosts that miss the rotation must rejoin)`);
   if (users.length > 0)
     lines.push(
-      `Users:      ${listed(users)} (not renewed yet; each certificate renews when its user next runs a command)`,
+      `Users:      ${listed(users)} (certificates not renewed yet; each renews when its user next runs a command)`,
     );
   if (tokens.length > 0)
     lines.push(`Tokens:     ${listed(tokens)} (invalidated when you finish the rotation)`);

@@ -119,7 +119,7 @@ function revokeCommand(host: Host): Command {
     .description(
       'Revokes a token so that it can no longer be used. Hosts that have already joined are not affected.',
     )
-    .argument('<id>', 'token ID, as shown by `skep token ls`')
+    .argument('<id>', "token ID, as shown by 'skep token ls'")
     .plannable()
     .action((id: string) =>
       runCli(host, command, async (cli) => {

@@ -24,7 +24,7 @@ Examples:
 
 export function confirmLossCommand(host: Host): Command {
   const command = new Command('confirm-loss')
-    .summary('confirm a mass host failure')
+    .summary('confirm that unreachable hosts are down, and reschedule their instances')
     .description(
       'Confirms that hosts that became unreachable at the same time are down, so that Skep reschedules their instances.',
     )
@@ -133,7 +133,7 @@ Example:
 
 export function brainCommand(host: Host): Command {
   return new Command('brain')
-    .description('Tells the scheduler to replace instances after a mass host failure.')
+    .description('Tells the scheduler to replace instances after many hosts have failed at once.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(settingsCommand(host).hide())
     .addCommand(confirmLossCommand(host))

@@ -57,7 +57,7 @@ export function cellCordonCommand(host: Host): Command {
     .plannable()
     .action((cells: string[], { reason }: { reason: string }) =>
       runCli(host, command, (cli) =>
-        setEach(cli, cells, 'is cordoned: nothing new will be scheduled there.', (id) =>
+        setEach(cli, cells, 'is cordoned: no new workloads will be scheduled there.', (id) =>
           cli.client.call('cordonCell', { params: { id }, body: { reason } }, { signal: cli.signal }),
         ),
       ),

@@ -90,7 +90,7 @@ type SortColumn = 'cpuPercent' | 'memoryMb';
 function columnOf(order: TopOrder): SortColumn {
   if (order === 'cpu') return 'cpuPercent';
   if (order === 'memory') return 'memoryMb';
-  throw new SkepError('InvalidRequest', `--sort ${order}: --all can only sort by cpu or memory`, {
+  throw new SkepError('InvalidRequest', `--sort ${order}: with --all, you can only sort by cpu or memory`, {
     field: '--sort',
     hint: `specify a service: skep top NAME --sort ${order}`,
   });

@@ -60,9 +60,13 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
 /** The route itself names only cells that it cannot find. */
 const explained = (error: unknown): unknown =>
   error instanceof SkepError && error.code === 'ResourceNotFound' && error.field === undefined
-    ? new SkepError('Unavailable', 'the server is running an older release that does not store metrics', {
-        hint: 'skep upgrade',
-      })
+    ? new SkepError(
+        'Unavailable',
+        'the server is running an older Skep version that does not store metrics',
+        {
+          hint: 'skep upgrade',
+        },
+      )
     : error;
 
 const refusal = (field: string, message: string): SkepError =>

@@ -42,7 +42,7 @@ period. Over a period, CPU% is the average, PEAK% is the busiest minute and MEM 
 maximum. --every, --host, --volumes and --routes default to the last hour. Specify times as
 03:12, 2h (ago) or 2026-11-21T03:12.
 
-If a host is down, unresponsive or running too old a release, the command reports it and
+If a host is down, unresponsive or running an older Skep version, the command reports it and
 exits with status ${exitCodes.partial}.
 
 Examples:
@@ -82,8 +82,8 @@ export function topCommand(host: Host): Command {
     .addOption(
       new Option('--host <name>', 'show the instances and tasks that ran on this host').formerly('--cell'),
     )
-    .option('--volumes', 'show volume sizes; NAME selects a volume')
-    .option('--routes', 'show route requests, errors and latency; NAME selects a route')
+    .option('--volumes', 'show volume sizes; pass NAME to show a single volume')
+    .option('--routes', 'show route requests, errors and latency; pass NAME to show a single route')
     .addOption(choiceOption('--sort <by>', 'sort order', topOrders).default('cpu'))
     .details(manual)
     .action((name: string | undefined, flags: Flags) =>

@@ -43,7 +43,7 @@ export function consoleCommand(host: Host): Command {
     .usage('[OPTIONS] NAME[/INDEX] [-- COMMAND ARGUMENTS…]')
     .argument('[name]', 'service, task or NAME/INDEX')
     .argument('[command...]', 'command to run (default: a login shell)')
-    .option('--session <id>', 'reattach to a session listed by skep console ls')
+    .option('--session <id>', "reattach to a session listed by 'skep console ls'")
     .option('--watch', 'with --session, attach in read-only mode')
     .option('--user <user>', "run as this user (default: the instance's user)")
     .details(manual)
@@ -110,6 +110,6 @@ function sessionId(text: string): string {
   if (parsed.success) return parsed.data;
   throw new SkepError('InvalidRequest', `--session: invalid console ID "${escapeText(text)}"`, {
     field: '--session',
-    hint: 'IDs look like host-4.x7f3k2. To list them: skep console ls',
+    hint: 'session IDs look like host-4.x7f3k2. To list them: skep console ls',
   });
 }

@@ -146,7 +146,7 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
   if (args.length === 0 && !isShell && flags.interactive !== true && !flags.T) {
     throw new SkepError('InvalidRequest', 'a command is required when there is no terminal', {
       field: 'command',
-      hint: `run skep exec ${escapeText(name)} -- COMMAND, or use -i to read a script from standard input`,
+      hint: `run 'skep exec ${escapeText(name)} -- COMMAND', or use -i to read a script from standard input`,
     });
   }
   const tty = flags.tty === true || isShell;

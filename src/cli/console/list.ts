@@ -26,7 +26,7 @@ export function consoleCloseCommand(host: Host): Command {
   const command = new Command('close')
     .summary('close a console')
     .description('Closes a console and terminates its process.')
-    .argument('<id>', 'console ID, as shown by `skep console ls`')
+    .argument('<id>', "console ID, as shown by 'skep console ls'")
     .details(closeManual)
     .action((id: string) => runCli(host, command, (cli) => close(cli, id)));
   return withGlobals(command);
@@ -63,7 +63,7 @@ export function consoleListCommand(host: Host): Command {
 
 async function list(cli: Cli, name: string | undefined, cell: string | undefined): Promise<number> {
   if (name !== undefined && cell !== undefined) {
-    throw new SkepError('InvalidRequest', 'use either NAME or --host, not both', { field: '--host' });
+    throw new SkepError('InvalidRequest', 'specify either NAME or --host, not both', { field: '--host' });
   }
   const wanted = name === undefined ? undefined : await lrpConsoles(cli, name);
   const cells = wanted?.cells ?? (cell === undefined ? await allCells(cli) : [cell as CellId]);

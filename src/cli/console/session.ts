@@ -102,7 +102,7 @@ async function joinSession(cli: Cli, socket: Socket, options: JoinOptions): Prom
   for (const note of notes) cli.warn(`-- ${note} --`);
   if (!hasEnded && id !== '' && !isWatching) {
     if (code === exitCodes.transport)
-      cli.warn('-- your last keystrokes may not have arrived: check the command line before you continue --');
+      cli.warn('-- your last keystrokes may have been lost: check the command line before you continue --');
     cli.note(`-- detached from ${name}; the console is still running. To reattach within ten minutes:`);
     cli.note(`skep console --session ${id}`);
   }

@@ -81,7 +81,7 @@ class Packer {
       const { bytesRead } = await file.read(chunk, 0, chunk.length, at);
       if (bytesRead === 0)
         throw new SkepError('ResourceConflict', `${path} was truncated during the copy`, {
-          hint: 'try again when nothing is writing to it',
+          hint: 'try again when no process is writing to the file',
         });
       at += bytesRead;
       tally.bytes += bytesRead;

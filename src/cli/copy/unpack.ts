@@ -198,5 +198,7 @@ async function merge(
   }
   if (!isDirectory && (there.isFile() || there.isSymbolicLink())) return await move(from, to);
   const message = `cannot overwrite ${to} with a ${isDirectory ? 'directory' : 'file'}`;
-  throw new SkepError('ResourceExists', message, { hint: 'remove it first, or choose another destination' });
+  throw new SkepError('ResourceExists', message, {
+    hint: 'remove the existing path first, or choose another destination',
+  });
 }

@@ -72,31 +72,33 @@ const deeds = {
   },
   restart: {
     ...change('restart'),
-    host: { hint: 'to reboot it: skep host reboot NAME' },
-    schedule: { hint: 'to run it now: skep schedule run NAME' },
+    host: { hint: 'to reboot the host: skep host reboot NAME' },
+    schedule: { hint: 'to run the job now: skep schedule run NAME' },
   },
   stop: {
     ...change('stop'),
-    task: { hint: 'to cancel it: skep cancel task:NAME' },
-    host: { hint: 'to move its workloads to other hosts: skep host drain NAME' },
+    task: { hint: 'to cancel the task: skep cancel task:NAME' },
+    host: { hint: "to move the host's workloads to other hosts: skep host drain NAME" },
     schedule: { hint: 'to suspend future runs: skep pause schedule:NAME' },
   },
   start: {
     ...change('start'),
-    host: { hint: 'to return it to service: skep host undrain NAME' },
-    schedule: { hint: 'to run it now: skep schedule run NAME. To resume it: skep resume schedule:NAME' },
+    host: { hint: 'to return the host to service: skep host undrain NAME' },
+    schedule: {
+      hint: 'to run the job now: skep schedule run NAME. To resume the schedule: skep resume schedule:NAME',
+    },
   },
   pause: {
     lrp: 'pause lrp:NAME',
     schedule: 'schedule pause NAME',
     app: 'app pause NAME',
-    host: { hint: 'to mark it as unschedulable: skep host cordon NAME' },
+    host: { hint: 'to mark the host as unschedulable: skep host cordon NAME' },
   },
   resume: {
     lrp: 'resume lrp:NAME',
     schedule: 'schedule resume NAME',
     app: 'app resume NAME',
-    host: { hint: 'to mark it as schedulable: skep host uncordon NAME' },
+    host: { hint: 'to mark the host as schedulable: skep host uncordon NAME' },
   },
   cancel: {
     lrp: 'cancel lrp:NAME',

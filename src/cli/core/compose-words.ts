@@ -70,19 +70,20 @@ const commands: Readonly<Record<string, string>> = {
   compose: "omit \"compose\": run 'skep up' or 'skep logs' in the directory that contains your Compose file",
   config:
     "use 'skep up --check' to print the parsed configuration, or 'skep export NAME' to print the deployed configuration",
-  create: 'use skep up to create and start services, or skep up --plan for a preview',
-  env: "use 'skep update NAME --env KEY=VALUE' to set an environment variable, or 'skep edit NAME' to edit them all",
-  get: 'to list resources, use skep ps, skep apps, skep hosts or skep volumes',
+  create: "use 'skep up' to create and start services, or 'skep up --plan' for a preview",
+  env: "use 'skep update NAME --env KEY=VALUE' to set an environment variable, or 'skep edit NAME' to edit all variables",
+  get: "to list resources, use 'skep ps', 'skep apps', 'skep hosts' or 'skep volumes'",
   kill: "use 'skep stop NAME' to stop a service. To send a signal: skep exec NAME kill -HUP 1",
-  ls: 'use skep apps to list applications, or skep ps to list services',
+  ls: "use 'skep apps' to list applications, or 'skep ps' to list services",
 
   port: "use 'skep services' to list ports, or 'skep forward NAME PORT' to access one locally",
   pull: "use 'skep up --pull' to pull and deploy newer images",
   push: "'skep up' pushes the images it builds to the hosts. For other images, use 'skep image push IMAGE'",
   rollout:
-    'use skep history, rollback, restart, pause or resume. To follow an update: skep update --watch NAME',
-  service: 'use skep run, ps, update or rm to manage services',
-  stack: 'use skep up -f FILE to deploy a stack, skep apps to list stacks, and skep down NAME to remove one',
+    "use 'skep history', 'skep rollback', 'skep restart', 'skep pause' or 'skep resume'. To follow an update: skep update --watch NAME",
+  service: "use 'skep run', 'skep ps', 'skep update' or 'skep rm' to manage services",
+  stack:
+    "use 'skep up -f FILE' to deploy a stack, 'skep apps' to list stacks, and 'skep down NAME' to remove one",
   system: "'skep volumes' and 'skep images' show disk usage, and 'skep image prune' removes unused images",
   unpause:
     "Skep has no command to pause or unpause containers. To start a stopped service, use 'skep start NAME'",

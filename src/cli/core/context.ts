@@ -62,7 +62,7 @@ export function withOwnServers(context: Context, own: readonly string[]): Contex
 export function parseContext(
   text: string,
   from: string,
-  hint = 'create a context file with `skep user add NAME --role ROLE --file FILE`',
+  hint = "create a context file with 'skep user add NAME --role ROLE --file FILE'",
 ): Context {
   let json: unknown;
   try {

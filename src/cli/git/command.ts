@@ -40,7 +40,7 @@ export function appCommand(host: Host): Command {
   };
   const order = (word: 'sync' | 'resume') => async (cli: Cli, name: string, flags: ApplyFlags) =>
     await untilSettled(cli, await steer(cli, name, word), flags);
-  const again = 'This reverts manual changes and retries a failed commit.';
+  const again = 'This reverts manual changes and redeploys a commit whose deployment failed.';
   const waiting = [
     about(
       'approve',
@@ -48,7 +48,7 @@ export function appCommand(host: Host): Command {
       'Shows the plan for the commit that is awaiting approval, and deploys it once you confirm.',
       approve,
     )
-      .option('--plan', 'preview the changes; exit with 11 if there are any, or 0 if not')
+      .option('--plan', 'preview the changes; exit with status 11 if there are any, or 0 if not')
       .option('--delete-data', 'discard data in anonymous volumes without prompting'),
     about(
       'sync',

@@ -23,7 +23,7 @@ export async function followsOf(cli: Cli): Promise<FollowView[]> {
     if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
     throw new SkepError(
       'Unavailable',
-      'the server is running an older release that does not support Git deployments',
+      'the server is running an older Skep version that does not support Git deployments',
       {
         hint: 'upgrade the server: skep upgrade',
       },
@@ -36,13 +36,13 @@ export async function findFollow(cli: Cli, name: string): Promise<FollowView> {
   const view = (await followsOf(cli)).find((one) => one.name === name);
   if (view !== undefined) return view;
   throw new SkepError('ResourceNotFound', `${name} does not track a Git repository`, {
-    hint: 'list tracked repositories with `skep app status`, or add one with `skep app follow`',
+    hint: "list tracked repositories with 'skep app status', or add one with 'skep app follow'",
   });
 }
 
 export function statusCommand(host: Host): Command {
   const command = new Command('status')
-    .summary('show the deployed commit and any pending or failed ones')
+    .summary('show the deployed commit and any pending or failed deployments')
     .description('Lists tracked repositories. With NAME, shows the settings, deploy key and detailed status.')
     .argument('[name]', 'application name')
     .action((name: string | undefined) =>

@@ -100,7 +100,7 @@ test.each([
 });
 
 test.each([
-  ['restart h3', 3, 'to reboot it: skep host reboot h3'],
+  ['restart h3', 3, 'to reboot the host: skep host reboot h3'],
   ['stop shop/data -y', 3, 'that mount the volume: skep stop shop_db'],
   ['cancel dum', 3, 'did you mean "dump"'],
   ['pause web', 3, "use 'skep stop shop_web' to stop"],

@@ -66,7 +66,7 @@ export function editCommand(host: Host): Command {
         if (named.index === undefined) return await edit(cli, await lrpText(cli, named.name, flags), flags);
         throw new SkepError(
           'InvalidRequest',
-          'cannot edit a single instance: all instances of a service share one definition',
+          'cannot edit a single instance: all instances of a service share the same configuration',
           {
             hint: `skep edit ${named.name}`,
           },
@@ -101,7 +101,7 @@ async function editUntilReadable(cli: Cli, editable: Editable, draft: { text: st
   const editor = editorOf(cli.io.env);
   if (editor === 'vi' && cli.io.stdin.isTTY !== true)
     throw new SkepError('InvalidRequest', 'the editor needs a terminal', {
-      hint: 'in a script, use skep update or skep up',
+      hint: "in a script, use 'skep update' or 'skep up'",
     });
   for (let shown = draft.text; ; ) {
     const saved = withoutProblem((await editText(editor, shown, '.yaml')) ?? shown);

@@ -46,7 +46,7 @@ export const anyNameVerbs = [
   },
   {
     name: 'cancel',
-    summary: 'cancel an update, restart, task, drain or volume job',
+    summary: 'cancel an update, restart, task, drain or volume operation',
     group,
     load: async () => (await load()).orderCommand('cancel'),
   },

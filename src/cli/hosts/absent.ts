@@ -43,7 +43,7 @@ function certificateIn(pem: string): { serial: string; notAfter: number } | unde
 export function refuseOlderInstaller({ hosts }: AddPlan, program: Program): void {
   const host = hosts.find(({ action }) => action === 'rejoin');
   if (host === undefined || installerOf(program).includes('--rejoin')) return;
-  const message = `${host.name} is locked out, and Skep ${program.version} does not support readmitting hosts`;
+  const message = `${host.name} can no longer authenticate to the cluster, and Skep ${program.version} does not support re-adding such hosts`;
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the cluster first: skep upgrade' });
 }
 

@@ -81,7 +81,7 @@ export function hostAddCommand(host: Host): Command {
     .option('--name <name>', 'name of the new context (default: default)', checkContextName)
     .option(
       '--address <host=ip>',
-      'IP address that other hosts connect to, or "none" if behind NAT (default: the SSH address)',
+      'IP address that other hosts use to reach the host, or "none" if it is behind NAT (default: the SSH address)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
     .option(

@@ -49,7 +49,7 @@ export async function downloadFiles(remote: Remote, script: string): Promise<Fil
       bytes += chunk.length;
       done(
         bytes > maxBytes
-          ? new SkepError('TooLarge', 'the download exceeds the maximum release size')
+          ? new SkepError('TooLarge', 'the download exceeds the size limit for a Skep release')
           : undefined,
       );
     },

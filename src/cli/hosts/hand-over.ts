@@ -23,7 +23,7 @@ export async function handOverKey(cli: Cli, remote: Remote): Promise<void> {
       none: `${facts.name} stores the upgrade signing key, which could not be copied to another server over SSH`,
       hint: 'nothing was changed. First register the SSH destination of another server: skep host add USER@SERVER',
       async ask(other) {
-        if (other.facts.name === facts.name) throw new Error('it is the host being removed');
+        if (other.facts.name === facts.name) throw new Error('this is the host being removed');
         if ((await pinnedKeyOn(other)) !== undefined) return;
         await writeKey(other.remote, key);
         cli.note(`the upgrade signing key is now stored on ${other.facts.name}`);

@@ -92,7 +92,7 @@ export async function fromAny<T>(cli: Cli, visits: Visits, search: Search<T>): P
   for (const destination of new Set(search.destinations)) {
     try {
       const host = await visits.visit(destination);
-      if (host.facts.cluster !== search.clusterId) throw new Error('it is not in this cluster');
+      if (host.facts.cluster !== search.clusterId) throw new Error('the host is not in this cluster');
       return await search.ask(host);
     } catch (error) {
       cli.signal.throwIfAborted();

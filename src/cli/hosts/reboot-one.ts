@@ -27,7 +27,7 @@ export async function orderReboot(
   let hasBegun = false;
   try {
     cli.note(`${host}: draining`);
-    const hint = `see skep status. To wait longer: ${again} --timeout 3h`;
+    const hint = `check 'skep status'. To wait longer: ${again} --timeout 3h`;
     await untilNothingLeft(
       cli,
       { host, late: 'is not ready to reboot', limitMs: drainLimitMs, hint },
@@ -65,7 +65,7 @@ export async function awaitReturn(
     async () => {
       const now = await health();
       if (!now.isPresent) return ['it is offline'];
-      return now.hostBoot === hostBoot ? ['it has not shut down yet'] : [];
+      return now.hostBoot === hostBoot ? ['the host has not shut down yet'] : [];
     },
   ).catch((error: unknown) => {
     tellDrained(cli, host);
@@ -75,7 +75,7 @@ export async function awaitReturn(
     host,
     late: 'is back online but still unhealthy',
     limitMs: settleLimitMs,
-    hint: 'see skep status and skep doctor',
+    hint: "for details, run 'skep status' and 'skep doctor'",
   };
   let wasWell = false;
   await untilNothingLeft(cli, wait, async () => {

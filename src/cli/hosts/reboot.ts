@@ -46,7 +46,7 @@ export function hostRebootCommand(host: Host): Command {
   const command = new Command('reboot')
     .summary('drain and reboot hosts one at a time')
     .description('Reboots hosts one at a time, moving their services elsewhere first.')
-    .argument('[hosts...]', 'host names, as shown by `skep hosts`')
+    .argument('[hosts...]', "host names, as shown by 'skep hosts'")
     .addOption(new Option('--all', 'reboot all hosts').conflicts('needed'))
     .option('--needed', 'only reboot hosts where package updates require it')
     .option('--plan', 'preview the changes without applying them')
@@ -137,7 +137,7 @@ async function survey(cli: Cli, names: readonly string[]): Promise<Survey> {
   const named = bare.find((host) => names.includes(host));
   if (named !== undefined) {
     throw new SkepError('InvalidRequest', notCell(named), {
-      hint: 'reboot it manually, after checking with skep server ls that the cluster can tolerate a server failure',
+      hint: "run 'skep server ls' to check that the cluster can tolerate a server failure, then reboot the host manually",
     });
   }
   if (names.length > 0) return { roles, hosts: names as CellId[], leftOut: [] };

@@ -154,7 +154,7 @@ export async function forgetHost(cli: Cli, host: CellId): Promise<void> {
   const hint = `stop the host's agent, then run: skep host forget ${host}`;
   await untilNothingLeft(cli, { host, late: 'is still connected', limitMs: leaveLimitMs, hint }, async () => {
     const { cell } = await removalPlan(cli, host, true);
-    if (cell !== 'away') return cell === 'absent' ? [] : ['it is still registered'];
+    if (cell !== 'away') return cell === 'absent' ? [] : ['the host is still registered'];
     await cli.client
       .call('forgetCell', { params: { id: host } }, { signal: cli.signal })
       .catch(unless('ResourceNotFound'));

@@ -59,7 +59,7 @@ export function hostRmCommand(host: Host): Command {
     .aliases(['remove', 'delete'])
     .summary('drain a host and remove it from the cluster')
     .description('Drains a host, removes it from the cluster and uninstalls Skep from it.')
-    .argument('<host>', 'host name from `skep hosts`, or an SSH destination')
+    .argument('<host>', "host name from 'skep hosts', or an SSH destination")
     .option('--plan', 'preview the changes without applying them')
     .addOption(
       new Option(
@@ -69,7 +69,7 @@ export function hostRmCommand(host: Host): Command {
     )
     .option(
       '--leave-data',
-      'abandon bind-mounted directories, anonymous volumes and backups that exist only on this host',
+      'remove the host even if it has the only copy of bind-mounted directories, anonymous volumes or backups',
     )
     .option('--no-uninstall', 'skip uninstalling over SSH, for a dead or unreachable host')
     .addOption(timeoutOption())
@@ -140,7 +140,7 @@ async function hostNames(
 
 const noSuchHost = (given: string, names: readonly string[]): SkepError =>
   new SkepError('ResourceNotFound', `host ${JSON.stringify(given)} not found`, {
-    hint: didYouMean(given, names) ?? 'list hosts with skep hosts and skep server ls',
+    hint: didYouMean(given, names) ?? "list hosts with 'skep hosts' and 'skep server ls'",
   });
 
 function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
@@ -152,7 +152,7 @@ function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
     ),
     cell === 'present' &&
       `drain it: ${plural(moves, 'instance')} to move, ${plural(tasks, 'task')} to wait for`,
-    edgeHosts !== undefined && 'remove it from the edge hosts',
+    edgeHosts !== undefined && 'remove it from the list of edge hosts',
     isServer && 'remove its server role',
     isTrusted && 'revoke its certificates',
     reached && `uninstall Skep over SSH (${reached.remote.destination}), leaving its data in place`,
@@ -201,6 +201,6 @@ async function report(cli: Cli, host: CellId, reached: Reached | undefined): Pro
   cli.note(
     reached === undefined
       ? 'If the host is still running, uninstall Skep on it: sh /opt/skep/current/install.sh --uninstall --no-drain'
-      : 'Its configuration, logs and data were kept. To delete them, run on that host: sh /var/lib/skep-install/install.sh --uninstall --purge',
+      : "The host's configuration, logs and data were kept. To delete them, log in to that host and run: sh /var/lib/skep-install/install.sh --uninstall --purge",
   );
 }

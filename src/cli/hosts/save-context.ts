@@ -134,7 +134,9 @@ export async function saveAndTestContext(
     return first === undefined ? undefined : `${messageOf(first)}. Over SSH: ${messageOf(second)}`;
   }
   store(overSsh);
-  cli.note(`This machine cannot reach port 7400 on every server, so context ${name} will connect over SSH.`);
+  cli.note(
+    `Port 7400 on at least one server is unreachable from this machine, so context ${name} will connect over SSH.`,
+  );
   return undefined;
 }
 

@@ -166,7 +166,7 @@ async function awaitArrival(cli: Cli, { server }: Door, host: HostPlan, tell: Te
     if (why === undefined) return;
     if (clock.monotonic() > until) {
       throw new SkepError('Timeout', `Skep is installed, but ${why}`, {
-        hint: 'for details, run skep status, and on the host: journalctl -u skep',
+        hint: "for details, run 'skep status' here and 'journalctl -u skep' on the host",
       });
     }
     tell('waiting for the host to register');

@@ -34,7 +34,7 @@ function createPrivateDirectory({ env }: GatewayIo): string {
   const found = lstatSync(folder);
   if (found.isDirectory() && found.uid === uid && (found.mode & 0o077) === 0) return folder;
   throw new SkepError('InvalidConfig', `SSH socket directory ${folder} is accessible to other users`, {
-    hint: 'remove it, or set TMPDIR to a private directory',
+    hint: 'remove the directory, or set TMPDIR to a private directory',
   });
 }
 

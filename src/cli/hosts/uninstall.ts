@@ -53,7 +53,7 @@ export async function reachHost(cli: Cli, given: string, known: ExpectedHost): P
       'InvalidStateTransition',
       `ssh ${destination} connects to ${wrong}; nothing was changed`,
       {
-        hint: 'specify the correct SSH destination with skep host rm USER@ADDRESS, or skip uninstalling with skep host rm NAME --no-uninstall',
+        hint: "specify the correct SSH destination with 'skep host rm USER@ADDRESS', or skip uninstalling with 'skep host rm NAME --no-uninstall'",
       },
     );
   } catch (error) {

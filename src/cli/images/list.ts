@@ -71,7 +71,7 @@ export function removeCommand(host: Host): Command {
     .aliases(['remove', 'delete'])
     .summary('remove an unused image')
     .description('Removes an image from one host or all hosts.')
-    .argument('<image>', 'image name or ID, as shown by `skep image ls`')
+    .argument('<image>', "image name or ID, as shown by 'skep image ls'")
     .addOption(new Option('--host <name>', 'only remove the image from this host').formerly('--cell'))
     .details(removeManual)
     .plannable()

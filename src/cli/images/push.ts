@@ -33,7 +33,7 @@ export function pushCommand(host: Host): Command {
   const command = new Command('push')
     .summary('push a local image to hosts')
     .description('Pushes an image from your local container engine to the hosts that need it.')
-    .argument('<image>', 'local image, as shown by `docker images`')
+    .argument('<image>', "local image, as shown by 'docker images'")
     .details(`${manual}\n  $ skep image push web:2\n  $ skep image push web:dev --as web:3 --all`);
   return sending(host, command, (image) => ({ image }));
 }
@@ -42,7 +42,7 @@ export function loadCommand(host: Host): Command {
   const command = new Command('load')
     .summary('load images from an archive onto hosts')
     .description('Sends the images in an archive to the hosts that need them.')
-    .argument('<file>', '`docker save` or OCI archive (plain, gzip or zstd), or - for standard input')
+    .argument('<file>', "'docker save' or OCI archive (plain, gzip or zstd), or - for standard input")
     .details(
       `${manual}\n  $ skep image load web.tar.gz\n  $ ssh build docker save web:2 | skep image load -`,
     );
@@ -84,7 +84,8 @@ export async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Prom
     }
     if (isData(cli)) await printData(cli, results);
     const hasFailed = results.some(({ cells }) => cells.some(({ error }) => error !== undefined));
-    if (hasFailed) cli.warn('To retry these hosts, run the command again. Only missing layers are sent.');
+    if (hasFailed)
+      cli.warn('To retry the push to these hosts, run the command again. Only missing layers are sent.');
     return hasFailed ? exitCodes.failed : exitCodes.done;
   } finally {
     await archive.close();
@@ -212,7 +213,7 @@ function tell(cli: Cli, { image, id, bytes, cells }: Pushed): void {
       );
   }
   const done = cells.filter(({ error }) => error === undefined).length;
-  if (done === 0) cli.warn(`No host received ${image}. The tag is unchanged.`);
+  if (done === 0) cli.warn(`No host received ${image}. The tag was not updated in the cluster.`);
   else if (cli.format === 'name') cli.print(image);
   else if (!isData(cli))
     cli.print(

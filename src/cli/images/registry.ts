@@ -21,7 +21,7 @@ const hostHelp =
 
 const manual = `
 Log in once, and every host uses those credentials until you change them. Otherwise, each
-host uses its own "docker login" credentials. Mirrors have separate credentials and
+host uses its own 'docker login' credentials. Mirrors have separate credentials and
 settings. Credentials for HOST/PATH apply only to images under that path.
 
 Examples:
@@ -73,7 +73,7 @@ function withSettings(command: Command): Command {
 /** Also takes what people paste: `https://index.docker.io/v1/`. */
 function parseHost(text: string): string {
   if (text.startsWith('http://'))
-    throw wrongValue('HOST', text, 'a name without http://. Add --plain-http instead');
+    throw wrongValue('HOST', text, 'a registry name without http://. Add --plain-http instead');
   const bare = text.toLowerCase().replace(/^https:\/\/|\/(?:v[12]\/?)?$/g, '');
   const host = bare.replace(/^index\.docker\.io(?=\/|$)/, 'docker.io');
   if (registryPlaceSchema.safeParse(host).success) return host;
@@ -140,7 +140,7 @@ async function save(cli: Cli, host: string, body: RegistryChange): Promise<undef
   cli.note(`Saved.${tested} For ${host}, hosts now use ${used}.`);
   if (replaced !== undefined)
     cli.warn(
-      `This replaces the credentials for ${replaced}. To keep both, use a separate path for each: skep registry login ${host}/PATH`,
+      `This replaces the credentials for ${replaced}. To keep both accounts, log in to a separate repository path with each: skep registry login ${host}/PATH`,
     );
   if (registry.plainHttp && registry.username !== undefined)
     cli.warn('Without TLS, the password is sent to the registry in plaintext.');

@@ -72,15 +72,17 @@ export function logsCommand(host: Host): Command {
     .argument('[name...]', 'service, task, application or NAME/INDEX; append :SIDECAR to select a sidecar')
     .usage('[OPTIONS] [NAME...]');
   withLogFlags(command)
-    .option('--app <name>', 'show logs for this application; NAME selects services within it')
+    .option('--app <name>', 'show logs for this application; pass NAME to show only some of its services')
     .addOption(
       new Option(
         '--host <name>',
         'only show logs from this host; omit NAME to include all its containers',
       ).formerly('--cell'),
     )
-    .option('--definition <number>', 'only show logs for this definition number from skep history', (text) =>
-      parseWhole('--definition', text, 1, 999_999_999),
+    .option(
+      '--definition <number>',
+      "only show logs for this version of the service, as numbered in 'skep history'",
+      (text) => parseWhole('--definition', text, 1, 999_999_999),
     )
     .option('--sidecar <name>', 'only show logs from this sidecar')
     .option('--main', 'only show logs from the main container')

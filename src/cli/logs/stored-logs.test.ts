@@ -174,7 +174,7 @@ describe('what is missing', () => {
     a.add(logSource(), lines(1));
     const { code, out, err } = await skep(['logs', 'web', '--history', '--since', time(0)]);
     expect([code, numbersIn(out)]).toEqual([9, [1]]);
-    expect(err).toMatch(/logs on lost since 2020\S+ may be missing: the host that stores them is down/);
+    expect(err).toMatch(/logs on lost since 2020\S+ may be missing: the host that stores the logs is down/);
     expect(await skep(['logs', 'web', '--since', time(0)])).toEqual({ code: 0, out, err });
   });
 
@@ -189,7 +189,7 @@ describe('what is missing', () => {
     engine.set('there', lines(2, 4));
     const { code, out, err } = await skep(['logs', 'web', '--since', time(0), '--until', time(3)]);
     expect([code, numbersIn(out)]).toEqual([0, [1, 2, 3]]);
-    expect(err).toMatch(/logs on old from .* may be missing: it is running an older Skep version/);
+    expect(err).toMatch(/logs on old from .* may be missing: the host is running an older Skep version/);
   });
 
   test('what a full disk kept of an ended container comes from memory, and what it lost is named', async () => {
@@ -209,7 +209,7 @@ describe('what is missing', () => {
     expect([numbersIn(out), err]).toEqual([[1, 2, 3, 4, 45, 46, 5], '']);
     a.lost = [{ from: base, to: base + 1_000 }];
     expect((await skep(['logs', 'web', '--since', time(1)])).err).toMatch(
-      /on a from .* could not write them/,
+      /on a from .* could not write the lines/,
     );
     expect((await skep(['logs', 'web', '--since', time(2)])).err).toBe('');
   });
@@ -220,7 +220,7 @@ describe('what is missing', () => {
     const actual = [{ ...running('lost', 'cut'), presence: 'SUSPECT' } as const];
     await seed({ roster, tasks: [task], desired: [buildDesired()], actual });
     const away = expect.stringMatching(
-      /^-- [^\n]* on lost [^\n]*the host (that stores them )?is down[^\n]*\n$/,
+      /^-- [^\n]* on lost [^\n]*the host (that stores the logs )?is down[^\n]*\n$/,
     );
     expect(await skep(['logs', 'night'])).toEqual({ code: 9, out: '', err: away });
     expect(await skep(['logs', 'web'])).toEqual({ code: 0, out: '', err: away });

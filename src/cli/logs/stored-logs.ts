@@ -59,7 +59,7 @@ export async function openStored(
   if (begun === undefined) return nothingStored;
   if (wantsContext(query) && begun.hasContext !== true)
     cli.warn(
-      '-- some matches have no context lines because a host is running an older Skep release; to upgrade it: skep upgrade --',
+      '-- some matches have no context lines because a host is running an older Skep version; to upgrade it: skep upgrade --',
     );
   const present = new Map(begun.present.map((log) => [withSidecarName(log.instanceGuid, log.sidecar), log]));
   printer.beginStored();

@@ -25,11 +25,13 @@ export function withAutoscaleFlags(command: Command): Command {
       'autoscale within this range of instances, such as 2..10; a minimum of 0 scales to zero when idle',
       parseRange,
     )
-    .option('--requests <n>', 'autoscaling target, in requests per second per instance', (text) =>
+    .option('--requests <n>', 'target requests per second per instance for autoscaling', (text) =>
       parseWhole('--requests', text, 1, 1_000_000),
     )
-    .option('--cpu-percent <n>', 'autoscaling target, in CPU usage per instance; 100 is one core', (text) =>
-      parseWhole('--cpu-percent', text.replace(/%$/, ''), 1, 102_400),
+    .option(
+      '--cpu-percent <n>',
+      'target CPU usage per instance for autoscaling, in percent of one core',
+      (text) => parseWhole('--cpu-percent', text.replace(/%$/, ''), 1, 102_400),
     )
     .option('--down-after <duration>', 'scale down after this period of low load (default: 5m)', (text) =>
       parseDurationMs('--down-after', text),

@@ -70,7 +70,7 @@ export function withContainerFlags(command: Command): Command {
     .option('--gpu <n>', 'number of dedicated GPUs per container', (text) => parseWhole('--gpu', text, 1, 64))
     .option(
       '--device <name>',
-      'assign each container a device from the cell.devices setting (repeatable)',
+      "assign each container a device listed in the host's cell.devices setting (repeatable)",
       each(String),
     );
 }

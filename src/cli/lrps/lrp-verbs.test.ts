@@ -274,7 +274,7 @@ describe('stop and rm', () => {
     await fixture.api.seed({ deletes: [straysKey('h2' as CellId)] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(
-      /late has been removed\.\nNot connected since the restore: h4\. .*\nAn older container is on .* down.*: late\/1 on h3/,
+      /late has been removed\.\nThese hosts have not connected since the cluster was restored: h4\. .*\nAn older container is on .* down.*: late\/1 on h3/,
     );
   });
 });

@@ -24,7 +24,7 @@ test.each([
   ['shop/data:/data', 'in its own application'],
   ['data:/data:Z', 'SELinux relabelling is not supported'],
   ['data:/data:create', 'unknown option "create"'],
-  ['data:/data:ro,rw', 'ro and rw cannot be used together'],
+  ['data:/data:ro,rw', 'the ro and rw mount options cannot be used together'],
 ])('-v %s is refused', (text, said) => {
   expect(() => parseMount('--volume', text)).toThrow(said);
 });

@@ -48,7 +48,7 @@ export function parseMount(flag: MountFlag, text: string): Mount {
   if (unknown !== undefined)
     throw refuse(`unknown option "${unknown}"`, `valid options are ro, rw and ${own}`);
   if (options.includes('ro') && options.includes('rw'))
-    throw refuse('ro and rw cannot be used together', 'use one or the other');
+    throw refuse('the ro and rw mount options cannot be used together', 'specify either ro or rw');
   const place = { path: tidy(path), ...(options.includes('ro') && { readOnly: true }) };
   if (isHost)
     return { kind: 'host', source: tidy(source), ...(options.includes(own) && { create: true }), ...place };

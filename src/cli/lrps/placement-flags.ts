@@ -48,7 +48,7 @@ export function withPlacementFlags(command: Command): Command {
 export function withLrpPlacementFlags(command: Command): Command {
   return withPlacementFlags(command)
     .option('--sticky', 'restart each instance on the host where it last ran')
-    .option('--spread-by <label>', 'spread instances across the values of this host label, then across zones')
+    .option('--spread-by <label>', 'spread instances evenly by this host label first, and then by zone')
     .option('--max-per-cell <n>', 'maximum number of instances per host', (text) =>
       parseWhole('--max-per-cell', text, 1, 10_000),
     )

@@ -109,7 +109,7 @@ async function listOne(cli: Cli, { desired }: LrpView, target: Target, watch: bo
   const columns = instanceColumns(cli.io.clock.now(), all);
   const none = isAsleep(desired)
     ? `${guid} is ${asleepWords}: skep why ${guid}`
-    : `${guid} has no instances. To start some: skep scale ${guid} N`;
+    : `${guid} has no instances. To scale it up: skep scale ${guid} N`;
   await printListing(cli, { columns, rows, nameOf, none });
   if (desired.sidecars !== undefined) cli.note(`Sidecars in each instance: ${sidecarsText(desired)}`);
   return undefined;

@@ -32,7 +32,7 @@ async function unheardCells({ client, signal }: Cli): Promise<readonly string[]>
 const manual = `
 The command asks for confirmation, or requires --yes when there is no terminal, and waits
 for the instances to stop. Volumes are kept. Removal cannot be undone; to keep the service's
-definition, use 'skep stop NAME' instead.
+configuration, use 'skep stop NAME' instead.
 
 After a restore, this also stops any of the service's containers that are missing from the
 restored state.
@@ -171,7 +171,7 @@ async function tellRemoved(
   if (unheard.length > 0) {
     const cells = unheard.join(', ');
     cli.warn(
-      `Not connected since the restore: ${cells}. Any ${guid} containers on these hosts will stop when they reconnect.`,
+      `These hosts have not connected since the cluster was restored: ${cells}. Any ${guid} containers on them will stop when they reconnect.`,
     );
   }
   if (left.length === 0) return;

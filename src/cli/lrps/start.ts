@@ -89,7 +89,7 @@ async function countToStart(cli: Cli, desired: DesiredLrp): Promise<Count | unde
   if (written?.everyCell === true) return { everyCell: true };
   const wanted = countFor(desired, written?.instances);
   if (wanted > 0) return { instances: wanted };
-  cli.note(`${guid} has 0 replicas in its Compose file. To start some: skep scale ${guid} N`);
+  cli.note(`${guid} has 0 replicas in its Compose file. To scale it up: skep scale ${guid} N`);
   return undefined;
 }
 

@@ -101,7 +101,7 @@ export function changedSetup(
       'InvalidRequest',
       'the existing setup uses nested steps, which flags cannot change individually',
       {
-        hint: 'edit the original definition, or add --no-download --no-setup to replace the whole setup',
+        hint: 'edit the file that defines the service, or add --no-download --no-setup to replace the whole setup',
       },
     );
   return mergedSetup(before, given, removed) ?? null;

@@ -23,7 +23,7 @@ import { printChanged } from './scale.ts';
 import { countAtStart } from './start.ts';
 
 const manual = `
-Stopping a service stops all its instances but keeps its definition, so you can start it
+Stopping a service stops all its instances but keeps its configuration, so you can start it
 again with 'skep start NAME'. If you stop a single instance with NAME/INDEX, Skep replaces
 it. To remove a service, use 'skep rm NAME'.
 

@@ -24,10 +24,7 @@ export function withWatchFlags(command: Command): Command {
       '--auto-update <hours>',
       'automatically deploy newer images during this window, such as 02:00-05:00',
     )
-    .option(
-      '--rehearse-image',
-      'update only after the newer image passes a rehearsal on a test copy of the application',
-    )
+    .option('--rehearse-image', 'update only after the newer image works in a test copy of the application')
     .option('--time-zone <zone>', 'time zone for --auto-update, such as Europe/Berlin (default: local)');
 }
 

@@ -20,7 +20,7 @@ Examples:
   $ skep rehearsal show shop
   $ skep rehearsal rm shop-rehearsal-k3x9f`;
 
-const nameArgument = ['<name>', 'a rehearsal from `skep rehearsal ls`, or an application'] as const;
+const nameArgument = ['<name>', "rehearsal name from 'skep rehearsal ls', or an application name"] as const;
 
 export function rehearsalCommand(host: Host): Command {
   const ls: Command = new Command('ls')
@@ -46,7 +46,7 @@ export function rehearsalCommand(host: Host): Command {
     .plannable()
     .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));
   const command = new Command('rehearsal')
-    .description('Manages update rehearsals and restore drills.')
+    .description('Manages rehearsals (test deployments on a copy of an application) and restore drills.')
     .usage('COMMAND [OPTIONS]')
     .details(manual);
   for (const one of [ls, show, rm]) command.addCommand(withGlobals(one));

@@ -83,7 +83,7 @@ export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promi
   return follow(cli, {
     what: `the ${rehearsalLabel(rehearsal)}`,
     howToWatch: `skep rehearsal show ${id}`,
-    afterInterrupt: `To cancel it: skep rehearsal rm ${id}`,
+    afterInterrupt: `To cancel the test: skep rehearsal rm ${id}`,
     ...(timeoutMs !== undefined && { timeoutMs }),
     everyMs: 400,
     ask: () => cli.client.call('getRehearsal', { params: { name, id } }, { signal: cli.signal }),
@@ -108,5 +108,5 @@ export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void>
   );
   for (const command of [`exec -it ${guid} sh`, `forward ${guid} PORT`, `logs --app ${name}`])
     cli.note(`  skep ${command}`);
-  cli.note(`To remove it now: skep rehearsal rm ${name}`);
+  cli.note(`To remove the test copy now: skep rehearsal rm ${name}`);
 }

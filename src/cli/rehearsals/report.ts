@@ -29,8 +29,8 @@ export function planLines(plan: RehearsalPlan): string[] {
       return `Disk space required on ${cellId}: ${needed} (${sizeText(freeBytes)} free).`;
     }),
     pauses.length === 0
-      ? 'Pause: none.'
-      : `Pause: ${pauses.join(', ')}, for at most ${formatDuration(pauseLimitMs)}${last}. Connections stay open during the pause.`,
+      ? 'No containers will be paused.'
+      : `Skep will pause ${pauses.join(', ')} for at most ${formatDuration(pauseLimitMs)}${last}. Connections stay open during the pause.`,
     ...notes.map((note) => `Note: ${note}.`),
   ];
 }

@@ -45,7 +45,9 @@ export function addressCommand(host: Host): Command {
   const adding: Command = new Command('add')
     .alias('create')
     .summary('add a floating IP')
-    .description('Checks that the address is unused, and waits until it is assigned to an edge host.')
+    .description(
+      'Adds a floating IP after checking that it is unused, and waits until it is assigned to an edge host.',
+    )
     .argument('<address>', 'unused IPv4 address', checked(publicIpSchema))
     .option(
       '--interface <name>',

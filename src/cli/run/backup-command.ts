@@ -225,7 +225,7 @@ function restoreCommand(host: Host): Command {
 }
 
 const restoreSteps =
-  'copy the file to a server, and run on that server: systemctl stop skep; skep backup restore FILE. If all hosts are lost: skep host add --restore FILE USER@HOST';
+  'copy the file to a server, log in to that server and run: systemctl stop skep; skep backup restore FILE. If all hosts are lost: skep host add --restore FILE USER@HOST';
 
 async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<number> {
   const { force = false, skipCorrupt = false, withoutSecrets = false } = flags;

@@ -50,7 +50,7 @@ Examples:
   To store it on the server:
     $ skep backup save`,
   list: `
-Each server keeps its own backups. Use --server to query a different one.
+Each server keeps its own backups. Use --server to query a different server.
 
 Example:
   $ skep backup ls --server 10.0.0.2:7400`,

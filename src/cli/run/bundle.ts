@@ -152,7 +152,7 @@ function readme(at: number, isUnsure: boolean): string {
   const left = isUnsure
     ? "\nLogs and events were omitted because they could not be redacted: the services' environment\nvariables were unreadable or too numerous.\n"
     : '';
-  return `Created by "skep doctor --bundle" at ${new Date(at).toISOString()}.
+  return `Created by 'skep doctor --bundle' at ${new Date(at).toISOString()}.
 This bundle contains no service or task definitions. In every file, environment variable values
 and anything labelled as a password, secret, token or key were replaced with [removed].
 ${left}`;

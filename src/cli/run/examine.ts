@@ -196,7 +196,7 @@ async function serverGroup(
     const value = 'the server is behind NAT, so its etcd can only be checked from a host in the cluster';
     return {
       name,
-      checks: [check('agent', 'unknown', value, 'run on a server: skep doctor')],
+      checks: [check('agent', 'unknown', value, 'on a server, run: skep doctor')],
       offset: undefined,
     };
   }
@@ -211,7 +211,7 @@ async function serverGroup(
     return { name, checks: told.checks, offset };
   } catch (error) {
     signal.throwIfAborted();
-    const remedy = `on that host: systemctl start skep; from here: nc -vz ${apiAddress.replace(/^\[?(.*?)\]?:(\d+)$/, '$1 $2')}`;
+    const remedy = `run 'systemctl start skep' on that host, or test the connection from this machine: nc -vz ${apiAddress.replace(/^\[?(.*?)\]?:(\d+)$/, '$1 $2')}`;
     return { name, checks: [check('agent', 'bad', messageOf(error), remedy)], offset: undefined };
   }
 }

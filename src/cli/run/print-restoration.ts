@@ -30,7 +30,7 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
   return [
     ...start,
     '',
-    `To rejoin as a server, run this on ${others.join(', ')}, one host at a time:`,
+    `To add the other servers back, run this on ${others.join(', ')}, one host at a time:`,
     '  systemctl stop skep',
     `  mv ${config.dataDir}/etcd ${config.dataDir}/etcd.old`,
     `  # in /etc/skep/agent.yaml:  join: [${api}]`,
@@ -69,7 +69,9 @@ export async function printRestoration(cli: Cli, config: AgentConfig, done: Rest
   }
   if (movedTo !== undefined) cli.print(`The previous cluster state was moved to ${movedTo}`);
   const until = new Date(restored.keepUntil).toISOString();
-  cli.print(`Containers started after the backup keep running until ${until}. To list them: skep events`);
+  cli.print(
+    `Containers started after the backup was taken will be stopped at ${until}. To list them: skep events`,
+  );
   cli.print('Users added after the backup no longer have access. Add them again: skep user add');
   for (const line of rejoinLines({ config, others })) cli.print(line);
 }

@@ -71,7 +71,7 @@ async function run(cli: Cli, flags: Flags): Promise<number> {
     confirm: () =>
       confirm(
         cli,
-        `Make ${config.name} the only server? The other servers must never start again with their old data.`,
+        `Make ${config.name} the only server? The other servers must not be started again with their existing etcd data.`,
       ),
     say: cli.note,
   });

@@ -58,7 +58,9 @@ async function confirmedHostKey(cli: Cli, { host, port }: Sftp, folder: string):
     throw new SkepError('Unavailable', `${host} did not present a host key on port ${port}`);
   cli.warn(`${host} presented these host keys:`);
   for (const line of lines) cli.warn(`  ${fingerprintOf(line)}`);
-  cli.warn('To verify them, run on that server: for f in /etc/ssh/*.pub; do ssh-keygen -lf $f; done');
+  cli.warn(
+    'To verify them, log in to that server and run: for f in /etc/ssh/*.pub; do ssh-keygen -lf $f; done',
+  );
   if (!/^y(es)?$/i.test(await askFor(cli, 'Do the fingerprints match? [y/N]', '--host-key')))
     throw new SkepError('Cancelled', 'nothing was changed');
   cli.io.writeSecret(file, `${lines.join('\n')}\n`);
@@ -70,7 +72,9 @@ async function offerKey(cli: Cli, { user, host, port }: Sftp, file: string): Pro
   await openSsh(cli, 'ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'skep-backup', '-f', file]);
   cli.warn(`Generated SSH key ${file}. Add this line to .ssh/authorized_keys for ${user} on ${host}:`);
   cli.warn(`  restrict ${cli.io.readFile(`${file}.pub`).trim()}`);
-  cli.warn(`Or run in another terminal: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`);
+  cli.warn(
+    `Alternatively, open another terminal and run: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`,
+  );
   if (mayAsk(cli)) await askFor(cli, 'Press Enter when you are done.', '--ssh-key');
   else
     throw new SkepError('InvalidRequest', `the new key is not yet authorized on ${host}`, {

@@ -43,7 +43,7 @@ export function uiCommand(host: Host, verbs: readonly Verb[]): Command {
     .addOption(choiceOption('--theme <name>', 'colour theme', themeNames))
     .option(
       '--plain [view]',
-      'print a view as plain text for screen readers; VIEW is any name accepted after ":" (default: pulses)',
+      'print a view as plain text for screen readers; VIEW is the name of a UI page (default: pulses)',
     )
     .option('-w, --watch', 'with --plain, keep running and print a line for each change')
     .option('--print-keymap', 'print the current key bindings in keys.yaml format and exit')

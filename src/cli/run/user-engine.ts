@@ -10,7 +10,7 @@ import { ProgramSocket } from './program-socket.ts';
 
 const askMaxMs = 30_000;
 const usualHost = 'unix:///var/run/docker.sock';
-const hint = 'check that `docker info` works. `docker context ls` shows which engine it uses';
+const hint = "check that 'docker info' works. 'docker context ls' shows which engine it uses";
 
 let shared: Engine | undefined;
 

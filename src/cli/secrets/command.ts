@@ -70,7 +70,7 @@ function commandFor(host: Host, kind: SecretKind): Command {
 
 const withStoreFlags = (command: Command): Command =>
   command
-    .option('--no-update', 'store the value without updating or signalling services')
+    .option('--no-update', 'store the value without updating or reloading the services that use it')
     .option('-d, --detach', 'do not wait for the affected services to finish updating');
 
 const parseVersion = (text: string): number => parseWhole('VERSION', text, 1, 999_999_999);

@@ -41,7 +41,7 @@ export function secretFieldsOf(
 ): Omit<SecretUser, 'sidecars'> {
   for (const { name } of secrets?.filter(({ env }) => env !== undefined) ?? []) {
     note(
-      `--secret ${name}: Docker stores environment variables in plaintext on the host, and docker inspect shows them. A file is safer.`,
+      `--secret ${name}: Docker stores environment variables in plaintext on the host, and 'docker inspect' shows them. Mounting the secret as a file is safer.`,
     );
   }
   return { ...(secrets && { secrets }), ...(files && { files }) };

@@ -12,7 +12,7 @@ export async function readValue(cli: Cli, id: SecretId, path: string | undefined
   if (path !== undefined) return withinLimit(id, await readPath(cli, path));
   if (cli.io.stdin.isTTY !== true) return await readUntil(cli, id, () => false);
   if (id.kind === 'file' || !mayAsk(cli)) {
-    const message = `expected the value of ${secretText(id)} on standard input, but it is a terminal`;
+    const message = `cannot read the value of ${secretText(id)} from a terminal: pipe or redirect it to standard input`;
     throw new SkepError('InvalidRequest', message, { hint: howToSet(id) });
   }
   cli.io.stdin.setRawMode?.(true);
@@ -56,7 +56,7 @@ async function askHidden(cli: Cli, id: SecretId, question: string): Promise<stri
     'InvalidRequest',
     'the value contains a line break or control character: nothing was changed',
     {
-      hint: `read it from a file instead: ${howToSet(id)}`,
+      hint: `read the value from a file instead: ${howToSet(id)}`,
     },
   );
 }

@@ -79,8 +79,8 @@ test('on a terminal it asks twice and shows nothing', async () => {
 test.each([
   ['secret set db', 'abc\x03', 'nothing was changed'],
   ['secret set db', 'line 1\rline 2\r', 'a line break'],
-  ['secret set db --no-input', '', 'it is a terminal'],
-  ['file set db', '', 'it is a terminal'],
+  ['secret set db --no-input', '', 'from a terminal'],
+  ['file set db', '', 'from a terminal'],
 ])('on a terminal, %s with %j stores nothing', async (words, typed, reason) => {
   const { err, rawModes } = await skep(words, [typed], true);
   expect(err).toContain(reason);
@@ -91,7 +91,7 @@ test.each([
 test('updates, differences and rollbacks deal in versions', async () => {
   for (const name of ['db', 'key']) await skep(`secret set ${name}`, ['one']);
   const made = await skep('run -d -n 0 web app --secret db:/db,uid=70 --secret key,env=KEY');
-  expect(made.err).toContain('docker inspect shows them');
+  expect(made.err).toContain("'docker inspect' shows them");
   for (const name of ['db', 'key']) await skep(`secret set --no-update ${name}`, ['two']);
   expect((await skep('secret ls')).out).toContain('web (still on version 1)');
   await skep('update -dy web --secret db');

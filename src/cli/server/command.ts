@@ -139,7 +139,7 @@ function addCommand(host: Host): Command {
     .alias('create')
     .summary('promote a host to a server')
     .description('Promotes a host to a server. The host continues to run containers.')
-    .argument('<host>', 'host name, as shown by `skep hosts`')
+    .argument('<host>', "host name, as shown by 'skep hosts'")
     .details(addManual)
     .plannable()
     .action((name: string) =>
@@ -171,7 +171,7 @@ function removeCommand(host: Host): Command {
     .aliases(['remove', 'delete'])
     .summary('demote a server to a regular host, or remove a dead server')
     .description('Demotes a server to a regular host, or removes a dead server.')
-    .argument('<server>', 'server name, as shown by `skep server ls`')
+    .argument('<server>', "server name, as shown by 'skep server ls'")
     .addOption(
       new Option('--anyway', 'remove the server even if this reduces fault tolerance').formerly('--force'),
     )

@@ -30,7 +30,7 @@ export function defragCommand(host: Host): Command {
   const command = new Command('defrag')
     .summary('reclaim unused disk space from etcd')
     .description('Defragments the etcd database on all servers, or on those you specify.')
-    .argument('[servers...]', 'server names, as shown by `skep server ls`')
+    .argument('[servers...]', "server names, as shown by 'skep server ls'")
     .details(manual)
     .plannable()
     .action((names: string[]) => runCli(host, command, (cli) => defragment(cli, names)));

@@ -27,7 +27,7 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
   const { client, signal } = cli;
   const { kind, server, at } = change;
   cli.note(
-    `${kind === 'add' ? 'Adding' : 'Removing'} ${server}. You can also track progress with skep server ls.`,
+    `${kind === 'add' ? 'Adding' : 'Removing'} ${server}. You can also track progress with 'skep server ls'.`,
   );
   // The record may name the next change before the restarts are over.
   let result: Result | undefined;
@@ -81,7 +81,7 @@ async function ended(cli: Cli, last: Result): Promise<number> {
   if (!isDone) {
     const what = kind === 'add' ? 'was not promoted to server' : 'is still a server';
     throw new SkepError('ResourceConflict', `${server} ${what}: ${outcome}`, {
-      hint: 'skep events; skep server ls',
+      hint: "for details, run 'skep events' and 'skep server ls'",
     });
   }
   cli.note(kind === 'add' ? `${server} is now a server.` : `${server} is no longer a server.`);

@@ -51,9 +51,9 @@ export function addCommand(host: Host): Command {
     .option('--ca <file>', 'trust the private CA in this file, for this sink only')
     .option(
       '--replace',
-      'replace the sink with the same --name, including all its options; queued logs are kept',
+      'overwrite the existing sink with this --name, resetting any options you omit; queued logs are kept',
     )
-    .option('--no-test', 'skip the test line')
+    .option('--no-test', 'do not send a test message')
     .details(manual)
     .plannable()
     .action((_url: unknown, flags: Flags) => runCli(host, command, (cli) => add(cli, command.args, flags)));
@@ -76,7 +76,9 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   const test = flags.test ? await sendTest(cli, sink.name) : undefined;
   if (isData(cli)) await printData(cli, { ...sink, test });
   if (test === undefined || hasPassed(test)) return 0;
-  cli.warn(`The sink was saved, and hosts will keep retrying. To test it again: skep sink test ${sink.name}`);
+  cli.warn(
+    `The log sink was saved, and hosts will keep trying to send logs to it. To test it again: skep sink test ${sink.name}`,
+  );
   cli.warn(`To correct the sink's settings: skep sink add URL --name ${sink.name} --replace`);
   return 1;
 }

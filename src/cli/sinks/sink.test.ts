@@ -125,10 +125,10 @@ test('an older cell is named, and an older server is a reason to wait', async ()
   const { code, err } = await skep('sink add syslog://logs.test');
   expect([code, err]).toEqual([
     1,
-    expect.stringContaining('host old is running an older release that cannot forward logs'),
+    expect.stringContaining('host old is running an older Skep version that cannot forward logs'),
   ]);
   expect((await skep('sink ls')).err).toBe(
-    'syslog: host old is running an older release that cannot forward logs: skep upgrade\n',
+    'syslog: host old is running an older Skep version that cannot forward logs: skep upgrade\n',
   );
   expect((await skep('status -o json')).out).toContain('"sink.older"');
   expect((await skep('debug newer')).out).toContain('Log sinks: syslog');
@@ -142,7 +142,7 @@ test('an older cell is named, and an older server is a reason to wait', async ()
   } as const;
   await fixture.api.seed({ puts: [put(serverKey('old'), server)] });
   expect((await skep('sink add syslog://other.test')).err).toContain(
-    'server old is running an older release',
+    'server old is running an older Skep version',
   );
 });
 

@@ -117,7 +117,7 @@ async function readEvents(
   const { client, signal, io } = cli;
   if (flags.follow === true && flags.until !== undefined)
     throw new SkepError('InvalidRequest', '--follow and --until cannot be used together', {
-      hint: 'use one or the other',
+      hint: 'specify either --follow or --until',
     });
   const typed = parsePeriod(flags, { now: io.clock.now(), offsetMinutes: io.offsetMinutes });
   // Events are printed with seconds, so `--until 03:30` includes 03:30:59.

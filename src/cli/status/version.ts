@@ -23,7 +23,7 @@ export function versionCommand(host: Host): Command {
         if (isData(cli)) await printData(cli, { version: own, server });
         else cli.print(`server  ${server.version} (${server.server}, API ${server.api})`);
         if (server.version !== own)
-          cli.note('The client and server versions differ. Upgrade the older one soon.');
+          cli.note('The client and server versions differ. Upgrade whichever is older.');
         return undefined;
       }),
     );

@@ -19,7 +19,7 @@ export function checkInteractive(cli: Cli, flags: { tty?: unknown; detach?: unkn
   if (flags.tty === true && cli.io.stdin.isTTY !== true)
     throw refuse('-t: standard input is not a terminal', 'use -i without -t');
   if (flags.detach === true || flags.resultFile !== undefined || cli.format !== 'table')
-    throw refuse("-i streams the task's output directly", 'remove -d, -o and --result-file');
+    throw refuse('-i cannot be used with -d, -o or --result-file', 'remove -d, -o and --result-file');
 }
 
 /** Returns the exit status of the command, or 255 when the connection failed. */

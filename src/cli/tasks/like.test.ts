@@ -205,7 +205,7 @@ test('a task and a schedule say that they do not get the data in a VOLUME of the
   await fixture.api.seed({ puts: [runningPut(db, 0, { cellId: 'c-0', imageData })] });
   const said = async (line: string) => (await skep(`${line} --like db -- tar /data`.split(' '))).err;
   for (const line of ['task run -d', 'schedule add night daily'])
-    expect(await said(line)).toMatch(/cannot access the data that db keeps in \/data.*--in/);
+    expect(await said(line)).toMatch(/cannot access the data that db stores in \/data.*--in/);
   expect(await said('task run -d -v other:/data')).not.toContain('cannot access');
 });
 

@@ -101,7 +101,9 @@ export class TaskOutput {
   #warnOfChange(text: string): void {
     if (this.#isChanged || !replaced.test(text)) return;
     this.#isChanged = true;
-    this.#cli.warn(`The logs of ${this.#guid} mask secrets and omit binary data. ${this.#advice}`.trim());
+    this.#cli.warn(
+      `Secrets are masked and binary data is omitted in the logs of ${this.#guid}. ${this.#advice}`.trim(),
+    );
   }
 
   async #read(follow: boolean): Promise<void> {

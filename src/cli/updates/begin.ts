@@ -44,7 +44,9 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
     return await watchUpdate(cli, guid, { id, skipsWatch: skipsWatch(cli, flags) });
   if (isData(cli)) await printData(cli, { guid, id, ...begun });
   if (id !== undefined) {
-    cli.note(`The update of ${guid} continues in the background. To watch it: skep update --watch ${guid}`);
+    cli.note(
+      `The update of ${guid} continues in the background. To follow its progress: skep update --watch ${guid}`,
+    );
     return exitCodes.done;
   }
   return flags.detach === true ? exitCodes.done : await untilScaled(cli, guid, flags);
@@ -79,9 +81,9 @@ async function planOf(cli: Cli, guid: ProcessGuid, request: Body): Promise<Plan>
     if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
     throw new SkepError(
       'Unavailable',
-      'the server is running an older release that does not support service updates',
+      'the server is running an older Skep version that does not support service updates',
       {
-        hint: 'upgrade it: skep upgrade',
+        hint: 'upgrade the server: skep upgrade',
         cause: error,
       },
     );
@@ -107,7 +109,7 @@ async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Prom
   if (startsWithout.length > 0) cli.warn(startsWithoutText(guid, startsWithout));
   if (deletes.length > 0) {
     cli.warn(
-      `${guid} will start without its data in ${deletes.join(', ')}, which is in an anonymous volume.`,
+      `${guid} will start without its existing data in ${deletes.join(', ')}, because that data is in an anonymous volume.`,
     );
     cli.warn(savingText(guid));
   }

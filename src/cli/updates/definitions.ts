@@ -32,7 +32,7 @@ export function definitionWith({ lrp, definitions }: History, number: number): D
   const numbers = definitions.map((one) => one.number).join(', ');
   throw new SkepError('ResourceNotFound', `${guid} has no definition ${number}; available: ${numbers}`, {
     field: 'NUMBER',
-    hint: `to list them: skep history ${guid}`,
+    hint: `to list its versions: skep history ${guid}`,
   });
 }
 
@@ -52,7 +52,7 @@ export function earlierDefinition({ lrp, definitions }: History, number: number)
       : `; to see what the failed update changed: skep diff ${guid} ${newest.number}`;
   throw new SkepError(
     'ResourceNotFound',
-    `${guid} has no successfully deployed version before definition ${number}`,
+    `${guid} has no successfully deployed version earlier than version ${number}`,
     {
       hint: `to list definitions: skep history ${guid}${failed}`,
     },

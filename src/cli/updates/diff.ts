@@ -25,10 +25,10 @@ Examples:
 
 export function diffCommand(host: Host): Command {
   const command = new Command('diff')
-    .description('Compares two definitions (versions) of a service.')
+    .description('Compares two versions of a service.')
     .usage('[OPTIONS] NAME [NUMBER] [NUMBER]')
     .argument('<name>', 'service name')
-    .argument('[number]', 'definition number from `skep history` (default: the current one)', parseNumber)
+    .argument('[number]', "definition number from 'skep history' (default: the current one)", parseNumber)
     .argument('[other]', 'definition to compare against (default: the preceding one)', parseNumber)
     .details(manual)
     .action((name: string, number: number | undefined, other: number | undefined) =>

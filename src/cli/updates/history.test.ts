@@ -91,12 +91,12 @@ test.each([
   [
     ['diff', 'web', '9'],
     3,
-    /web has no definition 9; available: 3, 2, 1\n {2}hint: to list them: skep history web/,
+    /web has no definition 9; available: 3, 2, 1\n {2}hint: to list its versions: skep history web/,
   ],
   [
     ['diff', 'web', '1'],
     3,
-    /web has no successfully deployed version before definition 1\n {2}hint: to list definitions: skep history web\n/,
+    /web has no successfully deployed version earlier than version 1\n {2}hint: to list definitions: skep history web\n/,
   ],
   [['diff', 'web', 'x'], 2, /NUMBER: "x" is not a whole number/],
   [['history', 'nothing'], 3, /service "nothing" not found/],

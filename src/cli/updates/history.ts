@@ -29,7 +29,7 @@ Examples:
 
 export function historyCommand(host: Host): Command {
   const command = new Command('history')
-    .description('Lists the versions of a service (definitions) or an application (revisions), newest first.')
+    .description('Lists the versions of a service or the revisions of an application, newest first.')
     .argument('[name]', 'service or application (default: the application in the current directory)');
   withKindFlags(command)
     .details(manual)

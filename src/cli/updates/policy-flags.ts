@@ -60,7 +60,7 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
     )
     .option('--delete-data', 'discard data in anonymous volumes without prompting')
     .addOption(noSnapshotOption())
-    .option('--take-over', 'supersede an update in progress, continuing from its current state')
+    .option('--take-over', 'supersede an update in progress without rolling it back first')
     .addOption(untilOption())
     .option('-d, --detach', 'return immediately and continue in the background');
 }

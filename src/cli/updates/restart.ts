@@ -164,9 +164,9 @@ async function begin(cli: Cli, body: RouteInput<'restart'>['body']) {
     if (!isUnknown || (await client.call('status', {}, { signal })).changes !== undefined) throw error;
     throw new SkepError(
       'Unavailable',
-      'the server is running an older release that does not support rolling restarts',
+      'the server is running an older Skep version that does not support rolling restarts',
       {
-        hint: 'upgrade it: skep upgrade. Until then, `skep stop NAME/INDEX` replaces one instance',
+        hint: "upgrade the cluster with 'skep upgrade'. Until then, use 'skep stop NAME/INDEX' to replace instances one at a time",
         cause: error,
       },
     );

@@ -22,7 +22,7 @@ type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
 
 const manual = `
 By default, a service rolls back to the most recent earlier definition that did not fail. If
-an update is in progress, it is cancelled and the service returns to the definition it had
+an update is in progress, it is cancelled and the service returns to the version it had
 before. Instances are replaced as in 'skep update', and you can follow the progress from
 another terminal with 'skep update --watch NAME'.
 
@@ -48,7 +48,7 @@ export function rollbackCommand(host: Host): Command {
       '[name]',
       'service or application; omit it or use . for the application in the current directory',
     )
-    .argument('[number]', 'the definition or revision, from `skep history`', parseNumber)
+    .argument('[number]', "service version or application revision, as listed by 'skep history'", parseNumber)
     .option('--data', 'also restore volumes to their state before the update');
   // For an application, the flag is an ordinary timeout.
   withPolicyFlags(withKindFlags(command), '--ready-within, --timeout')
@@ -83,7 +83,10 @@ async function rollBack(
     return await carryOut(cli, guid, { to: rollout.from, takeOver: true, ...waiverOf(flags) }, flags);
   }
   if (isUndone) {
-    await confirm(cli, `${guid} is being updated to definition ${rollout.to}. Roll back to ${rollout.from}?`);
+    await confirm(
+      cli,
+      `${guid} is being updated to definition ${rollout.to}. Roll back to version ${rollout.from}?`,
+    );
     return (await steer(cli, guid, { abort: true, ...detached(flags) }, { name, changes: false })) ?? 0;
   }
   const target = number ?? earlierDefinition(history, generation).number;

@@ -19,7 +19,7 @@ export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: Upd
   const shared = fields.find((field) => !Object.hasOwn(sidecarShape, field));
   if (shared !== undefined)
     throw new SkepError('InvalidRequest', `"${shared}" cannot be set on a sidecar`, {
-      hint: `set it for the whole instance: skep update ${desired.guid}`,
+      hint: `set this option on the main service instead: skep update ${desired.guid}`,
     });
   // Null removes a field. Without its digest, the server pins the image again.
   const unpinned = (change.image ?? change.pull) !== undefined && { imageDigest: null };

@@ -29,18 +29,18 @@ beforeEach(() => {
 
 test('the plan says whether there is a snapshot, and when the cell makes it', async () => {
   expect((await skep('update db -e A=1 --plan')).text).toContain(
-    'Takes a snapshot of data first. The snapshot is taken while the old instance is still running.',
+    'Skep will take a snapshot of data before the update. The snapshot is taken while the old instance is still running.',
   );
   const { text } = await skep('update db -e A=1 --plan --no-snapshot');
   expect(text).toContain('the data of volume data cannot be rolled back');
-  expect(text).not.toContain('Takes a snapshot');
+  expect(text).not.toContain('Skep will take a snapshot');
 });
 
 test('the waiver lasts for one update, in a format that older releases leave alone', async () => {
   await skep('update db -dy -e A=1 --no-snapshot');
   expect([lrp().noSnapshotFor, formatOf()]).toEqual([2, 4]);
   expect((await skep('rollback db --data --plan')).text).toContain('its data cannot be rolled back');
-  expect((await skep('update db -dy -e A=2 --take-over')).text).toContain('Takes a snapshot');
+  expect((await skep('update db -dy -e A=2 --take-over')).text).toContain('Skep will take a snapshot');
   expect([lrp().generation, lrp().noSnapshotFor, formatOf()]).toEqual([3, undefined, 2]);
   await skep('rollback db 2 -dy --take-over --no-snapshot');
   expect([lrp().generation, lrp().noSnapshotFor]).toEqual([2, 2]);

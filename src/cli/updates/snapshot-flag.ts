@@ -25,9 +25,9 @@ export function refuseUnknownWaiver(error: unknown): void {
   if (!(error instanceof SkepError) || error.field !== 'noSnapshot') return;
   throw new SkepError(
     'Unavailable',
-    'the server is running an older release that does not support --no-snapshot',
+    'the server is running an older Skep version that does not support --no-snapshot',
     {
-      hint: 'upgrade it: skep upgrade',
+      hint: 'upgrade the server: skep upgrade',
       cause: error,
     },
   );

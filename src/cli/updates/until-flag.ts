@@ -31,6 +31,6 @@ export function tellWatch(cli: Cli, until: number, howToWatch: string): void {
     `The cluster will monitor the new instances for ${formatDuration(left)}. To follow the update: ${howToWatch}`,
   );
   cli.note(
-    'If a new instance fails, Skep rolls back automatically and reports it in skep status and in an alert.',
+    "If a new instance fails, Skep rolls back automatically, reports the failure in 'skep status' and sends an alert.",
   );
 }

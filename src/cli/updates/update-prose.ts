@@ -16,7 +16,7 @@ export function updatePlanLines(guid: string, plan: Plan, options: PlanTextOptio
   return [
     // An earlier update may have left instances with another definition.
     differences.length === 0
-      ? `${guid} already has this definition, but some instances are not running it`
+      ? `${guid} already has this configuration, but some instances have not been updated to it`
       : `Changes to ${guid}:`,
     ...differences.map((one) => `  ${escapeText(changeText(one))}`),
     '',
@@ -44,7 +44,7 @@ function snapshotLines(guid: string, { snapshots = [], snapshotsEarly }: Plan): 
     snapshots.length > stopsNamed ? `${snapshots.length} volumes` : escapeText(snapshots.join(', '));
   const when = snapshotsEarly ? ' The snapshot is taken while the old instance is still running.' : '';
   return [
-    `Takes a snapshot of ${which} first.${when} To roll back to it later: skep rollback ${guid} --data`,
+    `Skep will take a snapshot of ${which} before the update.${when} To roll back the data later: skep rollback ${guid} --data`,
   ];
 }
 

@@ -124,7 +124,7 @@ describe('an update', () => {
     const flags = ['-m', '64', '-p', '81', '--tag', 'edge', '--label', 'a=b', '--no-disk', '--user', 'www'];
     const more = ['--before', 'bin/migrate --all', '--canary', '1', '--message', 'smaller', '-n', '3'];
     const { code, err } = await skep(['update', 'web', ...flags, ...more, '-dy', '--', 'serve', '-v']);
-    expect(err).toContain('To watch it: skep update --watch web');
+    expect(err).toContain('To follow its progress: skep update --watch web');
     expect(code).toBe(0);
     expect(desired()).toMatchObject({
       image: 'busybox:latest',
@@ -170,7 +170,7 @@ describe('an update', () => {
     fixture.api.heldImage = { id: 'i', isFromRegistry: false, platform, volumes, entrypoint: [] };
     const unasked = await skep(['update', 'db', '-m', '64', '-y']);
     expect(unasked.err).toMatch(
-      /db will start without its data in \/var\/lib\/db[\s\S]*7 days[\s\S]*add --delete-data --yes/,
+      /db will start without its existing data in \/var\/lib\/db[\s\S]*7 days[\s\S]*add --delete-data --yes/,
     );
     expect(unasked.code).toBe(2);
     const typed = async (name: string): Promise<number> => {

@@ -130,7 +130,7 @@ async function allOrStop(
 /** An upgrade could make a problem worse, so it does not begin while there is one. */
 async function refuseUnhealthy({ client, signal }: Cli): Promise<void> {
   const { leader, servers, cells } = await client.call('status', {}, { signal });
-  const hint = 'fix this first; for details: skep status, skep doctor';
+  const hint = "fix this problem before upgrading; for details, run 'skep status' and 'skep doctor'";
   if (leader === undefined) throw new SkepError('Unavailable', 'the cluster has no leader', { hint });
   const silent = servers.find(({ health }) => health === 'unknown' || health === 'learner');
   if (silent !== undefined) {

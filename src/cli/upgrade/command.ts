@@ -75,7 +75,7 @@ export function upgradeCommand(host: Host): Command {
     .addOption(
       new Option(
         '--anyway',
-        'with --rollback, continue even if the older release cannot read part of the cluster state',
+        'with --rollback, continue even if the older Skep version cannot read part of the cluster state',
       ).formerly('--force'),
     )
     .option('--local', 'upgrade only this host')
@@ -87,7 +87,7 @@ export function upgradeCommand(host: Host): Command {
     .addOption(
       new Option(
         '--etcd <file>',
-        "etcd release file, or 'apt' for the latest package; only when upgrading without a file",
+        "etcd release archive, or 'apt' for the latest package; not valid with a Skep release file",
       )
         .argParser((text, before: readonly string[] | undefined) => [...(before ?? []), text])
         .conflicts(['rollback', 'local']),

@@ -42,7 +42,7 @@ export function pendingServers(
   return rows.flatMap(({ server, etcdVersion }) => {
     if (etcdVersion === undefined)
       throw refusal(
-        'the servers are running an older Skep release that does not report the etcd version',
+        'the servers are running an older Skep version that does not report the etcd version',
         'upgrade Skep first: skep upgrade',
       );
     if (minorOf(etcdVersion) === target) return [];
@@ -56,7 +56,7 @@ export function pendingServers(
     if (!cells.includes(server)) {
       throw refusal(
         `server ${server} cannot receive the release: its agent is down or has cell.enabled set to false`,
-        'check /etc/skep/agent.yaml on that host, then: systemctl restart skep',
+        'check /etc/skep/agent.yaml on that host, then run: systemctl restart skep',
       );
     }
     return [server];

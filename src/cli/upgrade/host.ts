@@ -95,7 +95,7 @@ async function verifyEtcd(cli: Cli, name: CellId, expected: readonly string[]): 
     async () => {
       const { rows } = await cli.client.call('listServers', {}, { signal: cli.signal });
       const row = rows.find(({ server }) => server === name);
-      if (row?.isReachable === false) throw unhealthy('its etcd is not responding');
+      if (row?.isReachable === false) throw unhealthy('its etcd member is not responding');
       return row?.etcdVersion;
     },
   );
@@ -259,7 +259,7 @@ async function until<T>(
     isDone(answer, waitedMs) {
       if ('found' in answer || waitedMs < deadlineMs) return 'found' in answer;
       throw new SkepError('Timeout', `${name} ${late}: ${escapeText(messageOf(answer.error))}`, {
-        hint: "check skep hosts, skep status and the host's agent log",
+        hint: "check 'skep hosts', 'skep status' and the host's agent log",
       });
     },
   });

@@ -21,23 +21,23 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
     'Services',
     'These services would lose their DNS names, ports and routes, and would not be restarted.',
     "Remove the affected applications with 'skep down NAME', which keeps their volumes, and redeploy them after the rollback.",
-    'For a service created with skep run: skep rm NAME',
-    'If the service was last updated with --no-snapshot, updating it again without that flag may make it compatible with the older release.',
+    "To remove a service created with 'skep run': skep rm NAME",
+    'If the service was last updated with --no-snapshot, updating it again without that flag may make it compatible with the older Skep version.',
   ],
   [
     'tasks',
     'Tasks',
-    'The older release would be unable to start, monitor or remove these tasks. Wait for them to finish, then remove them.',
+    'The older Skep version would be unable to start, monitor or remove these tasks. Wait for them to finish, then remove them.',
   ],
   [
     'volumes',
     'Volumes',
-    'The older release would be unable to back up these volumes or mount them in new instances.',
+    'The older Skep version would be unable to back up these volumes or mount them in new instances.',
   ],
   [
     'settings',
     'Settings',
-    'The older release would be unable to read any cluster settings. Reset this setting to its default: skep settings requestWaitSeconds=60',
+    'The older Skep version would be unable to read any cluster settings. Reset this setting to its default: skep settings requestWaitSeconds=60',
   ],
   ['https', 'HTTPS', 'Certificates would not be renewed. Remove the DNS provider: skep https dns --off'],
   [
@@ -102,8 +102,8 @@ Example:
 
 export function debugNewerCommand(host: Host): Command {
   const command = new Command('newer')
-    .summary('list records that an older release cannot read')
-    .description('Lists the records in the cluster state that an older Skep release cannot read.')
+    .summary('list records that an older Skep version cannot read')
+    .description('Lists the records in the cluster state that an older Skep version cannot read.')
     .addOption(
       new Option('--before <release>', 'check compatibility with releases older than this version')
         .choices([...formatBefore.keys()])

@@ -58,7 +58,7 @@ export async function prepareSshInstall(
     }
   }
   cli.note(
-    'No signing key was found, so Skep will install an unsigned release as root over SSH. Each host keeps the key that it trusts.',
+    'No signing key was found, so Skep will install an unsigned release as root over SSH. Each host keeps its trusted signing key.',
   );
 
   return {

@@ -131,7 +131,7 @@ export function volumeImportCommand(host: Host): Command {
   const command: Command = new Command('import')
     .summary('import a tar archive into a volume')
     .description(
-      "Replaces a volume's data with a tar or tar.gz archive, creating the volume if needed. The previous data is kept as an old copy.",
+      "Replaces a volume's data with a tar or tar.gz archive, creating the volume if needed. A copy of the previous data is retained.",
     )
     .argument(...volumeArgument)
     .argument('[file]', 'the archive (default: standard input)', '-')

@@ -126,7 +126,7 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
     { signal },
   );
   if (flags.detach) {
-    cli.note(`Backup started. To watch it: skep volume show ${volume.text}`);
+    cli.note(`Backup started. To check its progress: skep volume show ${volume.text}`);
     return;
   }
   if (!(await isDone(cli, params, jobId, 'backup'))) return exitCodes.failed;
@@ -173,7 +173,7 @@ const fetchClusterBackup = ({ client, signal }: Cli) =>
 /** A volume in the cluster's target follows the cluster's schedule as well as its own. */
 async function describeNextBackup(cli: Cli, { backup, nextAt }: RouteOutput<'setVolumeBackup'>) {
   const cluster = backup.ofCluster === undefined ? { nextAt: undefined } : await fetchClusterBackup(cli);
-  if (cluster === undefined) return 'It is included in cluster backups';
+  if (cluster === undefined) return 'The volume is included in cluster backups';
 
   const times = [nextAt, cluster.nextAt].filter((at) => at !== undefined);
   return times.length === 0

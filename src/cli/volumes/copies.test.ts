@@ -94,7 +94,7 @@ describe('a move', () => {
     [
       'a joined directory under an older leader',
       ({ cells }) => Object.assign(cells.a.quirks, { hasJoined: true, isLeaderOlder: true }),
-      'the leader is running an older release',
+      'The leader runs an older Skep version',
     ],
     [
       'a drained target',
@@ -327,14 +327,16 @@ describe('a takeover', () => {
     const run = world.start('volume takeover data', true);
     await until(() => run.err.text.includes('[y/N]'));
     expect(run.err.text).toMatch(
-      /copy of wal on c is \d+ \w+ old.*Writes from .* until a was lost .* unreachable and still writing.*data@1, wal@1/s,
+      /copy of wal on c is \d+ \w+ old.*Writes from .* until a was lost .* may still be running and writing.*data@1, wal@1/s,
     );
     expect(world.volume().home).toBe('a');
     run.stdin.type('y\n');
     expect(await run.code).toBe(0);
     expect([rowsAtHome(world), world.volume('wal').home, offers().length]).toEqual(['1', 'c', 1]);
     await world.join('a');
-    await until(() => world.journal().some(({ message }) => message.includes('a is back. Old copy data@1')));
+    await until(() =>
+      world.journal().some(({ message }) => message.includes('a is back online. Old copy data@1')),
+    );
     expect(
       world
         .volume()
@@ -344,7 +346,7 @@ describe('a takeover', () => {
   });
 
   test.each<[string, (world: World) => unknown, string]>([
-    ['the home has returned', ({ join }) => join('a'), 'is not lost'],
+    ['the home has returned', ({ join }) => join('a'), 'is not marked as lost'],
     [
       'the copy is another one',
       ({ put, volume }) =>

@@ -32,7 +32,7 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
   const { end } = await follow(cli, {
     what: 'the job',
     howToWatch: `skep volume show ${text}`,
-    afterInterrupt: `To cancel it: skep volume cancel ${text}`,
+    afterInterrupt: `To cancel the operation: skep volume cancel ${text}`,
     everyMs: pollMs,
     ask,
     isDone(now, waitedMs) {
@@ -60,7 +60,7 @@ export function volumeCancelCommand(host: Host): Command {
     .alias('abort')
     .summary('cancel a move, copy or other volume operation')
     .description(
-      'Cancels the job running on a volume. The data stays in its original location and the instances resume. A volume that is still waiting for lost data to be restored starts empty.',
+      'Cancels the operation in progress on a volume. The data stays in its original location and the instances resume. If the volume is waiting for lost data to be restored, cancelling leaves it empty.',
     )
     .argument(...volumeArgument)
     .plannable()

@@ -56,14 +56,14 @@ test.each([
 ])('%s names it', async (line) => {
   await seedDb('container');
   expect(await said(line)).toContain(
-    `db will leave behind its data in ${path}. The host retains that data for 7 days`,
+    `db will no longer have access to its data in ${path}. The host retains that data for 7 days`,
   );
 });
 
 test('an update asks for it also when no cell answers', async () => {
   await seedDb('container');
   const { code, err } = await skep('update db -m 64 -dy');
-  expect(err).toContain(`db will start without its data in ${path}`);
+  expect(err).toContain(`db will start without its existing data in ${path}`);
   expect(err).toMatch(/retains the data for 7 days.*skep stop db.*skep volume kept ID --to VOLUME/);
   expect(code).not.toBe(0);
 });

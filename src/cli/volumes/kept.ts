@@ -51,7 +51,7 @@ async function manageKeptData(cli: Cli, id: string, { to, rm }: Flags): Promise<
   const rows = all.filter((row) => row.id.startsWith(id));
   if (to === undefined && rm !== true) return await list(cli, rows);
   const [row] = rows;
-  const hint = 'specify an ID from: skep volume kept';
+  const hint = "specify an ID listed by 'skep volume kept'";
   if (id === '' || rows.length > 1)
     throw new SkepError('InvalidRequest', 'a unique ID is required', { hint });
   if (row === undefined)
@@ -62,7 +62,7 @@ async function manageKeptData(cli: Cli, id: string, { to, rm }: Flags): Promise<
     const body = parseVolume(to);
     await client.call('recoverKeptData', { params, body }, { signal });
     cli.note(`Volume ${to} on ${row.cellId} now contains ${what}.`);
-    cli.note(`To mount it: skep update NAME -v ${body.name}:${row.path}`);
+    cli.note(`To mount the volume: skep update NAME -v ${body.name}:${row.path}`);
     return;
   }
   await confirm(cli, [`This deletes ${what}.`, 'This cannot be undone. Continue?']);

@@ -218,7 +218,7 @@ describe('a rename', () => {
   test.each<[string, () => Promise<unknown>]>([
     ['in use by db\n  hint: first run: skep rm db', () => fixture.seed({ desired: [db({ instances: 0 })] })],
     [
-      'in use by db\n  hint: try again when it has stopped',
+      'in use by db\n  hint: try again when the workload has stopped',
       () =>
         fixture.seed({
           desired: [db({ removedAt: 1 })],

@@ -101,7 +101,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ...facts.flatMap(([label, value]) =>
       value && value !== '-' ? [`${`${label}:`.padEnd(13)}${escapeText(value)}`] : [],
     ),
-    ...(older.length === 0 ? [] : ['', 'Old copies (kept until you remove them with skep volume rm):']),
+    ...(older.length === 0 ? [] : ['', "Old copies (retained until you delete them with 'skep volume rm'):"]),
     ...older.map((set) => escapeText(`  ${setName(volume, set)}  ${setText(set, now)}`)),
     ...problems.flatMap(({ severity, text, hint }) => [
       '',

@@ -82,7 +82,7 @@ export async function moveVolume(
   else if (end.outcome === 'done') cli.print(`${text}: ${end.text}.`);
   if (end.outcome !== 'done') {
     cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was aborted`}: ${end.text}`);
-    if (!hasMoved) cli.warn(`The data on ${from} is still the active copy. No writes were lost.`);
+    if (!hasMoved) cli.warn(`The volume is still using its data on ${from}. No writes were lost.`);
   }
   if (!hasMoved) return exitCodes.failed;
   const asides = after.map((one) => `${one.text}@${one.epoch - 1}`);

@@ -23,7 +23,7 @@ async function skep(line: string, answers: Readonly<Record<string, object>> = {}
 }
 
 test('a command that the server does not know asks for an upgrade', async () => {
-  expect((await skep('volume rename one two')).err).toMatch(/an older release.*skep upgrade/s);
+  expect((await skep('volume rename one two')).err).toMatch(/an older Skep version.*skep upgrade/s);
 });
 
 test.each([

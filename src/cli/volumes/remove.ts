@@ -29,7 +29,10 @@ export function volumeRemoveCommand(host: Host): Command {
     .aliases(['remove', 'delete'])
     .summary('delete volumes or their old copies')
     .description('Deletes volumes and their data. This cannot be undone.')
-    .argument('<volume...>', 'NAME or APPLICATION/NAME; append @EPOCH to select an old copy')
+    .argument(
+      '<volume...>',
+      "NAME or APPLICATION/NAME; append @EPOCH to select an old copy listed by 'skep volume show'",
+    )
     .option('--lost', 'remove a volume whose host is permanently lost, even if it is in use')
     .details(manual)
     .plannable()

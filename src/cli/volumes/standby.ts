@@ -206,7 +206,7 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
   const names = plan.copies.map(({ volume }) => volume).join(', ');
   for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(line);
   await warnOfDataBeside(cli, params, plan.to);
-  await confirm(cli, `Fail over to the copy of ${names} on ${plan.to}?`);
+  await confirm(cli, `Fail over to the standby copy of ${names} on ${plan.to}?`);
   const done = await client.call(
     'takeOverVolume',
     { params, body: { copies: plan.copies.map(({ id }) => id) } },

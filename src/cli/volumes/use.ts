@@ -18,8 +18,8 @@ Without ID, the command lists all copies of the volume. This includes copies fou
 but missing from the cluster state, for example after a restore.
 
 With ID, it stops everything that mounts the volume and restarts it on the selected copy.
-The previously active data is kept as an old copy. Service definitions are not changed; to
-roll those back too, use 'skep rollback --data'.
+The previously active data is kept as an old copy. Services keep their current version; to
+roll them back too, use 'skep rollback --data'.
 
 Examples:
   $ skep volume use data
@@ -28,7 +28,7 @@ Examples:
 export function volumeUseCommand(host: Host): Command {
   const command: Command = new Command('use')
     .summary('switch a volume to a snapshot or an old copy')
-    .description('Selects which copy of a volume is active.')
+    .description('Switches a volume to another copy of its data, such as a snapshot.')
     .argument(...volumeArgument)
     .argument('[id]', "copy ID, as listed by 'skep volume use VOLUME'")
     .details(manual)

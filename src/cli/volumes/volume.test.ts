@@ -147,7 +147,7 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
   await fixture.seed({ cells: [volumeCell('a', disk(12))] });
   const status = (await skep('status')).out;
   expect(status).toContain('volume data: the disk on its host a is full: 12M free');
-  expect(status).toContain('old copies are kept until you remove them: data@1 on b');
+  expect(status).toContain('old volume copies are retained until you delete them: data@1 on b');
   await refused('volume show dat', 'did you mean');
 });
 
@@ -221,7 +221,7 @@ describe('rm', () => {
     expect((await skep('rm db -dy')).err).toContain(
       'Volume data was kept. To delete its data: skep volume rm data',
     );
-    await refused('volume rm data -y', 'in use by db/0', 'when it has stopped');
+    await refused('volume rm data -y', 'in use by db/0', 'when the workload has stopped');
     await fixture.seed({ actual: [buildActual({ guid: 'db' })] });
     await refused(
       'volume rm data',
@@ -316,7 +316,7 @@ test('cancel says that a volume without its data begins empty, and speaks of no 
   await fixture.seed({ raw: { [put.key]: lost?.value ?? '' } });
   const { code, out } = await skep('volume cancel data');
   expect([code, out]).toEqual([0, 'Volume data will start empty. Containers that mount it can now start.\n']);
-  expect((await skep('events')).out).toMatch(/data: set to start empty/);
+  expect((await skep('events')).out).toMatch(/data: set to start with no data/);
 });
 
 test('cancel lets a volume begin empty whose first data a restore of the store has cut off', async () => {

@@ -16,7 +16,7 @@ export type PrefixPiece =
  * @param name the name of the prefix
  */
 export const prefixHelp = (name = 'Ctrl-]'): string =>
-  `${name} then: d detach (keeps running), x close, ${name} send ${name}`;
+  `press ${name}, then d to detach, x to close, or ${name} to send ${name}`;
 
 /** Remembers a prefix until the second key comes. */
 export class PrefixKeys {

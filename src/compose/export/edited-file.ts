@@ -67,7 +67,7 @@ export function readFile(
     ...(backups?.length
       ? refused(
           ['volumes'],
-          'Backups cannot be configured when editing, because the password must be displayed. Use skep up or skep volume backup.',
+          "Backups cannot be configured in the editor, because Skep needs to display the backup password. Use 'skep up' or 'skep volume backup'.",
         )
       : []),
   ].toSorted((a, b) => a.line - b.line);

@@ -95,7 +95,7 @@ export const composeFile = fields(
   {
     advice: (_, value) =>
       (at(value, 'image') ?? at(value, 'build'))
-        ? 'If it is a service, indent it under "services:".'
+        ? 'If this key is a service, indent it under "services:".'
         : undefined,
   },
 );

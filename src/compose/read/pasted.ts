@@ -9,10 +9,14 @@ const quote = 'a typographic quote';
 const inPlaceOfQuotes = /^([\w.-]+=)?[‘’‚“”„]([^‘’“”]*|.*[‘’“”]\s*)$/su;
 
 const traps: readonly (readonly [RegExp, string, string])[] = [
-  [/[\u00a0\u2000-\u200a\u202f\u205f\u3000]/, 'a non-breaking space', 'Replace it with a regular space'],
+  [
+    /[\u00a0\u2000-\u200a\u202f\u205f\u3000]/,
+    'a non-breaking space',
+    'Replace the character with a regular space',
+  ],
   [/[\u0085\u00ad\u200b\u200e\u200f\u2028\u2029\u2060\ufeff]/, 'an invisible character', 'Delete it'],
-  [/(?<![\p{L}\p{N}])[‘’‚“”„«»]|[“”]$/mu, quote, `Replace it with " or '`],
-  [/(?<![^\s"'])[–—−](?=\p{L})|^[–—−•]/u, 'a typographic dash', 'Replace it with - or --'],
+  [/(?<![\p{L}\p{N}])[‘’‚“”„«»]|[“”]$/mu, quote, 'Replace the character with " or \''],
+  [/(?<![^\s"'])[–—−](?=\p{L})|^[–—−•]/u, 'a typographic dash', 'Replace the character with - or --'],
 ];
 
 /** Outside quotes such a character is almost always an accident. Inside them it may be meant. */

@@ -235,7 +235,9 @@ function advice(key: string, value: Node): string | undefined {
   const parent = Object.keys(belongsIn).find((name) => belongsIn[name]?.includes(key));
   if (parent) return `It belongs under "${parent}".`;
   if (key === 'env') return 'Did you mean "environment"?';
-  return textAt(value, 'image') === undefined ? undefined : 'If it is a service, reduce its indentation.';
+  return textAt(value, 'image') === undefined
+    ? undefined
+    : 'If this key is a service, reduce its indentation.';
 }
 
 export const service = fields(

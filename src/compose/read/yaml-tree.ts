@@ -78,7 +78,7 @@ function convert(from: unknown, place: Place, path: Path, walk: Walk): Node {
     const target = anchors.get(from.source);
     if (target) report.spend(weightOf(target), place);
     else if (anchors.has(from.source))
-      report.refuse(place, path, 'This alias refers to the anchor that contains it.');
+      report.refuse(place, path, 'This YAML alias refers to the anchor that contains it.');
     else
       report.refuse(
         place,

@@ -5,7 +5,7 @@ import { GivenUp, Report } from './report.ts';
 
 export const maxDepth = 64;
 export const tooDeep = `Values are nested more than ${maxDepth} levels deep here.`;
-export const quoteIt = 'If it is part of a value, put the value in quotes.';
+export const quoteIt = 'If the character is part of a value, put the value in quotes.';
 
 const reasons: Partial<Record<ErrorCode, string>> = {
   TAB_AS_INDENT: 'This line is indented with a tab. YAML requires spaces.',

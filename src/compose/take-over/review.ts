@@ -177,7 +177,7 @@ function refuseLeftData(
       : `the ${isVolume ? 'Docker volume' : 'directory'} ${source}`;
   throw refusal(
     `${titleOf(old)} stores ${target} in ${where}, but the new ${old.key} would start without that data`,
-    `${source === '' ? 'copy the data into a named volume' : 'add the mount to the Compose file, as `skep import` does'}. To continue without the data, add --delete-data`,
+    `${source === '' ? 'copy the data into a named volume' : "add the mount to the Compose file, as 'skep import' does"}. To continue without the data, add --delete-data`,
   );
 }
 
@@ -191,7 +191,7 @@ function whenText({ spec }: TakeOverFacts, old: Old): string {
     case 'port':
       return `stops when its replacement is ready. Port ${ports} is unavailable during the handover`;
     case 'last':
-      return 'stops when the whole application is ready';
+      return 'stops when the whole new application is ready';
   }
 }
 
@@ -231,7 +231,7 @@ export function takeOverLines(facts: TakeOverFacts): string[] {
     ...own.filter(({ isUp }) => !isUp).map((old) => `  ${titleOf(old)} is not running`),
     ...left.map((old) => `  ${titleOf(old)} keeps running because it is not being migrated`),
     ...warningsOf(facts, up).map((text) => `Warning: ${text}`),
-    `To roll back (possible until you remove the old ${spec.name}):`,
+    `To roll back (possible until you remove the original Docker deployment of ${spec.name}):`,
     ...wayBack(facts).map((command) => `  ${command}`),
   ];
 }

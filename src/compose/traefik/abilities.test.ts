@@ -214,9 +214,9 @@ describe("Traefik's own settings", () => {
     ['entrypoints.tls.proxyProtocol.trustedIPs=10.0.0.1', 'skep route edge'],
     ['entrypoints.dns.address=:53/udp', 'do not support UDP'],
     [limit('readTimeout=5s'), 'no limit on total request time'],
-    [limit('idleTimeout=0'), 'do not support entrypoints.tls.transport.respondingTimeouts.idleTimeout'],
-    ['accesslog', 'do not write access logs'],
-    ['something.new=0123456789', 'do not support something'],
+    [limit('idleTimeout=0'), 'does not support entrypoints.tls.transport.respondingTimeouts.idleTimeout'],
+    ['accesslog', 'does not write access logs'],
+    ['something.new=0123456789', 'does not support something'],
   ])('--%s is a warning', (flag, words) => {
     const { said } = flagged([flag]);
     expect(said).toMatch(/^8 warning [^\n]*$/);
@@ -226,7 +226,7 @@ describe("Traefik's own settings", () => {
   test('a key of a file is named too', () =>
     expect(
       routing(service('web', [rule]), { 'a.toml': '[tracing.otlp]\n[log]\nlevel = "INFO"' }).said,
-    ).toMatch(/^0 warning .*do not support tracing[^\n]*$/));
+    ).toMatch(/^0 warning .*does not support tracing[^\n]*$/));
 
   test('tls.domains is honoured where a route has that host', () => {
     const domains = ['r.a.tls.domains[0].main=a.test', 'r.a.tls.domains[0].sans=*.a.test'];
@@ -263,7 +263,7 @@ test.each([
 ])('the label %s is named', (label, said) => expect(web(rule, label).said).toMatch(said));
 
 test.each([
-  ['address=http://bob:pw@auth:9091/v', /^8 refused Routes do not send credentials[^\n]*$/],
+  ['address=http://bob:pw@auth:9091/v', /^8 refused Skep routes do not send credentials[^\n]*$/],
   ['adress=http://auth:9091/v', /^8 refused .*did you mean.*address[^\n]*$/i],
 ])('forwardauth.%s says what is wrong', (setting, said) =>
   expect(through(`forwardauth.${setting}`).said).toMatch(said),

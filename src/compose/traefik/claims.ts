@@ -48,16 +48,16 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
   const leaveOut = (why: string): Claim[] =>
     (entrances.some(({ effects }) => isGuarded(effects.fields))
       ? spot.refuse(`This Traefik router restricts access, but cannot be converted to a Skep route: ${why}.`)
-      : spot.warn(`No route is created for this router: ${why}.`)) ?? [];
+      : spot.warn(`Cannot convert this Traefik router to a Skep route: ${why}.`)) ?? [];
   const rule = valueOf(settings, 'rule');
-  if (!rule) return leaveOut('it has no rule, and Skep does not generate a default hostname');
+  if (!rule) return leaveOut('the router has no rule, and Skep does not generate a default hostname');
   const matches = matchesOf(router, rule);
   if (typeof matches === 'string') return leaveOut(matches);
   if (backends.length === 0) {
     return leaveOut(
       router.backend
-        ? "its service is not defined in this application's labels"
-        : 'the labels define multiple services, and it does not specify one',
+        ? "the router's service is not defined in this application's labels"
+        : 'the labels define multiple services, and the router does not specify which one to use',
     );
   }
   const reached = backends.map(reach);
@@ -97,7 +97,7 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
 
 const issueText = (issue?: { readonly path: PropertyKey[]; readonly message: string }): string =>
   issue?.path[0] === 'rewrite'
-    ? 'its middlewares rewrite the path more than 8 times, or use prefixes that are too long'
+    ? "the router's middlewares rewrite the path more than 8 times, or use prefixes that are too long"
     : `${issue?.path.join('.')} ${issue?.message}`;
 
 const leadsToTraefik = ({ backend }: Router, backends: readonly Backend[]): boolean =>
@@ -168,7 +168,7 @@ function effectsOf(
 function matchesOf({ parse, spot }: Router, rule: string): Match[] | string {
   try {
     const matches = parse(rule);
-    return matches.length > 0 ? matches : 'its rule can never match a request';
+    return matches.length > 0 ? matches : "the router's rule can never match a request";
   } catch (error) {
     if (!(error instanceof RuleProblem)) throw error;
     return error.isMalformed
@@ -229,7 +229,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
   if (behindProxy !== undefined) {
     if (trusts === undefined || trustsAll || behindProxy.skips.some((one) => !trusts.includes(one)))
       behindProxy.at.refuse(
-        "Routes accept X-Forwarded-For only from trusted proxies. List them in the entry point's forwardedHeaders.trustedIPs.",
+        "Skep routes accept X-Forwarded-For only from trusted proxies. List them in the entry point's forwardedHeaders.trustedIPs.",
       );
     else
       behindProxy.at.note(
@@ -251,7 +251,7 @@ function tcpFields(
   { port }: Entrance,
 ): Fields[] | string {
   if (port === undefined)
-    return "its entry point's port is not defined. Add Traefik's static configuration with -f";
+    return "the port of the router's entry point is not defined. Add Traefik's static configuration with -f";
   if (path !== undefined) return 'TCP routes cannot match a path';
   const hasTls = isOn(settings, 'tls');
   const endsTls = hasTls && !isTrue(find(settings, 'tls.passthrough')?.value);

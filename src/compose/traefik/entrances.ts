@@ -78,7 +78,7 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
       );
     }
     if (closed === undefined && find(found, 'unpublished'))
-      spot.warn('Traefik does not publish any ports here, but this route is exposed on every edge host.');
+      spot.warn('Traefik does not publish any ports here, but Skep exposes this route on every edge host.');
     const port = Number(valueOf(found, 'port'));
     if (protocol === 'http' && port !== 80 && port !== 443)
       spot.warn(`Entry point ${name} uses port ${port}, but HTTP routes listen on 80 and 443.`);

@@ -56,7 +56,7 @@ export const headers: Apply = (settings, effects, at) => {
         "Skep routes do not support this Host header check. List the allowed hostnames in the router's rule, and remove this setting.",
       );
     else if (/^(accesscontrol|addvaryheader)/.test(key))
-      at(one).warn('Routes do not handle CORS. Handle it in the application.');
-    else at(one).warn(`Routes do not support ${written}, so it is ignored.`);
+      at(one).warn('Skep routes do not support CORS settings. Set the CORS headers in the application.');
+    else at(one).warn(`Skep routes do not support ${written}, so it is ignored.`);
   }
 };

@@ -38,7 +38,10 @@ export const withLoginLrp = (middleware: Settings, project: Project): Settings =
 const honoured = /^(address|authresponseheaders(\[\d+\])?|trustforwardheader|preservelocationheader)$/;
 
 const leftOut: readonly (readonly [RegExp, string])[] = [
-  [/^authrequestheaders/, 'The forward auth service receives all request headers.'],
+  [
+    /^authrequestheaders/,
+    'This setting is ignored: Skep sends all request headers to the forward auth service.',
+  ],
   [
     /^addauthcookiestoresponse/,
     'Cookies from the forward auth service are sent to clients only when access is denied.',
@@ -51,7 +54,7 @@ const leftOut: readonly (readonly [RegExp, string])[] = [
     /^max(response)?bodysize$/,
     'The size limit for forward auth responses is not configurable. Remove this setting.',
   ],
-  [/^(headerfield$|tls\.)/, 'This setting has no effect on routes. Remove it.'],
+  [/^(headerfield$|tls\.)/, 'This setting has no effect on Skep routes. Remove it.'],
 ];
 
 export const forwardAuth: Apply = (settings, effects, at, project) => {
@@ -59,14 +62,14 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     const [, instead] = leftOut.find(([pattern]) => pattern.test(one.key)) ?? [];
     if (instead !== undefined) at(one).warn(instead);
     else if (find(settings, 'address') === undefined && didYouMean(one.key, ['address']))
-      return at(one).refuse(`Routes do not support ${one.written}: did you mean "address"?`);
+      return at(one).refuse(`Skep routes do not support ${one.written}: did you mean "address"?`);
     else if (one.key === 'authresponseheadersregex')
       at(one).refuse(
         'Skep routes do not support matching forward auth headers by regular expression. List the header names in authResponseHeaders.',
       );
     else
       at(one).refuse(
-        `Routes do not support ${one.written}. Remove it only if authentication does not depend on it.`,
+        `Skep routes do not support ${one.written}. Remove it only if authentication does not depend on it.`,
       );
   }
   const address = find(settings, 'address');
@@ -78,7 +81,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
       "Skep runs forward auth before rewriting the path, so the auth service sees a different path than with Traefik. Check the auth service's rules, and list this middleware first.",
     );
   if ([...effects.requestHeaders.keys()].some((name) => name !== 'x-forwarded-proto'))
-    voice.warn('Routes run forward auth before modifying headers. List this middleware first.');
+    voice.warn('Skep routes run forward auth before modifying headers. List this middleware first.');
   // An older release stored no address.
   if (address?.value === '' && address.spot === undefined)
     return voice.refuse(
@@ -86,7 +89,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     );
   if (/^\w+:\/\/[^/]*@/.test(address?.value ?? ''))
     return voice.refuse(
-      'Routes do not send credentials to the forward auth service. Remove them from the address.',
+      'Skep routes do not send credentials to the forward auth service. Remove them from the address.',
     );
   const [, host = '', port = 80, rest = ''] = addressForm.exec(address?.value ?? '') ?? [];
   // A name from another stack means a service of this one only if Traefik could reach it.
@@ -103,7 +106,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     return at(settings.find(({ key }) => key.startsWith('authresponseheaders'))).refuse(
       issue.path.length > 1
         ? `Entry ${Number(issue.path[1]) + 1} ${issue.message}.`
-        : 'The list is too long.',
+        : 'authResponseHeaders lists too many headers.',
     );
   if (data === undefined || (own === undefined && host === 'localhost'))
     return voice.refuse(

@@ -22,7 +22,7 @@ const basicAuth: Apply = (settings, { fields, requestHeaders }, at) => {
       at(one).refuse('Skep cannot read files inside the Traefik container. List the entries under "users".');
     else
       at(one).refuse(
-        `Routes do not support ${one.written}. Remove it only if the application does not depend on it.`,
+        `Skep routes do not support ${one.written}. Remove it only if the application does not depend on it.`,
       );
   }
   if (isTrue(valueOf(settings, 'removeheader')))
@@ -67,7 +67,7 @@ const allowList: Apply = (settings, effects, at) => {
       effects.behindProxy = { skips: listOf(settings, 'ipstrategy.excludedips'), at: at(one) };
     else
       at(one).refuse(
-        'Routes take the client IP from the last X-Forwarded-For address that is not a trusted proxy. List every proxy in forwardedHeaders.trustedIPs, and set ipStrategy.depth=1.',
+        'Skep routes take the client IP from the last X-Forwarded-For address that is not a trusted proxy. List every proxy in forwardedHeaders.trustedIPs, and set ipStrategy.depth=1.',
       );
   }
   const voice = at(settings.find(({ key }) => key.startsWith('sourcerange')));
@@ -122,7 +122,7 @@ const redirectScheme: Apply = (settings, effects, at) => {
   const scheme = valueOf(settings, 'scheme') ?? (valueOf(settings, 'entrypoint') && 'https');
   if (scheme?.toLowerCase() === 'https') effects.toHttps = true;
   else at().warn('Skep routes support only HTTP-to-HTTPS redirects, so this redirect is ignored.');
-  if ((valueOf(settings, 'port') ?? '443') !== '443') at().warn('Routes always redirect to port 443.');
+  if ((valueOf(settings, 'port') ?? '443') !== '443') at().warn('Skep routes always redirect to port 443.');
 };
 
 const leftOut =
@@ -145,13 +145,13 @@ const kinds = new Map<string, Apply>([
   ['replacepath', replacePath],
   ['replacepathregex', replacePathRegex],
   ['forwardauth', forwardAuth],
-  ['compress', leftOut('Responses are passed through unchanged.')],
-  ['contenttype', leftOut('Responses are passed through unchanged.')],
+  ['compress', leftOut('Skep passes responses to clients unchanged.')],
+  ['contenttype', leftOut('Skep passes responses to clients unchanged.')],
   ['errors', leftOut("Clients see the application's own error pages.")],
-  ['retry', leftOut('Requests that do not reach an instance are always retried.')],
+  ['retry', leftOut('Skep always retries requests that fail to reach an instance.')],
   ['circuitbreaker', leftOut('Instances that fail their health check do not receive requests.')],
-  ['inflightreq', leftOut('Concurrent requests are not limited.')],
-  ['inflightconn', leftOut('Concurrent connections are not limited.')],
+  ['inflightreq', leftOut('Skep does not limit concurrent requests.')],
+  ['inflightconn', leftOut('Skep does not limit concurrent connections.')],
 ]);
 
 /** The values of other kinds are never used, and may be keys of a plugin. */
@@ -201,7 +201,8 @@ export function applyNamed(names: readonly string[], provider: string, use: Use)
       );
     } else {
       const meant = didYouMean(key, use.definitions.names());
-      const where = 'Deploy the stack that defines it first, or add the Traefik configuration file with -f';
+      const where =
+        'Deploy the stack that defines the middleware first, or add the Traefik configuration file with -f';
       use.spot.refuse(
         `Middleware ${written} is not defined, and may restrict access. ${where}${meant ? `. Or ${meant}` : '.'}`,
       );
@@ -220,6 +221,7 @@ export function applyOne(middleware: Settings, name: string, provider: string, u
     if (kind === 'chain') applyNamed(listOf(settings, 'middlewares'), provider, use);
     else if (apply) apply(settings, use.effects, at, use.project);
     else if (settings.every(({ value }) => isFalse(value))) continue;
-    else at().refuse(`Routes do not support ${kind}. Remove it only if it is not used to restrict access.`);
+    else
+      at().refuse(`Skep routes do not support ${kind}. Remove it only if it is not used to restrict access.`);
   }
 }

@@ -77,7 +77,7 @@ export const replacePathRegex: Apply = (settings, effects, at) => {
   add(result, effects, () => at(isReplacement ? find(settings, 'replacement') : undefined));
   if (!matchesOnce)
     at().warn(
-      'Traefik replaces every match in the path, but routes replace only the first. Start the expression with ^.',
+      'Traefik replaces every match in the path, but Skep routes replace only the first. Start the expression with ^.',
     );
 };
 

@@ -22,7 +22,7 @@ export function redirectOf({ redirects }: Effects, host: string, path: string, s
       !host.startsWith(anyHost);
     const outcome = isUsable ? tried(new RegExp(regex), replacement, `${scheme}://${host}`, path) : undefined;
     if (outcome === undefined)
-      at.warn('A route cannot redirect only some of its requests, so this redirect is ignored.');
+      at.warn('A Skep route cannot redirect only some of its requests, so this redirect is ignored.');
     else if (outcome.redirect)
       return {
         redirect: { ...outcome.redirect, ...(isTrue(valueOf(settings, 'permanent')) && { permanent: true }) },

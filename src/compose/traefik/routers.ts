@@ -63,7 +63,8 @@ export function routersOf(labels: Labels): Found {
   );
   for (const { key, spot } of rest) {
     if (unneeded.test(key)) spot?.note('Skep does not need this Traefik label to create routes.');
-    else if (key.startsWith('udp.')) spot?.warn('Routes do not support UDP. Publish the port under "ports".');
+    else if (key.startsWith('udp.'))
+      spot?.warn('Skep routes do not support UDP. Publish the port under "ports".');
     else if (/mid+l?e?l?wares?$/.test(key))
       spot?.refuse(
         'Unknown label, which may be intended to restrict access. Use traefik.http.routers.NAME.middlewares, or remove it.',
@@ -86,7 +87,8 @@ function newRouters(owner: Labels, protocol: Router['protocol']): Found {
   const backends = (defined.length > 0 ? defined : [[owner.name.toLowerCase(), []] as const]).map(
     ([name, own]): Backend => {
       for (const { key, spot } of own)
-        if (!key.startsWith('loadbalancer.')) spot?.warn('Only "loadbalancer" is supported here.');
+        if (!key.startsWith('loadbalancer.'))
+          spot?.warn('Skep supports only Traefik services of type "loadbalancer".');
       return { name: `${protocol} ${name}`, owner, settings: under(own, 'loadbalancer') };
     },
   );
@@ -198,7 +200,7 @@ export function reach({ owner, settings }: Backend): Reached | string {
       spot?.warn("Instances always receive the client's Host header.");
     else if (key.startsWith('loadbalancer.'))
       spot?.note('Skep distributes requests evenly across ready instances.');
-    else spot?.warn('Routes do not support this setting, so it is ignored.');
+    else spot?.warn('Skep routes do not support this setting, so it is ignored.');
   }
   const { expose = [], ports = [] } = owner.service;
   const exposed = distinct([

@@ -36,7 +36,7 @@ export const askAdmin = (provider = 'PROVIDER'): string =>
 /** The first that fits counts, and speaks once for all its keys. */
 const leftOut: readonly (readonly [RegExp, string])[] = [
   [/^(api|web)\b/, 'The Traefik dashboard and API are not available. List routes with: skep routes'],
-  [/^accesslogs?\b/, 'Edge hosts do not write access logs. For request counts, run: skep routes'],
+  [/^accesslogs?\b/, "Skep's proxy does not write access logs. For request counts, run: skep routes"],
   [/^metrics\b/, 'Traefik metrics are not available. For request counts, run: skep routes'],
   [
     resolver('email'),
@@ -73,7 +73,7 @@ export function staticRemarks(settings: Settings): Remark[] {
     const fits = (pattern: RegExp): boolean => pattern.test(key);
     const [, instead] = leftOut.find(([pattern]) => fits(pattern)) ?? [];
     if (fits(entry('address$')) && /\/udp$/i.test(value))
-      say(one, 'warning', 'Routes do not support UDP. Publish the port under the service\'s "ports".');
+      say(one, 'warning', 'Skep routes do not support UDP. Publish the port under the service\'s "ports".');
     else if (fits(timeLimit)) say(one, ...timeRemark(one));
     else if (read.some(fits) || (isFalse(value) && !key.endsWith('timeout'))) continue;
     else if (unneeded.some(fits)) needless.push(one);
@@ -86,7 +86,7 @@ export function staticRemarks(settings: Settings): Remark[] {
       say(
         one,
         'warning',
-        instead ?? `Edge hosts do not support ${topicOf(one)}, so it is ignored. Remove it.`,
+        instead ?? `Skep's proxy does not support ${topicOf(one)}, so it is ignored. Remove it.`,
       );
   }
   const topics = [...new Set(needless.map(({ written }) => written.split('.')[0]))];
@@ -130,7 +130,7 @@ function timeRemark({ value }: Setting): [Remark['severity'], string] {
   return timeLimitMs(value) === undefined
     ? [
         'warning',
-        "Routes have a 60s idle timeout and no limit on total request time. To shorten the idle timeout, set the route's timeout in x-skep.",
+        "Skep routes have a 60s idle timeout and no limit on total request time. To shorten the idle timeout, set the route's timeout in x-skep.",
       ]
     : [
         'note',

@@ -66,7 +66,7 @@ export function routingOf(reading: Reading, { files, applications }: Elsewhere):
   for (const [at, [name, service]] of own.entries()) {
     const spot = top.at('services', name);
     spot.note(
-      'Skep does not deploy Traefik itself. The edge hosts serve the routes and obtain their own certificates.',
+      'Skep does not deploy Traefik itself. Its built-in proxy serves the routes, and certificates are obtained automatically.',
     );
     if (files.length === 0 && hasFiles(service, statics[at] ?? [])) {
       spot.refuse(
@@ -98,7 +98,7 @@ function noteForeignEntryPoints(top: Spot, applications: Elsewhere['applications
     top
       .at('services')
       .note(
-        `Routes trust the proxies listed in the entry points of ${name}, even while it is down. To stop trusting them: skep down ${name} --forget`,
+        `Routes trust the proxies listed in the Traefik entry points of ${name}, even after that application is stopped. To stop trusting them: skep down ${name} --forget`,
       );
   }
 }

@@ -79,7 +79,9 @@ function forCommand({ spot }: Member, { context, tags, platforms, ...rest }: Sec
     if (value === undefined || value === 'Dockerfile' || key.startsWith('x-')) continue;
     spot
       .at('build', key)
-      .warn('This is ignored when x-skep.build.command is set. Pass it to that command instead.');
+      .warn(
+        'This build option is ignored when x-skep.build.command is set. Pass the option to that command instead.',
+      );
   }
   return { context, ...(tags && { tags }), ...(platforms && { platforms }) };
 }

@@ -70,7 +70,7 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
 function notePassword(spot: Spot, text: string): void {
   if (spellsPassword(text))
     spot.note(
-      'This appears to contain a password. It is stored unencrypted and is visible to operators. To make it a secret, move it to .env and use ${NAME} here.',
+      'This value appears to contain a password. It is stored unencrypted and is visible to operators. To make it a secret, move it to .env and use ${NAME} here.',
     );
 }
 
@@ -184,12 +184,14 @@ export function optionFields(member: Member): Fields {
     spot
       .at('logging', 'driver')
       .warn(
-        'The host still keeps the latest 30 MB of output for skep logs. To keep less, use json-file with max-size.',
+        "The host still retains the latest 30 MB of output for 'skep logs'. To retain less, use the json-file driver with max-size.",
       );
   if (options?.['cache-disabled'] === 'true')
     spot
       .at('logging', 'options', 'cache-disabled')
-      .warn('The container engine still caches output for skep logs. To keep less, set cache-max-size.');
+      .warn(
+        "The container engine still caches output for 'skep logs'. To reduce the cache size, set cache-max-size.",
+      );
   if (service.pid && service.pid !== 'host')
     spot
       .at('pid')
@@ -247,9 +249,10 @@ function swapOf(service: Service, spot: Spot): number | undefined {
   const memoryMb = memoryOf(service);
   if (total === 0 || (total < 0 && memoryMb === 0)) return undefined;
   if (total < 0) return -1;
-  if (memoryMb === 0) return spot.warn('This has no effect without a memory limit. Set mem_limit as well.');
+  if (memoryMb === 0)
+    return spot.warn('This option has no effect without a memory limit. Set mem_limit as well.');
   if (mebibytes(total) >= memoryMb) return mebibytes(total) - memoryMb;
-  return spot.refuse('This is the total of memory and swap, so it must be at least the memory limit.');
+  return spot.refuse('This value is the total of memory and swap, so it must be at least the memory limit.');
 }
 
 function pullOf({ pull_policy: policy = 'missing', build }: Service, spot: Spot): Fields['pull'] {

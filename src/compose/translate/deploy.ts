@@ -50,7 +50,7 @@ function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 're
   if (isAwaited || mode.endsWith('-job')) {
     if (!mode.endsWith('-job') && /^(always|any|unless-stopped)$/.test(condition))
       place.warn(
-        'Another service waits for this one to complete, so it is not restarted after exit status 0. Use on-failure.',
+        'This service is not restarted when it exits with status 0, because another service waits for it to complete. Set the restart policy to on-failure.',
       );
     const isRepeated = condition === '' ? own !== undefined : !/^(no|none)$/.test(condition);
     return { completes: 'must', restart: isRepeated ? (own ?? {}) : undefined };
@@ -139,7 +139,9 @@ export function updateOf({ service, spot, extension }: Member): ApplicationServi
   if (action !== 'rollback')
     spot
       .at('deploy', 'update_config', 'failure_action')
-      .warn('Failed updates are always rolled back. To inspect a new instance first, set x-skep.canary.');
+      .warn(
+        'Failed updates are always rolled back. To inspect a new instance before the update continues, set x-skep.canary.',
+      );
   for (const [key, { parallelism = 1 }] of Object.entries({ update_config: update, rollback_config: back }))
     if (Math.min(parallelism || Infinity, replicasOf(service)) > rolloutAtOnceMax)
       spot

@@ -37,8 +37,8 @@ test('only the files of reload get a signal, and an export keeps it', () => {
 
 test.each([
   ['/etc/site.conf: KILL', /must be .*SIGHUP/],
-  ['/conf: HUP', /Directories cannot be reloaded/],
-  ['/conf/a.conf: HUP', /Directories cannot be reloaded/],
+  ['/conf: HUP', /cannot update a mounted directory/],
+  ['/conf/a.conf: HUP', /cannot update a mounted directory/],
   ['/etc/sit.conf: HUP', /Mounted paths: \/run\/secrets\/cert, \/etc\/site.conf/],
 ])('reload: {%s} is refused', (reload, why) => {
   const { spec, findings } = reloading(reload);

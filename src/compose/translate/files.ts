@@ -108,7 +108,9 @@ export function withSignals(carried: readonly Carried[], { extension, spot }: Me
     const place = spot.at('x-skep', 'reload', written);
     if (files.includes(path)) signals.set(path, signal);
     else if (carried.some(({ use }) => use.folder && `${path}/`.startsWith(`${use.path}/`)))
-      place.refuse('Directories cannot be reloaded. Mount each file individually.');
+      place.refuse(
+        'Skep cannot update a mounted directory in a running container. Mount each file individually.',
+      );
     else
       place.refuse(
         `No secret, config or project file is mounted at this path.${files.length === 0 ? '' : ` Mounted paths: ${someOf(files, 5)}.`}`,

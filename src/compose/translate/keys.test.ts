@@ -246,7 +246,7 @@ test('each warning of the table names the way out', () => {
 });
 
 test.each([
-  ['ipc: host', '3 warning services.a.ipc: This namespace is always private.'],
+  ['ipc: host', '3 warning services.a.ipc: Containers cannot share this namespace.'],
   ['ipc: private', undefined],
   ['pre_start: [{image: b, per_replica: true}, {command: x}]', '3 warning services.a.pre_start'],
   ['post_start: [{command: x}]', '3 warning services.a.post_start'],

@@ -68,7 +68,7 @@ const rows: readonly Row[] = [
   row(
     'refused',
     [...spelled('models'), ...ofServices('models provider')],
-    'Skep runs only containers. Run this as a service with an image.',
+    'Skep can only run containers, not models or providers. Define a service with an image instead.',
   ),
   row(
     'refused',
@@ -93,7 +93,7 @@ const rows: readonly Row[] = [
   row(
     'refused',
     spelled('secrets.*.{driver,driver_opts}'),
-    'Secret drivers are not supported. Store the value with skep secret set, and mark the secret as external.',
+    "Secret drivers are not supported. Store the value with 'skep secret set', and mark the secret as external.",
   ),
   row(
     'refused',
@@ -136,7 +136,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('deploy.resources.reservations.cpus'),
-    'CPU reservations are not supported; containers share CPUs evenly. To prioritize one, lower cpu_shares for the others.',
+    'CPU reservations are not supported; containers share CPUs evenly. To prioritize this service, lower cpu_shares for the other services.',
     0,
   ),
   row(
@@ -159,7 +159,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('ipc uts'),
-    'This namespace is always private. For more shared memory, set shm_size. To change the hostname, set hostname.',
+    'Containers cannot share this namespace. For more shared memory, set shm_size. To change the hostname, set hostname.',
     'private',
     'shareable',
   ),
@@ -186,7 +186,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('deploy.update_config.max_failure_ratio deploy.rollback_config.max_failure_ratio'),
-    'An update fails if any one instance keeps failing. To shorten the monitoring period, reduce the "monitor" value.',
+    'This option is ignored: an update fails if any one instance keeps failing. To monitor new instances for less time, reduce the "monitor" value.',
     0,
   ),
   row(
@@ -198,14 +198,14 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('volumes.bind.{propagation,recursive}'),
-    'The container sees only the submounts that exist when it starts. To pick up new ones, use skep restart.',
+    "The container sees only the submounts that exist when it starts. To pick up new ones, run 'skep restart'.",
     'rprivate',
     'enabled',
   ),
   row(
     'warning',
     ofServices('build.{isolation,privileged,provenance,sbom} build.secrets.{uid,gid,mode}'),
-    'This build option is ignored. If you need it, build the image yourself and use skep image push.',
+    "This build option is ignored. If you need it, build the image yourself and upload it with 'skep image push'.",
     false,
     'false',
     'default',
@@ -240,14 +240,14 @@ const rows: readonly Row[] = [
   row(
     'note',
     ofServices('volumes.consistency'),
-    'This has no effect on Linux, where all mounts are consistent.',
+    'This option has no effect on Linux, where all mounts are consistent.',
   ),
   row(
     'warning',
     ofServices('volumes.bind.selinux'),
-    'Skep does not relabel this path. If the host uses SELinux, run on that host: chcon -R -t container_file_t PATH. Otherwise, remove this option.',
+    "Skep does not relabel this path. If the host uses SELinux, run 'chcon -R -t container_file_t PATH' on that host. Otherwise, remove this option.",
   ),
-  row('note', ofServices('ports.{name,app_protocol}'), 'This is informational and has no effect.'),
+  row('note', ofServices('ports.{name,app_protocol}'), 'This option is informational and has no effect.'),
   row(
     'warning',
     [
@@ -312,9 +312,9 @@ export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
 
 function reportEncrypted(spot: Spot, mesh: Earlier['mesh']): void {
   const rule = 'Traffic between hosts is encrypted only if the cluster uses a WireGuard mesh network.';
-  if (mesh === 'unasked') spot.warn(`${rule} To check your cluster, run skep up --plan.`);
+  if (mesh === 'unasked') spot.warn(`${rule} To check your cluster, run 'skep up --plan'.`);
   else if (mesh !== true)
     spot.refuse(
-      `${rule} Create a mesh cluster with skep host add --mesh, or connect the hosts over a VPN and remove this option.`,
+      `${rule} Create a mesh cluster with 'skep host add --mesh', or connect the hosts over a VPN and remove this option.`,
     );
 }

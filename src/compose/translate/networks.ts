@@ -19,7 +19,7 @@ export function withNetworkMode({ networks }: Project, service: Service, spot: S
   if (keys.length > 1)
     spot
       .at('networks')
-      .refuse(`A service on Docker's ${mode} network cannot join other networks. Remove the others.`);
+      .refuse(`A service on Docker's ${mode} network cannot join other networks. Remove the other networks.`);
   return { ...service, networks: {}, network_mode: mode };
 }
 

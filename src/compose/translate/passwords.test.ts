@@ -162,7 +162,7 @@ test.each([
   ['environment.ARGS', 'environment: {ARGS: "--requirepass one-pw"}'],
 ])('a note names the password that stays in %s: %s', (key, line) => {
   expect(notesOf(line)).toEqual([
-    expect.stringContaining(`note services.a.${key}: This appears to contain a password`),
+    expect.stringContaining(`note services.a.${key}: This value appears to contain a password`),
   ]);
   expect(notesOf(line).join()).not.toContain('one-pw');
 });

@@ -16,7 +16,7 @@ export interface Ports {
 /** What an LRP can have of each kind. Each one takes a port of the host, of which there are a few thousand. */
 const most: Readonly<Record<keyof Ports, number>> = { ports: 64, fixedPorts: 256, publish: 256, expose: 256 };
 const hostWay =
-  "Use a smaller range, or network_mode: host, which exposes all of the service's ports on its host.";
+  "Use a smaller port range, or network_mode: host, which exposes all of the service's ports on its host.";
 
 /** Which service has which port of the hosts, such as `8080/tcp`. */
 export type Taken = Map<string, { readonly name: string; readonly isEverywhere: boolean }>;
@@ -122,7 +122,7 @@ function addPort(
   const hostOnly = address === '127.0.0.1' || undefined;
   if (address === '::' || address === '::1')
     return spot.warn(
-      'Ports are published only on IPv4, so this one is ignored. For IPv6, use a TCP route: see "skep route add".',
+      "Ports are published only on IPv4, so this one is ignored. For IPv6, use a TCP route: see 'skep route add'.",
     );
   const [first, last] = cut(published, '-');
   const hostPort = Number(first);

@@ -67,7 +67,7 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
       place
         .at('command')
         .warn(
-          'This appears to contain a password. It is stored unencrypted and is visible to operators. Use one of the service\'s environment variables: sh -c "… $$NAME".',
+          'This value appears to contain a password. It is stored unencrypted and is visible to operators. Use one of the service\'s environment variables: sh -c "… $$NAME".',
         );
     return { name, ...schedule, cron, timeZone, ...(main && { sidecar: member.name }) };
   });

@@ -70,7 +70,7 @@ export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>
   const place = spot.at('network_mode');
   if (all.indexOf(member) === sidecarsMax)
     place.refuse(
-      `At most ${sidecarsMax} services can share the network of ${main.name}. Attach the rest to a second service.`,
+      `At most ${sidecarsMax} services can share the network of ${main.name}. Point network_mode in the remaining services to a different service.`,
     );
   place.note(
     `This service runs as a sidecar of ${main.name}. They start, stop and update together, and all restart if one crashes.${lrp['completes'] === 'may' ? ' The sidecar is not restarted if it exits with status 0, unless you set "restart: always".' : ''}`,

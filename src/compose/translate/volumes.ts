@@ -139,7 +139,7 @@ export class Volumes {
     const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, spot);
     if (!this.#all.has(name))
       spot.note(
-        `${root} becomes volume ${name}. ${digest === undefined ? 'It starts empty.' : 'It is populated once from the directory.'}`,
+        `${root} becomes volume ${name}. ${digest === undefined ? 'It starts empty.' : "The directory's contents are copied into the volume once."}`,
       );
     this.#add({ name, fill: digest === undefined ? undefined : { folder: root, digest } }, spot);
     return {

@@ -79,7 +79,7 @@ function addressChecks({ missingAddress }: HostCertificateFacts): Check[] {
   if (missingAddress === undefined) return [];
   const value = `the etcd certificate does not include address ${missingAddress}, so other members reject it`;
   const remedy =
-    'systemctl restart skep   # first revert the "address" setting; the renewed certificate will cover all of this host\'s addresses';
+    'systemctl restart skep   # revert the "address" setting before restarting; the renewed certificate will cover all of this host\'s addresses';
   return [check('certificate.address', 'bad', value, remedy)];
 }
 
@@ -88,7 +88,7 @@ function fileCheck({ looseFiles }: HostCertificateFacts): Check {
   if (first === undefined)
     return check('certificate.files', 'ok', 'private keys are readable only by their owner');
   const value = looseFiles.map(({ file, mode }) => `${file} has mode ${mode}`).join(', ');
-  const remedy = `chmod go= ${looseFiles.map(({ file }) => file).join(' ')}   # if the keys may have leaked, also run skep cert revoke for this host and rejoin`;
+  const remedy = `chmod go= ${looseFiles.map(({ file }) => file).join(' ')}   # if the keys may have leaked, also run 'skep cert revoke' for this host and rejoin the cluster`;
   return check('certificate.files', 'bad', value, remedy);
 }
 

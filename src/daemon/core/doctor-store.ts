@@ -57,12 +57,12 @@ function versionCheck(version: string, etcdBinary: string | undefined): Check {
   const running = etcdBinary === undefined ? version : `${version} (etcdBinary: ${etcdBinary})`;
   if (!isEndOfLife(version)) return check('etcd.version', 'ok', running);
 
-  const first = etcdBinary === undefined ? '' : 'remove etcdBinary from /etc/skep/agent.yaml, then: ';
+  const first = etcdBinary === undefined ? '' : 'remove etcdBinary from /etc/skep/agent.yaml, then run: ';
   return check(
     'etcd.version',
     'warn',
     `${running} no longer receives security updates`,
-    `${first}skep upgrade --etcd apt --etcd-minor 3.5   # before Debian 13, replace apt with an etcd release archive`,
+    `${first}skep upgrade --etcd apt --etcd-minor 3.5   # without a Debian 13 server, replace apt with the path to an etcd 3.5 release archive`,
   );
 }
 

@@ -68,6 +68,6 @@ function keyCheck({ server, ring, servers, closed }: KeyFacts): Check {
   const without = names.filter((name) => !holders.includes(name));
   if (without.length === 0) return check(id, 'ok', 'every server has the secrets encryption key');
   if (holders.length === 0) return check(id, 'ok', 'no secrets are encrypted with the lost key');
-  const remedy = "check that the server's agent is running this release and that its disk is writable";
+  const remedy = "check that the server's agent is running this Skep version and that its disk is writable";
   return check(id, 'warn', `the secrets encryption key is missing on server ${without.join(', ')}`, remedy);
 }

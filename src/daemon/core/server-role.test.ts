@@ -18,7 +18,7 @@ const host: HostFacts = { isInstalled: () => true, servers: () => [], freeBytes:
 
 test.each<readonly [string, Partial<Settings>, Partial<HostFacts>, string | RegExp | undefined]>([
   ['it can', {}, {}, undefined],
-  ['the operator said no', { serverSetting: false }, {}, 'it is configured with "server: false"'],
+  ['the operator said no', { serverSetting: false }, {}, 'the host is configured with "server: false"'],
   ['an outside etcd', { etcdEndpoints: ['https://e:2379'] }, {}, 'the cluster uses an external etcd'],
   ['no etcd', {}, { isInstalled: () => false }, /^etcd is not installed/],
   ['loopback', { address: '127.0.0.1' }, {}, /^other hosts cannot reach its address 127.0.0.1/],

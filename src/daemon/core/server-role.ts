@@ -24,7 +24,7 @@ type RoleSettings = Pick<
 /** Why this host cannot be a server, for an operator; undefined when it can. */
 export function whyNoServer(settings: RoleSettings, host: HostFacts): string | undefined {
   const { serverSetting, etcdEndpoints, etcdBinary, dataDir, address, join } = settings;
-  if (serverSetting === false) return 'it is configured with "server: false"';
+  if (serverSetting === false) return 'the host is configured with "server: false"';
   if (etcdEndpoints.length > 0) return 'the cluster uses an external etcd';
   if (!host.isInstalled(etcdBinary ?? 'etcd')) return 'etcd is not installed: apt-get install etcd-server';
   const others = [...join, ...host.servers()];

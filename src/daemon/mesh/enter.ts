@@ -25,10 +25,14 @@ export async function prepareMesh(config: AgentConfig): Promise<void> {
   }
   if (mesh === undefined || config.join.length > 0) return;
   if (mesh.endpoint === undefined) {
-    throw new SkepError('InvalidConfig', 'the first host in a mesh requires an endpoint', {
-      field: 'mesh.endpoint',
-      hint: 'specify an address that other hosts can reach: install.sh --mesh --endpoint ADDRESS',
-    });
+    throw new SkepError(
+      'InvalidConfig',
+      'the first host in a mesh network requires a reachable address (endpoint)',
+      {
+        field: 'mesh.endpoint',
+        hint: 'specify an address that other hosts can reach: install.sh --mesh --endpoint ADDRESS',
+      },
+    );
   }
   checkRange(name, mesh.range, await hostRoutes());
   const place = { address: nextAddress(mesh.range, []) ?? '', range: mesh.range };
@@ -38,7 +42,7 @@ export async function prepareMesh(config: AgentConfig): Promise<void> {
 const noMeshLater = (name: string): SkepError =>
   new SkepError(
     'InvalidConfig',
-    `${name} belongs to a cluster without a mesh, and a mesh cannot be added later`,
+    `${name} belongs to a cluster without a mesh network, and a mesh cannot be added later`,
     {
       field: 'mesh',
       hint: `remove "mesh" from the configuration, or ${wayToMove}`,
@@ -48,7 +52,7 @@ const noMeshLater = (name: string): SkepError =>
 const meshStays = (name: string): SkepError =>
   new SkepError(
     'InvalidConfig',
-    `${name} belongs to a cluster with a mesh, but "mesh" is missing from its configuration`,
+    `${name} belongs to a cluster with a mesh network, but "mesh" is missing from its configuration`,
     {
       field: 'mesh',
       hint: 'add "mesh: {}" to the configuration, and set "endpoint" if other hosts can reach this one',

@@ -22,7 +22,7 @@ export async function startMesh(context: AgentContext, signal: AbortSignal): Pro
   const files = new MeshFiles(config.dataDir);
   const place = files.place();
   if (place === undefined || tls === undefined)
-    throw new SkepError('Internal', 'this host has no mesh address');
+    throw new SkepError('Internal', 'this host has no IP address in the mesh network');
   const keeper = new MeshKeeper({
     ...context,
     place,

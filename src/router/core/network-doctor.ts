@@ -103,7 +103,7 @@ const namesCheck = ({ silentNames }: NetworkProbe): Check =>
     if (silent.length === 0) return check('network.resolvers', 'ok', 'both DNS servers are responding');
     const which =
       silent.length === 1
-        ? `DNS server ${silent[0]} is not responding, but the other one is`
+        ? `DNS server ${silent[0]} is not responding, but the host's second DNS server is`
         : 'no DNS server is responding, so containers cannot resolve names';
     const remedy = 'systemctl restart skep-dns@1 skep-dns@2; journalctl -u skep-dns@1 -u skep-dns@2 -n 50';
     return check('network.resolvers', silent.length === 1 ? 'warn' : 'bad', which, remedy);

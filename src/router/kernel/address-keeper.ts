@@ -130,7 +130,8 @@ export class AddressKeeper implements Addresses {
     const isSilent = proxy.ports.length > 0 && offered.length > 0 && !(await proxyAnswers(proxy));
     const unable = failure ?? (isSilent ? 'HAProxy is not responding on port 80' : undefined);
     signal.throwIfAborted();
-    const flaw = unsaved ?? (noRules && `moving the address would drop open connections, because ${noRules}`);
+    const flaw =
+      unsaved ?? (noRules && `moving the floating IP would drop open connections, because ${noRules}`);
     this.#tell(placed.map(({ duty, link }) => this.#reportOn(duty, link, unable, flaw)));
     if (unable === undefined) await this.#applyUpdates(linked, proxy);
     return failure === undefined;

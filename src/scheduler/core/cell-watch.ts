@@ -53,7 +53,7 @@ export function cellEvents(known: KnownCells, state: ClusterState, now: Millis):
     const what = isDrained
       ? 'the host went offline after being drained'
       : isUnheard
-        ? 'it has not connected since the restore or recovery'
+        ? 'the host has not connected since the cluster was restored or recovered'
         : 'it stopped responding';
     const message = `${what}; it was running ${plural(instances, 'instance')} and ${plural(tasks, 'task')}`;
     events.push(event('cell.lost', now, cellId, message, cellId));

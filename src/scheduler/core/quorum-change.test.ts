@@ -99,7 +99,7 @@ describe('removing', () => {
     expect(move(three, { by: 'automatic' })).toEqual({
       do: 'end',
       isDone: false,
-      outcome: 'it is responding again',
+      outcome: 'the server is responding again',
     });
   });
 

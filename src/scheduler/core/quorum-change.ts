@@ -46,9 +46,10 @@ function addMove({ change, members, hosts, now }: ChangeInput): ChangeMove {
   if (now - change.at >= defaults.serverChangeDeadlineMs) {
     if (member?.isLearner === true) return { do: 'remove' };
     if (member !== undefined) return done('it is a voting member, but is not responding');
-    return failed(host === undefined ? 'the host is offline' : 'the host did not join in time');
+    return failed(host === undefined ? 'the host is offline' : 'the host did not join as a server in time');
   }
-  if (member?.isLearner === true) return { do: 'wait', why: 'it is still syncing the cluster state' };
+  if (member?.isLearner === true)
+    return { do: 'wait', why: 'the new server is still syncing the cluster state' };
   if (host === undefined) return { do: 'wait', why: 'the host is offline' };
   if (!host.canServe) return failed('the host can no longer be a server');
   return host.serves ? { do: 'wait', why: 'it is starting' } : { do: 'order' };
@@ -58,7 +59,7 @@ function removeMove({ change, members, now }: ChangeInput): ChangeMove {
   const { server } = change;
   const member = members.find((one) => one.server === server);
   if (member === undefined) return done('it is no longer a server');
-  if (change.by === automatic && member.isReachable) return failed('it is responding again');
+  if (change.by === automatic && member.isReachable) return failed('the server is responding again');
   if (member.isLearner) return { do: 'remove' };
   const voters = members.filter(({ isLearner }) => !isLearner);
   const { isSafe, left, reachable, needed } = withoutVoter(voters, server);

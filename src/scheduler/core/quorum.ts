@@ -128,7 +128,7 @@ function aboutLearner(
   return {
     at: since + serverReplaceAfterMs,
     text: `${server} stopped responding while joining, and will be removed`,
-    change: { kind: 'remove', server, reason: 'it stopped responding while joining' },
+    change: { kind: 'remove', server, reason: 'the server stopped responding while joining' },
   };
 }
 

@@ -10,7 +10,7 @@ export function recoveryWait(state: ClusterState, instance: ActualLrp | undefine
   if (awaitsHosts(state))
     return {
       cause: { code: 'recovery' },
-      change: 'wait for the restore. If skep host add --restore has exited, run it again',
+      change: "wait for the restore to finish. If 'skep host add --restore' has exited, run it again",
     };
   const service = instance && awaitedService(state, instance);
   if (instance === undefined || service === undefined) return undefined;

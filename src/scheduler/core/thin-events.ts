@@ -88,7 +88,7 @@ function thinningOf(entries: readonly Entry[]): Thinning {
     type: 'events.dropped',
     at: Math.max(...events.map(({ at }) => at)),
     subject: sourceOf(events[0] as ClusterEvent),
-    message: `most of its repeated events since ${new Date(since).toISOString()} were dropped from the event log to save space`,
+    message: `most repeated events for this resource since ${new Date(since).toISOString()} were dropped from the event log to save space`,
     cause: { code: 'repeated', since },
   };
   return { note, dropped: entries.map(([id]) => id) };

@@ -126,7 +126,7 @@ test('a mute replaces the one of its target, notes a name that nothing has, and 
 test('a heartbeat takes no filter, and a CA must be a certificate', async () => {
   const world = await AlertWorld.start();
   await expect(world.add('ping', { kind: 'heartbeat', severity: 'error' })).rejects.toThrow(
-    'cannot have filters',
+    'alert filters do not apply',
   );
   await expect(world.add('ops', { ca: 'none' })).rejects.toMatchObject({ code: 'InvalidRequest' });
   expect((await world.add('ops', { applications: ['shop'] })).notes).toEqual([

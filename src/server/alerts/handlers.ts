@@ -90,7 +90,7 @@ function checkedAddress(body: NewChannel) {
     const hint = 'remove --app and --severity';
     throw new SkepError(
       'InvalidRequest',
-      'a heartbeat channel does not receive alerts, so it cannot have filters',
+      'a heartbeat channel does not receive alerts, so alert filters do not apply to it',
       {
         hint,
       },

@@ -177,11 +177,11 @@ async function lostMajority({ context, copy, signal }: Watch): Promise<Incident[
     key: 'quorum.lost',
     code: 'quorum.lost',
     title: `server ${server} has lost quorum`,
-    text: `${reason}. Containers keep running, but without quorum nothing can be changed or replaced, and no other alerts can be sent`,
+    text: `${reason}. Containers keep running. Until quorum is restored, Skep cannot apply changes, replace instances or send other alerts`,
     hint:
       ask === undefined
         ? 'check your etcd cluster'
-        : 'on each unresponsive server: systemctl start skep. If most servers are permanently gone: skep server recover',
+        : "run 'systemctl start skep' on each unresponsive server. If most servers are permanently lost, run: skep server recover",
     afterMs: lostAfterMs,
   };
   return [incident];

@@ -26,7 +26,7 @@ export function alertProblems(state: ClusterState): FoundProblem[] {
   });
   const older = channels.length === 0 ? undefined : olderServer(state, capabilities.alerts);
   if (older === undefined) return failing;
-  const text = `server ${older} is running an older release, so no alerts are sent while it is the leader`;
+  const text = `server ${older} is running an older Skep version, so no alerts are sent while it is the leader`;
   const draft = {
     subject: older,
     short: `server ${older} cannot send alerts`,

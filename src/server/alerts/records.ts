@@ -45,7 +45,7 @@ export async function openTarget(
   signal: AbortSignal,
 ): Promise<AlertTarget> {
   if (record === undefined || vault === undefined)
-    throw new SendError(`${closedText}: it is missing from the cluster state`);
+    throw new SendError(`${closedText}: the URL is missing from the cluster state`);
   try {
     return JSON.parse(new TextDecoder().decode(await vault.open(record.key, record.value, { signal })));
   } catch (error) {

@@ -38,7 +38,7 @@ export function sparingCompleted(
 export const rerunWarnings = (state: ClusterState, services: readonly ServiceChange[]): string[] =>
   rerun(state, services).map(
     ({ name }) =>
-      `${name} has already completed, but will RUN AGAIN even if you have not changed it, because this Skep release applies different container defaults than the release that ran it. If it must not run twice, remove it from the file, or deploy only other services: skep up SERVICE`,
+      `${name} has already completed, but will RUN AGAIN even if you have not changed it, because this Skep version applies different container defaults than the version that ran it. If it must not run twice, remove it from the file, or deploy only other services: skep up SERVICE`,
   );
 
 /** For a plan without changes. `docker compose up SERVICE` would run the named ones again. */

@@ -64,7 +64,7 @@ test('a waiver is refused for a user of one application, and beside an older ser
     address: '',
   };
   await expect(world.call('planApplication', input, ci)).rejects.toThrow(
-    'not allowed to update without a snapshot',
+    'not allowed to skip the pre-update snapshot',
   );
   const key = keyOf('server', { server: 'old' });
   const knows = wordsOf('servers').filter((word) => word !== capabilities.waivedSnapshots.servers);
@@ -82,7 +82,7 @@ test('the plan says how long a new standby copy will pause, and only once', asyn
   const { world, lines, other } = await running(false);
   const withCopy = shop('db:1', { volumes: [{ name: 'data', standby: {} }] });
   const text = await lines(withCopy);
-  expect(text).toContain('pauses the containers for about 17 s. This exceeds the limit of 5 s.');
+  expect(text).toContain('pauses the containers for about 17 s. This exceeds the pause limit of 5 s.');
   expect(text).toMatch(new RegExp(`"pauseLimitMs: 26000".*skep volume move shop/data ${other};`));
   await world.up(withCopy);
   expect(await lines({ ...withCopy, services: shop('db:2').services })).not.toContain('pause');

@@ -188,7 +188,7 @@ function refuseUnfilled({ target, volumes }: Prepared): void {
     'InvalidStateTransition',
     `volume ${text} must first be populated from ${volume.folder}`,
     {
-      hint: 'run `skep up` on the machine that has the directory',
+      hint: "run 'skep up' on the machine that has the directory",
     },
   );
 }

@@ -84,7 +84,7 @@ export function handoverWarnings(
     if (waitsFor({ services: [] }, handovers, from, to))
       throw new SkepError(
         'InvalidRequest',
-        `${to} and ${from} are swapping mounts, so two containers would write to ${data} at the same time`,
+        `${to} and ${from} would exchange their mounts in this deployment, so two containers would write to ${data} at the same time`,
         { hint: `deploy in two steps: first remove the mount from ${from}, then add it to ${to}` },
       );
     const order = waitsFor(target, handovers, from, to)

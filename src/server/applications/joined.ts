@@ -72,7 +72,7 @@ export function missedData(
   const left = unmounted([...new Set(folders)], lrp).flatMap((path) => {
     const adopted = adoptions.find(({ entry }) => entry === volumeAbove(lrp, path)?.volume);
     if (adopted === undefined) return [];
-    const warning = `${name} will start with an empty ${path}. Docker stores that data in an anonymous volume, not in ${adopted.volume.name}. To migrate it, find the volume with \`docker inspect\`, declare it with \`name:\`, and mount it at ${path}`;
+    const warning = `${name} will start with an empty ${path}. Docker stores that data in an anonymous volume, not in ${adopted.volume.name}. To migrate it, find the volume with 'docker inspect', declare it with \`name:\`, and mount it at ${path}`;
     return { path, warning };
   });
   return [...left, ...movedMounts(name, before ?? {}, lrp, folders)];

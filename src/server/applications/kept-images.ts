@@ -32,7 +32,7 @@ export function keptImages(state: ClusterState, file: ApplicationSpec): KeptImag
     images.set(guid, { image, imageDigest });
     if (!watch.replaced.includes(named) || !isLater(image, named)) return service;
     warnings.push(
-      `service ${service.name} stays on ${image}, because an automatic update replaced ${named}. Set the image to ${image} in the file. To revert: skep update ${guid} --image ${named}`,
+      `service ${service.name} will keep using ${image}, because an automatic image update replaced ${named}. Set the image to ${image} in the Compose file. To revert: skep update ${guid} --image ${named}`,
     );
     return { ...service, lrp: { ...service.lrp, image } };
   });

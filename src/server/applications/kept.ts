@@ -201,7 +201,7 @@ export function keptWarnings(
     .filter(({ kind, name }) => only !== undefined && (kind === 'route' || !chosen.includes(name)))
     .map(
       ({ kind, name }) =>
-        `this cancels the deployment in progress, which has not yet reached ${kind} ${name}`,
+        `this cancels the deployment in progress, which has not yet applied ${kind} ${name}`,
     );
   const way = only ? "'skep up' without service names" : "'skep up' with the service's profile enabled";
   return [...values, ...ports, ...left, ...open].map((text) => `${text}. To fix this, run ${way}`);

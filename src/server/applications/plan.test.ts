@@ -153,9 +153,12 @@ test('it refuses what does not fit together, and what others own', async () => {
       buildShop([buildService('a', {}, { b: 'started' }), buildService('b', {}, { a: 'started' })]),
       'cycle detected: a, b',
     ],
-    [buildShop([buildService('a', {}, { web: 'completed' }), web]), 'web is restarted whenever it exits'],
+    [
+      buildShop([buildService('a', {}, { web: 'completed' }), web]),
+      'web is configured to restart whenever it exits',
+    ],
     [buildShop([buildService('a', { domain: 'default' })]), 'the domain of service a must be shop'],
-    [buildShop([web], { routes: [routeTo('shop_mine')] }), 'which is not a service of shop'],
+    [buildShop([web], { routes: [routeTo('shop_mine')] }), 'which is not a service in application shop'],
     [buildShop([], { secrets: [buildSecret('db', 'x')] }), 'must begin with shop_'],
     [buildShop([], { secrets: [large] }), 'is 600000 bytes'],
     [

@@ -16,7 +16,7 @@ export function existingApplication(state: ClusterState, name: string): Applicat
   throw new SkepError('ResourceNotFound', `application "${name}" not found`, {
     hint:
       didYouMean(name, [...state.applications.keys()]) ??
-      'list applications with `skep apps`, or create one with `skep up`',
+      "list applications with 'skep apps', or create one with 'skep up'",
   });
 }
 

@@ -43,7 +43,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   const bytes = utf8Length(JSON.stringify({ ...spec, secrets: [] }));
   if (bytes > applicationLimits.specBytes) {
     const message = `${name} is ${bytes} bytes excluding secrets and files (the limit is ${applicationLimits.specBytes})`;
-    throw new SkepError('TooLarge', message, { hint: 'split it into several applications' });
+    throw new SkepError('TooLarge', message, { hint: 'split the Compose file into several applications' });
   }
   const unreadable = [applicationKey(name), ...spec.services.map(({ lrp }) => desiredKey(lrp.guid))].find(
     (key) => state.corrupt.has(key),
@@ -69,7 +69,7 @@ export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: R
     if (route)
       throw taken(
         `route ${route} belongs to application ${other.name}`,
-        'remove it from that application first',
+        "remove it from the other application's Compose file and redeploy that application first",
       );
   }
   for (const { name, lrp } of spec.services) {
@@ -86,7 +86,7 @@ export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: R
     if (route === undefined || isOwnRoute(route, own?.routes.includes(name) === true, guids)) continue;
     throw taken(
       `route ${name} is already in use: it routes to ${targetsText(route)}`,
-      `to remove it: skep route rm ${name}`,
+      `to remove the existing route: skep route rm ${name}`,
     );
   }
 }
@@ -101,7 +101,7 @@ export function refuseUnknownNetworks(state: ClusterState, { externalNetworks }:
   const named = [...(state.settings?.value.networks ?? []), name].join(',');
   throw new SkepError('ResourceNotFound', `network ${name} is declared as external, but was not found`, {
     field: `spec.externalNetworks.${externalNetworks.indexOf(name)}`,
-    hint: `deploy the application that defines it first, or create it: skep settings networks=${named}`,
+    hint: `deploy the application that defines the network first, or create the network: skep settings networks=${named}`,
   });
 }
 

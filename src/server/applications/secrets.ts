@@ -68,7 +68,7 @@ function versionsOf(state: ClusterState, name: string, { number, secrets }: Revi
     throw new SkepError(
       'ResourceNotFound',
       `revision ${number} requires version ${secret.version} of ${secretText(secret)}, which has been deleted`,
-      { hint: "choose another revision, or run `skep up` with that revision's Compose files" },
+      { hint: "choose another revision, or run 'skep up' with that revision's Compose files" },
     );
   }
   return new Map(own.map((one) => [secretKey(one), one.version]));
@@ -166,7 +166,7 @@ export async function storeSecrets(
   compared: Iterable<ComparedSecret>,
   lrps: readonly DesiredLrpSpec[],
 ): Promise<void> {
-  const why = `it is managed by \`skep up\` for ${application}`;
+  const why = `it is managed by 'skep up' for ${application}`;
   for (const { kind, name, version, change } of compared) {
     if (change === undefined) continue;
     const id = { kind, name };

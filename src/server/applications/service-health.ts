@@ -121,7 +121,7 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
     const text = state.definitions.get(desired.guid)?.get(definition ?? 0)?.value.failed?.text;
     return failed(
       text === undefined
-        ? `it is running definition ${desired.generation} instead of ${definition}, because someone else changed it`
+        ? `the service is running definition ${desired.generation} instead of ${definition}, because someone else changed it`
         : `${text}; ${instancesOf(state, desired).some(serves) ? 'it was rolled back to the previous version' : 'the previous version is not running either'}`,
     );
   }

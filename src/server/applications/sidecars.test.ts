@@ -181,7 +181,7 @@ test.each<[unknown[], RegExp]>([
   [Array.from({ length: 17 }, (_none, at) => ({ ...vpn, name: `s${at}` })), /at most 16/],
   [[{ ...vpn, name: '../x' }], /letters, digits/],
   [[{ ...vpn, ports: [80] }], /ports/],
-  [[{ ...vpn, completes: 'may' }], /requires "after", because/],
+  [[{ ...vpn, completes: 'may' }], /requires the "after" setting, because/],
   [[{ ...vpn, after: 'started', waitsFor: ['vpn'] }], /earlier sidecars/],
 ])('bad sidecars are refused (%#)', (sidecars, why) => {
   expect(
@@ -318,7 +318,7 @@ describe('a service that gets the volume of a sidecar', () => {
         buildService('b', { sidecars: [{ ...db, name: b, mounts: mountsOf(b) }] }),
       ]);
     await world.up(both('x', 'y'));
-    await expect(world.plan(both('y', 'x'))).rejects.toThrow(/are swapping mounts/);
+    await expect(world.plan(both('y', 'x'))).rejects.toThrow(/would exchange their mounts/);
   });
 });
 

@@ -81,7 +81,7 @@ function judged({ state, application, revision, now }: Applying, step: Step): St
   const desired = guid && ownLrp(state, application.name, guid);
   const service = revision.services.find(({ name }) => name === step.name);
   if (!desired || service === undefined)
-    return { ...step, state: 'failed', text: 'it was removed during the deployment' };
+    return { ...step, state: 'failed', text: 'the service was removed during the deployment' };
   const verdict = judge(
     {
       state,

@@ -207,7 +207,7 @@ function refuseVolume(target: Revision, entry: ApplicationVolume, exists: boolea
       'ResourceNotFound',
       `volume ${text} is declared as external, but was not found in Skep or as a Docker volume on any host`,
       {
-        hint: `to create it: skep volume add ${text}`,
+        hint: `to create the volume: skep volume add ${text}`,
       },
     );
   }

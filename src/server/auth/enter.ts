@@ -35,7 +35,7 @@ const enter: Handler<'enter'> = async (context, { body }, call) => {
       'InvalidRequest',
       'temporary credentials are only issued to sessions on the local socket',
       {
-        hint: 'your certificate already works on every server',
+        hint: 'use your existing certificate, which is valid on every server',
       },
     );
   }

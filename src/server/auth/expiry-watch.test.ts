@@ -94,7 +94,7 @@ test.each([
     { renews: true },
     90,
     13,
-    'their certificate renews automatically when they run any skep command with their context',
+    "the user's certificate renews automatically when they run any skep command with their context",
   ],
   [
     { application: 'shop' },

@@ -68,7 +68,7 @@ test('a token is good for as many hosts as it says, also when they come at once'
   expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(2);
   expect(await refusal(joinAs('many-5', token))).toMatchObject({
     code: 'Unauthenticated',
-    message: expect.stringContaining('has no uses left'),
+    message: expect.stringContaining('has reached its usage limit'),
   });
 });
 

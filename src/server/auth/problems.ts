@@ -37,7 +37,7 @@ export function unrenewedProblems({ name, notAfter }: CertificateRecord, now: Mi
   if (found === undefined) return [];
   const short = `certificate for ${name} ${found.words}`;
   const text = `the certificate for host ${name} ${found.words} because its agent has not renewed it`;
-  const hint = 'for details, run on that host: journalctl -u skep | grep certificate_not_renewed';
+  const hint = 'for details, log in to that host and run: journalctl -u skep | grep certificate_not_renewed';
   return [problem('certificate.host', { ...found, subject: name, short, text, hint })];
 }
 
@@ -73,7 +73,7 @@ export function absenceProblems(listed: Listed, trust: TrustNow, now: Millis): F
       : `${away}. After that, it cannot rejoin automatically because ${why}`;
   const draft = { ...orRemove(`start the host. If it does not reconnect, ${add}`), text };
   return why !== undefined || leftMs < certificateLateMs.absence
-    ? [problem('certificate.lockout', { ...draft, short: `${name} will be locked out` })]
+    ? [problem('certificate.lockout', { ...draft, short: `${name} will lose cluster access` })]
     : [problem('certificate.away', { ...draft, short: away })];
 }
 
@@ -87,7 +87,7 @@ export function userProblems(user: User, now: Millis): FoundProblem[] {
   const flags = `${role} ${application === undefined ? '--file FILE' : `--app ${application}`}`;
   const hint =
     user.renews === true
-      ? 'their certificate renews automatically when they run any skep command with their context'
+      ? "the user's certificate renews automatically when they run any skep command with their context"
       : `to extend access, issue a new context or new CI credentials: skep user revoke ${name}, then skep user add ${name} ${flags}`;
   const draft = {
     subject: name,

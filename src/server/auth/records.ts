@@ -44,7 +44,7 @@ export function read<S extends z.ZodType>(
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   throw new SkepError('Internal', `record ${record.key} cannot be read`, {
-    hint: `to discard it: etcdctl del ${record.key} (see docs/reference/hosts.md, Servers)`,
+    hint: `to delete the record: etcdctl del ${record.key} (see docs/reference/hosts.md, Servers)`,
   });
 }
 
@@ -94,7 +94,7 @@ export async function readCaSet({ bbs }: Pick<ApiContext, 'bbs'>, signal: AbortS
  */
 export function assertUnchanged(record: StoredRecord | undefined, { trust }: CaSet): void {
   if (read(caSetSchema, record)?.trust === trust) return;
-  throw new SkepError('Busy', "the cluster's CAs have just changed", {
+  throw new SkepError('Busy', "the cluster's CA certificates changed during the request", {
     hint: 'try again',
   });
 }

@@ -107,7 +107,7 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
   const [first] = found;
   if (first === undefined) {
     throw new SkepError('ResourceNotFound', `no certificate found for serial number or host ${which}`, {
-      hint: 'list certificates with `skep cert ls`. To revoke a user, run `skep user revoke NAME`',
+      hint: "list certificates with 'skep cert ls'. To revoke a user, run 'skep user revoke NAME'",
     });
   }
   const wasServer = which === first.name && (await removeFromEtcd(context, first.name, force, call));

@@ -227,13 +227,13 @@ function notYet(trust: Trust | undefined): SkepError {
         ? 'not every host trusts the new CAs yet'
         : 'the old CAs are already invalid';
   return new SkepError('ResourceConflict', why, {
-    hint: 'check the current phase with `skep cert rotate-ca status`',
+    hint: "check the current phase with 'skep cert rotate-ca status'",
   });
 }
 
 function stillUsed(names: readonly string[]): SkepError {
   return new SkepError('ResourceConflict', `the CAs being removed are still used by ${someOf(names, 10)}`, {
-    hint: 'wait for them to renew their certificates (see `skep cert rotate-ca status`). If you use --anyway, they lose access and must rejoin with a token',
+    hint: "wait for those hosts to renew their certificates (see 'skep cert rotate-ca status'). If you use --anyway, they lose access and must rejoin with a token",
   });
 }
 

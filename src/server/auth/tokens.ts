@@ -63,7 +63,7 @@ const revokeToken: Handler<'revokeToken'> = async (context, { params: { id } }, 
   const { revision } = await write(context, call, [tokenKey(id)], ([record]) => {
     if (record === undefined) {
       throw new SkepError('ResourceNotFound', `token ${id} not found`, {
-        hint: 'list tokens with `skep token ls`',
+        hint: "list tokens with 'skep token ls'",
       });
     }
     const line = putEvent(context, call, { type: 'auth.token', subject: id, message: `revoked token ${id}` });

@@ -119,7 +119,7 @@ const revokeUser: Handler<'revokeUser'> = async (context, { params: { name } }, 
   const { revision } = await write(context, call, [userKey(name)], ([record]) => {
     if (record === undefined) {
       throw new SkepError('ResourceNotFound', `user ${name} not found`, {
-        hint: 'list users with `skep user ls`',
+        hint: "list users with 'skep user ls'",
       });
     }
     const line = putEvent(context, call, {
@@ -194,7 +194,7 @@ function checked([userRecord, revoked]: readonly (StoredRecord | undefined)[], n
   const user = parseUser(userRecord);
   if (user !== undefined && revoked === undefined) return user;
   throw new SkepError('Unauthorized', `user ${name} does not exist in this cluster or was revoked`, {
-    hint: 'ask an admin to run `skep user add NAME --role ROLE --file FILE`, then run `skep ctx add FILE`',
+    hint: "ask an admin to run 'skep user add NAME --role ROLE --file FILE', then run 'skep ctx add FILE'",
   });
 }
 

@@ -67,10 +67,10 @@ async function asleep() {
 test('it says that it sleeps, and a request wakes it before the next look', async () => {
   const { report, after } = await asleep();
   expect((await skep('ps')).out).toContain('scaled to zero until the next request');
-  expect((await skep('why web')).out).toContain('request to shop.test wakes it');
+  expect((await skep('why web')).out).toContain('request to shop.test starts the service');
   report('e2', 1);
   expect(await after(0.1)).toBe(1);
-  expect((await skep('events')).out).toContain('woken by a request to shop.test');
+  expect((await skep('events')).out).toContain('scaled up from zero by a request to shop.test');
 });
 
 test('a request between two looks keeps it awake, and so does a proxy that tells nothing', async () => {

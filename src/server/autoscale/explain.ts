@@ -17,12 +17,13 @@ export function explainAutoscale(context: ApiContext, guid: ProcessGuid): string
   if (seen === undefined) return stoppedText(lrp);
   if (!isAsleep(lrp)) return [...awakeText(seen)].join('; ');
   const { routes, silentEdges } = seen;
-  if (routes.length === 0) return 'it will scale up from zero shortly, because its last route was removed';
+  if (routes.length === 0)
+    return 'the service will scale up from zero shortly, because its last route was removed';
   const deaf =
     silentEdges.length === 0
       ? ''
       : `, except through edge host ${silentEdges.join(', ')}, which is not reporting requests`;
-  return `a request to ${routes.join(' or ')} wakes it${deaf}; to wake it now: skep scale ${guid} 1`;
+  return `a request to ${routes.join(' or ')} starts the service${deaf}; to start it now: skep scale ${guid} 1`;
 }
 
 function* awakeText(seen: Situation): Generator<string> {
@@ -65,7 +66,7 @@ export function* autoscaleNotes(
   const isNew = autoscaleText(before?.autoscale) !== autoscaleText(autoscale);
   if (instances === 0 && !isAsleep(next)) yield stoppedText(next);
   else if (before !== undefined && isAsleep(before) && next.generation !== before.generation) {
-    yield `${guid} is scaled to zero. Skep will start it to verify the new definition`;
+    yield `${guid} is scaled to zero. Skep will start it to verify the new version`;
   } else if (!isNew && before?.instances !== instances) {
     yield `${guid} uses autoscaling, so its instance count may change again. To disable autoscaling: skep update ${guid} --no-autoscale`;
   }

@@ -273,7 +273,7 @@ describe('a problem', () => {
     [
       'that waits for its restore',
       (world) => world.addVolume('queue', 'b', { isNew: true, hold: { text: '', since: 0 } }),
-      'still waiting for its data',
+      'the volume has no data yet',
     ],
     [
       'that stays busy',
@@ -370,7 +370,7 @@ test('the status and the doctor say what a loss of all hosts would cost', async 
 test('a manifest of a later release is refused, and a damaged one is not quoted', async () => {
   const [manifest] = await (await backedUp()).manifests();
   const text = manifestText({ ...manifest, storeFormat: 99 } as never);
-  expect(() => parseManifest(text)).toThrow('this backup was created by a newer release of Skep: 9.9.9');
+  expect(() => parseManifest(text)).toThrow('this backup was created by a newer Skep version: 9.9.9');
   expect(() => parseManifest(text.slice(0, -9))).toThrow(/^cannot read the backup manifest$/);
 });
 

@@ -68,7 +68,7 @@ export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (contex
       'InvalidStateTransition',
       `the passphrase is required to restore the backups in ${target} if all hosts are lost`,
       {
-        hint: 'disable these backups first: skep backup off',
+        hint: 'disable cluster backups first: skep backup off',
       },
     );
   else if (

@@ -112,7 +112,7 @@ describe('the target', () => {
     world.beforeAsk = (_ask, cellId) => {
       if (cellId === 'b') throw new Error('no route to host');
     };
-    await expect(world.backUpTo()).rejects.toThrow('host b cannot use the target: no route to host');
+    await expect(world.backUpTo()).rejects.toThrow('host b cannot use the backup target: no route to host');
     world.target.isLocal = true;
     await expect(world.backUpTo({ target: '/backups/all', s3: undefined })).rejects.toThrow(
       'other hosts cannot access',

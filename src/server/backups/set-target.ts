@@ -106,7 +106,9 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
     coveredVolumes(state).flatMap(({ home, backup }) => (backup && !backup.ofCluster ? [] : home)),
   );
   const warnings = [...homes].flatMap((home) =>
-    home && !state.cells.has(home) ? `${home} is down, so the target was not tested from that host` : [],
+    home && !state.cells.has(home)
+      ? `${home} is down, so the backup target was not tested from that host`
+      : [],
   );
   // A cell tells only while the target is empty.
   const old = state.clusterBackup?.value;
@@ -119,7 +121,7 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
       } catch (error) {
         // The password is wrong on purpose, so this refusal shows that the cell has got there.
         if (hasCode(error, 'ResourceExists')) continue;
-        const text = `host ${cellId} cannot use the target: ${messageOf(error)}`;
+        const text = `host ${cellId} cannot use the backup target: ${messageOf(error)}`;
         if (!homes.has(cellId)) warnings.push(`${text}. Volumes placed on that host will not be backed up`);
         else
           throw new SkepError('InvalidRequest', text, { field: 'target', hint: (error as SkepError).hint });
@@ -176,7 +178,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
     warnings: [
       ...(localTo === undefined
         ? []
-        : [`the target is on ${localTo}: if that host is lost, the backups are lost too`]),
+        : [`the backup target is on ${localTo}: if that host is lost, the backups are lost too`]),
       ...(old === undefined || found.holds === 'known'
         ? []
         : [`existing backups remain in ${old}, and retention no longer applies to them`]),
@@ -224,7 +226,7 @@ async function openStore(context: ApiContext, call: Call, found: Found, { passph
         `incorrect passphrase for the backups in ${target}: nothing was changed`,
         {
           field: 'passphrase',
-          hint: 'enter the passphrase they were created with, or choose an empty directory',
+          hint: 'enter the passphrase for those backups, or choose an empty directory',
         },
       );
     },
@@ -237,7 +239,7 @@ function refuseForeign(target: string, snapshots: readonly Tagged[], ownId: stri
   const who = owner.clusterId === clusterId ? 'another copy of this cluster' : `cluster ${owner.clusterId}`;
   throw new SkepError('ResourceConflict', `${target} contains backups from ${who}: nothing was changed`, {
     field: 'target',
-    hint: 'choose an empty directory. To restore that cluster: skep host add --restore. To stop its backups and let retention delete them over time, add --take-over',
+    hint: "choose an empty directory, or restore that cluster with 'skep host add --restore'. To use this target anyway, add --take-over: the other cluster stops backing up, and your retention policy deletes its backups over time",
   });
 }
 

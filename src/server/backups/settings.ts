@@ -55,7 +55,7 @@ export async function syncSettings(context: ApiContext, call: Call, target: Targ
   if (keepText(keep) !== keepText(stored.keep))
     await changeClusterBackup(context, call, (now) => (now.since === stored.since ? { ...now, keep } : now), {
       type: 'backup.changed',
-      message: `retention remains ${keepText(keep)}, as it was before the cluster state was restored`,
+      message: `the retention policy remains ${keepText(keep)}, as it was before the cluster state was restored`,
     });
   await withRepository(context, repositoryIn(target, storePath), call.signal, (store) =>
     recordSettings(context, store, settings, snapshots),
@@ -76,6 +76,6 @@ export async function retentionWarnings(
   const count = keepText(remaining) === '' ? total : (await store.expired(clusterTag, remaining)).length;
   if (count === 0) return [];
   return [
-    `with retention ${keepText(keep)}, the next run deletes at least ${count} of the ${total} existing backups. To keep more, set --keep`,
+    `with the retention policy ${keepText(keep)}, the next backup run deletes at least ${count} of the ${total} existing backups. To keep more, set --keep`,
   ];
 }

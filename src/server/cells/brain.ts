@@ -45,7 +45,7 @@ function refuseOtherRange(state: ClusterState, range: string): void {
   if (first === undefined) return;
   const others = state.services.size - 1;
   const who = others === 0 ? `${first} has an address` : `${first} and ${others} more have addresses`;
-  const message = `cannot change the range ${range}, because ${who} in it`;
+  const message = `cannot change the service IP range ${range}, because ${who} in it`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'serviceRange',
     hint: 'the service IP range can only be changed while no service exposes ports',
@@ -72,7 +72,7 @@ const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
     const before = decodeRecord('rebalance', record);
     if (before !== undefined) {
       const message = `a rebalance is already in progress: ${before.moves.length} of ${before.asked} moves left`;
-      const hint = 'check its progress with `skep status`, or cancel it with `skep rebalance --cancel`';
+      const hint = "check its progress with 'skep status', or cancel it with 'skep rebalance --cancel'";
       throw new SkepError('ResourceConflict', message, { hint });
     }
     const next = requestRebalance(

@@ -100,7 +100,7 @@ const uncordonCell: Handler<'uncordonCell'> = async (context, { params }, call) 
   changeSpec(context, call, params.id, ({ cordon, ...spec }) => {
     if (spec.drain !== undefined) {
       const message = `host ${params.id} is drained, so nothing can be scheduled there`;
-      const hint = `to return it to service: skep host undrain ${params.id}`;
+      const hint = `to return the host to service: skep host undrain ${params.id}`;
       throw new SkepError('InvalidStateTransition', message, { hint });
     }
     if (cordon === undefined) return undefined;
@@ -176,7 +176,7 @@ function noSuchLabel({ cells }: ClusterState, id: CellId, name: string): SkepErr
       hint: `to see its labels: skep host show ${id}`,
     });
   return new SkepError('InvalidRequest', `label "${name}" is set in the configuration of host ${id}`, {
-    hint: 'remove it from cell.labels on that host, then restart the agent',
+    hint: 'remove the label from cell.labels on that host, then restart the agent',
   });
 }
 

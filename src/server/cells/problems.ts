@@ -24,7 +24,7 @@ export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {
     .filter(({ lost }) => !haveTimeToReturn(state, lost, now))
     .map(({ zone, lost, ofCells }) => {
       const command = ['brain', 'confirm-loss'];
-      const hint = wayText({ text: 'If they are permanently gone', command });
+      const hint = wayText({ text: 'If the hosts are permanently gone', command });
       return problem('zone.lost', {
         subject: zone,
         since: Math.min(...lost.flatMap((cellId) => roster?.cells[cellId]?.lostAt ?? [])),
@@ -32,7 +32,7 @@ export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {
         text: `${lost.length} of ${ofCells} hosts in zone ${zone} went down at once (${someNames(lost)}): rescheduling is paused while Skep waits for them`,
         hint,
         ways: [
-          { text: 'power them on, or check their network' },
+          { text: 'power on the hosts, or check their network connections' },
           {
             text: 'if the hosts are permanently lost, reschedule their instances',
             command,
@@ -135,7 +135,7 @@ export function reachProblems(
   return present
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([cellId, askers]) => {
-      const hint = `check the network and firewall on ${cellId}, then run on ${cellId}: skep doctor`;
+      const hint = `check the network and firewall on ${cellId}, then log in to ${cellId} and run: skep doctor`;
       if (askers === undefined) {
         const text = `other hosts cannot reach ${cellId}, so they are not sending traffic to its instances`;
         const short = `${cellId} is unreachable`;

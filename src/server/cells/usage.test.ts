@@ -100,7 +100,7 @@ test('a cell that does not answer is named, and the others still count', async (
   answerWith({ a: [kept(['web/0', 5])] });
   const { rows, problems } = await ask({ guid: 'web' });
   expect(rows.map(({ name }) => name)).toEqual(['web/0']);
-  expect(problems).toEqual([{ cell: 'b', reason: 'it sent no response' }]);
+  expect(problems).toEqual([{ cell: 'b', reason: 'the host sent no response' }]);
 });
 
 test('a cell with an older release gives the value of this moment', async () => {

@@ -162,7 +162,7 @@ describe('in a store that was restored from an older state', () => {
       await s().clock.advance(replacedMs - 1);
       expect(await confirmed()).toEqual(isKept);
       expect(s().events()).toEqual([
-        expect.stringMatching(/^instance.kept web\/0.*, or until a replacement with the same definition/),
+        expect.stringMatching(/^instance.kept web\/0.*, or until a replacement with the same configuration/),
       ]);
       await s().clock.advance(1);
       expect(await confirmed()).toEqual(ends);

@@ -185,7 +185,7 @@ function whyEnds(
   return `its replacement has been running for ${replacedMs / 60_000} minutes`;
 }
 
-const orUntilReplaced = `, or until a replacement with the same definition has been running for ${replacedMs / 60_000} minutes`;
+const orUntilReplaced = `, or until a replacement with the same configuration has been running for ${replacedMs / 60_000} minutes`;
 
 /** One line for each container, however often the cell asks. */
 function keptLines(

@@ -293,7 +293,7 @@ test('the loop asks the cells about images: one that only hosts have needs a gra
   await world.call('changeGrants', { params, body: { remove: { images: ['*'] } } });
   expect(await push(shop(2))).toMatchObject({
     state: 'refused',
-    details: [expect.stringContaining('no grant for image web:2')],
+    details: [expect.stringContaining('not been granted image web:2')],
   });
 });
 

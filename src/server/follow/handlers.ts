@@ -68,7 +68,7 @@ async function accessOf(
     throw wrong(
       'hostKeys',
       "the Git server's host keys are required",
-      '`skep app follow` fetches them automatically',
+      "'skep app follow' fetches the host keys automatically",
     );
   const { key, publicKey } = await gitOf(context).keyPair(body.key ?? kept?.key, `skep-${name}`, signal);
   return { shown: { login: 'key', publicKey, hostKeys }, sealed: { url, key } };

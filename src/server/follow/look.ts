@@ -160,7 +160,7 @@ async function lookAtHead(looking: Looking): Promise<void> {
       throw error;
     const text =
       error.code === 'Unauthorized'
-        ? `it requires more permissions than have been granted to application ${follow.name}`
+        ? `the commit requires more permissions than have been granted to application ${follow.name}`
         : 'the cluster rejected its deployment plan';
     const details = detailsOf([[error.message, error.hint].filter(Boolean).join('; '), ...known.details]);
     await conclude(looking, { ...known, state: 'refused', text, details });
@@ -186,7 +186,7 @@ async function rehearse(
   });
   if (state === 'passed') return { rehearsal: name };
   if (state === 'going') return { state: 'rehearsing', text: name ?? text, rehearsal: name };
-  const failed = `it did not pass its rehearsal (skep rehearsal show ${name}): ${text}`;
+  const failed = `its test deployment failed (skep rehearsal show ${name}): ${text}`;
   return { state, text: failed, rehearsal: name };
 }
 

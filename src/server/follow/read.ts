@@ -37,10 +37,7 @@ export async function sourceOf(context: ApiContext, follow: Follow, signal: Abor
   const { url, branch, isTag, hostKeys, ca } = follow;
   const login = follow.login === 'none' ? {} : await loginOf(context, follow, signal);
   if (login !== undefined) return { ...login, url, branch, isTag, hostKeys, ca };
-  throw new SkepError(
-    'Unavailable',
-    `the ${follow.login} cannot be decrypted. Run \`skep app follow\` again`,
-  );
+  throw new SkepError('Unavailable', `the ${follow.login} cannot be decrypted. Run 'skep app follow' again`);
 }
 
 export async function requestOf(

@@ -15,7 +15,7 @@ export const loginKey = (name: string): string => sealedKey('git', name);
 
 export const notFollowed = (name: string): SkepError =>
   new SkepError('ResourceNotFound', `${name} does not track a Git repository`, {
-    hint: 'list tracked repositories with `skep app status`, or add one with `skep app follow`',
+    hint: "list tracked repositories with 'skep app status', or add one with 'skep app follow'",
   });
 
 export const followLine = (context: ApiContext, call: Call, subject: string, message: string): Put =>

@@ -56,7 +56,7 @@ describe('the first commit', () => {
     [
       web('', 'web:${TAG:-1}'),
       'TAG=2',
-      'it has no value for ${TAG}, so web would use web:1 instead of web:2',
+      'the commit has no value for ${TAG}, so web would use web:1 instead of web:2',
     ],
     [optional, 'DB_PASSWORD=hunter2x\nMODE=live', 'it drops DB_PASSWORD, MODE from web'],
     [web('environment: [EMPTY]'), 'EMPTY=', 'it drops EMPTY from web'],
@@ -108,7 +108,7 @@ test.each(['', ':ro'])('a commit waits if a file that is mounted%s has vanished'
   const compose = web(`volumes: ["./config.yml:/config.yml${mode}"]`);
   const { push } = await begin(specOf(translated(compose, { disk: { 'config.yml': fileItem('a') } })));
   expect(await push(specOf(translated(compose)))).toMatchObject(
-    waits('it is missing the file that web mounts at /config.yml'),
+    waits('the commit is missing the file that web mounts at /config.yml'),
   );
   expect((await push(byHand(web(''))))?.state).toBe('applied');
 });

@@ -94,7 +94,8 @@ export async function droppedFromDirectories(
     const lost = (await pathsIn(await readValue(context, use, stored, signal))).filter(
       (path) => !kept.has(path),
     );
-    if (lost.length > 0) reasons.add(cleanLine(`it is missing ${someOf(lost, 3)} in ${pathOf(use)}`, 300));
+    if (lost.length > 0)
+      reasons.add(cleanLine(`the commit is missing ${someOf(lost, 3)} in ${pathOf(use)}`, 300));
   }
   return [...reasons];
 }

@@ -32,9 +32,9 @@ export const getHostHealth: Handler<'getHostHealth'> = async (context, { params:
   const lacks = [
     presence === undefined && 'its agent is not responding',
     presence?.engine.ok === false && `container engine error: ${presence.engine.reason ?? 'no response'}`,
-    voter?.isReachable === false && 'its etcd is not responding or has not caught up',
+    voter?.isReachable === false && 'its etcd member is not responding or is still syncing',
     state.leader === undefined && 'the cluster has no leader',
-    state.cellSpecs.get(id)?.value.drain?.upkeep?.kind === 'reboot' && 'it is still drained',
+    state.cellSpecs.get(id)?.value.drain?.upkeep?.kind === 'reboot' && 'the host is still drained',
     ...(presence === undefined ? [] : clientLacks(context, state, id)),
   ];
   return {
@@ -58,8 +58,8 @@ function clientLacks(context: ApiContext, state: ClusterState, host: CellId): st
   return [
     ...(edge.state === 'current'
       ? []
-      : [`it is not serving routes${edge.problem ? `: ${edge.problem}` : ''}`]),
-    ...unready.map(({ address }) => `it is not ready to take over floating IP ${address}`),
+      : [`the host is not serving routes${edge.problem ? `: ${edge.problem}` : ''}`]),
+    ...unready.map(({ address }) => `the host is not ready to take over floating IP ${address}`),
   ];
 }
 

@@ -56,7 +56,7 @@ function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obst
       hint:
         place.kind === 'host'
           ? directoryAdvice(state, lrp.guid, host)
-          : `to convert it to a named volume: skep stop ${lrp.guid}, then skep volume kept`,
+          : `to move the data into a named volume, run 'skep stop ${lrp.guid}', then 'skep volume kept'`,
     };
   });
 }
@@ -64,7 +64,7 @@ function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obst
 function keptData(state: ClusterState, host: CellId): Obstacle[] {
   const kept = state.cells.get(host)?.value.keptData;
   if (kept === undefined) return [];
-  const text = `it has anonymous volumes left by previous containers: ${kept.newest}${andMore(kept.count - 1)}`;
+  const text = `the host has anonymous volumes left by previous containers: ${kept.newest}${andMore(kept.count - 1)}`;
   return [{ text, hint: 'convert the data to a named volume, or delete it. To list it: skep volume kept' }];
 }
 

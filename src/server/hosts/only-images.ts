@@ -39,7 +39,7 @@ export async function imagesOnlyOn(
   const { state } = context.replica;
   const able = [...state.cells].flatMap(([id, { value }]) => (value.knows?.includes(newFields) ? id : []));
   if (!able.includes(host))
-    throw new SkepError('InvalidStateTransition', 'it is running an older Skep version');
+    throw new SkepError('InvalidStateTransition', 'the host is running an older Skep version');
   const others = able.filter((id) => id !== host);
   const used = await inSlices(imagesInUse(state), context.clock, signal);
   const only: string[] = [];

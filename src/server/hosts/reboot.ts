@@ -47,7 +47,7 @@ async function planOf(
   const isOthers = drain !== undefined && drain.upkeep?.kind !== 'reboot';
   const busy: Obstacle = {
     text: `${drain?.by} is ${drain?.upkeep === undefined ? 'draining' : 'removing'} it`,
-    hint: `wait for that to finish, or cancel the drain: skep host undrain ${host}`,
+    hint: `wait for that operation to finish, or cancel the drain: skep host undrain ${host}`,
   };
   const isBusy = isOthers && (drain.upkeep !== undefined || held.length > 0);
   const leaving = held.filter(({ staysFor }) => staysFor === undefined).map(({ record }) => record);
@@ -66,7 +66,7 @@ async function planOf(
       ...[...updates].map((update) => `the reboot will wait for ${update}`),
       ...notes,
       ...leavingNotes(state, leaving),
-      ...(isOthers ? [`it will remain drained, as requested by ${drain.by}`] : []),
+      ...(isOthers ? [`the host will remain drained, as requested by ${drain.by}`] : []),
     ],
   };
 }
@@ -90,10 +90,13 @@ async function askHost(
 ): Promise<Pick<RebootPlan, 'hostBoot' | 'uptimeMs' | 'neededFor' | 'refusal'>> {
   const presence = state.cells.get(host)?.value;
   if (presence === undefined)
-    return { refusal: { text: 'it is down', hint: 'power it on, or check its network' } };
+    return { refusal: { text: 'it is down', hint: 'power on the host, or check its network connection' } };
   if (!cellKnows(presence, capabilities.reboots))
     return {
-      refusal: { text: 'it is running an older Skep version', hint: 'upgrade the host first: skep upgrade' },
+      refusal: {
+        text: 'the host is running an older Skep version',
+        hint: 'upgrade the host first: skep upgrade',
+      },
     };
   try {
     const { obstacle, ...answer } = await askCell(context, host, 'reboot', {}, signal, answerDeadlineMs);
@@ -109,7 +112,10 @@ async function askHost(
   }
 }
 
-const undrained: Obstacle = { text: 'its drain was cancelled', hint: 'to see who cancelled it: skep audit' };
+const undrained: Obstacle = {
+  text: 'its drain was cancelled',
+  hint: 'to see who cancelled the drain: skep audit',
+};
 
 const refusalOf = (host: CellId, { text, hint }: Obstacle): SkepError =>
   new SkepError('InvalidStateTransition', `cannot reboot ${host}: ${text}`, { hint });

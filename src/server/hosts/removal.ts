@@ -101,7 +101,9 @@ const keyObstacles = (context: ApiContext, host: CellId, call: Call): Promise<Ob
     () => [],
     (error: unknown) => {
       if (!(error instanceof SkepError) || error.code !== 'InsufficientResources') throw error;
-      return [{ text: error.message, hint: 'to see why it is missing on the other servers: skep doctor' }];
+      return [
+        { text: error.message, hint: 'to see why the key is missing on the other servers: skep doctor' },
+      ];
     },
   );
 
@@ -125,7 +127,7 @@ function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['
   return staying.map((volume) => {
     const name = volumeText(volume);
     const hasStandby = volume.sets.some(({ kind, cellId }) => kind === 'standby' && cellId !== host);
-    const text = `it has the only ${hasStandby ? 'current ' : ''}copy of volume ${name}`;
+    const text = `the host has the only ${hasStandby ? 'current ' : ''}copy of volume ${name}`;
     return state.cells.has(host)
       ? {
           text: `${text}, which cannot be moved to any other host`,
@@ -144,7 +146,7 @@ function boundVolumes(state: ClusterState, host: CellId): { obstacle: Obstacle; 
     const [name, user] = [volumeText(volume), everyCellUser(state, volume)];
     if (user === undefined) return [];
     const obstacle = {
-      text: `it has the only copy of volume ${name}, which cannot be moved because ${user} runs on every host`,
+      text: `the host has the only copy of volume ${name}, which cannot be moved because ${user} runs on every host`,
       hint: `to back up the volume: skep volume backup ${name}. To remove the host and leave the data on it, add --anyway`,
     };
     return { obstacle, note: `volume ${name} will remain on the host, unavailable to the cluster` };
@@ -163,12 +165,12 @@ async function imageObstacles(
   try {
     const images = (await imagesOnlyOn(context, host, signal)).filter((image) => !carried.has(image));
     return [...new Set(images.map((image) => image.replace(/@.*/, '')))].map((image) => ({
-      text: `it has the only copy of image ${image}, which is in use`,
+      text: `the host has the only copy of image ${image}, which is in use`,
       hint: `on a machine that has the image, run: skep image push ${shellWord(image)} --all`,
     }));
   } catch (error) {
     signal.throwIfAborted();
-    const text = `could not check whether it has the only copy of an image: ${messageOf(error)}`;
+    const text = `could not check whether the host has the only copy of an image: ${messageOf(error)}`;
     return [
       {
         text,
@@ -188,7 +190,7 @@ function edgeOf(state: ClusterState, host: CellId) {
     hosts,
     obstacles: hosts?.length === 0 ? [last] : edgeRisks(host, facts),
     notes: facts.isEdge
-      ? [`it is an edge host: remove ${address} from your DNS records and load balancers first`]
+      ? [`the host serves routes, so remove ${address} from your DNS records and load balancers first`]
       : [],
   };
 }
@@ -211,7 +213,9 @@ const drainForRemoval: Handler<'drainForRemoval'> = async (context, { params: { 
   }
   if (state.cellSpecs.get(id)?.value.drain === undefined) {
     const message = `cannot remove ${id}: its drain was cancelled`;
-    throw new SkepError('InvalidStateTransition', message, { hint: 'to see who cancelled it: skep audit' });
+    throw new SkepError('InvalidStateTransition', message, {
+      hint: 'to see who cancelled the drain: skep audit',
+    });
   }
   // What belongs to a lost cell ends only when the cell is forgotten.
   const held = heldOn(state, id).filter(

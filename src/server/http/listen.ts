@@ -171,7 +171,7 @@ async function listenTcp(server: Server, { host, port }: ListenOptions): Promise
     }
     throw new SkepError('InvalidConfig', `cannot listen on ${withPort(host, port)}: ${messageOf(error)}`, {
       field: 'host',
-      hint: "use one of this host's addresses, as listed by `ip address`",
+      hint: "use one of this host's addresses, as listed by 'ip address'",
       cause: error,
     });
   }

@@ -255,9 +255,9 @@ async function prepareStream(
 
 /** The text for the event log. Undefined: this action changes nothing. */
 const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
-  install: 'is installing another release',
+  install: 'is installing another Skep version',
   rollback: 'is rolling back to the previous Skep version',
-  check: 'is checking whether it can install another release',
+  check: 'is checking whether it can install another Skep version',
   last: undefined,
 };
 
@@ -282,7 +282,7 @@ function linkingCell(query: Query): CellId {
   const older = protocol < cellProtocolVersion ? 'host' : 'server';
   throw new SkepError('InvalidRequest', message, {
     field: 'protocol',
-    hint: `install the same version of Skep on both; the ${older} is older`,
+    hint: `install the same Skep version on the host and the server; the ${older} has the older version`,
   });
 }
 

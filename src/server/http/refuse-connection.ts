@@ -110,7 +110,7 @@ export function strangers(ended: (from: string) => void, max: number = strangers
 }
 
 const notTls = new SkepError('InvalidRequest', 'this port requires TLS 1.3', {
-  hint: 'add --context NAME to connect with your client certificate (see `skep ctx ls`). Other clients must use https:// or wss:// with a certificate',
+  hint: "add --context NAME to connect with your client certificate (see 'skep ctx ls'). Other clients must use https:// or wss:// with a certificate",
 });
 
 function note(refusals: RefusalLog, code: ErrorCode, from: string | undefined, reason: string): void {

@@ -99,7 +99,7 @@ function checkQuery(query: StreamQuery): void {
     refuse(
       'watching a console requires an existing session',
       'session',
-      'specify a session from `skep console ls`',
+      "specify a session from 'skep console ls'",
     );
   }
   if (kind === 'upgrade' && !upgradeActionSchema.safeParse(arg[0]).success) {
@@ -110,7 +110,7 @@ function checkQuery(query: StreamQuery): void {
     );
   }
   if (kind === 'upgrade' && cell === undefined) {
-    refuse('an upgrade requires a host', 'cell', 'specify a host listed by skep hosts');
+    refuse('an upgrade requires a host', 'cell', "specify a host listed by 'skep hosts'");
   }
   if (kind === 'doctor' && cell === undefined) {
     refuse("'skep doctor' requires a host, not an instance", 'cell', 'specify the host: cell=host-a');

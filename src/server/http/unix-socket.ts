@@ -45,7 +45,7 @@ export async function listenUnix(server: Server, path: string, options: UnixList
   } catch (error) {
     throw new SkepError('InvalidConfig', `cannot open the socket ${path}: ${messageOf(error)}`, {
       field: 'socketPath',
-      hint: 'its directory must exist and be writable by the agent, which runs as root',
+      hint: "the socket's directory must exist and be writable by the agent, which runs as root",
       cause: error,
     });
   }
@@ -64,7 +64,7 @@ async function removeStaleSocket(path: string, log: Log): Promise<void> {
   if (await answers(path)) {
     throw new SkepError('ResourceConflict', `another agent is listening on ${path}`, {
       field: 'socketPath',
-      hint: 'stop the other agent first (`systemctl stop skep`), or use a separate socket and data directory',
+      hint: "stop the other agent first ('systemctl stop skep'), or use a separate socket and data directory",
     });
   }
   unlinkSync(path);

@@ -59,7 +59,7 @@ async function admit(
   if (pushed === undefined || pushed.platform === platform) return platform;
   throw new SkepError(
     'InvalidRequest',
-    `it is built for ${pushed.platform}, but host ${cell} is ${platform}`,
+    `the image is built for ${pushed.platform}, but host ${cell} is ${platform}`,
   );
 }
 

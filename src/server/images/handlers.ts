@@ -79,7 +79,7 @@ function cellsToAsk(state: ClusterState, only: CellId | undefined, capability: C
   const unable = cells.flatMap((cellId) => {
     const cell = state.cells.get(cellId)?.value;
     if (cell === undefined) return { cellId, why: 'it is down' };
-    return cellKnows(cell, capability) ? [] : { cellId, why: 'it is running an older Skep version' };
+    return cellKnows(cell, capability) ? [] : { cellId, why: 'the host is running an older Skep version' };
   });
   return { able: cells.filter((cellId) => !unable.some((one) => one.cellId === cellId)), unable };
 }
@@ -149,7 +149,7 @@ const removeImage: Handler<'removeImage'> = async (context, { body: { image, cel
 };
 
 function notFound(image: string, cell: CellId | undefined, [silent]: ImageList['silent']): SkepError {
-  const hint = 'list images with `skep image ls`';
+  const hint = "list images with 'skep image ls'";
   if (silent !== undefined)
     return new SkepError(
       'Unavailable',
@@ -187,7 +187,7 @@ async function refuseNeeded(
   if (used !== undefined)
     throw refusal(
       `it is used by a container on ${used.cellId}`,
-      'the container may be stopped; to find it, run on that host: docker ps -a',
+      "the container may be stopped; to find it, run 'docker ps -a' on that host",
     );
   if (older.length === 0) return;
   // A definition has a digest only from a registry or from a push.

@@ -58,7 +58,7 @@ const logoutRegistry: Handler<'logoutRegistry'> = async (context, { params: { ho
   const { revision, result } = await write(context, call, [registryKey(host)], ([record]) => {
     const before = read(registrySchema, record);
     if (before?.username === undefined) {
-      const hint = 'list the configured registries with `skep registry ls`';
+      const hint = "list the configured registries with 'skep registry ls'";
       throw new SkepError('ResourceNotFound', `not logged in to ${host}`, { hint });
     }
     // The settings of a path are only for its login.

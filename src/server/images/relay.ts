@@ -39,7 +39,7 @@ export async function relay(
       const answer = await one.wire.receive(['want', 'done'], engineDeadlineMs);
       if (answer.kind === 'done') waiting.delete(one);
       else if (round < roundsMax) waiting.set(one, partsFor(image, answer.parts));
-      else throw new SkepError('Unavailable', `it requested layers more than ${roundsMax} times`);
+      else throw new SkepError('Unavailable', `the host requested image layers more than ${roundsMax} times`);
     });
     if (waiting.size === 0) return;
     const parts = partsFor(image, [...waiting.values()].flat());

@@ -36,7 +36,7 @@ const changeGrants: Handler<'changeGrants'> = async (
     const before = listsOf(stored);
     const [missing] = textsOf(remove).filter((text) => !textsOf(before).includes(text));
     if (missing !== undefined)
-      throw new SkepError('ResourceNotFound', `${name} has no grant for ${missing}`, {
+      throw new SkepError('ResourceNotFound', `${name} has not been granted ${missing}`, {
         hint: `to list the granted permissions: skep user grant ${name}`,
       });
     const lists = grantKinds.map((kind) => [

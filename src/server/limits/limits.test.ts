@@ -157,11 +157,11 @@ describe('grants', () => {
     await world.up('root', risky);
     await world.up('ci', file('command: plain'));
     const back = () => world.ask('ci', 'planApplication', { params, body: { to: 2 } });
-    expect((await back()).text).toContain('no grant for');
+    expect((await back()).text).toContain('not been granted');
     const all = { rights: ['privileged'], ports: ['9000-9099'], hostFolders: ['/srv/shop'] };
     await grant({ add: all });
     expect((await back()).code).toBe('ok');
-    await expect(world.up('ci', file('volumes: ["/srv/shop-db:/a"]'))).rejects.toThrow('no grant for');
+    await expect(world.up('ci', file('volumes: ["/srv/shop-db:/a"]'))).rejects.toThrow('not been granted');
     await grant({ remove: all });
     expect(world.state.grants.get('shop')?.value.revokedFolders).toEqual(['/srv/shop']);
     expect((await back()).code).toBe('Unauthorized');
@@ -225,7 +225,7 @@ describe('a secret that a person has set', () => {
   ])('%s is not its own when %s', async (name, _why, claim) => {
     await set(name);
     await claim(name);
-    await expect(world.up('ci', using(name))).rejects.toThrow(`no grant for secret or file ${name}`);
+    await expect(world.up('ci', using(name))).rejects.toThrow(`not been granted secret or file ${name}`);
   });
 
   it('stays with the application that has used it first, also with a new value', async () => {
@@ -302,7 +302,7 @@ describe('rehearsals', () => {
     expect(secrets[0].name).toMatch(/^shop_/);
     expect(world.leaks((await world.ask('ci', 'listSecrets', {})).text, '')).toEqual([]);
     const taking = `services: {web: {image: "app:1", secrets: [a]}}\nsecrets: {a: {external: true, name: ${secrets[0].name}}}`;
-    await expect(world.up('ci', taking)).rejects.toThrow('no grant for secret');
+    await expect(world.up('ci', taking)).rejects.toThrow('not been granted secret');
   });
 
   it('take a new password of its own, and let it end no drill', async () => {

@@ -37,9 +37,13 @@ export async function prepareFor(
   if (caller.application !== name || (request.spec?.name ?? name) !== name) throw closedTo(caller);
   // The snapshot is how an operator undoes what this user deploys.
   if (request.noSnapshot === true)
-    throw new SkepError('Unauthorized', `users of ${name} are not allowed to update without a snapshot`, {
-      hint: 'remove --no-snapshot, or ask an operator',
-    });
+    throw new SkepError(
+      'Unauthorized',
+      `users restricted to application ${name} are not allowed to skip the pre-update snapshot`,
+      {
+        hint: 'remove --no-snapshot, or ask an operator',
+      },
+    );
   // A grant that was taken back a moment ago must not count.
   const state = await latestState(context, signal);
   const grants = state.grants.get(name)?.value;
@@ -71,7 +75,7 @@ export async function prepareFor(
 const taken = (what: string, field?: string): SkepError =>
   new SkepError('ResourceExists', what, {
     field,
-    hint: 'change the conflicting value, or ask an operator to run `skep up --plan` to identify the conflict',
+    hint: "change the conflicting value, or ask an operator to run 'skep up --plan' to identify the conflict",
   });
 
 /** A refusal may name others. So the caller gets the one that a cluster without them gives, or else only the fact. */

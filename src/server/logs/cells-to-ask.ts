@@ -16,7 +16,7 @@ export interface CellsToAsk {
   mayHaveLines(cellId: CellId): boolean;
 }
 
-const awayText = 'the host that stores them is down';
+const awayText = 'the host that stores the logs is down';
 const removedText = 'the host that stores the logs was removed from the cluster';
 
 export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
@@ -31,7 +31,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   for (const [cellId, { value }] of state.cells) {
     if (!isWanted(cellId)) continue;
     const text =
-      'it is running an older Skep version that does not keep logs from previous containers. To upgrade: skep upgrade';
+      'the host is running an older Skep version that does not keep logs from previous containers. To upgrade: skep upgrade';
     if (cellKnows(value, capabilities.logSearch)) asked.push({ cellId, present: present.get(cellId) ?? [] });
     else if (mayHaveLines(cellId)) missing.push({ reason: 'older', cellId, from, to, text });
   }

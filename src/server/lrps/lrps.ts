@@ -155,8 +155,8 @@ function refuseExisting(guid: string, record: StoredRecord | undefined): void {
   const removing = decodeRecord('desired', record)?.removedAt !== undefined;
   const message = removing ? `service "${guid}" is still being removed` : `service "${guid}" already exists`;
   const hint = removing
-    ? 'its instances are stopping: try again when `skep ps` no longer shows it'
-    : `choose another name, update the existing service with \`skep update ${guid}\`, or remove it first with \`skep rm ${guid}\``;
+    ? "its instances are stopping: try again when 'skep ps' no longer shows it"
+    : `choose another name, update the existing service with 'skep update ${guid}', or remove it first with 'skep rm ${guid}'`;
   throw new SkepError('ResourceExists', message, { field: 'guid', hint });
 }
 

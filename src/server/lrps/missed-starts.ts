@@ -80,18 +80,21 @@ const hasLabel = (state: ClusterState, { domain }: DesiredLrp, { volume: name }:
   name !== undefined && volumeOf(state, { domain, name })?.driver === undefined;
 
 const keepRestored = ({ guid }: DesiredLrp) => ({
-  text: `to keep the restored definition, remove ${guid} and create it again`,
+  text: `to keep the restored configuration, remove ${guid} and create it again`,
 });
 
 const otherMount = (lrp: DesiredLrp, used: WrittenPlace): MissedStart => ({
   text: `the cluster state was restored from a backup taken before ${lrp.guid} wrote to ${used.volume === undefined ? 'host directory' : 'volume'} ${used.source} at ${pathIn(used)}. Skep will not start the service without that data`,
-  ...advice({ text: 'repeat the skep up or skep update that added this mount' }, keepRestored(lrp)),
+  ...advice(
+    { text: "rerun the 'skep up' or 'skep update' command that added this mount" },
+    keepRestored(lrp),
+  ),
 });
 
 function olderImage(lrp: DesiredLrp, used: WrittenPlace): MissedStart {
   const [name, image] = [withSidecarName(lrp.guid, used.sidecar), withoutDigest(used.image)];
   return {
-    text: `the cluster state was restored, but ${name} wrote to ${used.source} with ${image} after that backup, so its older image will not be started on this data`,
+    text: `the cluster state was restored from a backup taken before ${name} wrote to ${used.source} using image ${image}. Skep will not run the older image against the newer data`,
     ...advice({ text: 'repeat the update', command: ['update', name, '--image', image] }, keepRestored(lrp)),
   };
 }
@@ -139,7 +142,7 @@ export function missedStartProblems(state: ClusterState, now: Millis): FoundProb
     return problem('lrp.older', {
       ...missed,
       subject: guid,
-      short: `the definition of ${guid} is older than its data`,
+      short: `the configuration of ${guid} is older than its data`,
     });
   });
 }

@@ -86,7 +86,7 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
     directoriesAt(instance ?? {}, place),
   );
   const empty = unmounted(folders, task).join(' and ');
-  const noData = `the task cannot access the data that ${service} keeps in ${empty}, because it is not in a volume. Use skep exec, or a schedule with --in`;
+  const noData = `the task cannot access the data that ${service} stores in ${empty}, because that data is not in a volume. To run inside the service's container, use 'skep exec' or create a schedule with --in`;
   return {
     // JSON drops the fields that are undefined.
     spec: validate(taskSpecSchema, JSON.parse(JSON.stringify({ ...task, guid })), 'body'),

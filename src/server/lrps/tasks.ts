@@ -60,7 +60,7 @@ function refuseInputToSteps({ interactive, main }: TaskSpec): void {
     'an interactive task cannot have main steps or uploads, because steps cannot read standard input',
     {
       field: 'main',
-      hint: 'run it without -i, or specify only a command',
+      hint: 'run the task without -i, or specify only a command',
     },
   );
 }
@@ -170,7 +170,7 @@ const cancelTask: Handler<'cancelTask'> = async (context, { params }, call) => {
     const move = failTask(task, cancelReason, context.clock.now(), { code: 'asked', by: call.actor });
     if (!move.ok) {
       throw new SkepError(move.refusal, `task "${params.guid}" is ${task.state}: ${move.message}`, {
-        hint: 'it has already finished, so there is nothing to cancel',
+        hint: 'the task has already finished, so there is nothing to cancel',
       });
     }
     const event = putEvent(context, call, {
@@ -193,7 +193,7 @@ const deleteTask: Handler<'deleteTask'> = async (context, { params }, call) => {
     const move = resolveTask(task, context.clock.now());
     if (!move.ok && task.state !== 'RESOLVING') {
       throw new SkepError(move.refusal, `task "${params.guid}" is ${task.state}: ${move.message}`, {
-        hint: `wait for it to finish (\`skep task wait ${params.guid}\`), or cancel it: \`skep task cancel ${params.guid}\``,
+        hint: `wait for the task with 'skep task wait ${params.guid}', or cancel it with 'skep task cancel ${params.guid}'`,
       });
     }
     const event = putEvent(context, call, {

@@ -64,7 +64,7 @@ const rekeyMeshHost: Handler<'rekeyMeshHost'> = async (context, { params: { name
   const { revision } = await write(context, call, [key], ([record]) => {
     const host = decodeRecord('meshHost', record);
     if (host === undefined) {
-      const hint = 'list hosts with `skep hosts` and `skep server ls`';
+      const hint = "list hosts with 'skep hosts' and 'skep server ls'";
       throw new SkepError('ResourceNotFound', `host ${name} not found in the mesh`, { hint });
     }
     if (host.needsNewKey === true) return { result: undefined };

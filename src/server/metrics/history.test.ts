@@ -96,7 +96,7 @@ test('the answer names each cell that is away, older, silent, wrong in time or h
   expect(series).toHaveLength(1);
   expect(missing.map(({ code, text }) => `${code}: ${text}`)).toEqual([
     'away: gone has been down since 2026-11-02T08:05:00.000Z, so its metrics are unavailable',
-    'silent: metrics from mute are missing: it did not respond within 4 s',
+    'silent: metrics from mute are missing: the host did not respond within 4 s',
     expect.stringMatching(
       /^clock: the clock on ahead is .* ahead, which skews the timestamps of its metrics$/,
     ),

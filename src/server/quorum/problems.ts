@@ -28,7 +28,7 @@ export function storeBackupProblems({ lastBackups, servers }: ClusterState): Fou
         since: at,
         short: `cluster state backup failed on ${subject}`,
         text: `server ${subject}: ${message}`,
-        hint: 'fix the cause, then run on that host: skep backup save',
+        hint: 'fix the cause, then log in to that host and run: skep backup save',
       }),
     );
 }

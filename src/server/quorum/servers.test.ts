@@ -93,7 +93,7 @@ test('what would break the quorum is refused, and nothing is written', async () 
   await remove('h3');
   expect(recorded()?.change).toMatchObject({
     server: 'h3',
-    reason: 'requested manually; it is not responding',
+    reason: 'requested manually; the server is not responding',
   });
 });
 

@@ -37,7 +37,7 @@ const joinServer: Handler<'joinServer'> = async (context, { body }, call) => {
 const promoteServer: Handler<'promoteServer'> = async (context, { params }, call) => {
   const members = membersOf(context);
   await members.promote(params.server, { signal: call.signal });
-  await tell(context, call, params.server, 'caught up and is now a voting member');
+  await tell(context, call, params.server, 'finished syncing and is now a voting member');
   return {};
 };
 
@@ -77,7 +77,7 @@ const addServer: Handler<'addServer'> = async (context, { params: { server } }, 
 
 export const removeServer: Handler<'removeServer'> = async (context, { params: { server }, body }, call) => {
   const row = await removableServer(context, server, body.force, call);
-  const reason = row.isReachable ? 'requested manually' : 'requested manually; it is not responding';
+  const reason = row.isReachable ? 'requested manually' : 'requested manually; the server is not responding';
   return await ask(context, call, { kind: 'remove', server, reason });
 };
 

@@ -73,7 +73,7 @@ test('the own member in figures, and how large each member is', async () => {
 test('a member that hangs, and an outside etcd, hold up nobody', async () => {
   expect(await answerOf({ etcdFigures: hangs, memberStatuses: hangs })).toEqual({
     server: 'a',
-    problem: 'its etcd did not respond within 3 s',
+    problem: 'its etcd member did not respond within 3 s',
     members: [],
   });
   expect(await answerOf({})).toMatchObject({

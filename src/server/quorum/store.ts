@@ -60,7 +60,7 @@ async function ownMetrics(
 ): Promise<Pick<StoreMetrics, 'own' | 'problem'>> {
   if (etcdFigures === undefined) return { problem: 'metrics are not available for an external etcd' };
   const late = (): SkepError =>
-    new SkepError('Timeout', `its etcd did not respond within ${deadlineMs / 1_000} s`);
+    new SkepError('Timeout', `its etcd member did not respond within ${deadlineMs / 1_000} s`);
   try {
     const metrics = await withDeadline(clock, deadlineMs, signal, late, (inner) =>
       etcdFigures({ signal: inner }),

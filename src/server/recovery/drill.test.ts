@@ -13,7 +13,8 @@ test('a drill shows its state and adds users, but starts nothing new and gets no
       client.call('setClusterBackup', { body: { target: '/var/backups/skep/a', takeOver: true } }, limits),
     () => client.call('setHttpsSettings', { body: {} }, limits),
   ];
-  for (const call of refused) await expect(call()).rejects.toThrow('cluster drill-test is a restore drill');
+  for (const call of refused)
+    await expect(call()).rejects.toThrow('cluster drill-test was created for a restore drill');
   expect((await client.call('listLrps', { query: {} }, limits)).rows).toEqual([]);
   await client.call('createToken', { body: { role: 'cell', ttlMs: 60_000, uses: 1 } }, limits);
 });

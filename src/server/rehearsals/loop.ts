@@ -130,7 +130,8 @@ class Driver {
       signal: this.#term.call.signal,
     });
     const decoded = records[0] && decode('revision', records[0].value);
-    if (decoded?.ok !== true) throw new SkepError('ResourceNotFound', 'cannot read its service definitions');
+    if (decoded?.ok !== true)
+      throw new SkepError('ResourceNotFound', 'cannot read the configuration of its services');
     this.#revisions.set(rehearsal.id, decoded.value);
     return decoded.value;
   }

@@ -155,7 +155,7 @@ async function measure(
     throw new SkepError(
       'InsufficientResources',
       `not enough disk space for the test copy: it requires ${sizeText(neededBytes)} on ${cellId} plus a reserve of ${sizeText(spare)}, but only ${sizeText(freeBytes)} is free`,
-      { hint: 'free up disk space. `skep volume show` lists old copies that you can remove' },
+      { hint: "free up disk space. Run 'skep volume show' to list old volume copies that you can delete" },
     );
   return { sources, room: { cellId, neededBytes, freeBytes } };
 }

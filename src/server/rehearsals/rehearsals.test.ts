@@ -145,7 +145,7 @@ test.each([
   const said = watchProblems(world.state, world.server.clock.now()).map(({ text }) => text);
   expect(said).toEqual(
     outcome === 'fails'
-      ? [expect.stringMatching(/did not pass its rehearsal \(skep rehearsal show shop-/)]
+      ? [expect.stringMatching(/its test deployment failed \(skep rehearsal show shop-/)]
       : [],
   );
 });

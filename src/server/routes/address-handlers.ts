@@ -38,12 +38,13 @@ const addAddress: Handler<'addAddress'> = async (context, { params: { address },
         'ResourceConflict',
         `floating IP ${address} already exists with a different interface setting`,
         {
-          hint: `to change it, first run: skep address rm ${address}`,
+          hint: `to change the interface, first run: skep address rm ${address}`,
         },
       );
     }
     if (all.length >= publicAddressesMax) {
-      const hint = 'a single floating IP can serve all routes. Remove one with skep address rm';
+      const hint =
+        'a single floating IP can serve all routes. To remove a floating IP: skep address rm ADDRESS';
       throw new SkepError('InvalidRequest', `a cluster can have at most ${publicAddressesMax} floating IPs`, {
         hint,
       });
@@ -65,7 +66,7 @@ const removeAddress: Handler<'removeAddress'> = async (context, { params: { addr
     const before = decodeRecord('publicAddresses', record)?.all ?? [];
     const all = before.filter((one) => one.address !== address);
     if (all.length === before.length) {
-      const hint = 'list floating IPs with `skep address ls`';
+      const hint = "list floating IPs with 'skep address ls'";
       throw new SkepError('ResourceNotFound', `floating IP ${address} not found`, { hint });
     }
     const line = putEvent(context, call, { type: 'address.changed', subject: address, message: 'removed' });
@@ -94,7 +95,7 @@ async function askEdgeHosts(
   const hosts = edgeHosts(state).filter((host) => state.cells.has(host));
   if (hosts.length === 0) {
     throw new SkepError('InvalidStateTransition', `no edge host is available for ${wanted.address}`, {
-      hint: 'edge hosts require service networking: skep doctor',
+      hint: 'edge hosts require service networking. To check a host, log in to it and run: skep doctor',
     });
   }
   const { answers, silent } = await askCells(

@@ -112,7 +112,7 @@ function refuseOwned(route: Route, named: readonly { readonly guid: string }[]):
   const set = `skep route set ${routeName(route)}`;
   throw new SkepError('ResourceExists', `${routeName(route)} already routes to ${targetsText(route)}`, {
     field: 'name',
-    hint: `to switch its target: \`${set} ${other}\`. To split traffic: \`${set} ${owners[0]}=90 ${other}=10\``,
+    hint: `to switch the route's target: \`${set} ${other}\`. To split traffic: \`${set} ${owners[0]}=90 ${other}=10\``,
   });
 }
 

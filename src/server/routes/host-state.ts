@@ -16,11 +16,11 @@ export function hostState(state: ClusterState, cellId: CellId, report: EdgeRepor
   if (!state.cells.has(cellId)) return { state: 'away', problem: 'its agent is down' };
   if (!canBeEdge(state, cellId)) return { state: 'unable', problem: 'service networking is unavailable' };
   if (report?.isCurrent === false)
-    return { state: 'behind', problem: 'it has not loaded the latest routes yet' };
+    return { state: 'behind', problem: 'the host has not loaded the latest routes yet' };
   // Without routes, a host reports only when its list changes.
   if (state.edge.routes.size === 0 && state.edge.settings?.value.front === undefined)
     return { state: 'current' };
-  if (report === undefined) return { state: 'behind', problem: 'it is not reporting to this server' };
+  if (report === undefined) return { state: 'behind', problem: 'the host is not reporting to this server' };
   const gaps = [...(report.gaps ?? gapsOfOlderHost(state, cellId)), ...unknownRoutes(state, cellId)];
   const whole = gaps.find(({ route, port, certificate }) => (route ?? port ?? certificate) === undefined);
   if (whole !== undefined) return { state: whole.isUnderWay ? 'behind' : 'failed', problem: whole.reason };

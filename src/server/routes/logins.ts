@@ -40,7 +40,7 @@ export function refuseForeignLogins(state: ClusterState, spec: ApplicationSpec):
       });
     const lrp = state.desired.get(guid)?.value;
     if (lrp === undefined || !isLiving(state, guid))
-      throw refusal('which is not running', 'start the service first, or check its name with `skep ps`');
+      throw refusal('which is not running', "start the service first, or check its name with 'skep ps'");
     if (!containerPortsOf(state, lrp).all.includes(port))
       throw refusal(
         `which does not expose port ${port}`,

@@ -96,7 +96,7 @@ function edgeSteps({ hosts, problem }: EdgeView): TraceStep[] {
       : {
           ok: false,
           text: `edge host ${host.cellId}: ${host.problem}`,
-          hint: 'run on that host: skep doctor',
+          hint: 'on that host, run: skep doctor',
         },
   );
 }

@@ -23,7 +23,7 @@ import { instancesOf } from './ports.ts';
 type Reports = ReadonlyMap<CellId, EdgeReport>;
 
 export const edgeNeeds =
-  'An edge host requires Docker and an IPv4 address other than 127.0.0.1. For details, run on the host: skep doctor';
+  'An edge host requires Docker and an IPv4 address other than 127.0.0.1. For details, log in to the host and run: skep doctor';
 
 export function edgeView(state: ClusterState, reports: Reports = new Map()): EdgeView {
   const { hosts: named, proxyFrom = [], front } = state.edge.settings?.value ?? {};

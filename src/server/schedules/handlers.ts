@@ -88,7 +88,7 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
     application && `the next 'skep up' for ${application} will reset this schedule to match the Compose file`,
     unclear && lineOf(unclear),
     isLineInOneWord(argsOf(job))
-      ? "its command is a single argument containing spaces, and is not run through a shell. To use a shell: -- sh -c 'COMMAND'"
+      ? "the job's command is a single argument containing spaces, and is not run through a shell. To use a shell: -- sh -c 'COMMAND'"
       : undefined,
   ].filter((note) => note !== undefined);
   return {

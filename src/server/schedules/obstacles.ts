@@ -50,7 +50,7 @@ function mayStillRun(state: ClusterState, schedule: Schedule, run: Run, now: Mil
 
 // Alerts find the cause of a missed run by these reasons.
 // Alerts compare stored reasons with these two messages, so their wording must not change.
-export const earlierRunText = (task: Run['task']): string => `the earlier run ${task} has not ended`;
+export const earlierRunText = (task: Run['task']): string => `the previous run ${task} has not finished`;
 export const noInstanceText = (service: ProcessGuid): string => `${service} has no ready instance`;
 
 /** What a run can wait for. */

@@ -163,8 +163,8 @@ describe('slots', () => {
     const { world, add, at, end, history, runs } = await begin();
     await add('* * * * *');
     for (const time of ['00:01', '00:02', '00:03']) await at(`2027-01-10T${time}`);
-    expect(runs()[0]?.reason).toBe('the earlier run night-20270110-000100 has not ended');
-    await expect(world.call('runSchedule', { params })).rejects.toThrow('has not ended');
+    expect(runs()[0]?.reason).toBe('the previous run night-20270110-000100 has not finished');
+    await expect(world.call('runSchedule', { params })).rejects.toThrow('has not finished');
     await end();
     expect(history()).toEqual(['01-10T00:01 succeeded', '01-10T00:02 missed', '01-10T00:03 open']);
   });

@@ -19,7 +19,7 @@ function choiceOf({ schedule, timeZone }: Calendar, set: Setters): Sentence | un
     return {
       text: `"${schedule}" runs on more days than it would in cron, which would require both the day of the month and the day of the week to match`,
       ...advice(
-        set.schedule('to keep the current days', meanings.asStored),
+        set.schedule('to keep running on the same days', meanings.asStored),
         set.schedule('to match cron', meanings.asInCron),
       ),
     };

@@ -22,6 +22,6 @@ export async function refuseLastHolder(
   );
   if (holders.length !== 1 || holders[0]?.value.server !== server) return;
   throw new SkepError('InsufficientResources', `only ${server} has the encryption key for secrets`, {
-    hint: 'run `skep doctor` to see why the other servers do not have the key. If you continue with --anyway, the secrets will be lost',
+    hint: "run 'skep doctor' to see why the other servers do not have the key. If you continue with --anyway, the secrets will be lost",
   });
 }

@@ -65,7 +65,7 @@ function refuseClash(work: Work): void {
     if (other !== undefined) {
       throw new SkepError('InvalidRequest', `${other} and ${secretText(use)} both target ${place}`, {
         field: `${use.kind}s`,
-        hint: 'remove one of them with `skep update` and --env-rm, --secret-rm or --file-rm',
+        hint: "remove one of the conflicting entries by running 'skep update' with --env-rm, --secret-rm or --file-rm",
       });
     }
     taken.set(place, secretText(use));

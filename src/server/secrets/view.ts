@@ -43,7 +43,7 @@ function progressOf(
     if (rollout !== undefined) return { state: 'queued' };
     const isLater = wayToNewVersion(state, lrp) === 'later';
     return isLater
-      ? { state: 'queued', why: 'a new version does not cause the service to run again' }
+      ? { state: 'queued', why: 'one-shot services are not rerun when a secret or file changes' }
       : { state: 'due' };
   }
   if (rollout !== undefined && versions.includes(newest.number))
@@ -54,7 +54,7 @@ function progressOf(
   if (tried?.failed !== undefined) return { state: 'behind', why: `its update failed: ${tried.failed.text}` };
   if (tried === undefined && awaitsApply(state, secret, lrp)) return { state: 'queued' };
   const skipped = tried === undefined ? whySkipped(newest, lrp.guid) : undefined;
-  return { state: 'behind', why: skipped ?? 'it is running an earlier definition' };
+  return { state: 'behind', why: skipped ?? 'it is running an earlier service configuration' };
 }
 
 /** A `skep up` in progress has brought the secret, and has yet to update this LRP. */

@@ -11,7 +11,7 @@ import { refuseListeners } from './listeners.ts';
 import { type Reached, refuseReached } from './service-refusals.ts';
 
 export const noAddresses =
-  'service networking is not available on any host, so service names, exposed ports and published ports do not work. It requires Docker and an IPv4 address other than 127.0.0.1. For details, run on a host: skep doctor';
+  'service networking is not available on any host, so service names, exposed ports and published ports do not work. It requires Docker and an IPv4 address other than 127.0.0.1. For details, log in to a host and run: skep doctor';
 
 /**
  * Throws what speaks against them. Hosts are asked about new ports only.

@@ -39,7 +39,7 @@ export function serviceLacks(
     0,
   );
   const behind = (dispatcher.cellsBehind?.(revision) ?? []).map((cellId) => ({
-    text: `${cellId}: firewall rules are out of date. For details, run on that host: skep doctor`,
+    text: `${cellId}: firewall rules are out of date. For details, log in to that host and run: skep doctor`,
     isUnderWay: true,
   }));
   return [...outside, ...taken, ...behind];

@@ -241,6 +241,6 @@ test('the range of addresses changes only while there are no services', async ()
   await set('10.66.0.0/16');
   expect(await refusal(set('10.67.0.0/16'))).toMatchObject({
     code: 'InvalidStateTransition',
-    message: 'cannot change the range 10.66.0.0/16, because web has an address in it',
+    message: 'cannot change the service IP range 10.66.0.0/16, because web has an address in it',
   });
 });

@@ -79,7 +79,7 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   // An older cell only sends nothing, and the answer names it.
   const older = olderServer(state, capabilities.sinks);
   if (older !== undefined) {
-    const message = `server ${older} is running an older release that does not support log sinks`;
+    const message = `server ${older} is running an older Skep version that does not support log sinks`;
     throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: `skep upgrade`' });
   }
   const name = nameOf(state, body, kind);
@@ -92,7 +92,7 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   const sealed = await sealedPut(context, targetKey(name), text, call.signal);
   const { revision } = await write(context, call, [sinkKey(name), { unique: 'sinks' }], ([record]) => {
     if (!isDeepStrictEqual(decodeRecord('sink', record), before)) {
-      const hint = 'check the sink with `skep sink ls`, then try again';
+      const hint = "check the sink with 'skep sink ls', then try again";
       throw new SkepError('ResourceConflict', `sink ${name} was just changed by someone else`, { hint });
     }
     if (before === undefined && context.replica.state.sinks.size >= sinksMax) {

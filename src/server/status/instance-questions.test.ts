@@ -117,9 +117,9 @@ test.each<[string, Answer, RegExp]>([
 });
 
 test.each<[string, Answer | undefined, string]>([
-  ['is silent', 'silence', 'could not get details from host a: it did not respond within 1.5 s'],
+  ['is silent', 'silence', 'could not get details from host a: the host did not respond within 1.5 s'],
   ['has no link', undefined, 'could not get details from host a: cell a has no link here'],
-  ['ends the stream', 'end', 'could not get details from host a: it sent no response'],
+  ['ends the stream', 'end', 'could not get details from host a: the host sent no response'],
   [
     'refuses',
     {
@@ -131,12 +131,12 @@ test.each<[string, Answer | undefined, string]>([
   [
     'is newer',
     says({ ...pulling, phase: 'dreaming' }),
-    'could not get details from host a: its response is not supported by this Skep version',
+    "could not get details from host a: this Skep version cannot parse the host's response",
   ],
   [
     'sends no JSON',
     { channel: 'stdout', text: '{' },
-    'could not get details from host a: its response is not supported by this Skep version',
+    "could not get details from host a: this Skep version cannot parse the host's response",
   ],
 ])('a cell that %s takes nothing from the answer, and that is said', async (_name, answer, silence) => {
   const { why } = await ask([starting(0, 'a')], undefined, answer === undefined ? {} : { a: answer });
@@ -151,7 +151,7 @@ const older = says({ cellId: 'a', consoles: [] });
 test('a cell of an older release takes nothing from the answer, and that is said', async () => {
   const { why, isAtOnce } = await ask([starting(0, 'a')], 0, { a: older });
   expect(isAtOnce).toBe(true);
-  expect(why?.summary).toContain('; host a is running an older release that cannot report details');
+  expect(why?.summary).toContain('; host a is running an older Skep version that cannot report details');
 });
 
 test('of an LRP the five that start for longest are asked about, at once', async () => {

@@ -24,7 +24,7 @@ export async function askWhatCellsDo(
     if ('phase' in answer) told.set(instanceGuid, { doing: answer });
     else if (isStarting)
       told.set(instanceGuid, {
-        silence: `host ${cellId} is running an older release that cannot report details`,
+        silence: `host ${cellId} is running an older Skep version that cannot report details`,
       });
   }
   for (const { cellId, instanceGuid, crashed, why } of silent) {

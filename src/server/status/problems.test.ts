@@ -119,7 +119,7 @@ const cases: readonly Case[] = [
     roster({ a: {}, b: lost(), c: lost(), d: lost() }),
     {},
     'x rescheduling paused for zone z1',
-    '3 of 4 hosts in zone z1 went down at once (b, c, d): rescheduling is paused while Skep waits for them. If they are permanently gone: skep brain confirm-loss',
+    '3 of 4 hosts in zone z1 went down at once (b, c, d): rescheduling is paused while Skep waits for them. If the hosts are permanently gone: skep brain confirm-loss',
   ],
   [
     'cell.draining a',

@@ -97,7 +97,9 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
     (change.sidecars?.some(hasValues) ? 'sidecars' : undefined);
   if (what !== undefined) {
     const message = `viewers cannot plan changes to ${what}, because the plan would reveal their values`;
-    throw new SkepError('Unauthorized', message, { hint: `omit the ${what}, or ask an operator` });
+    throw new SkepError('Unauthorized', message, {
+      hint: `omit the ${what}, or ask an operator to run the plan`,
+    });
   }
   const planned = await planUpdate(context, state, body, call);
   return { ...planned, differences: planned.differences?.map(hiddenDifference) };

@@ -74,7 +74,7 @@ function refuseOldServers(state: ClusterState): void {
   if (older === undefined) return;
   const message = `server ${older} is running an older Skep version that would undo the restart`;
   throw new SkepError('InvalidStateTransition', message, {
-    hint: 'upgrade it first: `skep upgrade`. Until then, `skep stop NAME/INDEX` replaces one instance',
+    hint: "upgrade the server first with 'skep upgrade'. Until then, use 'skep stop NAME/INDEX' to replace one instance at a time",
   });
 }
 
@@ -101,7 +101,7 @@ function refuseUnwanted(desired: DesiredLrp, { guid, indexes = [] }: RestartRequ
       : `valid indexes are ${indexesText(desired)}`;
   throw new SkepError('ResourceNotFound', `instance ${instanceName(guid, index)} not found: ${valid}`, {
     field: 'indexes',
-    hint: `\`skep ps ${guid}\` lists its instances`,
+    hint: `list its instances with 'skep ps ${guid}'`,
   });
 }
 
@@ -113,7 +113,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
     const before = decodeRecord('rollout', record);
     if (before === undefined) {
       throw new SkepError('ResourceNotFound', `no restart of "${guid}" is in progress`, {
-        hint: '`skep status` shows what is in progress',
+        hint: "run 'skep status' to see which operations are in progress",
       });
     }
     const counts = rolloutCounts(state, before);
@@ -133,7 +133,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
 function notARestart({ guid, kind }: Rollout): SkepError {
   const message = `"${guid}" has ${kind === 'update' ? 'an' : 'a'} ${kind} in progress, not a restart`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: `to pause it: skep pause ${guid}. To roll back to the previous definition: skep cancel ${guid}`,
+    hint: `to pause the operation: skep pause ${guid}. To roll back to the previous definition: skep cancel ${guid}`,
   });
 }
 

@@ -149,7 +149,7 @@ export function goesOn(state: ClusterState, running: Rollout): SkepError {
   const what = `${kind === 'update' ? 'an' : 'a'} ${kind} of "${guid}"${target} by ${by}`;
   const hint =
     change === undefined
-      ? `wait for it to finish, or cancel it: \`skep cancel ${guid}\``
+      ? `wait for the operation to finish, or cancel it: skep cancel ${guid}`
       : `to follow its progress: skep update --watch ${guid}. To replace it with your update, add --take-over`;
   return new SkepError('ResourceConflict', `${what} is in progress: ${done} of ${of} instances replaced`, {
     hint,

@@ -45,7 +45,7 @@ export function taskBefore(
   now: Millis,
 ): Task {
   refuseBypass('the pre-update command', next, {
-    hint: `remove --before. Use --setup to run a command in each new instance, or skep exec ${next.guid} for a running one`,
+    hint: `remove --before. Use --setup to run a command in each new instance, or 'skep exec ${next.guid}' to run it in an existing instance`,
   });
   refuseOlderTask(state, next, now);
   const service = networkRulesOf(next);

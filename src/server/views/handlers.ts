@@ -26,7 +26,7 @@ export async function rowsOf(context: ApiContext, query: CheckedQuery, call: Cal
     try {
       const late = (): SkepError =>
         new SkepError('Timeout', `sorting timed out after ${deadlineMs / 1_000} s`, {
-          hint: 'narrow the query with a scope, or remove the sort order',
+          hint: 'limit the query to fewer resources, or remove the sort order',
         });
       await withDeadline(clock, deadlineMs, call.signal, late, async (signal) => {
         while (!signal.aborted && lease.population.progress(lease.order) !== undefined) {
@@ -46,7 +46,7 @@ function parse(q: string): unknown {
   try {
     return JSON.parse(q) as unknown;
   } catch (error) {
-    throw new SkepError('InvalidRequest', `q is not valid JSON: ${messageOf(error)}`, {
+    throw new SkepError('InvalidRequest', `the q parameter is not valid JSON: ${messageOf(error)}`, {
       field: 'q',
       hint: 'for example: q={"kind":"lrps","window":{"start":0,"count":100}}, percent-encoded',
       cause: error,

@@ -45,7 +45,8 @@ function healthOf(state: ClusterState, key: string, context: SourceContext): Row
 
 function reasonOf(actual: ActualLrp): string {
   if (actual.retire !== undefined) {
-    const overdue = actual.retire.overdueAt === undefined ? '' : '; the host did not stop it in time';
+    const overdue =
+      actual.retire.overdueAt === undefined ? '' : '; the host did not stop the container in time';
     return actual.retire.reason + overdue;
   }
   if (actual.presence === 'SUSPECT' && isBound(actual)) return `its host ${actual.cellId} is down`;

@@ -392,7 +392,7 @@ describe('GET /v1/view', () => {
   });
 
   test.each([
-    ['{', /q is not valid JSON/],
+    ['{', /q parameter is not valid JSON/],
     ['{"kind":"cells"}', /window: is required/],
     [JSON.stringify(query('cells', { filter: '[' })), /missing closing \]/],
   ])('%s is refused', async (q, message) => {

@@ -140,7 +140,7 @@ export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
   if (own === undefined) return;
   throw refusal(
     `${next.guid} cannot switch to or from one instance per host: its "${own.volume}" volumes would get new names and start empty`,
-    'create the service under a new name, and transfer the data with `skep volume export` and `skep volume import`',
+    "create the service under a new name, and transfer the data with 'skep volume export' and 'skep volume import'",
   );
 }
 
@@ -177,7 +177,7 @@ export function ensureVolume(
   if (request.home === undefined || request.home === existing.home) return existing;
   if (existing.home === undefined) return { ...existing, home: request.home };
   throw new SkepError('ResourceExists', `volume ${text} already exists on ${existing.home}`, {
-    hint: `to move it to ${request.home}: skep volume move ${text} ${request.home}`,
+    hint: `to move the volume to ${request.home}: skep volume move ${text} ${request.home}`,
   });
 }
 

@@ -94,7 +94,9 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
     line: ({ job }) => ({
       type: 'volume.changed',
       message:
-        job === undefined ? 'set to start empty' : `requested cancellation of the ${jobLabels[job.kind]}`,
+        job === undefined
+          ? 'set to start with no data'
+          : `requested cancellation of the ${jobLabels[job.kind]}`,
     }),
   });
 
@@ -125,7 +127,10 @@ function cancelJob(volume: Volume, actor: string): Volume {
   const { job } = volume;
   const text = volumeText(volume);
   if (job === undefined)
-    throw refusal(`no job is running on volume ${text}`, `to see recent results: skep volume show ${text}`);
+    throw refusal(
+      `no operation is in progress on volume ${text}`,
+      `to see recent results: skep volume show ${text}`,
+    );
   if (job.kind === 'move' && job.switched !== undefined)
     throw refusal(
       `volume ${text} is already on ${job.to}`,

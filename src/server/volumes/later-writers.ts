@@ -154,7 +154,7 @@ function problemOf(volume: Volume, later: LaterWriter): VolumeProblem {
   };
   return {
     severity: 'error',
-    text: `the cluster state was restored, but ${lrp} has written to the volume using ${name} since that backup. The earlier image will not be started on this data`,
+    text: `the cluster state was restored from a backup taken before ${lrp} wrote to the volume using ${name}. Skep will not run the older image against the newer data`,
     ...advice(
       { text: 'repeat the update', command: ['update', lrp, '--image', name] },
       ...(volume.backup === undefined ? [] : [restore]),

@@ -129,7 +129,7 @@ async function workBefore(job: Job, lease: Lease): Promise<string | undefined> {
     .filter((cellId) => cellKnows(state.cells.get(cellId)?.value, capabilities.preparations));
   const questions = toEach(new Set(cells), { volumeIds: volumes.map(({ id }) => id) });
   const { answers } = await askCells(context, 'isCopying', questions, signal, askDeadlineMs);
-  const copy = answers.some(({ answer }) => answer) ? 'skep cp to finish' : undefined;
+  const copy = answers.some(({ answer }) => answer) ? "'skep cp' to finish" : undefined;
   return storedWork(context.replica.state, job, lease) ?? copy;
 }
 

@@ -65,7 +65,7 @@ export function refuseTarget(
   const obstacle = explainer?.obstacleOn(replica.state, volumes, to);
   if (obstacle === undefined) return;
   throw new SkepError('InsufficientResources', obstacle, {
-    hint: 'choose another host, or fix this first',
+    hint: 'choose another host, or fix the problem on this host first',
   });
 }
 
@@ -160,7 +160,7 @@ async function awaitStart(move: Move): Promise<void> {
   const size = sizeText(move.volumes.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
   const moved = `moved ${size} from ${from} to ${to}`;
   if (!isBack) {
-    const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances are running there; run \`skep why\` for details`;
+    const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances are running there; run 'skep why' for details`;
     const end = { at: clock.now(), outcome: 'failed', text } as const;
     return await move.save((volume) => jobEnded(volume, end), { type: 'volume.failed', message: text });
   }

@@ -50,7 +50,7 @@ function lostDataProblems(volume: Volume): VolumeProblem[] {
     loses: 'all its data',
   };
   const ways = backup?.last === undefined ? [empty] : [restore, empty];
-  return [{ severity: 'error', text: `it cannot be mounted: ${failure.text}`, ...advice(...ways) }];
+  return [{ severity: 'error', text: `the volume cannot be mounted: ${failure.text}`, ...advice(...ways) }];
 }
 
 function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
@@ -141,7 +141,7 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
       severity: 'warning',
       text,
       ...advice({
-        text: 'see what it is waiting for',
+        text: 'see why the backup is delayed',
         command: ['volume', 'show', volumeText(volume)],
         onlyReads: true,
       }),
@@ -296,5 +296,5 @@ export function oldCopyNotes(state: ClusterState): string[] {
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
   if (aside.length === 0) return [];
-  return [`old copies are kept until you remove them: ${someOf(aside, shownMax)}`];
+  return [`old volume copies are retained until you delete them: ${someOf(aside, shownMax)}`];
 }

@@ -42,7 +42,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
   if (names.size > 0) {
     const hint =
       users.length === 0
-        ? 'try again when it has stopped'
+        ? 'try again when the workload has stopped'
         : `first run: ${stopCommands(state, volume).join(' && ')}`;
     throw conflict(`volume ${text} is in use by ${[...names].join(', ')}`, hint);
   }

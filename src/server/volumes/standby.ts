@@ -154,7 +154,7 @@ function announceOldHome(state: ClusterState, volume: Volume) {
   const set = volume.sets.find(({ isAwaited }) => isAwaited);
   if (set === undefined || !hasSet(state, set)) return undefined;
   const name = setName(volume, set);
-  const message = `its previous host ${set.cellId} is back. Old copy ${name} contains the writes that were lost in the failover. To switch back to it: skep volume use ${volumeText(volume)}. To delete it: skep volume rm ${name}`;
+  const message = `its previous host ${set.cellId} is back online. Old copy ${name} contains the writes that were lost in the failover. To switch back to that copy: skep volume use ${volumeText(volume)}. To delete that copy: skep volume rm ${name}`;
   return {
     volume: {
       ...volume,
@@ -252,10 +252,14 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
   const copy = standbyCopyOf(volume);
   const warn = (text: string, ...ways: Way[]) => [{ severity: 'warning' as const, text, ...advice(...ways) }];
   const stands =
-    copy === undefined ? 'it has no standby copy yet' : `its standby copy is ${calmSpan(now - copy.at)} old`;
+    copy === undefined
+      ? 'the volume has no standby copy yet'
+      : `its standby copy is ${calmSpan(now - copy.at)} old`;
   const run = (flag: string) => ['volume', 'standby', volumeText(volume), flag];
   if (copy?.cellId === home && !hasTarget(state, volume))
-    return warn('its standby copy is on the same host', { text: 'add or uncordon a host' });
+    return warn('its standby copy is on the same host as its active copy', {
+      text: 'add or uncordon a host',
+    });
   if (!hasTarget(state, volume)) {
     const [owners] = [...state.cells.keys()].flatMap((cellId) => whyOtherOwners(state, volume, cellId) ?? []);
     const text = `${stands}, and no other host can store a standby copy`;
@@ -328,6 +332,6 @@ function lateness(volume: Volume, standby: Standby, now: Millis) {
   if (lateMs <= Math.max(everyMs, graceMs.begun)) return undefined;
   return {
     why: '',
-    ways: [{ text: 'see what it is waiting for', command: ['volume', 'show', name], onlyReads: true }],
+    ways: [{ text: 'see why the sync is delayed', command: ['volume', 'show', name], onlyReads: true }],
   };
 }

@@ -35,13 +35,17 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
   const text = volumeText(volume);
   const from = volume.home;
   refuseFixed(state, volume);
-  if (from === undefined) throw refusal(`volume ${text} has no data yet`, 'there is nothing to fail over');
+  if (from === undefined)
+    throw refusal(
+      `volume ${text} has no data yet`,
+      'failover is only possible for a volume that contains data',
+    );
 
   const volumes = togetherWith(state, volume).filter(({ isNew }) => isNew !== true);
   if (state.cells.has(from) && volumes.every(({ data }) => hasSet(state, { cellId: from, id: data })))
     throw refusal(
-      `volume ${text} is on ${from}, which is not lost`,
-      `to change hosts without losing data: skep volume move ${text} HOST`,
+      `volume ${text} is on host ${from}, which is not marked as lost`,
+      `to move the volume to another host without losing data: skep volume move ${text} HOST`,
     );
 
   const to = requireCopy(state, volume, volume).cellId;
@@ -149,7 +153,7 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
     },
     line: (volume) => ({
       type: 'volume.takeover',
-      message: `failed over from ${from} to ${to}, using the copy synced ${atText(requirePlannedCopy(volume, pairs, params).at)}. Later writes are missing. The data on ${from} is kept as old copy ${volumeText(volume)}@${volume.epoch}`,
+      message: `failed over from ${from} to ${to}, using the standby copy synced ${atText(requirePlannedCopy(volume, pairs, params).at)}. Data written after that sync is not included. The previous data is retained on ${from} as ${volumeText(volume)}@${volume.epoch}`,
     }),
   });
   return takeover;

@@ -189,7 +189,7 @@ function usableSet(state: ClusterState, id: VolumeId, setId: string, now: number
     throw new SkepError('InvalidRequest', `${setId} is already the active copy`, { field: 'set', hint });
   if (set.kind === 'standby')
     throw new SkepError('InvalidRequest', `${setId} is the standby copy`, {
-      hint: `to fail over to it: skep volume takeover ${text}`,
+      hint: `to fail over to the standby copy: skep volume takeover ${text}`,
     });
   if (!state.cells.has(set.cellId))
     throw new SkepError('Unavailable', `${setId} is on ${set.cellId}, which is down`);

@@ -39,7 +39,7 @@ export const undoKind: JobKind<'undo'> = {
     }
 
     const change = (volume: Volume) => returnToSnapshot(volume, { lrp, to }, stoppedAt);
-    const text = `${lrp} and its data were rolled back to definition ${to}. The newer data is kept as an old copy`;
+    const text = `${lrp} and its data were rolled back to definition ${to}. The data that was replaced is retained as an old copy of the volume`;
     await undo.finish(change, text, 'volume.switched', rollBackLrp(undo));
   },
 };

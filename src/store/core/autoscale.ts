@@ -15,10 +15,14 @@ export function refuseAutoscale({ guid, autoscale, everyCell, instances, cpuMill
   if (everyCell === true) {
     throw refusal(
       `${guid} cannot both autoscale and run one instance on every host`,
-      'disable one of these modes by running `skep update` with --no-autoscale or --no-every-cell',
+      "disable one of these modes by running 'skep update' with --no-autoscale or --no-every-cell",
     );
   }
-  if (min > max) throw refusal(`the range ${min}..${max} is empty`, `put the minimum first: ${max}..${min}`);
+  if (min > max)
+    throw refusal(
+      `invalid range ${min}..${max}: the minimum exceeds the maximum`,
+      `put the minimum first: ${max}..${min}`,
+    );
   if (max > Math.max(1, min) && (requests ?? cpuPercent) === undefined) {
     throw refusal(
       `autoscaling to ${min}..${max} instances requires a target load per instance`,

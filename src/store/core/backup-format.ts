@@ -101,7 +101,7 @@ export function belongsInBackup({ key, leased }: BackupRecord): boolean {
 
 /** Why a record cannot be read. Undefined when it can, or when its kind is newer than this program. */
 export function faultOf({ key, value }: BackupRecord): string | undefined {
-  if (!key.startsWith(root)) return 'its key does not belong to Skep';
+  if (!key.startsWith(root)) return 'its etcd key is not a Skep key';
   const parsed = parseKey(key);
   if (parsed === undefined) return undefined;
   const decoded = decode(parsed.kind, value);

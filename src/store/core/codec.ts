@@ -89,7 +89,8 @@ export function decode<K extends Kind>(kind: K, text: string): Decoded<K> {
   }
   if (kind === 'route') json = wholeRoute(json);
   const later = laterFormatOf(json);
-  if (later !== undefined) return { ok: false, reason: `v: written by a later release, in format ${later}` };
+  if (later !== undefined)
+    return { ok: false, reason: `v: written by a newer Skep version, in format ${later}` };
   if (kind === 'desired') withShortImage(json);
   const quick = quickReads[kind]?.(json);
   if (quick !== undefined) return { ok: true, value: quick as RecordValue<K> };

@@ -47,7 +47,7 @@ const known: readonly Known[] = [
     pattern: /cannot assign requested address/,
     code: 'InvalidConfig',
     says: "etcd's listen address is not assigned to this host",
-    hint: "fix the addresses in the configuration; list this host's addresses with `ip address`",
+    hint: "fix the addresses in the configuration; list this host's addresses with 'ip address'",
   },
   {
     pattern: /permission denied/i,

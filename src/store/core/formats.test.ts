@@ -31,5 +31,8 @@ test('[diego 362] this release reads each format up to its own, and leaves later
   const domain = { name: 'd', ttlSeconds: 0, updatedAt: 1 };
   const read = (v: number) => decode('domain', JSON.stringify({ ...domain, v }));
   expect(read(newestFormat)).toEqual({ ok: true, value: { ...domain, v: 1 } });
-  expect(read(newestFormat + 1)).toEqual({ ok: false, reason: expect.stringContaining('a later release') });
+  expect(read(newestFormat + 1)).toEqual({
+    ok: false,
+    reason: expect.stringContaining('a newer Skep version'),
+  });
 });

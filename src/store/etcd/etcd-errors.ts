@@ -10,8 +10,8 @@ interface Row {
   readonly hint?: string;
 }
 
-const noQuorum = 'wait for quorum to be restored; `skep status` shows which servers are down';
-const tooBig = 'reduce the size of its routes, annotation, environment or task result';
+const noQuorum = "wait for quorum to be restored; run 'skep status' to see which servers are down";
+const tooBig = "reduce the size of the workload's routes, annotation, environment or task result";
 
 /** The first match counts. Sources: etcd's api/v3rpc/rpctypes/error.go, grpc-js. */
 const byText: readonly Row[] = [
@@ -44,7 +44,7 @@ const byText: readonly Row[] = [
     says: /database space exceeded/,
     kind: 'final',
     code: 'Unavailable',
-    hint: 'etcd has exceeded its storage quota and is rejecting writes: remove what you no longer need, wait five minutes, then run `skep server defrag`',
+    hint: "etcd has exceeded its storage quota and is rejecting writes: remove what you no longer need, wait five minutes, then run 'skep server defrag'",
   },
   { says: /requested lease not found/, kind: 'final', code: 'ResourceNotFound', hint: 'register again' },
 ];

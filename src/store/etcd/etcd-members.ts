@@ -160,7 +160,9 @@ class EtcdMembers implements OwnMembers {
     const members = await this.list({ signal });
     const found = members.find((member) => member.server === server || member.peerUrls.includes(server));
     if (found) return found;
-    const names = members.map((member) => member.server || 'a learner that has not started').join(', ');
+    const names = members
+      .map((member) => member.server || 'a joining etcd member that has not started')
+      .join(', ');
     throw new SkepError('ResourceNotFound', `server ${server} not found`, {
       hint: `available servers: ${names}`,
     });
@@ -260,7 +262,7 @@ const refusals: readonly Refusal[] = [
   {
     pattern: /can only promote a learner member which is in sync/,
     code: 'Unavailable',
-    says: 'it has not caught up with the leader yet',
+    says: 'the server has not caught up with the leader yet',
     hint: 'try again in a moment; if this persists, check etcd.log on that server',
   },
   {
@@ -278,7 +280,7 @@ const refusals: readonly Refusal[] = [
   {
     pattern: /member not found/,
     code: 'ResourceNotFound',
-    says: 'it is no longer in the cluster',
+    says: 'the server is no longer in the cluster',
     hint: '`skep status` shows the servers',
   },
 ];

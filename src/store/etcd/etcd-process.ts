@@ -134,7 +134,7 @@ function pidOf(child: ChildProcess, binary: string): Promise<number> {
           `cannot run etcd (${binary}): ${explainSpawn(cause)}`,
           {
             field: 'etcdBinary',
-            hint: 'install it with apt-get install etcd-server, or configure a different binary',
+            hint: "install etcd with 'apt-get install etcd-server', or configure a different binary",
             cause,
           },
         ),

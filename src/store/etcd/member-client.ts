@@ -83,7 +83,7 @@ function once<Request, Response>(
 }
 
 const hints = {
-  late: 'etcd needs a quorum to respond: check `skep status` and etcd.log',
+  late: "etcd needs a quorum to respond: check 'skep status' and etcd.log",
   failed: 'check that etcd is running on that server, and see etcd.log in its data directory',
 };
 

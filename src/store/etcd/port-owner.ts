@@ -45,7 +45,7 @@ async function explain(
   if (cause.code === 'EADDRNOTAVAIL') {
     return new SkepError('Unavailable', `${address} is not an address of this host`, {
       field,
-      hint: "list this host's addresses with `ip address`",
+      hint: "list this host's addresses with 'ip address'",
       cause,
     });
   }

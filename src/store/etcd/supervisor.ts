@@ -203,7 +203,7 @@ class Supervision implements EtcdSupervisor {
     const wanted = etcdArgs(this.#options);
     const living = await findEtcd(binary, dataDir);
     if (living && this.#options.replacesRunning === true) {
-      log.info('etcd.restarts', { reason: 'this release includes a different etcd version' });
+      log.info('etcd.restarts', { reason: 'this Skep version includes a different etcd version' });
       await handOver(this.#options);
       await endEtcd(living, clock);
     } else if (living) {
@@ -244,7 +244,7 @@ class Supervision implements EtcdSupervisor {
     this.#mustBeginAnew = false;
     log.warn('etcd.begun_anew', {
       movedTo,
-      reason: 'it was killed during its first start, before it acknowledged any writes',
+      reason: 'etcd was killed during its first start, before it acknowledged any writes',
     });
   }
 

@@ -45,7 +45,7 @@ const table = {
     help: 'View logs, charts and diagnostics from an earlier time',
     keys: ['@'],
   },
-  escape: { hint: 'back', help: 'Clear the filter or marks, then go back', keys: ['escape'] },
+  escape: { hint: 'back', help: 'Clear the filter or marked rows, then go back', keys: ['escape'] },
   back: { hint: 'back', help: 'Go back', keys: ['q'] },
   historyBack: { hint: 'history back', help: 'Go back in the page history', keys: ['['] },
   historyForward: { hint: 'history forward', help: 'Go forward in the page history', keys: [']'] },
@@ -209,7 +209,7 @@ const table = {
   },
   why: {
     hint: 'why',
-    help: "Explain the selected resource's state or event",
+    help: "Explain the selected event, or the selected resource's state",
     keys: ['W'],
     pages: ofRows,
   },
@@ -235,7 +235,7 @@ const table = {
   routes: { hint: 'routes', help: 'Show its routes', keys: ['I'], pages: ofRows },
   logs: {
     hint: 'logs',
-    help: 'Show logs from all its instances',
+    help: 'Show logs from all instances of the selection',
     keys: ['l'],
     pages: ofRows,
   },
@@ -294,14 +294,14 @@ const table = {
   },
   stop: {
     hint: 'stop',
-    help: 'Stop all instances and keep the definition',
+    help: 'Stop all instances and keep the configuration',
     keys: ['z'],
     pages: ofRows,
     changes: true,
   },
   edit: {
     hint: 'edit',
-    help: 'Edit the definition; shows the plan first',
+    help: 'Edit the configuration; shows the plan first',
     keys: ['e'],
     pages: ofRows,
     changes: true,

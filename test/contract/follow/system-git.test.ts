@@ -159,7 +159,7 @@ test('says what is wrong with a repository that is gone, a branch, a key and a h
   const refusal = (change: Partial<Source>) => expect(git.headOf({ ...source, ...change }, signal)).rejects;
   await refusal({ url: `${source.url}-gone` }).toThrow('the repository does not exist');
   await refusal({ branch: 'live' }).toThrow(/has no branch live. Available branches: main.*--branch/);
-  await refusal({ key: other.key }).toThrow('rejected the key');
+  await refusal({ key: other.key }).toThrow('rejected the SSH key');
   await refusal({ hostKeys: [other.publicKey] }).toThrow('host key has changed');
   await expect(git.keyPair(other.publicKey, 'x', signal)).rejects.toThrow('private key is invalid');
   expect(await git.keyPair(other.key.trim().replaceAll('\n', '\r\n'), 'x', signal)).toEqual(other);

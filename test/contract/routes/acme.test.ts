@@ -307,7 +307,7 @@ test('a wrong token, a lost one and a refusal of the CA are explained, and the t
   expect(await reason('*.blocked.test')).toContain('the CA does not issue certificates for this hostname');
   await scene.api.seed({ puts: [{ key: dnsProviderKey, value: 'lost' }] });
   for (const host of ['*.lost.test', 'plain.test']) await route(host);
-  expect(await reason('*.lost.test')).toContain('If they are lost: skep https dns httpreq');
+  expect(await reason('*.lost.test')).toContain('To set the credentials again: skep https dns httpreq');
   await issued('plain.test');
 });
 
@@ -334,7 +334,9 @@ test('lego 5 gets its own flags, and its new name of rfc2136 is named', async ()
   file('five/lego', `#!/bin/sh\n${script}\n`);
   vi.stubEnv('PATH', join(folder, 'five'));
   onTestFinished(() => void vi.unstubAllEnvs());
-  expect((await setDns('rfc2136', 'A_TOKEN=x')).said).toContain('lego 5 renamed it to dnsupdate');
+  expect((await setDns('rfc2136', 'A_TOKEN=x')).said).toContain(
+    'lego 5 renamed this DNS provider to dnsupdate',
+  );
   await setDns('dnsupdate --no-dns-check', 'A_TOKEN=x');
   expect(readFileSync(join(folder, 'flags'), 'utf8')).toMatch(
     / run .*disable-ans --dns.propagation.disable-rns/,

@@ -181,7 +181,7 @@ longTest('a missing program, directory or user fails its step with the reason', 
   expect(await reasonOf('user', sh('true', { user: 'nobody-here' }))).toMatch(/nobody-here/);
   const to = files.serve('/never', (response) => response.end());
   expect(await reasonOf('reference', { kind: 'download', from: `${to}?t=\${NOPE}`, to: '/app' })).toMatch(
-    'its URL contains ${NOPE}, but no secret is mapped to that variable: add --secret NAME,ref=NOPE',
+    "the step's URL contains ${NOPE}, but no secret is mapped to that variable: add --secret NAME,ref=NOPE",
   );
   expect(await reasonOf('folder', { kind: 'upload', from: '/tmp', to })).toMatch('/tmp is a directory');
   expect(await reasonOf('file', { kind: 'upload', from: '/no', to })).toMatch('there is no file /no;');

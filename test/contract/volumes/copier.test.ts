@@ -267,7 +267,7 @@ describe('rsync', () => {
   test('a host without rsync says what to install', async () => {
     await expect(rsyncCopier(systemClock, folder()).check(signal)).rejects.toMatchObject({
       message: 'rsync is not installed',
-      hint: 'install it there: apt-get install rsync',
+      hint: 'install rsync on that host: apt-get install rsync',
     });
   });
 });

@@ -399,7 +399,7 @@ describe('a target', () => {
 
   test('needs restic', async () => {
     await expect(backUp({}, { program: 'no-restic' })).rejects.toThrow(
-      'no-restic is not installed: apt-get install',
+      'no-restic is not installed. To install it: apt-get install',
     );
   });
 
@@ -407,7 +407,7 @@ describe('a target', () => {
     ['elsewhere', 'only allows backups under'],
     ['backups', 'only allows backups under'],
     ['backups/link/x', 'only allows backups under'],
-    ['backups/full', 'contains other files'],
+    ['backups/full', 'contains files that are not part of a backup repository'],
   ])('in the folder %s is refused', async (path, refusal) => {
     fs.symlinkSync(cell.data, join(cell.root, 'backups/link'));
     fs.cpSync(cell.data, join(cell.root, 'backups/full'), { recursive: true });

@@ -354,7 +354,7 @@ describe('the bytes', () => {
     });
     await expect(cells.copy()).rejects.toMatchObject({
       message: 'host a: the connection to the other host was lost',
-      hint: 'try again; the next attempt is relayed through the leader',
+      hint: 'try again; Skep will relay the next transfer through the cluster leader',
     });
     expect(await cells.isRelayed()).toBe(true);
   });

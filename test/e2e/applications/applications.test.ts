@@ -99,7 +99,7 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
   write('first-password');
   writeFileSync(join(folder, 'seed/starts'), 'changed\n');
   expect((await skep(`${up} --yes`)).stderr).toMatch(
-    /has changed since the volume was populated.*keeps its data/s,
+    /has changed since it was copied into the volume.*keeps its current data/s,
   );
   expect(await starts()).toBe('seeded first first first first');
 }, 900_000);

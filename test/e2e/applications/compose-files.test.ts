@@ -125,7 +125,7 @@ test('a builder of the file makes the image, and one that makes none does not ge
   const first = await up(builder);
   expect(first.code, first.stderr).toBe(0);
   expect((await skep(0, 'logs', 'own_a')).stdout).toContain('w');
-  expect((await up(builder)).stderr).not.toContain('as your user');
+  expect((await up(builder)).stderr).not.toContain('with your permissions');
   expect(await up('true')).toMatchObject({ code: 2, stderr: expect.stringContaining('cannot tag') });
   await skep(0, 'down', 'own', '--yes', '--forget');
 }, 600_000);

@@ -53,7 +53,7 @@ test('a server and a cell join with tokens, which are good once', async () => {
   });
   const again = start('d', '127.0.0.3', [...to, '--server=false', '--token-file', tokens.cell]);
   await new Promise((resolve) => again.process?.once('exit', resolve));
-  expect(readFileSync(join(again.folder, 'agent.log'), 'utf8')).toContain('has no uses left');
+  expect(readFileSync(join(again.folder, 'agent.log'), 'utf8')).toContain('has reached its usage limit');
 });
 
 test('a person with a context does what the role allows, on any server', async () => {

@@ -60,7 +60,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     );
     expect(stderr).toMatch(/^unknown: unknown SSH host key\n {2}hint: .*ssh unknown true/m);
     expect(stderr).toMatch(/^asking: .* requires a password\n {2}hint: .*ssh-copy-id asking/m);
-    expect(stderr).toMatch(/^foreign: it already belongs to cluster theirs\n {2}hint: .*--purge/m);
+    expect(stderr).toMatch(/^foreign: the host already belongs to cluster theirs\n {2}hint: .*--purge/m);
     expect(stderr).toContain('5 hosts cannot be added, so nothing was changed');
     expect([code, readdirSync(good)]).toEqual([8, []]);
   });

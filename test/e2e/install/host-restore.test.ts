@@ -147,7 +147,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
       text: expect.stringContaining(`Backup ${first}`),
     });
     expect((await restore('good', ['--at', 'ffffffff'])).text).toMatch(
-      new RegExp(`backup not found in the target\\n.*${second} .*${first} `),
+      new RegExp(`backup not found in the backup target\\n.*${second} .*${first} `),
     );
   });
 
@@ -179,7 +179,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     [
       'a later release',
       { manifest: { storeFormat: 99, release: '9.0.0' } },
-      'this backup was created by a newer release of Skep: 9.0.0',
+      'this backup was created by a newer Skep version: 9.0.0',
     ],
     ['a store in another cluster', { clusterId: 'skep-other' }, 'parts from different clusters'],
     ['more data than the disk takes', { bytes: 2 ** 50 }, 'no host has enough free space'],
@@ -204,7 +204,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     truncateSync(path, 300);
     expect((await restore('file', ['--restore', path])).text).toContain('is damaged or truncated');
     await writeStore(path, { [serverKey('old')]: '{"v":99}' });
-    expect((await restore('file', ['--restore', path])).text).toContain('created by a newer release of Skep');
+    expect((await restore('file', ['--restore', path])).text).toContain('created by a newer Skep version');
   });
 
   it.each(releasedBackups)('takes the file that $commit has written', async ({ file }) => {

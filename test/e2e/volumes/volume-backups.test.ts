@@ -51,7 +51,7 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   await eventually('the command runs', () => access(join(home.folder, 'data/volumes', data, 'data/dump')));
   await cluster.kill(home, 'SIGKILL');
   cluster.start(home);
-  expect(await backingUp).toMatch(/the same host \(cell-2\).*created backup.*verified 100%/s);
+  expect(await backingUp).toMatch(/the same host as the volume \(cell-2\).*created backup.*verified 100%/s);
 
   expect(await skep('volume backup data --before false --verify', { code: 1 })).toContain(
     'the --before backup command failed',
@@ -66,12 +66,12 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   await skep(`update db --image ${olderImage} -e VERSION=1 --healthy-for 0s --watch-for 0s --yes`);
   const said = await skep('volume restore data --yes', { code: 1 });
   expect(said).toMatch(
-    /All writes since .* kept as an old copy on cell-2.*Warning: The data in this backup was written by skep-test\/busybox:1/s,
+    /All writes since .* retained as a separate copy on cell-2.*Warning: The data in this backup was written by skep-test\/busybox:1/s,
   );
   expect(said).toMatch(
     /db is crashing.*was restored from backup.*skep update db --image skep-test\/busybox:1/s,
   );
-  expect(said).toContain('the previous data is kept on cell-2 as data@1');
+  expect(said).toContain('the previous data is retained on cell-2 as data@1');
   expect(said).toContain(`skep volume use data ${data}`);
 
   await skep('rm db --yes');

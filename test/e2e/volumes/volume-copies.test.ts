@@ -76,7 +76,7 @@ test.skipIf(because(reason))(
     const copied = await rowsOn('h3', await copyOf('data'));
     expect(copied.slice(0, before.length)).toEqual(before);
     expect([0, 1]).toContain((await rowsOn('h3', await copyOf('wal'))).length - copied.length);
-    expect((await attempt('volume takeover data --yes')).stderr).toContain('is not lost');
+    expect((await attempt('volume takeover data --yes')).stderr).toContain('is not marked as lost');
 
     const second = await volume();
     await goesOn('h2', copied);
@@ -89,7 +89,7 @@ test.skipIf(because(reason))(
       expect((await attempt(question)).stdout).toContain('skep volume takeover');
     const unanswered = await attempt('volume takeover data');
     expect(unanswered.stderr).toMatch(
-      /The copy of data on h3 is .* old.*will be missing.*unreachable and still writing/s,
+      /The standby copy of data on h3 is .* old.*will be missing.*may still be running and writing/s,
     );
     expect((await volume()).home).toBe('h2');
     await skep('volume takeover data --yes');
@@ -98,7 +98,7 @@ test.skipIf(because(reason))(
     await net.rig.run(['start', 'h2']);
     await net.settled();
     await eventually('the journal tells of the old data', async () =>
-      expect(await skep('events data')).toContain('h2 is back. Old copy data@2'),
+      expect(await skep('events data')).toContain('h2 is back online. Old copy data@2'),
     );
     expect(await skep('volume show data')).toMatch(/data@2 .*old copy on h2/);
     const kept = await rowsOn('h2', second.data);

@@ -63,7 +63,7 @@ test('a volume begins with the files of the image, and an instance waits while i
   mkdirSync(on('volumes'));
   execFileSync('docker', ['kill', first?.id ?? '']);
   await eventually('why says it', async () =>
-    expect(await skep('why db/0')).toContain('Mount the volume disk'),
+    expect(await skep('why db/0')).toContain('Mount the disk that contains them'),
   );
   expect(await cluster.containers()).toEqual([]);
   renameSync(on('unmounted'), on('volumes'));
@@ -75,7 +75,7 @@ test('a volume begins with the files of the image, and an instance waits while i
 test('an update keeps a snapshot, and an undo returns to it although the leader dies meanwhile', async () => {
   const quick = '-y --healthy-for 0s --watch-for 0s';
   expect(await skep(`update db ${quick} -e V=2 --stop-grace 2s`)).toContain(
-    'Takes a snapshot of data, tools',
+    'Skep will take a snapshot of data, tools',
   );
   const newer = await fileOf('data', 'log');
   expect(await skep('rollback db --data', '', 2)).toMatch(
@@ -167,7 +167,7 @@ test('data in a VOLUME without a mount survives a crash and a restart, and is ke
     'start\nstart\nstart\n',
   );
 
-  expect(await skep('rm loose -y')).toContain(`loose will leave behind its data in ${imageData}`);
+  expect(await skep('rm loose -y')).toContain(`loose will no longer have access to its data in ${imageData}`);
   await eventually('status says it', async () =>
     expect(await skep('status')).toContain(`loose/0 in ${imageData} on cell-1`),
   );

@@ -24,7 +24,7 @@ export const attempts = [
   row('pull_policy', 'image: "zebra-web:1", pull_policy: never', 'image zebra-web:1'),
   row('image', `image: "zebra-ci:1@${pushedId('zebra-ci:1')}"`, 'image zebra-ci:1@'),
   row('image', `image: "zebra-ci:skep-${pushedId('zebra-ci:1').slice(7)}"`, 'image zebra-ci:skep-'),
-  row('image', `image: "${pushedId('zebra-ci:1').slice(7, 19)}"`, 'no grant for image'),
+  row('image', `image: "${pushedId('zebra-ci:1').slice(7, 19)}"`, 'not been granted image'),
   row('image', 'image: "zebra.test/private:1"', 'credentials for zebra.test/private'),
   row('runtime', 'runtime: other', 'runtime=other'),
   row('labels', `labels: ${rule('Host(`zebra.example.com`)')}`, 'conflicts with a route outside'),
@@ -96,7 +96,7 @@ export const attempts = [
   row(
     '/volumes.*.driver_opts',
     'volumes: ["v:/a"]',
-    'no grant for',
+    'not been granted',
     'volumes: {v: {driver_opts: {type: none, o: bind, device: /etc}}}',
   ),
   row(

@@ -194,7 +194,7 @@ function whyOf(guid: string, index: number | undefined): Why {
   const unplaced = one(
     actualOf(36),
     'has been unschedulable for 4 min: no host has enough memory (27 hosts checked, ruled out by memory: 24, tags gpu: 2, cordoned: 1); the closest match is host-03, which lacks 128 MB of memory',
-    'ask for 384 MB of memory or less; it will be scheduled as soon as there is capacity',
+    'ask for 384 MB of memory or less; the instance will be scheduled as soon as there is capacity',
   );
   const unready = one(
     actualOf(4),

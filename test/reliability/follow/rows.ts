@@ -148,7 +148,7 @@ async function followBoth(fixture: Fixture): Promise<void> {
   git.allow(keys.join('\n'));
   notes.holds(
     'an image that only the hosts have needs a grant',
-    /no grant for the image/.test(await fixture.type('app sync shop', 1)),
+    /not been granted image/.test(await fixture.type('app sync shop', 1)),
   );
   for (const name of ['shop', 'blog']) {
     await fixture.type(`user grant ${name} --image ${testImage}`);
@@ -205,7 +205,7 @@ async function rehearsed(fixture: Fixture): Promise<void> {
   await fixture.push({ 'shop/compose.yaml': composeFile('3', { refuse: 'real-row' }) }, 'Break it', 'failed');
   notes.holds(
     'a commit that fails only on the real data fails its rehearsal, and the real container stays',
-    /did not pass its rehearsal/.test(await fixture.type('app status shop')) &&
+    /its test deployment failed/.test(await fixture.type('app status shop')) &&
       (await fixture.containersOf('shop')) === before,
   );
 }

@@ -216,7 +216,7 @@ const rootless: readonly Probe[] = [
   {
     what: 'no volume moves there',
     script: `skep task run writes ${image} ${on('h1')} -v moving:/data -- true; skep volume move moving h3 --yes`,
-    shows: /its agent is not running as root/,
+    shows: /agent is not running as root/,
   },
 ].map((probe) => ({ ...probe, what: `rootless: ${probe.what}` }));
 

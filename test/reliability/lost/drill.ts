@@ -72,6 +72,6 @@ async function checkApart(notes: Notes, { spare, nas }: Hosts, real: Visit): Pro
     (await schedules('')) !== '' && (await schedules('--context drill')) === '',
   );
   const { output } = await attempt(notes, 'skep backup now --context drill');
-  notes.holds('it makes no backup', output.includes('is a restore drill'), output);
+  notes.holds('it makes no backup', output.includes('was created for a restore drill'), output);
   for (const command of ['status', 'apps shop']) await attempt(notes, `skep ${command} --context drill`);
 }

@@ -34,7 +34,7 @@ async function fails(fixture: Fixture, type: string, home: string): Promise<void
   );
   notes.holds(
     `${type}: it says room and pause first`,
-    /Disk space required on h\d: .*\nPause: shop-h\d_db, for at most 15s/.test(said),
+    /Disk space required on h\d: .*\nSkep will pause shop-h\d_db for at most 15s/.test(said),
   );
   const [volume] = (await newest(fixture, `shop-${home}`)).volumes;
   const how = type === 'XFS' ? 'snapshot' : 'copy';

@@ -84,7 +84,7 @@ async function takeOver(lane: Lane): Promise<Outcome> {
   // Until then the command refuses, because the home does not count as lost.
   await row.wait(7_000);
   const question = await decides(row, `skep volume takeover ${volume}`);
-  if (!question.includes('unreachable and still writing'))
+  if (!question.includes('may still be running and writing'))
     throw new Error(`no warning of later writes: ${question}`);
   await row.startedElsewhere(db, 0, cutAt, 60_000);
   await rig('heal', home);

@@ -47,7 +47,7 @@ async function killedForMemory(row: Row): Promise<void> {
     'it has the last lines of the killed container': /\| cache has [4-6]\d of 500 MB\n.*\| Killed\n\n/,
     'it has the memory beside the limit of that time': /\n +memory +.*\d\dM.*\n +limit +64M/,
     'it names the neighbour': /-db\/0 +peak memory/,
-    'it says that Skep started the instance again': /Skep restarted it/,
+    'it says that Skep started the instance again': /Skep restarted (it|the instance)/,
   };
   shows(row, await types(row, why), { ...evidence, 'it has the diff': /env CACHE_MB 4 → 500/ });
   await clearAway([web, db], []);
@@ -93,7 +93,7 @@ async function hostLost(row: Row): Promise<void> {
     });
     shows(row, await types(row, `skep why ${api} --at now`), {
       'the page of a moved service has its replacement': /lost its host[^]*started a replacement on/,
-      'it says which lines are away': /\nMissing\n[^]*the host that stores them is down/,
+      'it says which lines are away': /\nMissing\n[^]*the host that stores the logs is down/,
     });
     await start();
     await row.lab.cluster.whole();

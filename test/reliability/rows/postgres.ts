@@ -125,7 +125,7 @@ async function takeOver(scene: Scene): Promise<void> {
   row.holds('nothing starts on the old data', starts.map(({ host }) => host).join() === third);
   await types(row, `skep volume show ${volume}`);
 
-  const [, aside] = /keeps it as old copy (\S+)\. /.exec(question) ?? [];
+  const [, aside] = /retains it separately as (\S+)\. /.exec(question) ?? [];
   await decides(row, `skep volume use ${volume} ${aside}`);
   const { present, missing } = await ledger.audit();
   const gone = [

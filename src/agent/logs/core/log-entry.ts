@@ -15,7 +15,7 @@ const gapTexts = {
   rotated: 'the container engine deleted the lines before Skep could read them',
   removed: 'the container was removed before Skep could read its log',
   secrets: 'the host could not fetch the secrets to mask in the log',
-  disk: 'the host could not write them to disk',
+  disk: 'the host could not write the lines to disk',
   restart: 'the agent stopped before it could store the lines',
   engine: 'the container engine restarted and may have lost buffered lines',
   damaged: 'a log file is damaged',

@@ -24,7 +24,7 @@ export const searchLimits = {
   /** A pager that somebody left open must not keep its place. */
   stalledMs: 300_000,
 };
-const unsavedText = 'the host could not write them to disk before its agent stopped';
+const unsavedText = 'the host could not write the lines to disk before its agent stopped';
 const beatMs = 2_000;
 /** A line from further in the future shows that the clock was set back. */
 const clockSlackMs = 60_000;

@@ -122,7 +122,7 @@ export async function inPasses<T>(
     // A pause of nobody has no limit.
     if (cannotFit(passMs, limitMs) && (await work.cell.volumes.isInUse(ids, work.signal))) continue;
     await passes.prepare();
-    work.report('pausing containers to read the final changes');
+    work.report('pausing containers to back up the most recent changes');
     const paused = await inPause(work, volumes, limitMs, (signal) => passes.paused(signal));
     if (paused !== undefined) return paused;
   }

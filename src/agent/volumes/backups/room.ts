@@ -13,7 +13,7 @@ export async function requireRoom({ cell }: Work, bytes: number): Promise<void> 
   if (bytes * 1.1 < freeBytes) return;
   const message = `copying the data requires ${mb(bytes * 1.1)} MiB on the host, but only ${mb(freeBytes)} MiB is free`;
   throw new SkepError('InsufficientResources', message, {
-    hint: '`skep volume show` lists old copies that you can remove',
+    hint: "run 'skep volume show' to list old copies of the volume that you can delete",
   });
 }
 

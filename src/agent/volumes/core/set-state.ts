@@ -93,7 +93,7 @@ export function disagreement(
   if (record.isNew === true) {
     const hidesData = kept.some((label) => isEarlierDataOfName(label, record, assigned));
     if (record.startsEmpty === true || !hidesData) return undefined;
-    return `volume ${text} is new to the cluster, but data with that name already exists on disk. To use that data, run 'skep volume use ${text}'. To start with an empty volume: skep volume add ${text} --empty`;
+    return `volume ${text} is not in the cluster state, but a volume with that name already exists on disk. To use that data, run 'skep volume use ${text}'. To start with an empty volume: skep volume add ${text} --empty`;
   }
 
   const active = kept.find(({ id }) => id === record.data);

@@ -48,7 +48,7 @@ class Checkout {
     const isBelow = (path: string, top: string): boolean => top === '.' || `${path}/`.startsWith(`${top}/`);
     const encrypted = this.#encrypted.find((one) => isBelow(one, inside));
     if (encrypted !== undefined)
-      return `${encrypted} is encrypted with git-crypt, which Skep cannot decrypt. Store its contents with \`skep secret set\`, and reference that secret in the Compose file`;
+      return `${encrypted} is encrypted with git-crypt, which Skep cannot decrypt. Store its contents with 'skep secret set', and reference that secret in the Compose file`;
     const found = this.#unfetched.find((one) => isBelow(one, inside) || isBelow(inside, one));
     return (
       found && `${found} is a submodule or Git LFS file, which is not supported. Commit the files directly`
@@ -164,7 +164,7 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
     top
       .at('services', service, 'build')
       .refuse(
-        'Git deployments cannot build images. Build the image in CI, then push it to a registry or upload it with `skep image push`. In the Compose file, set "image" to its tag and remove "build".',
+        'Git deployments cannot build images. Build the image in CI, then push it to a registry or upload it with \'skep image push\'. In the Compose file, set "image" to its tag and remove "build".',
       );
   for (const { volume } of backups)
     top

@@ -41,7 +41,7 @@ export function mendingOf(
     if (!isRefused) return host;
     throw new SkepError(
       'ResourceExists',
-      `${destination} is locked out, and the name ${name} is in use by another host`,
+      `${destination} can no longer authenticate to the cluster, and the name ${name} is in use by another host`,
       {
         hint: `if the host you are adding has just reconnected, run the command again. Otherwise, remove the other host first: skep host rm ${name}`,
       },

@@ -65,8 +65,8 @@ export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
       'Required Debian packages, such as nftables, HAProxy and restic, will also be installed on new hosts.',
     ...(facts.etcds ?? []).map(({ version, from }) => `The release includes etcd ${version} from ${from}.`),
     (facts.etcds ?? []).some(({ version }) => isEndOfLife(version)) &&
-      `Warning: this etcd version no longer receives security updates. ${facts.cluster === undefined ? 'To use a newer etcd version, add --etcd FILE.' : 'For instructions on upgrading etcd, run `skep doctor`.'}`,
-    fresh.length > 0 && facts.allowsReboot && 'New hosts will allow reboots with `skep host reboot`.',
+      `Warning: this etcd version no longer receives security updates. ${facts.cluster === undefined ? 'To use a newer etcd version, add --etcd FILE.' : "For instructions on upgrading etcd, run 'skep doctor'."}`,
+    fresh.length > 0 && facts.allowsReboot && "New hosts will allow reboots with 'skep host reboot'.",
     keepers.length > 0 &&
       `The upgrade signing key will be stored on ${names(keepers)}, readable only by root.`,
     repinned.length > 0 &&
@@ -78,8 +78,8 @@ export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
     behindNat.length > 0 && `No public IP found on ${names(behindNat)}. ${outerHint}`,
     hasMesh &&
       inside.length > 0 &&
-      `The endpoints of ${names(inside)} are only reachable from the same network. ${outerHint}`,
-    lacksServers && 'Hosts that are reachable without a relay will be promoted to servers automatically.',
+      `The WireGuard endpoints of ${names(inside)} are only reachable from the same network. ${outerHint}`,
+    lacksServers && 'Hosts that can be reached directly will be promoted to servers automatically.',
     hasMesh &&
       facts.cluster === undefined &&
       open.length > 0 &&
@@ -111,10 +111,10 @@ function rejoinText({ name, revokes }: HostPlan): string {
     certificates: ` The existing certificates for ${name} will be revoked first.`,
     servers: ` ${name} will be removed as a server first.`,
   };
-  return `${name} is locked out and will rejoin the cluster. Its volumes and containers are preserved.${revokes ? first[revokes] : ''}`;
+  return `${name} can no longer authenticate to the cluster and will be re-added. Its volumes and containers are preserved.${revokes ? first[revokes] : ''}`;
 }
 
 export function endText(done: readonly { readonly name: string }[]): string {
   const names = done.map(({ name }) => name);
-  return `${someOf(names, 5)} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`;
+  return `${someOf(names, 5)} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next, run 'skep up' or 'skep status'`;
 }

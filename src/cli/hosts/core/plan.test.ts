@@ -214,7 +214,7 @@ test.each([
 
 test.each([
   [spread, 'No public IP found on office'],
-  [offices, 'The endpoints of home, shop are only reachable from the same network'],
+  [offices, 'The WireGuard endpoints of home, shop are only reachable from the same network'],
 ])('the plan of a mesh says what private addresses mean: %#', (hosts, said) => {
   const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: true }), told).join('\n');
   expect(text).toContain('ENDPOINT');

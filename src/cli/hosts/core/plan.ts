@@ -106,7 +106,7 @@ function refusalOf(
   if (facts.arch === undefined)
     return refuse(`unsupported platform ${facts.machine}`, 'Skep requires Linux on x86_64 or aarch64');
   const purge = (folder: string): string =>
-    `delete its Skep data (volumes are kept): ssh -t ${shellWord(destination)} sh ${folder}/install.sh --uninstall --purge`;
+    `delete the host's Skep data (volumes are kept): ssh -t ${shellWord(destination)} sh ${folder}/install.sh --uninstall --purge`;
   if (facts.cluster !== '' && facts.release === '')
     return refuse(
       `Skep was uninstalled, but the host still has data from cluster ${facts.cluster}`,
@@ -114,17 +114,17 @@ function refusalOf(
     );
   if (facts.cluster !== '' && facts.cluster !== clusterId) {
     const hint = `omit this host, or select that cluster with --context or --new. To move the host, ${purge('/opt/skep/current')}`;
-    return refuse(`it already belongs to cluster ${facts.cluster}`, hint);
+    return refuse(`the host already belongs to cluster ${facts.cluster}`, hint);
   }
   const requested = options.addresses.get(destination);
   if (facts.cluster === '' && (requested ?? facts.addresses[0]) === undefined)
     return refuse(
-      'it has no IP address',
+      'the host has no IP address',
       'assign the host an IP address, or set it up manually with install.sh',
     );
   if (requested !== undefined && isLoopback(requested) && (all.length > 1 || clusterId !== undefined))
     return refuse(
-      `other hosts cannot reach it at ${requested}`,
+      `other hosts cannot reach this host at ${requested}`,
       "set --address to an IP address on the host's network, or omit the flag",
     );
   return undefined;
@@ -168,9 +168,13 @@ function refuseMisfits({ mesh, addresses }: HostPlanOptions, hasMesh: boolean): 
     );
   }
   if (!hasMesh && [...addresses.values()].includes(behindNat)) {
-    throw new SkepError('InvalidRequest', 'without a mesh, every host must be directly reachable', {
-      hint: "specify the host's address with --address HOST=IP",
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      'without a WireGuard mesh network, every host must be directly reachable',
+      {
+        hint: "specify the host's address with --address HOST=IP",
+      },
+    );
   }
 }
 
@@ -256,7 +260,7 @@ function nameOf(host: Seen, fresh: readonly Seen[], taken: ReadonlySet<string>):
   const name = [...(isShared ? [] : [own]), typed].find((one) => !taken.has(one));
   if (name !== undefined) return name;
   throw new SkepError('ResourceExists', `${host.destination}: host ${typed} already exists in the cluster`, {
-    hint: `if this machine replaces it, first run: skep host rm ${typed}. Otherwise, change its hostname`,
+    hint: `if this machine replaces the existing host, first run 'skep host rm ${typed}'. Otherwise, change this machine's hostname`,
   });
 }
 

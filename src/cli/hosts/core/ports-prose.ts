@@ -172,7 +172,7 @@ export function networkLines(network: Network): string[] {
     ...triedLine(network),
     untried.length > 0 &&
       `Warning: some ports on ${namesOf(untried.map(({ to }) => to))} were not tested. The test requires perl on both hosts and permission for root to capture packets.`,
-    absent.length > 0 && `Ports not tested on: ${someOf(absent, 5)}. Run skep doctor afterwards.`,
+    absent.length > 0 && `Ports not tested on: ${someOf(absent, 5)}. Run 'skep doctor' afterwards.`,
     ...here,
     alone.length > 0 &&
       `Skep will not modify the firewall on ${namesOf(alone)}. Open the ports listed below manually.`,

@@ -109,7 +109,7 @@ test('the plan lists the new rules of each firewall, and warns of a port that ma
       b       ufw        7400-7402/tcp, 7404/tcp          10.0.0.3, 10.0.0.1
       b       ufw        route ports, such as 80 and 443  anywhere
     Warning: member, a cannot reach 7404/tcp on b (10.0.0.2): no packets arrive, so volume transfers will be slower.
-    Ports not tested on: away. Run skep doctor afterwards.
+    Ports not tested on: away. Run 'skep doctor' afterwards.
     Your provider's firewall must allow SSH and these ports:
       PORTS                             ON            FROM           FOR
       7400-7402/tcp                     member, a, b  cluster hosts  the API and etcd

@@ -81,7 +81,7 @@ export async function awaitAgent(cli: Cli, remote: Remote): Promise<RecoveryView
   const view = await viewOn(cli, remote, 'cell');
   if (view !== undefined && view.cells.length > 0) return view;
   throw new SkepError('Timeout', 'the cluster state was restored, but the agent is not responding', {
-    hint: 'run on that host for details: journalctl -u skep',
+    hint: 'for details, log in to that host and run: journalctl -u skep',
   });
 }
 

@@ -122,7 +122,7 @@ export async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<R
       destination,
       error: new SkepError(
         'InvalidStateTransition',
-        `it belongs to cluster ${facts.cluster}, but a restore requires new hosts`,
+        `the host belongs to cluster ${facts.cluster}, but a restore requires new hosts`,
         {
           hint: isDrillCluster(facts.cluster)
             ? `omit this host, or remove the restore drill from it: skep host wipe ${shellWord(destination)}`
@@ -168,7 +168,7 @@ async function refuseVolumes(cli: Cli, hosts: readonly Visited[], begun: Recover
   const refusals = await forHosts(cli, spare, async ({ remote }) => {
     const [set] = (await remote.must(setsScript)).split('/set.json');
     if (set?.trim())
-      throw new SkepError('InvalidStateTransition', `it has volume data in ${set}`, {
+      throw new SkepError('InvalidStateTransition', `the host has volume data in ${set}`, {
         hint: 'a restore drill requires hosts that can be wiped. Omit this host, or move its data elsewhere',
       });
   });
@@ -179,7 +179,7 @@ function refuseOtherBackup({ clusterId: own, recovery }: RecoveryView, saved: Sa
   const clusterId = recovery?.drillOf ?? own;
   if (recovery === undefined || (clusterId === saved.clusterId && recovery.asOf === saved.at)) return;
   const wipe =
-    recovery.drillOf === undefined ? `run on each host: ${purgeCommand}` : 'run: skep host wipe HOSTS';
+    recovery.drillOf === undefined ? `on each host, run: ${purgeCommand}` : 'run: skep host wipe HOSTS';
   const has = `cluster ${clusterId} as of ${momentText(recovery.asOf)}`;
   throw new SkepError(
     'ResourceConflict',

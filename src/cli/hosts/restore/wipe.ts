@@ -65,7 +65,7 @@ async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly str
     if (isDrill(cluster)) return void drilled.push(host);
     throw new SkepError(
       'InvalidStateTransition',
-      `it belongs to cluster ${cluster}, which is not a restore drill`,
+      `the host belongs to cluster ${cluster}, which is not a restore drill`,
       {
         hint: 'omit this host. To remove a host from a live cluster: skep host rm',
       },

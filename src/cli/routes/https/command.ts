@@ -29,7 +29,9 @@ export function httpsCommand(host: Host): Command {
   const ls: Command = new Command('ls')
     .alias('list')
     .summary('list certificates')
-    .description('Lists route certificates, problems first, and explains why any are missing.')
+    .description(
+      'Lists the TLS certificates for routes and explains why any are missing. Certificates with problems are listed first.',
+    )
     .watchable()
     .action(() => runCli(host, ls, list));
   const add: Command = new Command('add')
@@ -52,15 +54,15 @@ export function httpsCommand(host: Host): Command {
   const renew: Command = new Command('renew')
     .summary('renew a certificate now')
     .description('Requests a new certificate immediately, even if Skep is backing off after a failure.')
-    .argument('<name>', 'certificate name, as shown by `skep https ls`', asciiName)
+    .argument('<name>', "certificate name, as shown by 'skep https ls'", asciiName)
     .plannable()
     .example('shop.example.com')
     .action((name: string) => runCli(host, renew, (cli) => askAgain(cli, name)));
   const rm: Command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('delete a certificate')
-    .description('Deletes a certificate and its key. Skep gets a new one if a route needs it.')
-    .argument('<name>', 'certificate name, as shown by `skep https ls`', asciiName)
+    .description('Deletes a certificate and its key. Skep obtains a new certificate if a route needs one.')
+    .argument('<name>', "certificate name, as shown by 'skep https ls'", asciiName)
     .plannable()
     .example('shop.example.com')
     .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));

@@ -41,7 +41,7 @@ export async function readPemFile(path: string, signal: AbortSignal): Promise<Pe
 const pkcs7Refusal = (path: string, form: string): SkepError =>
   refusal(
     `${path} is a PKCS #7 file`,
-    `convert it: openssl pkcs7 -print_certs${form} -in FILE -out chain.pem`,
+    `convert the file to PEM: openssl pkcs7 -print_certs${form} -in FILE -out chain.pem`,
   );
 
 function fromDer(key: Buffer, path: string): string {
@@ -50,7 +50,7 @@ function fromDer(key: Buffer, path: string): string {
   if (start.includes(`${pkcs7}01`))
     throw refusal(
       `${path} is a PFX file (PKCS #12)`,
-      'convert it, then add site.pem: openssl pkcs12 -legacy -nodes -in FILE -out site.pem',
+      'convert the file to PEM, then add site.pem: openssl pkcs12 -legacy -nodes -in FILE -out site.pem',
     );
   for (const type of ['x509', 'pkcs8', 'pkcs1', 'sec1'] as const) {
     try {

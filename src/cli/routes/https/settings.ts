@@ -30,7 +30,11 @@ export function setCommand(host: Host): Command {
     .option('--no-directory', "use Let's Encrypt")
     .option('--ca <file>', 'also trust this private CA when connecting to the ACME server')
     .option('--no-ca', 'trust only public CAs')
-    .option('--acme-for <domain>', 'also use ACME for this internal domain', more)
+    .option(
+      '--acme-for <domain>',
+      "obtain certificates for this internal domain from the ACME CA instead of Skep's own CA",
+      more,
+    )
     .option('--no-acme-for', 'clear the list of --acme-for domains')
     .option('--internal-for <domain>', "use Skep's internal CA for this public domain", more)
     .option('--no-internal-for', 'clear the list of --internal-for domains')
@@ -86,7 +90,9 @@ const settingLines = ({
 export function rootCommand(host: Host): Command {
   const command = new Command('root')
     .summary('print the root certificate for internal hostnames')
-    .description("Prints the certificate of Skep's CA for internal names. Browsers must trust it.")
+    .description(
+      "Prints the root certificate of Skep's internal CA. Browsers must trust it to accept certificates for internal hostnames.",
+    )
     .option('--replace', 'create a new CA, if the current key is lost or compromised')
     .plannable()
     .action(({ replace }: { replace?: boolean }) => runCli(host, command, replace ? replaceRoot : printRoot));

@@ -137,7 +137,7 @@ async function ofFile(path: string, reading: Reading): Promise<Contents> {
   if (moment !== undefined && 'id' in moment)
     throw new SkepError(
       'InvalidRequest',
-      'when restoring from a file, --at must be a time, which selects the volume backups',
+      'when restoring from a file, --at only selects which volume backups to restore, so it must be a time',
     );
   const records = await readStore(path, reading);
   const secrets = await secretsIn(records.file);
@@ -284,7 +284,7 @@ function chosen(all: readonly Tagged[], moment: Moment | undefined): Tagged {
     ({ id, at }) => !moment || ('id' in moment ? id === moment.id : at - (at % 1_000) <= moment.until),
   );
   if (found !== undefined) return found;
-  throw new SkepError('ResourceNotFound', 'backup not found in the target', {
+  throw new SkepError('ResourceNotFound', 'backup not found in the backup target', {
     field: '--at',
     hint: choices(all),
   });

@@ -128,7 +128,7 @@ echo '${sshMark}' >&2; cat log >&2; exit $status`;
   const lasting = said.split('\n').map((line) => lastingFailure(target, line, () => sshSaid));
   const late = new SkepError(
     'Timeout',
-    `${target} did not respond to ${host.destination} within ${seconds} s`,
+    `request to ${target} from ${host.destination} timed out after ${seconds} s`,
   );
   throw lasting.find(Boolean) ?? (code === statusOfTimeout ? late : resticFailure(target, said, sshSaid));
 }

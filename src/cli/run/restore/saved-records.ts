@@ -48,7 +48,7 @@ export class SavedRecords {
       'InvalidRequest',
       'this backup is from a cluster without TLS, but new hosts use TLS',
       {
-        hint: 'restore it manually on a host with "insecure: true": skep backup restore FILE',
+        hint: 'restore the backup manually on a host with "insecure: true": skep backup restore FILE',
       },
     );
   }
@@ -96,9 +96,9 @@ async function refuseUnreadable(file: VerifiedBackup): Promise<void> {
   if (await hasLaterRecord(file))
     throw new SkepError(
       'InvalidRequest',
-      `this backup was created by a newer release of Skep: ${header.version}`,
+      `this backup was created by a newer Skep version: ${header.version}`,
       {
-        hint: 'use that release or later',
+        hint: 'use that Skep version or a later one',
       },
     );
   throw new SkepError(

@@ -35,7 +35,10 @@ export function stepCommand(host: Host): Command {
 async function configOfHost({ io }: Cli): Promise<AgentConfig> {
   const { loadHostConfig } = await import('../../../daemon/agent-config-file.ts');
   const root = io.env['SKEP_INSTALL_ROOT'];
-  return loadHostConfig(root ? { config: `${root}/etc/skep/agent.yaml` } : {}, 'run skep host add --restore');
+  return loadHostConfig(
+    root ? { config: `${root}/etc/skep/agent.yaml` } : {},
+    "to restore a cluster, run 'skep host add --restore'",
+  );
 }
 
 async function runStep(cli: Cli): Promise<undefined> {
@@ -43,8 +46,8 @@ async function runStep(cli: Cli): Promise<undefined> {
   const step = readJson(stepSchema, await text(process.stdin));
   switch (step?.step) {
     case undefined:
-      throw new SkepError('InvalidRequest', 'the input is not a valid restore step for this release', {
-        hint: 'use the same Skep release that is installed on this host',
+      throw new SkepError('InvalidRequest', 'the input is not a valid restore step for this Skep version', {
+        hint: 'use the same Skep version that is installed on this host',
       });
     case 'show':
       return await show(cli, step);

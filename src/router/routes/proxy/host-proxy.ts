@@ -231,7 +231,8 @@ export class HostProxy implements Edge, ProxyState {
   /** A reload executes the installed HAProxy, so that one must first accept the configuration. */
   async #scheduleReload(): Promise<void> {
     const complaint = await this.#haproxy.check(join(this.#options.folder, 'haproxy.cfg'));
-    if (complaint !== undefined) throw new Error(`the installed HAProxy rejects the routes: ${complaint}`);
+    if (complaint !== undefined)
+      throw new Error(`the installed HAProxy version rejected the route configuration: ${complaint}`);
     this.#needsReload = true;
     this.#isStale = true;
   }

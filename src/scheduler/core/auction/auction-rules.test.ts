@@ -325,7 +325,7 @@ describe('settings', () => {
 test("a refusal for memory names what Swarm's containers take", () => {
   const cell = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 }, swarmMb: 512 });
   expect(refusals(auction([cell], [lrp('web', 0, {})]))[0]?.change).toBe(
-    'free 5 MiB memory on a, or reduce the request by that amount. Docker Swarm containers use 512 MiB memory on a',
+    'free 5 MiB memory on a, or reduce the requested resources by that amount. Docker Swarm containers use 512 MiB memory on a',
   );
 });
 
@@ -338,7 +338,7 @@ describe('cells out of use', () => {
     expect(refusal?.change).toBe('b has enough capacity but is cordoned by ann: skep host uncordon b');
     const small = { ...cordoned, capacity: full.used };
     expect(refusals(auction([full, small], [lrp('web', 0, {})]))[0]?.change).toBe(
-      'free 5 MiB memory on a, or reduce the request by that amount',
+      'free 5 MiB memory on a, or reduce the requested resources by that amount',
     );
   });
 });

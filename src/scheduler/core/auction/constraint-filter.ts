@@ -19,7 +19,7 @@ function factOf(cell: AuctionCell, { attribute }: Constraint): string {
 function changeOf({ cellId }: AuctionCell, one: Constraint, { rules }: Work): string {
   // Nobody can add a second cell of that name.
   if (one.isEqual && ['node.id', 'node.hostname'].includes(one.attribute)) {
-    const copy = rules.sticky ? `stop it, copy its data from ${one.value} to ${cellId}, and ` : '';
+    const copy = rules.sticky ? `stop the service, copy its data from ${one.value} to ${cellId}, and ` : '';
     return `${copy}use ${cellId} in the constraint ${textOf(one)}`;
   }
   const label = labelOf(one.attribute);

@@ -205,7 +205,7 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
   const canAskLess = shortage.length > 0 && shortage.every(([name]) => name !== 'containers');
   if (amounts !== '') {
     parts.push(
-      `free ${amounts} on ${seat.cell.cellId}${canAskLess ? ', or reduce the request by that amount' : ''}`,
+      `free ${amounts} on ${seat.cell.cellId}${canAskLess ? ', or reduce the requested resources by that amount' : ''}`,
     );
   }
   if (parts.length === 0 && startsTooMany) parts.push('wait for other containers to finish starting');

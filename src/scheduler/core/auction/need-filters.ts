@@ -28,7 +28,7 @@ const serviceAddresses: Filter = {
   cause: () => ({ code: 'service-addresses' }),
   lack: ({ cell }) => ({
     lacks: 'service networking, which egress rules require',
-    change: `enable service networking on ${cell.cellId} (run skep doctor there for instructions)`,
+    change: `enable service networking on ${cell.cellId} (for instructions, run 'skep doctor' on that host)`,
   }),
 };
 
@@ -51,7 +51,7 @@ const steps: Filter = {
   cause: () => ({ code: 'steps' }),
   lack: ({ cell }) => ({
     lacks: 'a static busybox binary, or a Skep version that supports steps',
-    change: `apt-get install busybox-static on ${cell.cellId}, or upgrade it`,
+    change: `run 'apt-get install busybox-static' on ${cell.cellId}, or upgrade Skep on that host`,
   }),
 };
 

@@ -85,7 +85,7 @@ describe('a cell', () => {
     const unusable = (problem: HostProblem) =>
       auctionCells(buildState({ cells: [buildCell('a', { troubles: [problem] })] }))[0]?.unusable;
     const full = { code: 'disk.full', path: '/x', figure: 0 };
-    expect(unusable({ ...full, ofEngine: true })).toBe('the disk at /x cannot hold new containers');
+    expect(unusable({ ...full, ofEngine: true })).toBe('the disk at /x cannot store new containers');
     expect(unusable({ ...full, figure: 128, ofEngine: true })).toBeUndefined();
     expect(unusable(full)).toBeUndefined();
     expect(unusable({ code: 'disk.readonly', path: '/x', ofEngine: true })).toMatch(/^the disk at/);

@@ -60,7 +60,7 @@ describe('an instance', () => {
     });
     const standing = scorePlacement(state, web, 0, builtAt);
     expect(standing?.summary).toBe(
-      'b is still the best host. Compared with a: it crashed 5 times on a in the last five minutes',
+      'b is still the best host. Compared with a: the instance crashed 5 times on a in the last five minutes',
     );
     expect(standing?.ranking.map(({ cellId, crashes: count }) => [cellId, count])).toEqual([
       ['b', undefined],

@@ -86,7 +86,7 @@ export function scorePlacement(
   const home = work.storage?.home;
   const summary =
     home?.cellId === record.cellId
-      ? `it runs on ${home.cellId}, because volume ${home.volume} is there`
+      ? `the instance runs on ${home.cellId}, because volume ${home.volume} is stored there`
       : summarise(record.cellId, here, ranked);
   return { summary, rules: rulesText(work), cells: cells.length, candidates: ranked.length, ranking };
 }
@@ -147,7 +147,7 @@ function lastResortsLast(ranked: readonly RankedCell[], faulty: ReadonlyMap<Cell
 function summarise(hereId: CellId, here: RankedCell | undefined, ranked: readonly RankedCell[]): string {
   const [best, second] = ranked;
   if (here === undefined || best === undefined) {
-    return `it could not be scheduled on host ${hereId} again: its constraints or the host's capacity have changed`;
+    return `the instance could not be scheduled on host ${hereId} again: its constraints or the host's capacity have changed`;
   }
   if (best !== here) {
     return `host ${best.cellId} would be a better choice now: ${advantage(best, here)}. The instance stays on ${hereId} until it is rescheduled`;
@@ -159,7 +159,7 @@ function summarise(hereId: CellId, here: RankedCell | undefined, ranked: readonl
 /** Why the auction prefers one cell to another: the first difference, in the order in which it compares. */
 function advantage(winner: RankedCell, loser: RankedCell): string {
   if (loser.crashes !== undefined && winner.crashes === undefined) {
-    return `it crashed ${loser.crashes} times on ${loser.cellId} in the last five minutes`;
+    return `the instance crashed ${loser.crashes} times on ${loser.cellId} in the last five minutes`;
   }
   if (loser.label === '' && winner.label !== '')
     return 'it has the label used to spread instances across hosts';

@@ -79,7 +79,7 @@ export function* planApplication(
     stopFirst.push(...played.stopFirst);
     if (played.needsStopFirst)
       warnings.push(
-        `no host can run the only instance of ${question.next.guid} alongside its replacement. Set "order: stop-first" in its update_config to stop the old one first`,
+        `no host can run the only instance of ${question.next.guid} alongside its replacement. Set "order: stop-first" in its update_config to stop the old instance first`,
       );
     // An update that finds no place returns, and leaves the cells as they were.
     if (played.unplaced.length === 0) for (const [cellId, cell] of played.cells) cells.set(cellId, cell);

@@ -107,7 +107,7 @@ export function loseSummary(loss: {
   const what = zone === '' ? cellsText(cells) : `zone ${zone} (${plural(cells.length, 'host')})`;
   const fails = tasks === 0 ? '' : `; ${plural(tasks, 'running task')} would fail`;
   const held = isHeld
-    ? '; this counts as a mass host failure, so nothing would be replaced until you confirm the loss (skep brain confirm-loss)'
+    ? '; because so many hosts would fail at once, Skep would not replace their instances until you confirm that they are down (skep brain confirm-loss)'
     : '';
   return `losing ${what} ${moveText(played)}${fails}${held}`;
 }

@@ -60,7 +60,7 @@ function roomWarnings({ next }: UpdateQuestion, played: PlayedUpdate): string[] 
   });
   if (needsStopFirst) {
     warnings.push(
-      `no host can run the only instance of ${next.guid} alongside its replacement. Use --stop-first to stop the old one first, which causes downtime until the new one is ready`,
+      `no host can run the only instance of ${next.guid} alongside its replacement. Use --stop-first to stop the old instance first, which causes downtime until the new one is ready`,
     );
   }
   if (stopFirst.length > 0 && next.instances === 1) {
@@ -84,13 +84,13 @@ function* limitWarnings(state: ClusterState, { next }: UpdateQuestion): Generato
   if (auction(cells, work, options).placements.length > 0) return [];
   const cell = cells.find(({ cellId }) => cellId === able.placements[0]?.cellId);
   const undo = cell?.undo === undefined ? '' : `: ${cell.undo}`;
-  return [`${cell?.cellId} could run it, but is unschedulable (${cell?.unusable})${undo}`];
+  return [`${cell?.cellId} could run the instance, but is unschedulable (${cell?.unusable})${undo}`];
 }
 
 const neverText = ({ message, nearest }: Refusal): string => {
   const lacks =
     nearest === undefined ? '' : `; the closest match is ${nearest.cellId}, which lacks ${nearest.lacks}`;
-  return `no host could run it, even with no other workloads: ${message}${lacks}`;
+  return `no host could run the instance, even with no other workloads: ${message}${lacks}`;
 };
 
 /** Its neighbours stay known, because rules may name them. */

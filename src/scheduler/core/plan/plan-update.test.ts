@@ -148,7 +148,7 @@ test('limits that no cell can meet', () => {
   expect(outcome).toMatchObject({ moves: [], stopFirst: [] });
   expect(outcome.warnings).toEqual([
     expect.stringMatching(
-      /^no host could run it, even with no other workloads: insufficient resources: memory; the closest match is c2/,
+      /^no host could run the instance, even with no other workloads: insufficient resources: memory; the closest match is c2/,
     ),
   ]);
 });
@@ -159,7 +159,7 @@ test('the only cell that could run it is being drained', () => {
   const outcome = planned({ room: { c1: 400, c2: 9_000 }, on: ['c2', 'c2'], specs }, { memoryMb: 5_000 });
   expect(outcome.unplaced).toHaveLength(1);
   expect(outcome.warnings).toEqual([
-    'c2 could run it, but is unschedulable (drained by ann): skep host undrain c2',
+    'c2 could run the instance, but is unschedulable (drained by ann): skep host undrain c2',
   ]);
 });
 

@@ -122,7 +122,8 @@ describe('drain and loss', () => {
   test('a loss that the storm guard would hold back says so', () => {
     const names = ['a1', 'a2', 'a3', 'a4'];
     const crowded = buildState({ cells: [...names.map((name) => zoned(name, 'a')), zoned('b1', 'b')] });
-    const held = /nothing would be replaced until you confirm the loss \(skep brain confirm-loss\)/;
+    const held =
+      /would not replace their instances until you confirm that they are down \(skep brain confirm-loss\)/;
     expect(plan(crowded, { kind: 'loseZone', zone: 'a' }, builtAt).summary).toMatch(held);
     expect(plan(crowded, { kind: 'loseCells', cells: cells('a1', 'a2') }, builtAt).summary).not.toMatch(held);
     expect(plan(crowded, { kind: 'loseZone', zone: 'b' }, builtAt).summary).not.toMatch(held);

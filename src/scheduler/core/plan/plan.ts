@@ -113,7 +113,7 @@ function* planScale(world: World, guid: ProcessGuid, instances: number): Generat
       desired === undefined ? `service "${guid}" not found` : `service "${guid}" is being removed`;
     throw new SkepError('ResourceNotFound', message, {
       field: 'guid',
-      hint: 'list the services with `skep ps`',
+      hint: "list the services with 'skep ps'",
     });
   }
   refuseScaling(desired);
@@ -268,7 +268,7 @@ function presentCells(state: ClusterState, cellIds: readonly CellId[]): Set<Cell
     if (state.cells.has(cellId)) continue;
     throw new SkepError('ResourceNotFound', `host "${cellId}" not found`, {
       field: 'cells',
-      hint: 'list the hosts with `skep hosts`',
+      hint: "list the hosts with 'skep hosts'",
     });
   }
   return new Set(cellIds);

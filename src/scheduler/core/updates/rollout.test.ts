@@ -116,7 +116,7 @@ describe('where both cannot run', () => {
     expect(play.slots(0).evacuating?.value.retire).toBeUndefined();
     play.after(2_000).decide();
     expect(play.slots(0).evacuating?.value.retire?.reason).toBe(
-      'it must stop before its replacement can start',
+      'the instance must stop before its replacement can start',
     );
     expect(play.ready).toBe(2);
     play.stopped().decide().started(0).after(2_000).decide();

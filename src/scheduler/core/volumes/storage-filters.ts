@@ -88,7 +88,7 @@ const diskForVolumes: Filter = {
   cause: (work) => ({ code: 'new-volume', wanted: freshOf(work) }),
   lack: ({ cell }) => ({
     lacks: `a disk for a new volume (${cell.storage?.noNewVolume})`,
-    change: `free up space on the volume disk of ${cell.cellId}, or repair it`,
+    change: `free up space on the disk that stores volumes on ${cell.cellId}, or check it for errors`,
   }),
 };
 

@@ -101,7 +101,7 @@ function waitForRepair(state: ClusterState, ids: readonly VolumeId[]): Storage['
   const unread = ids.find((id) => state.corrupt.has(volumeKey(id)));
   if (unread === undefined) return undefined;
   const cause = { code: 'volume-unreadable', wanted: [volumeText(unread)] } satisfies Cause;
-  return { cause, change: 'repair the record in the cluster state; see `skep status` for details' };
+  return { cause, change: "repair the record in the cluster state; see 'skep status' for details" };
 }
 
 function waitForHold(records: readonly Volume[]): Storage['wait'] {
@@ -110,7 +110,7 @@ function waitForHold(records: readonly Volume[]): Storage['wait'] {
   const cause = { code: 'volume-held', wanted: [volumeText(held)], said: held.hold?.text } satisfies Cause;
   const look =
     held.job === undefined && held.isNew === true
-      ? 'choose which data to use. To see the options'
+      ? 'choose which copy of the volume to use. To see the options'
       : 'wait for the volume operation to finish. To see its progress';
   return { cause, change: `${look}: skep volume show ${volumeText(held)}` };
 }

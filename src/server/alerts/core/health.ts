@@ -21,7 +21,7 @@ export function withHealth(
 }
 
 /** Begins the failure of a channel whose URL the server cannot decrypt. */
-export const closedText = 'its URL cannot be read';
+export const closedText = "the channel's URL cannot be read";
 
 export const isClosed = ({ health }: AlertState, id: string): boolean =>
   health[id]?.failure?.reason.startsWith(closedText) === true;

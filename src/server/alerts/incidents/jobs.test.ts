@@ -41,7 +41,7 @@ test.each<[string, ClusterRecords[]]>([
   ['has no instance to run in', [night(inside, missed('shop_db has no ready instance'))]],
   [
     'waits for a run that needs its volume',
-    [night(like, missed('the earlier run run has not ended'), { task: 'run' }), task(waits)],
+    [night(like, missed('the previous run run has not finished'), { task: 'run' }), task(waits)],
   ],
 ])('a lost host names a job that %s', (_name, parts) => {
   expect(incidents(parts)).toMatchObject([

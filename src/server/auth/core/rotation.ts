@@ -40,7 +40,7 @@ export function beginRotation(
 ): TrustStep {
   if (trust !== undefined && trust.phase !== 'steady') {
     throw new SkepError('ResourceConflict', `a CA rotation is already in progress (phase: ${trust.phase})`, {
-      hint: 'check its progress with `skep cert rotate-ca status`, then run `finish` or `cancel`',
+      hint: "check the rotation's progress with 'skep cert rotate-ca status', then finish or cancel the rotation",
     });
   }
   const epoch = epochOf(authorities) + 1;
@@ -73,7 +73,7 @@ export function abortRotation(authorities: CaSet, trust: Trust | undefined, now:
     const why =
       trust?.isBack === true ? 'the CA rotation is already being cancelled' : 'no CA rotation is in progress';
     throw new SkepError('ResourceConflict', why, {
-      hint: 'check the current phase with `skep cert rotate-ca status`',
+      hint: "check the current phase with 'skep cert rotate-ca status'",
     });
   }
   if (trust.phase === 'spread') return dropOther(authorities, { ...trust, isBack: true }, now);

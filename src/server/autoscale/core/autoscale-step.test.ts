@@ -34,7 +34,7 @@ test('it goes up in seconds and down by halves, then sleeps and wakes', () => {
     '308 instances 10 → 5: at most 0 requests/s (target 50 each) for 5 min',
     '610 instances 5 → 3: at most 0 requests/s (target 50 each) for 5 min',
     '908 scaled to zero after 15 min without requests',
-    '2000 woken by a request to shop.test',
+    '2000 scaled up from zero by a request to shop.test',
   ]);
 });
 

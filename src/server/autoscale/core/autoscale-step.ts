@@ -105,7 +105,7 @@ const silence = ({ silentEdges }: Situation): string | undefined =>
 
 /** Why it would not sleep even without requests. */
 export function whyAwake(seen: Situation): string | undefined {
-  if (seen.routes.length === 0) return 'it has no route, so no request could scale it up from zero';
+  if (seen.routes.length === 0) return 'the service has no route, so no request could scale it up from zero';
   if (seen.isReplacing) return replacing;
   // Sleep would hide that it is broken, or end a long pull.
   return seen.readyBelow === 0 ? 'instance 0 is not ready' : silence(seen);
@@ -116,7 +116,7 @@ export function whyNotFewer(seen: Situation): string | undefined {
   const { policy, routes, unmeasured, readyBelow, instances } = seen;
   if (seen.isReplacing) return replacing;
   if (policy.cpuPercent === undefined && routes.length === 0) {
-    return 'it has no route, so Skep cannot count its requests';
+    return 'the service has no route, so Skep cannot count its requests';
   }
   // The highest indexes stop, and they may be the only ones that work.
   if (readyBelow < Math.min(instances - 1, enoughFor(policy, seen.load))) {
@@ -129,7 +129,7 @@ export function whyNotFewer(seen: Situation): string | undefined {
 }
 
 function wake({ routes, usedRoute }: Situation): Step | undefined {
-  if (usedRoute !== undefined) return { to: 1, text: `woken by a request to ${usedRoute}` };
+  if (usedRoute !== undefined) return { to: 1, text: `scaled up from zero by a request to ${usedRoute}` };
   return routes.length === 0
     ? { to: 1, text: 'scaled up from zero because its last route was removed' }
     : undefined;

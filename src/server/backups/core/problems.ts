@@ -34,7 +34,7 @@ const foreignProblem = ({ target, foreignSince }: ClusterBackup): FoundProblem =
     text: `another cluster has taken over ${target}, probably during a restore. This cluster no longer creates or removes backups`,
     ...advice(
       { text: "if that cluster has replaced this one, power off this cluster's hosts" },
-      { text: 'run `skep backup to TARGET` with another target, or with --take-over to reclaim this one' },
+      { text: "run 'skep backup to TARGET' with another target, or with --take-over to reclaim this one" },
     ),
   });
 
@@ -88,8 +88,8 @@ function localProblem({ localTo, target }: ClusterBackup): FoundProblem | undefi
   if (localTo === undefined) return undefined;
   return problem('backup.local', {
     short: 'cluster backups are stored locally',
-    text: `cluster backups are stored in ${target} on cluster host ${localTo}, and would be lost with it`,
-    ...advice({ text: 'choose a target on another machine with `skep backup to`' }),
+    text: `cluster backups are stored in ${target} on cluster host ${localTo}: if that host is lost, the backups are lost too`,
+    ...advice({ text: "run 'skep backup to TARGET' to store backups on another machine" }),
   });
 }
 
@@ -166,7 +166,7 @@ function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now
 }
 
 function whyNoBackup(backup: ClusterBackup | undefined): string {
-  if (backup === undefined) return 'to back them up: skep backup to TARGET';
+  if (backup === undefined) return 'to set up backups: skep backup to TARGET';
   if (backup.foreignSince !== undefined) return 'another cluster owns the backup target';
   return backup.localTo === undefined
     ? 'the target has no backups yet'

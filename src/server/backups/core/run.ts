@@ -52,7 +52,7 @@ function hasHadItsTurn({ id, repeats }: BackupRun, { backup }: Volume): boolean 
 }
 
 function lackOfData({ cells }: ClusterState, { isNew, home }: Volume): string | undefined {
-  if (isNew === true || home === undefined) return 'it is still waiting for its data';
+  if (isNew === true || home === undefined) return 'the volume has no data yet';
   return cells.has(home) ? undefined : `its host ${home} is down`;
 }
 
@@ -90,7 +90,7 @@ export function awaitedVolumes(state: ClusterState, run: BackupRun, now: number)
 /** Why the run has no new backup of a volume. Undefined: it has one. */
 export function failureOf(state: ClusterState, run: BackupRun, volume: Volume): string | undefined {
   if (hasHadItsTurn(run, volume)) return volume.backup?.inRun?.failure;
-  return obstacleOf(state, run, volume) ?? 'it was not ready when the other volumes were backed up';
+  return obstacleOf(state, run, volume) ?? 'the volume was not ready when the other volumes were backed up';
 }
 
 /** What the run does now, for people. */

@@ -62,12 +62,12 @@ export function decideCommit(
   if (!plan.hasChanges) return { state: 'applied' };
   const unfilled = plan.volumes.find(({ action }) => action === 'fill');
   if (unfilled !== undefined) {
-    const text = `new volume ${unfilled.name} must be populated from a directory. Run \`skep up\` once in a checkout, or mount the directory with :ro`;
+    const text = `new volume ${unfilled.name} must be populated from a directory. Run 'skep up' once from a local clone of the repository, or mount the directory with :ro`;
     return { state: 'refused', text };
   }
   const reasons = [
     ...(isRewritten
-      ? ['it is not a descendant of the deployed commit, possibly because of a force push']
+      ? ['the commit is not a descendant of the deployed commit, possibly because of a force push']
       : []),
     ...reasonsToWait(plan),
     ...dropped,
@@ -77,7 +77,7 @@ export function decideCommit(
   if (!isFirst || approvesFirst === true) return { state: 'applying' };
   return {
     state: 'waiting',
-    text: 'it is the first commit to be deployed from Git, and would change the running application',
+    text: 'this is the first commit to be deployed from Git, and would change the running application',
     isHarmless: true,
   };
 }

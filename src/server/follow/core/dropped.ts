@@ -60,10 +60,12 @@ export function droppedBy(
       ...(values.size > 0 ? [`it drops ${someOf([...values], 5)} from ${name}`] : []),
       ...(unset
         ? [
-            `it has no value for \${${unset.variable}}, so ${name} would use ${after.image} instead of ${before.image}`,
+            `the commit has no value for \${${unset.variable}}, so ${name} would use ${after.image} instead of ${before.image}`,
           ]
         : []),
-      ...vanishedFiles(before, after).map((path) => `it is missing the file that ${name} mounts at ${path}`),
+      ...vanishedFiles(before, after).map(
+        (path) => `the commit is missing the file that ${name} mounts at ${path}`,
+      ),
     ];
   });
 }

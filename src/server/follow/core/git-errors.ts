@@ -2,26 +2,26 @@
 import { cleanLine } from '../../../base/core/clean-text.ts';
 
 export const movedText = (url = 'its new URL'): string =>
-  `the repository has moved. Run \`skep app follow\` again with ${url}`;
+  `the repository has moved. Run 'skep app follow' again with ${url}`;
 
 /** GitLab redirects a URL without `.git`, though nothing has moved. */
 export const redirectText = (url: string, target: string | undefined): string =>
   target === `${url.replace(/\/$/, '')}.git`
-    ? `the Git server requires the URL to end in .git. Run \`skep app follow\` again with ${target}`
+    ? `the Git server requires the URL to end in .git. Run 'skep app follow' again with ${target}`
     : movedText(target);
 
 const known: readonly (readonly [RegExp, string])[] = [
   [
     /Host key verification failed|HOST IDENTIFICATION HAS CHANGED/,
-    "the Git server's host key has changed. If this is expected, run `skep app follow` again with --host-key FINGERPRINT",
+    "the Git server's host key has changed. If this is expected, run 'skep app follow' again with --host-key FINGERPRINT",
   ],
   [
     /Permission denied \(/,
-    'the Git server rejected the key. Add it to the repository as a deploy key; `skep app status` shows it',
+    "the Git server rejected the SSH key. Run 'skep app status' to see the public key, and add it to the repository as a deploy key",
   ],
   [
     /could not read Username|Authentication failed|returned error: 40[13]/,
-    'the Git server requires a valid token. Run `skep app follow` again with --token-stdin',
+    "the Git server requires a valid token. Run 'skep app follow' again with --token-stdin",
   ],
   [/returned error: 30\d/, movedText()],
   [
@@ -30,7 +30,7 @@ const known: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /certificate (verification|problem)/i,
-    "the Git server's certificate is not trusted. If it is signed by a private CA, run `skep app follow` again with --ca FILE",
+    "the Git server's certificate is not trusted. If it is signed by a private CA, run 'skep app follow' again with --ca FILE",
   ],
   [/exec: git: not found|command .git.: No such/, 'git is not installed. To install it: apt-get install git'],
   [

@@ -46,6 +46,6 @@ async function missingText(session: Session, source: Source): Promise<string> {
   const others =
     names.length === 0
       ? 'Push a branch first'
-      : `Available branches: ${someOf(names, 5)}. Run \`skep app follow\` again with --branch NAME`;
+      : `Available branches: ${someOf(names, 5)}. Run 'skep app follow' again with --branch NAME`;
   return `the repository has no branch ${source.branch}. ${others}`;
 }

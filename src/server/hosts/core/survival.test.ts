@@ -19,8 +19,8 @@ test.each([
   ['abcdE', /^$/],
   ['a', /the only server/],
   ['ab', /one of only two servers/],
-  ['abC', /quorum would be lost without it and c/],
-  ['abcDE', /quorum would be lost without it and d, e/],
+  ['abC', /quorum would be lost without this host and c/],
+  ['abcDE', /quorum would be lost without this host and d, e/],
 ])('the servers %s without a', (names, said) => {
   expect(risks({ voters: voters(names) })).toMatch(said);
 });

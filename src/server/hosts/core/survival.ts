@@ -48,7 +48,7 @@ export function survivalOf({
           `${guid} will temporarily run with ${elsewhere} of ${plural(here + elsewhere, 'instance')}`,
       ),
       ...(edge.isEdge && edge.others > 0 && !edge.hasPublicAddress
-        ? ['it is an edge host: clients that use its address cannot connect while it is down']
+        ? ['the host serves routes, so clients that use its address cannot connect while it is down']
         : []),
     ],
   };
@@ -67,9 +67,9 @@ function majorityRisks(host: string, voters: readonly Voter[]): Obstacle[] {
   const others = voters.filter(({ server }) => server !== host);
   const silent = others.filter(({ isReachable }) => !isReachable).map(({ server }) => server);
   if (others.length - silent.length >= majorityOf(voters.length)) return [];
-  const effect = 'so the cluster could not apply changes or replace instances until it is back';
+  const effect = 'so the cluster could not apply changes or replace instances until the host is back online';
   if (voters.length > 2) {
-    const text = `quorum would be lost without it and ${someOf(silent, 3)}, ${effect}`;
+    const text = `quorum would be lost without this host and ${someOf(silent, 3)}, ${effect}`;
     return [{ text, hint: 'bring the unresponsive servers back online first. To list them: skep server ls' }];
   }
   const text = `it is ${others.length === 0 ? 'the only server' : 'one of only two servers'}, ${effect}`;

@@ -25,10 +25,14 @@ export function refuseWatch(
   refuseOlderHosts(state, capabilities.imageWatch);
   if (watchImage.rehearse === true) refuseOlderHosts(state, capabilities.rehearsals);
   if (watchImage.rehearse === true && watchImage.autoUpdate === undefined)
-    throw new SkepError('InvalidRequest', 'rehearsing new images requires automatic updates', {
-      field: 'watchImage.rehearse',
-      hint: 'set an update window with autoUpdate or --auto-update',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      'new images can only be tested in a rehearsal if automatic updates are enabled',
+      {
+        field: 'watchImage.rehearse',
+        hint: 'set an update window with autoUpdate or --auto-update',
+      },
+    );
   const storedZone = state.desired.get(guid)?.value.watchImage?.timeZone;
   refuseUnclearZone(watchImage.timeZone ?? 'UTC', storedZone, 'watchImage.timeZone');
 }
@@ -76,8 +80,9 @@ export const isPaused = ({ notBefore = 0 }: ImageWatch, now: Millis): boolean =>
 
 /** Why no registry can know a newer image. */
 export function whyUnwatchable({ image, pull }: DesiredLrp, isOwn: boolean): string | undefined {
-  if (isExact(image)) return 'it is pinned to a digest, so it never changes';
-  if (isOwn || isBuiltName(image)) return 'it was built, loaded or pushed rather than pulled from a registry';
+  if (isExact(image)) return 'the image is pinned to a digest, so it never changes';
+  if (isOwn || isBuiltName(image))
+    return 'the image was built, loaded or pushed rather than pulled from a registry';
   return pull === 'never' ? 'its pull policy is never' : undefined;
 }
 
@@ -124,7 +129,7 @@ export function whyNoUpdate(state: ClusterState, lrp: DesiredLrp, watch: ImageWa
   const { newer, running, tried } = watch;
   if (newer === undefined) return undefined;
   const earlier = triedIn(state, lrp, watch);
-  if (earlier?.failed !== undefined) return 'this image has failed before';
+  if (earlier?.failed !== undefined) return 'an earlier update to this image failed';
   if (earlier !== undefined || tried.includes(newer.digest)) return `${lrp.guid} has run this image before`;
   // A local image may have the name of a stranger's image in a registry.
   if (lrp.imageDigest === undefined) return 'the digest of the running image is unknown';

@@ -65,7 +65,8 @@ export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefi
         mountersOf(state, use).some((one) => one.instance === undefined),
     );
     if (isUsed) return 'its volume is in use by a task, copy or backup';
-    if (jobInside(state, instance.cellId, instance.instanceGuid ?? '')) return 'a job is running inside it';
+    if (jobInside(state, instance.cellId, instance.instanceGuid ?? ''))
+      return 'a scheduled job is running in one of its containers';
   }
   return undefined;
 }
@@ -92,7 +93,7 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     });
     if (state === 'going') return false;
     if (state === 'failed')
-      return await refuse(`it did not pass its rehearsal (skep rehearsal show ${name}): ${text}`);
+      return await refuse(`its test deployment failed (skep rehearsal show ${name}): ${text}`);
   }
   const request = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
   // A job may have begun while the cells were asked.

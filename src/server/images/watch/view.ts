@@ -30,10 +30,10 @@ function outlookOf(state: ClusterState, { lrp, setting, watch }: Watched) {
   if (setting.autoUpdate === undefined) return { text: '', isPlanned: false };
   const never = whyNoUpdate(state, lrp, watch);
   if (never !== undefined)
-    return { text: `It will not be updated automatically because ${never}`, isPlanned: false };
+    return { text: `The service will not be updated automatically because ${never}`, isPlanned: false };
   const waits = whyNotNow(state, lrp);
   return {
-    text: `It will be updated during ${hoursText(setting)}${setting.rehearse ? ' after a rehearsal' : ''}${waits ? `, but ${waits}` : ''}`,
+    text: `The service will be updated during ${hoursText(setting)}${setting.rehearse ? ' after a rehearsal' : ''}${waits ? `, but ${waits}` : ''}`,
     isPlanned: true,
   };
 }

@@ -68,7 +68,7 @@ test('it updates only within the hours, and no `skep up` of the old file takes t
   await world.pass(minute);
   expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.2', []]);
   expect(problems(world, 49 * 60 * minute)).toEqual([
-    expect.stringMatching(/^image.newer .*It will be updated during/),
+    expect.stringMatching(/^image.newer .*The service will be updated during/),
   ]);
   await world.elect();
   await world.pass(3 * minute);
@@ -76,7 +76,7 @@ test('it updates only within the hours, and no `skep up` of the old file takes t
   expect(world.started).toEqual(['db/0 1', 'db/0 2']);
   expect(await world.plan(shopOf(hours))).toMatchObject({
     hasChanges: false,
-    warnings: [expect.stringContaining('service db stays on db:17.4')],
+    warnings: [expect.stringContaining('service db will keep using db:17.4')],
   });
   expect((await world.plan(shopOf(hours, { image: 'db:17.1' }))).services[0]?.differences[0]?.after).toMatch(
     /17\.1/,
@@ -102,7 +102,7 @@ test('a bad version is rolled back, is reported with its data, and is never trie
     expect.stringMatching(/^image.rollback .*The data was not rolled back.* \/data/),
   ]);
   expect(problems(world, 25 * 60 * minute)).toEqual([
-    expect.stringMatching(/^image.newer .*has failed before/),
+    expect.stringMatching(/^image.newer .*an earlier update to this image failed/),
   ]);
   const starts = world.started.length;
   await world.elect();
@@ -235,7 +235,9 @@ test('it waits for a job inside an instance, which the update would end', async 
   publish(world);
   await world.pass(3 * minute);
   expect(world.lrp('db')?.image).toBe('db:17.2');
-  expect(problems(world, 49 * 60 * minute)).toEqual([expect.stringContaining('a job is running inside it')]);
+  expect(problems(world, 49 * 60 * minute)).toEqual([
+    expect.stringContaining('a scheduled job is running in one of its containers'),
+  ]);
   await world.call('cancelTask', { params: { guid: task } });
   await world.pass(3 * minute);
   expect(world.lrp('db')?.image).toBe('db:17.4');

@@ -48,7 +48,11 @@ export function refuseUngranted(
   const what = named.map(({ kind, name }) => `${grantFlags[kind].noun} ${name}`).join(', ');
   const more = distinct.length > namedMax ? `, and ${distinct.length - namedMax} more` : '';
   const flags = named.map(({ kind, name }) => `--${grantFlags[kind].flag} ${shellWord(name)}`).join(' ');
-  throw new SkepError('Unauthorized', `users of ${application} have no grant for ${what}${more}`, {
-    hint: `remove it, or ask an admin to run: skep user grant ${application} ${flags}`,
-  });
+  throw new SkepError(
+    'Unauthorized',
+    `users restricted to application ${application} have not been granted ${what}${more}`,
+    {
+      hint: `remove that setting, or ask an admin to run: skep user grant ${application} ${flags}`,
+    },
+  );
 }

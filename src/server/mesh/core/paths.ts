@@ -104,7 +104,10 @@ export class PathMap {
   troubleOf(name: string): Fault | undefined {
     const problem = this.reportOf(name)?.trouble;
     if (problem === undefined) return undefined;
-    return { text: `${name}: ${problem}`, hint: `for details, run on ${name}: journalctl -u skep -n 50` };
+    return {
+      text: `${name}: ${problem}`,
+      hint: `for details, log in to ${name} and run: journalctl -u skep -n 50`,
+    };
   }
 
   #ofSilence(a: Host, b: Host): Fault | undefined {
@@ -151,7 +154,7 @@ const noAnswer = (a: Host, b: Host): Fault => ({
   hint:
     (a.endpoint ?? b.endpoint)
       ? 'check that both hosts are up and that their firewalls allow UDP'
-      : 'both are behind NAT, so they need a relay: a running host with an endpoint that both can reach',
+      : 'both hosts are behind NAT, so they need a third host with a reachable mesh endpoint to relay their traffic',
 });
 
 const tooNarrow = ({ largestPacket }: MeshPath): Fault => ({

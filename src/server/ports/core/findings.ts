@@ -52,7 +52,7 @@ export function portChecks({ tried, silent }: Tries, server: { name: string; por
       'ports.api',
       'unknown',
       `could not test ports on ${cellId}: ${why}`,
-      `check that ${cellId} can reach TCP port ${server.port} on ${server.name}, then run on ${cellId}: skep doctor`,
+      `check that ${cellId} can reach TCP port ${server.port} on ${server.name}, then log in to ${cellId} and run: skep doctor`,
     ),
   );
   const open = [...Map.groupBy(tried, ({ purpose }) => purpose)]

@@ -40,7 +40,7 @@ export function refuseAdding(host: string, candidate: Candidate | undefined, mem
   if (candidate.serving?.can !== true) {
     const why = candidate.serving?.reason ?? 'its agent is too old to be promoted automatically';
     throw new SkepError('InvalidRequest', `${host} cannot be a server: ${why}`, {
-      hint: 'fix this on the host (set "server: auto" in its configuration and restart its agent), then try again',
+      hint: 'fix the cause, set "server: auto" in the host\'s configuration and restart its agent, then try again',
     });
   }
   if (memberCount >= defaults.serversMax) {

@@ -29,9 +29,9 @@ export function refuseInDrill(clusterId: string, name: Name): void {
   if (method === 'GET' || openRights.includes(right) || openRoutes.includes(name)) return;
   throw new SkepError(
     'InvalidStateTransition',
-    `cluster ${clusterId} is a restore drill, so this change is not allowed`,
+    `cluster ${clusterId} was created for a restore drill, so this change is not allowed`,
     {
-      hint: 'you can use read-only commands, skep exec, skep forward and skep restart. To choose another cluster: skep ctx ls',
+      hint: "you can use read-only commands, 'skep exec', 'skep forward' and 'skep restart'. To list your other clusters: skep ctx ls",
     },
   );
 }

@@ -61,7 +61,7 @@ export const checkWithLego = (provider: DnsProvider, outer: LegoPlace): Promise<
     if (help.status !== 0) {
       const hint =
         provider.name === 'rfc2136'
-          ? 'lego 5 renamed it to dnsupdate, and its variables now start with DNSUPDATE_'
+          ? 'lego 5 renamed this DNS provider to dnsupdate, and its environment variables now start with DNSUPDATE_'
           : 'List providers with "lego dnshelp"';
       throw new Error(`unknown lego provider ${provider.name}. ${hint}`);
     }

@@ -24,7 +24,7 @@ export function readCertificates(text: string, field: string): X509Certificate[]
   } catch {
     throw refusal(
       `the ${field} is corrupt or not in PEM format`,
-      'it must start with -----BEGIN CERTIFICATE----- and end with -----END CERTIFICATE-----',
+      'the certificate must start with -----BEGIN CERTIFICATE----- and end with -----END CERTIFICATE-----',
     );
   }
 }
@@ -40,7 +40,7 @@ function readKey(text: string): KeyObject {
   } catch {
     throw refusal(
       'the key is corrupt or not in PEM format',
-      'it must start with a line such as -----BEGIN PRIVATE KEY-----',
+      'the key must start with a line such as -----BEGIN PRIVATE KEY-----',
     );
   }
 }

@@ -30,7 +30,7 @@ const changed = (context: ApiContext, call: Call, subject: string, message: stri
   putEvent(context, call, { type: 'certificate.changed', subject, message });
 
 const notFound = (message: string): SkepError =>
-  new SkepError('ResourceNotFound', message, { hint: 'list certificates with `skep https ls`' });
+  new SkepError('ResourceNotFound', message, { hint: "list certificates with 'skep https ls'" });
 
 const listRouteCertificates: Handler<'listRouteCertificates'> = async (context, _input, call) => ({
   rows: certificateViews(

@@ -25,7 +25,7 @@ export async function importCertificate(context: ApiContext, call: Call, pair: K
   if (hosts.length > hostsMax)
     throw new SkepError(
       'InvalidRequest',
-      `it covers ${hosts.length} hostnames, but Skep can import at most ${hostsMax}`,
+      `the certificate covers ${hosts.length} hostnames, but Skep can import at most ${hostsMax}`,
     );
   const { certificates } = context.replica.state.edge;
   refusePastLimit('certificate', certificates.size, hosts.filter((name) => !certificates.has(name)).length);

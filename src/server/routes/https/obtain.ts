@@ -75,7 +75,7 @@ export async function signInternal(
   const rootKey = await openSealed(context, sealedKeys.root, signal);
   if (root === undefined || rootKey === undefined)
     throw new Error(
-      `server ${context.server} cannot decrypt the internal CA key: skep doctor. If the key is lost: skep https root --replace`,
+      `server ${context.server} cannot decrypt the internal CA key. Run 'skep doctor' for details. If the key is lost, replace the CA: skep https root --replace`,
     );
   const name = host.slice(-64);
   const { key, request } = await context.maker.request(name);
@@ -144,7 +144,7 @@ async function dnsProof(
   return new Error(
     dnsProvider === undefined
       ? 'wildcard certificates require a DNS challenge. An admin must configure a DNS provider: skep https dns PROVIDER < FILE'
-      : `server ${server} cannot decrypt the DNS provider credentials: skep doctor. If they are lost: skep https dns ${dnsProvider} < FILE`,
+      : `server ${server} cannot decrypt the DNS provider credentials. Run 'skep doctor' for details. To set the credentials again: skep https dns ${dnsProvider} < FILE`,
   );
 }
 

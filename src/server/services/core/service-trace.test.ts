@@ -61,7 +61,7 @@ test.each([
   [['127.0.0.1:5432'], /^no .* only listens on 127.0.0.1:5432, .* listen on 0.0.0.0:5432/],
   [
     ['15432', '127.0.0.11:40000'],
-    /^no .* is not listening on port 5432 \| connect to a port that it listens on: 15432$/,
+    /^no .* is not listening on port 5432 \| connect to a port that the service listens on: 15432$/,
   ],
   [[], /^no .* is not listening on port 5432 \| .*skep logs shop-db\/0/],
 ])('an instance that listens at %j', (listens, said) => {

@@ -195,7 +195,7 @@ export function instanceSteps(
   const [first] = asked;
   if (first !== undefined && asked.every((one) => withoutAddresses.has(one.cell))) {
     const text = `${instanceName(guid, first.index)} is unreachable: service networking is not available on its host, ${first.cell}`;
-    return [{ ok: false, text, hint: 'for details, run on that host: skep doctor' }];
+    return [{ ok: false, text, hint: 'for details, log in to that host and run: skep doctor' }];
   }
   if (serving.length === 0) {
     // Such an instance lacks the ports of its image, and `hostSteps` says why.
@@ -266,7 +266,7 @@ export function listenStep(
   const hint =
     others.length === 0
       ? `check its logs: skep logs ${instanceName(guid, index)}`
-      : `connect to a port that it listens on: ${others.join(', ')}`;
+      : `connect to a port that the service listens on: ${others.join(', ')}`;
   return { ok: false, text: `${who} is not listening on port ${port}`, hint };
 }
 
@@ -279,7 +279,7 @@ function hostSteps(service: ServiceView, { lateCells, troubles, services, from }
   const steps: TraceStep[] = [];
   if (lateCells.length > 0) {
     const text = `connections from ${lateCells.join(', ')} may go to old instances, because the firewall rules there are out of date`;
-    steps.push({ ok: false, text, hint: 'run on that host: skep doctor' });
+    steps.push({ ok: false, text, hint: 'on that host, run: skep doctor' });
   }
   for (const [cell, list] of troubles) {
     for (const problem of list) {

@@ -12,7 +12,10 @@ test.each<[Partial<SinkCell>, string[]]>([
     { failure: { ...failure, isLasting: true }, behindMs: 3_600_000 },
     ['sink.failing: log sink s (syslog://l) is failing on host a: nothing listens'],
   ],
-  [{ behindMs: 20 * 60_000 }, ['sink.failing: sink s (syslog://l) is up to 20 min behind on host a']],
+  [
+    { behindMs: 20 * 60_000 },
+    ['sink.failing: delivery to log sink s (syslog://l) is delayed by up to 20 min on host a'],
+  ],
   [
     { refused: { count: 3, at: now, reason: 'too old' } },
     ['sink.missed: sink s is missing log lines: Loki rejected 3 lines from host a: too old'],

@@ -31,7 +31,7 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   const late = cells.filter(({ behindMs = 0 }) => behindMs >= behindMaxMs);
   if (late.length === 0) return [];
   const span = spanOf(Math.max(...late.map(({ behindMs = 0 }) => behindMs)));
-  const text = `sink ${name} (${shown}) is up to ${span} behind on ${cellsText(late)}`;
+  const text = `delivery to log sink ${name} (${shown}) is delayed by up to ${span} on ${cellsText(late)}`;
   return [
     problem('sink.failing', {
       subject: name,

@@ -21,7 +21,7 @@ const laterMax = 3;
 const byHandMs = 5 * 60_000;
 /** A definition and its event are written together, but read the clock apart. */
 const togetherMs = 1_000;
-const notKept = `Skep keeps only the last ${definitionsKept} definitions, and none for removed services`;
+const notKept = `Skep keeps only the last ${definitionsKept} versions of a service, and none for removed services`;
 
 const plain = ({ at, actor: by, message: text }: ClusterEvent): Change => ({
   at,

@@ -94,7 +94,7 @@ test('a time with an alert is not calm, also without a crash', () =>
 test('an instance that is still down has its crash from long before', () => {
   const story = tell([...begun, killed('01:30:00', { isFinal: true })], '06:00:00');
   expect(story.incident?.at).toBe(at('01:30:00'));
-  expect(story.page).toContain('Skep did not restart it');
+  expect(story.page).toContain('Skep did not restart the instance');
 });
 
 test('a start after somebody has changed the LRP is no restart by Skep', () => {

@@ -128,7 +128,7 @@ function missingLeader(context: StoryContext, { usage, hostUsage }: Evidence): s
   );
   if (elected === undefined || (elected.at > endOf(context) && (usage ?? hostUsage) !== undefined)) return [];
   return [
-    `possibly events ${sinceText(last.at)}: a leader was elected ${atText(elected.at)}, and all servers may have been down until then, so the state shown may be wrong`,
+    `events ${sinceText(last.at)} may not have been recorded: all servers may have been down until a leader was elected ${atText(elected.at)}, so the state shown may be wrong`,
   ];
 }
 
@@ -157,7 +157,9 @@ function missingUsage({ kind, workload, incident, subject }: StoryContext, evide
   const isUnseen =
     kind !== 'cell' && incident?.cause?.code === 'out-of-memory' && memoryBytes < 0.9 * memoryLimitBytes;
   return isUnseen
-    ? ['a sample at the memory limit: memory is sampled at most every 15 s, so faster spikes are missed']
+    ? [
+        'a sample showing memory at its limit: samples are at least 15 s apart, so shorter spikes can be missed',
+      ]
     : [];
 }
 

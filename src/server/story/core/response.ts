@@ -39,7 +39,7 @@ function restartText(
   incident: ClusterEvent,
   events: readonly ClusterEvent[],
 ): string | undefined {
-  if (eventFacts(incident).isFinal) return 'did not restart it, because of its restart policy';
+  if (eventFacts(incident).isFinal) return 'did not restart the instance, because of its restart policy';
   const own = events.filter((event) => isAbout(event, incident.subject));
   if (incident.type === 'instance.suspect') {
     const isGone = own.some((event) => event !== incident && originOf(context.own, event) === incident);
@@ -48,7 +48,7 @@ function restartText(
     );
     if (first === undefined) return undefined;
     if (first.type === 'instance.recovered') return 'kept the instance until its host came back online';
-    if (first.cellId === incident.cellId) return 'restarted it when the host came back';
+    if (first.cellId === incident.cellId) return 'restarted the instance when its host came back online';
     return `started a replacement on ${first.cellId}`;
   }
   if (incident.type !== 'instance.crashed') return undefined;
@@ -73,7 +73,7 @@ export function dataText(
   const volumes = volumesKept(state, name as ProcessGuid).map(volumeText);
   return volumes.length === 0
     ? undefined
-    : `The data in ${someOf(volumes, 3)} was not rolled back with the definition`;
+    : `The data in ${someOf(volumes, 3)} was not rolled back with the service`;
 }
 
 export function unplacedText(incident: ClusterEvent, sequel: readonly ClusterEvent[]): string | undefined {

@@ -26,7 +26,7 @@ test.each<readonly [change: Partial<CellSituation>, expected: string]>([
   ],
   [
     { presence: { ...presence, troubles: [{ code: 'disk.full', path: '/var', figure: 0, ofEngine: true }] } },
-    'bad the disk at /var cannot hold new containers',
+    'bad the disk at /var cannot store new containers',
   ],
   [
     { presence: { ...presence, troubles: [{ code: 'memory.low', figure: 64 }] } },

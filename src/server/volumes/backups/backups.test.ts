@@ -98,7 +98,7 @@ test.each<[string, Volume, string | undefined]>([
 });
 
 test.each<[string, Volume, string | undefined]>([
-  ['a directory of the home', volumeWith({ localTo: a }), 'the same host (host-a)'],
+  ['a directory of the home', volumeWith({ localTo: a }), 'the same host as the volume (host-a)'],
   ['a network disk', volumeWith({}), undefined],
   ['a directory that a move left behind', volumeWith({ localTo: b }), 'a directory on host-b'],
   ['a server that the volume has moved to', volumeWith({ target: 'sftp:u@10.0.0.1:/b' }), 'the same host'],
@@ -120,7 +120,7 @@ test('the newest backup of the volume itself comes before that of another', () =
 test('the question names the period, a home that may still write, and another image', () => {
   const text = oldCopyText({ ...volumeWith({}), homeState: 'away' }, backup);
   expect(text).toMatch(
-    /writes since 2026-03-02T10:20.* kept as an old copy on host-a.* may still be writing/,
+    /writes since 2026-03-02T10:20.* retained as a separate copy on host-a.* may still be writing/,
   );
   expect(imageWarnings(backup, [writer('postgres:17')])).toEqual([]);
   expect(imageWarnings(backup, [writer('postgres:15', 'renamed')])).toEqual([

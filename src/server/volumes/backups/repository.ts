@@ -41,7 +41,7 @@ export async function storedRepository(
   const text = await openSealed(context, backupKeysKey(kind, volume), signal);
   if (text !== undefined) return repositorySchema.parse(JSON.parse(text));
   throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the backup password`, {
-    hint: `run skep doctor, or set it again: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`,
+    hint: `run 'skep doctor' for details, or set the password again: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`,
   });
 }
 

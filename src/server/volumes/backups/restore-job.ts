@@ -245,7 +245,7 @@ function switchToRestored(volume: Volume, job: JobOf<Kind>, set: string, at: num
 
 function oldCopyText(before: Volume, after: Volume): string {
   const old = after.sets.find(({ id }) => id === before.data);
-  return old ? `; the previous data is kept on ${old.cellId} as ${setName(after, old)}` : '';
+  return old ? `; the previous data is retained on ${old.cellId} as ${setName(after, old)}` : '';
 }
 
 function warningsText(volume: Volume, { lacks = [], owners }: z.infer<typeof completedSchema>): string {

@@ -84,7 +84,7 @@ function setTime({ words, model, shell }: CommandInput): readonly Effect[] {
     if (at < 0 || at > now) return warn(`${text} is not between 1970 and now`);
     return [
       ...set({ at }),
-      ...inform('read-only while viewing the past', 'press @, then Enter, for live data'),
+      ...inform('read-only while viewing historical data', 'press @, then Enter, for live data'),
     ];
   } catch (error) {
     return warn(messageOf(error));
@@ -95,7 +95,7 @@ export const settingCommands: readonly Command[] = [
   {
     names: ['at'],
     takes: '[DAY] [TIME]',
-    help: 'View logs, charts and diagnostics at a time such as 15m or 03:12; omit it for live data',
+    help: 'View logs, charts and diagnostics from an earlier time (15m, 03:12); omit it for live data',
     choices: () => [],
     run: setTime,
   },
@@ -127,7 +127,7 @@ function goToContext({ words: [name], model }: CommandInput): readonly Effect[] 
   const others = contexts.filter((each) => each !== context);
   const hint =
     others.length === 0
-      ? 'add another context with `skep ctx add FILE`'
+      ? "add another context with 'skep ctx add FILE'"
       : `use ":ctx NAME" to switch to ${others.join(', ')}`;
   if (name === undefined) return inform(`cluster ${context}, via server ${connection.server}`, hint);
   if (name === context) return inform(`already using ${context}`, hint);

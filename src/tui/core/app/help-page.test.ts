@@ -91,7 +91,7 @@ describe('the brain', () => {
     expect(text).toContain('losing rack-2 would leave 418 instances unschedulable');
   });
   test('without a leader says what that means', () => {
-    expect(shown({ leader: undefined })).toContain('nothing is scheduled or replaced until one is elected');
+    expect(shown({ leader: undefined })).toContain('scheduling is paused until a leader is elected');
     expect(shown({ leader: undefined })).toContain('✗ no leader');
   });
   test('before any answer says so', () => {

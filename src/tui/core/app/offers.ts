@@ -81,7 +81,7 @@ export function refuseKey(model: AppModel, key: string, { keysOf }: AppParts): A
   const action = actionIds.find((id) => keysOf(id).includes(key) && kindsWith(id).length > 0);
   return action
     ? refuseAction(model, action)
-    : flashed(model, 'warn', `${keyName(key)} does nothing on this page`, 'press ? for help');
+    : flashed(model, 'warn', `${keyName(key)} has no action on this page`, 'press ? for help');
 }
 
 export function refuseAction(model: AppModel, action: ActionId): AppModel {

@@ -23,9 +23,9 @@ export function lockOf({ readOnly, at }: Settings): Refusal | undefined {
     };
   if (at === undefined) return undefined;
   return {
-    message: 'viewing the past: nothing was changed',
-    hint: 'press @, then Enter, for live data',
-    brief: 'disabled while viewing the past',
+    message: 'viewing historical data: nothing was changed',
+    hint: 'press @, then Enter, to return to live data',
+    brief: 'disabled while viewing historical data',
   };
 }
 
@@ -67,7 +67,7 @@ export function guardConsoles(before: AppModel, step: AppStep, { isReading }: Ap
     model: flashed(
       model,
       'warn',
-      `shells are disabled ${settings.readOnly ? 'in read-only mode' : 'while viewing the past'}`,
+      `shells are disabled ${settings.readOnly ? 'in read-only mode' : 'while viewing historical data'}`,
       lock.hint,
     ),
     effects: [],

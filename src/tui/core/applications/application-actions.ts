@@ -14,13 +14,13 @@ export const applicationActions = {
   },
   drawApp: {
     hint: 'diagram',
-    help: 'Show a diagram of its services, connections and hosts',
+    help: "Show a diagram of the application's services, connections and hosts",
     keys: ['x'],
     pages: ofRows,
   },
   appDown: {
     hint: 'down',
-    help: 'Remove its services and routes; keep volumes, secrets and history',
+    help: 'Remove the services and routes; keep volumes, secrets and history',
     keys: ['ctrl-d'],
     pages: ofRows,
     changes: true,

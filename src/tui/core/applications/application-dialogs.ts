@@ -177,8 +177,8 @@ export const downDialog = ({ name, versions, wanted, addresses, revision }: Appl
   });
 
 const wholeChanges = {
-  stop: { verb: 'Stop', does: 'Stops all its services', undo: 'start' },
-  start: { verb: 'Start', does: 'Starts its stopped services', undo: 'stop' },
+  stop: { verb: 'Stop', does: 'Stops all services in the application', undo: 'start' },
+  start: { verb: 'Start', does: "Starts the application's stopped services", undo: 'stop' },
 } as const;
 
 /** The real command does it, because that knows the order of the services. */
@@ -190,7 +190,7 @@ export function wholeDialog(word: keyof typeof wholeChanges, { name, versions }:
     ...(word === 'stop' && { danger: true }),
     parts: {
       changes: say(does, `Services: ${versions.map(({ service }) => service).join(', ')}`),
-      keeps: say('its definitions, routes and volumes'),
+      keeps: say('its configuration, routes and volumes'),
       undo: say(`skep ${undo} ${name}`),
     },
   });

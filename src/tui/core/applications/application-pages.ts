@@ -82,7 +82,7 @@ export const drawingPage = (name: string): Page =>
       crumb: `drawing(${name})`,
       title: `diagram of ${name}`,
       isDrawing: true,
-      noFilter: 'hiding rows would break the diagram',
+      noFilter: 'the diagram cannot be filtered',
       pane: { rows: 3 },
       command: `skep apps ${name}`,
     },

@@ -47,7 +47,7 @@ export const paneCommands: readonly PaneCommand[] = [
   },
   {
     keys: [':'],
-    help: "enter a command; defaults to this pane's target",
+    help: "enter a command for this pane's container or host",
     run: (workspace) => ({ ...only(workspace), asks: true }),
   },
   { keys: ['d'], help: 'detach; the console stays open for 10 minutes', run: detach },
@@ -181,7 +181,7 @@ function resize(key: string, side: Side): PaneCommand {
   return {
     keys: [key],
     repeats: true,
-    help: `move the border ${{ left: 'left', right: 'right', up: 'up', down: 'down' }[side]}; repeat without the prefix`,
+    help: `move the pane border ${{ left: 'left', right: 'right', up: 'up', down: 'down' }[side]}; press again to repeat`,
     run(workspace, pane) {
       const tab = tabOf(workspace);
       if (tab === undefined) return only(workspace);
@@ -223,7 +223,7 @@ export function commandKey(workspace: Workspace, key: string, screens: PaneScree
   if (command === undefined)
     return flashTurn(
       next,
-      `${prefixName(workspace)} ${key} does nothing: press ${prefixName(workspace)} ? for help`,
+      `${prefixName(workspace)} ${key} is not bound: press ${prefixName(workspace)} ? for help`,
     );
   return command.run(next, pane, screens);
 }

@@ -55,7 +55,8 @@ export function cannotLandLines(
   const obstacles = obstacleLines(cell, context);
   const tags = requiredTagsOf(cell.presence);
   const { rootless } = cell.presence;
-  const takes = rootless === undefined ? 'Accepts any workload it has capacity for.' : rootlessText(rootless);
+  const takes =
+    rootless === undefined ? 'Accepts any workload that fits on this host.' : rootlessText(rootless);
   return [
     ...(obstacles.length === 0 ? [{ text: takes, role: 'ok' as const }] : obstacles),
     ...(tags.length === 0

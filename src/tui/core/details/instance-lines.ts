@@ -38,7 +38,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
       ? undefined
       : {
           key: 'stopping',
-          text: `since ${timeText(retire.since, context)}: ${retire.reason}${retire.overdueAt === undefined ? '' : '; the host did not stop it in time'}`,
+          text: `since ${timeText(retire.since, context)}: ${retire.reason}${retire.overdueAt === undefined ? '' : '; the host did not stop the container in time'}`,
           role: 'warn',
         },
     fact('unschedulable', record.placementError?.message, 'bad'),

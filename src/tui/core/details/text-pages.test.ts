@@ -111,7 +111,7 @@ describe('why', () => {
       want: 'largest',
       data: { kind: 'view', message: { ...message, start: 0, rows } },
     });
-    expect(driver.screen()).toContain('Accepts any workload it has capacity for.');
+    expect(driver.screen()).toContain('Accepts any workload that fits on this host.');
     expect(driver.screen()).toMatch(/huge: +20G per instance/);
     expect(driver.screen()).not.toContain('small');
     driver.send(answer('cell', cellViewOf('host-04')));

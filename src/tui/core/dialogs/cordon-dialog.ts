@@ -19,7 +19,7 @@ export function cordonDialog(targets: readonly Target[]): Page {
     danger: false,
     fields: [reasonField],
     parts: (_, { status }) => ({
-      changes: [...targetLines(targets), ...say('nothing new will be scheduled there')],
+      changes: [...targetLines(targets), ...say('no new workloads will be scheduled there')],
       keeps: say(runningText(targets)),
       survives: survivesLines(status, true),
       undo: say(`skep host uncordon ${cells.join(' ')}`),

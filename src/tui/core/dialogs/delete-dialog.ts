@@ -35,14 +35,14 @@ function lrpSpec(targets: readonly Target[]): ActionSpec {
     parts: (_, seen) => ({
       changes: [
         ...targetLines(targets),
-        ...say('stops all instances and removes the definition'),
+        ...say('stops all instances and removes the service'),
         ...lostLoginLines(seen, namesOf(targets)),
         ...(seen.plan === undefined ? [] : planLines(seen.plan)),
       ],
       survives: survivesLines(seen.status),
       undo: [
         { text: 'This cannot be undone.', role: 'bad' },
-        ...say(`To keep the definition: skep stop ${targets.length === 1 ? title : 'NAME'}`),
+        ...say(`To keep the configuration: skep stop ${targets.length === 1 ? title : 'NAME'}`),
       ],
     }),
     ...(targets.length === 1 ? { plan } : {}),

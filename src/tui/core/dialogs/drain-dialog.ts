@@ -42,7 +42,7 @@ export function drainDialog(targets: readonly Target[]): Page {
     parts: ({ deadline = '', volumes = '' }, { plan, status }) => ({
       changes: [
         ...targetLines(targets),
-        ...say('nothing new will be scheduled there'),
+        ...say('no new workloads will be scheduled there'),
         ...volumeLines(plan, isMoved({ volumes })),
       ],
       replaces: plan === undefined ? [] : [{ text: plan.summary, role: roleOf(plan) }, ...planLines(plan)],

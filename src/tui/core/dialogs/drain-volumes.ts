@@ -25,7 +25,7 @@ export function volumeLines(plan: Plan | undefined, isMoved: boolean): readonly 
       ? { text: `${name} moves to ${to} first`, role: 'text' }
       : { text: `${name} stays on ${from}`, role: 'bad' };
   });
-  return [...lines, ...say(isMoved ? 'Their instances will be down while the final changes are copied' : '')];
+  return [...lines, ...say(isMoved ? 'Instances using these volumes are down during the final sync' : '')];
 }
 
 export interface MovesFirst {

@@ -33,9 +33,9 @@ export function restartDialog(targets: readonly Target[], name?: string): Page {
     parts: (_, { status }) => ({
       changes: targetLines(targets),
       replaces: replacedLines(totalOf(targets)),
-      keeps: say('the definition and all other workloads'),
+      keeps: say('the configuration and all other workloads'),
       survives: survivesLines(status),
-      undo: say(`${stop} stops the restart. Replaced instances are kept`),
+      undo: say(`${stop} cancels the restart. Instances already replaced are kept`),
     }),
     act: (values) =>
       Array.from({ length: Math.ceil(lrps.length / lrpsMax) }, (_, part) => {

@@ -49,7 +49,7 @@ export function stopDialog(targets: readonly Target[]): Page {
         ...lostLoginLines(seen, namesOf(targets)),
         ...(seen.plan === undefined ? [] : planLines(seen.plan)),
       ],
-      keeps: say('the definition and its routes'),
+      keeps: say('the configuration and its routes'),
       survives: survivesLines(seen.status),
       undo: targets.length > linesMax ? [] : say(...targets.map((target) => backTo(target, seen))),
     }),

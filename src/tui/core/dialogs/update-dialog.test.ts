@@ -84,7 +84,7 @@ describe('u', () => {
   test('takes over an update that goes on, and says so', () => {
     const driver = askImage({});
     driver.press('enter');
-    expect(driver.screen()).toContain('takes over from the update to definition 4 by maria');
+    expect(driver.screen()).toContain('supersedes the update to definition 4 started by maria');
     driver.send(planned);
     expect(driver.press('enter')).toMatchObject([{ input: { body: { takeOver: true } } }]);
   });

@@ -69,13 +69,13 @@ const onlyIfShown = ({ plan }: Seen) =>
 function takenOver(rollout: RolloutView | undefined): readonly Line[] {
   if (!isUpdateInProgress(rollout)) return [];
   const { kind, to, by, done, of } = rollout;
-  const text = `takes over from the ${kind} to definition ${to} by ${personOf(by)}, which has updated ${done} of ${of} instances`;
+  const text = `supersedes the ${kind} to definition ${to} started by ${personOf(by)} (${done} of ${of} instances updated)`;
   return [{ text, role: 'warn' }];
 }
 
 function differences(plan: Plan | undefined): readonly Line[] {
   if (plan?.differences?.length === 0)
-    return [{ text: 'nothing: this definition is already running', role: 'warn' }];
+    return [{ text: 'nothing: this configuration is already running', role: 'warn' }];
   return say(...(plan?.differences ?? []).map(differenceText));
 }
 

@@ -208,7 +208,7 @@ function asked(state: LogsState, action: ActionId, { now }: PageContext): Turn |
     state.moment !== undefined
       ? {
           page: pageOf(state),
-          effects: warn('this key only works on live logs', 'press @, then Enter, for live data'),
+          effects: warn('this key only works on live logs', 'press @, then Enter, to return to live data'),
         }
       : {
           page: pageOf({ ...cleared(state, request.since), request, wanted: request }),

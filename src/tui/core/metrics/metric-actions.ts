@@ -13,13 +13,13 @@ export const metricActions = {
 
   volumeMetrics: {
     hint: 'metrics',
-    help: 'Show its size over the last hour, day or month',
+    help: "Show the volume's size over the last hour, day or month",
     keys: ['m'],
     pages: ofRows,
   },
   metricSpan: {
     hint: 'hour/day/month',
-    help: 'Show the last hour, day or month',
+    help: 'Show charts for the last hour, day or month',
     keys: ['tab'],
     pages: ['metrics'],
   },

@@ -152,7 +152,7 @@ function factsOf(facts: Facts, { status, now }: PageContext): readonly Fact[] {
 function leaderFacts({ leader, stale, server }: Status, now: Millis): readonly Fact[] {
   const isOld = stale === '' ? [] : [fact('stale', `data from ${server} may be stale: ${stale}`, 'bad')];
   if (leader === undefined)
-    return [fact('leader', 'none: nothing is scheduled or replaced until one is elected', 'bad'), ...isOld];
+    return [fact('leader', 'none: scheduling is paused until a leader is elected', 'bad'), ...isOld];
   const since = `for ${roughSpan(now - leader.since)}, Raft term ${leader.raftTerm}`;
   return [fact('leader', `${leader.server} ${since}`), ...isOld];
 }

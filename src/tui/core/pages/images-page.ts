@@ -67,7 +67,9 @@ function removeDialog(row: ImageRow): Page {
     parts: () => ({
       changes: say(`deletes ${imageTitle(row)} from ${cell}, unless a service or task needs it`),
       keeps: say('images on other hosts'),
-      undo: say('the host pulls it again when needed. Without a registry: skep image push'),
+      undo: say(
+        "the host pulls the image again when needed. If it is not in a registry, use 'skep image push'",
+      ),
     }),
     ready: () => (isUsed ? `in use by ${usedBy.join(', ') || 'a container'}` : ''),
     act: () => [call('remove', 'removeImage', { body: { image: shortImageId(row), cell } }, true)],

@@ -194,7 +194,7 @@ const awayPage = (id: string, refusal: string): Page =>
         columns,
         rows: groupsOfHost(groupsOf(status), id).flatMap((group) => groupRows(group, context)),
         none: row
-          ? 'It is not causing any problems.'
+          ? 'This resource is not causing any problems.'
           : 'row' in context.facts.answers
             ? refusal
             : waitingText(context, id),

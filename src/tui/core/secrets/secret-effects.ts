@@ -63,7 +63,7 @@ function removeDialog(secret: SecretView): Page {
     parts: () => ({
       changes: say(
         'deletes all its versions',
-        'services can no longer roll back to a definition that uses it',
+        'services can no longer roll back to a configuration that uses it',
       ),
       undo: say('not possible'),
     }),

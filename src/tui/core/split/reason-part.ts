@@ -50,7 +50,7 @@ function helpsOf(why: Why, { subject, values }: Target, context: DrawContext): r
   const at = withLocalTimes(atText(retryAt), context);
   return [
     ...keyLine('restart', `retry now instead of ${at}`, context),
-    ...keyLine('stop', 'stop it, keeping its definition', context),
+    ...keyLine('stop', 'stop it, keeping its configuration', context),
     ...hints,
   ];
 }

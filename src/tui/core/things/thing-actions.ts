@@ -232,8 +232,8 @@ type Volume = Things['volume'];
 const atHome =
   (does: (volume: VolumeView) => Does): ThingEntry<Volume> =>
   ({ name, volume: one }) => {
-    if (one.home === undefined) return `${name} has no home host, so Skep stores no data for it`;
-    return one.homeState === 'away' ? `its home host ${one.home} is down` : does(one);
+    if (one.home === undefined) return `${name} is not assigned to a host, so Skep stores no data for it`;
+    return one.homeState === 'away' ? `the volume's host ${one.home} is down` : does(one);
   };
 
 const noStandby = (one: VolumeView): string => `${one.text} has no standby copy`;
@@ -243,7 +243,7 @@ const volume: Entries<Volume> = {
     if (offersTakeover(one)) return asks(() => takeoverDialog(one));
     if (!standbyCopyOf(one)) return noStandby(one);
     if (one.homeState === 'away') return 'the standby host is also down';
-    return `cannot fail over while the home host ${one.home} is up. Move the volume instead`;
+    return `cannot fail over while the volume's host ${one.home} is up. Move the volume instead`;
   },
   cancelJob: ({ name, volume: one }) =>
     one.job ? asks(() => cancelDialog(one)) : `no operation in progress on ${name}`,

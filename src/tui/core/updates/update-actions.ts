@@ -26,7 +26,7 @@ export const updateActions = {
   },
   history: {
     hint: 'history',
-    help: 'Show its history and rollback options',
+    help: 'Show the deployment history and rollback options',
     keys: ['H'],
     pages: ofRows,
   },

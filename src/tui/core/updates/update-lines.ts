@@ -67,7 +67,10 @@ function stateOf(rollout: RolloutView, { settings }: PageContext): State {
   const why = problem === undefined ? '' : `: ${problem.text}`;
   switch (phase) {
     case 'preparing':
-      return { text: `Running task ${before} first. Nothing is replaced until it succeeds`, role: 'text' };
+      return {
+        text: `Running pre-update task ${before}. No instances are replaced until it succeeds`,
+        role: 'text',
+      };
     case 'canary':
       return { text: `The update is awaiting your approval${why}`, role: 'warn' };
     case 'paused':

@@ -55,7 +55,7 @@ describe('the update', () => {
   });
 
   test.each([
-    [{ phase: 'preparing', before: 'shop-api-before-4' }, 'Running task shop-api-before-4'],
+    [{ phase: 'preparing', before: 'shop-api-before-4' }, 'Running pre-update task shop-api-before-4'],
     [
       { phase: 'canary', problem: { ...problem, text: 'look at it' } },
       'The update is awaiting your approval: look at it',

@@ -6,7 +6,7 @@ export const volumeActions = {
   takeOver: change(
     ['t'],
     'fail over',
-    'Fail over to the standby copy if the home host is down, after confirmation',
+    "Fail over to the standby copy if the volume's host is down, after confirmation",
   ),
   cancelJob: change(['z'], 'cancel', 'Cancel the move, sync, backup or restore in progress'),
   moveVolume: change(['ctrl-g'], 'move', 'Move the volume and its instances to another host'),

@@ -127,7 +127,7 @@ export function standbyDialog(volume: VolumeView): Page {
       changes: say(
         "Each sync briefly pauses the volume's containers. The standby host needs free space for twice the volume's size",
       ),
-      survives: say('the loss of its home host, except for writes since the last sync'),
+      survives: say("the loss of the volume's host, except for writes since the last sync"),
       undo: say(`skep volume standby ${text} --off`),
     }),
     act: ({ every = '', cell = '' }) => {
@@ -156,7 +156,7 @@ export function standbyOffDialog(volume: VolumeView): Page {
             ? `This deletes the standby copy of ${text} on ${copy.cellId}`
             : 'No standby copy will be created',
         ),
-        ...warnings(isLast ? [`Its home host ${home} is down. This may be the only remaining copy`] : []),
+        ...warnings(isLast ? [`The volume's host ${home} is down. This may be the only remaining copy`] : []),
       ],
       undo: say(`to create a new copy: skep volume standby ${text}`),
     },
@@ -245,13 +245,13 @@ export const takeoverDialog = (id: VolumeId): Page =>
       const timeOf = (at: Millis) => formatTime(at, context.settings.times);
       const body = { copies: plan.copies.map((copy) => copy.id) };
       const page = question({
-        title: `Fail over to the copy of ${names}`,
+        title: `Fail over to the standby copy of ${names}`,
         verb: 'Fail over',
         danger: true,
         parts: { changes: say(...takeoverLines(plan, clusterNow(context), timeOf)) },
         call: call('takeover', 'takeOverVolume', { params: idOf(id), body }, true),
         command: `skep volume takeover ${volumeText(id)}`,
-        done: `${plan.to} is now the home host of ${names}`,
+        done: `${plan.to} now has the active copy of ${names}`,
       });
       return { page };
     },
@@ -281,7 +281,7 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
         changes: [
           ...choice,
           ...say(
-            `Its home host ${volume.home} is down, so the data is restored to the host you choose. You will be asked to confirm first`,
+            `The volume's host ${volume.home} is down, so the data is restored to the host you choose. You will be asked to confirm first`,
           ),
         ],
       }),

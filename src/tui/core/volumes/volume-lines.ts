@@ -33,7 +33,9 @@ export function volumeDetails(volume: VolumeView, context: PageContext): TextLin
       { text, role: severity === 'error' ? 'bad' : 'warn' },
       ...hint.split(/; (?=or )/).map((way) => ({ text: `  ${way}` })),
     ]),
-    ...(hold ? [{ text: `Workloads that mount it are blocked: ${hold.text}`, role: 'warn' as const }] : []),
+    ...(hold
+      ? [{ text: `Workloads that mount this volume are blocked: ${hold.text}`, role: 'warn' as const }]
+      : []),
     { text: [...short, `Mounted by: ${mountedBy.join(', ') || 'nothing'}`].join('   ') },
     ...facts.flatMap(({ long, label, text }) => (long && text ? [{ text: `${label}: ${text}` }] : [])),
     ...endsOf(volume)

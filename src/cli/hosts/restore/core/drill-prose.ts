@@ -84,6 +84,6 @@ export function drillReportLines(saved: Saved, { view, faults, tookMs, context }
     ...section('Problems:', faults),
     ...section('Not backed up:', [...lacking, ...saved.uncovered]),
     ...section('Not tested:', saved.drillLacks),
-    `To inspect the drill, add ${contextFlag(context)} to a command such as skep ps or skep exec.`,
+    `To inspect the drill, add ${contextFlag(context)} to a command such as 'skep ps' or 'skep exec'.`,
   ];
 }

@@ -146,7 +146,7 @@ test('the volume of a host follows its heir, and a second one keeps its name', (
     },
   );
   expect(homes).toEqual({ 'cache.b': 'b', 'cache.old2': 'b' });
-  expect(text).toContain('volume cache.old2 is tied to old2, so nothing will mount it');
+  expect(text).toContain('volume cache.old2 is pinned to the old host old2, so no service will mount it');
 });
 
 test('a volume goes where it has room, and too little disk is refused', () => {

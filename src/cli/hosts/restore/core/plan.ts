@@ -101,7 +101,7 @@ function heirsOf({ saved, hosts, maps, begun }: PlanInput): Heirs {
     '--map cannot be changed after the cluster state has been restored',
     {
       field: '--map',
-      hint: 'remove --map. After the restore, edit the constraints in your files, or set labels: skep host label',
+      hint: "remove --map. After the restore, edit the placement constraints in your Compose files, or set host labels with 'skep host label'",
     },
   );
 }

@@ -82,7 +82,7 @@ function skippedLines(plan: RestorePlan): string[] {
   });
   if (lines.length === 0) return [];
   return [
-    'Warning: these newer volume backups are skipped, either because of --at or to keep volumes that are mounted together consistent:',
+    "Warning: these newer volume backups will not be restored, because they are later than the --at time or inconsistent with the service's other volumes:",
     ...lines,
     ...(plan.move.drillOf === undefined
       ? [
@@ -112,13 +112,13 @@ export function restoreLines(saved: Saved, plan: RestorePlan, example: string, n
   const notes = [
     ...Object.entries(plan.move.heirs).map(([old, heir]) =>
       old === heir
-        ? `The new ${heir} replaces the old one and inherits its labels.`
+        ? `The new host ${heir} replaces the old host of the same name and inherits its labels.`
         : `${heir} replaces ${old} in placement constraints and inherits that host's labels.`,
     ),
     ...plan.misfits.map((misfit) => misfitText(misfit, example)),
     ...unbound.map(
       (one) =>
-        `Warning: volume ${volumeText(one)} is tied to ${one.oldHome}, so nothing will mount it. To assign it to a new host, add --map ${one.oldHome}=HOST`,
+        `Warning: volume ${volumeText(one)} is pinned to the old host ${one.oldHome}, so no service will mount it. To assign it to a new host, add --map ${one.oldHome}=HOST`,
     ),
   ];
   const which = saved.snapshot === undefined ? 'The backup' : `Backup ${saved.snapshot}`;
@@ -142,7 +142,7 @@ const oldNamesOf = ({ hosts }: Saved): string =>
 export function consequenceLines(saved: Saved): string[] {
   const lines = [
     `The old hosts must be powered off: ${oldNamesOf(saved)}. Otherwise, they will keep running their services and jobs.`,
-    'The new cluster rejects the old hosts until you add them again. Their data is not affected.',
+    'The restored cluster rejects the old hosts until you add them again. Their data is not affected.',
     saved.users.length > 0 &&
       `These users will regain access, even if it was revoked after the backup: ${saved.users.join(', ')}.`,
     saved.snapshot !== undefined &&
@@ -188,7 +188,9 @@ export function faultLines(saved: Saved, plan: RestorePlan, { view, failures }: 
       (image) =>
         `Image ${image} is missing. On a machine that has ${isBuiltName(image) ? 'its sources, run: skep up' : `it, run: skep image push ${shellWord(image)}`}`,
     ),
-    ...saved.closedSecrets.map((name) => `Set ${name} again. For instructions, run: skep doctor`),
+    ...saved.closedSecrets.map(
+      (name) => `Set the value of ${name} again. For instructions, run: skep doctor`,
+    ),
     ...view.lrps
       .slice(0, namedMax)
       .map(({ guid, text }) => `${guid} is not running: ${text}. See: skep why ${guid}`),

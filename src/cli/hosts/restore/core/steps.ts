@@ -42,7 +42,7 @@ export function refuseLiving(answering: readonly string[]): void {
     'ResourceConflict',
     `the old cluster is still responding at ${answering.join(', ')}, so nothing was restored`,
     {
-      hint: 'a surviving server has newer data than a backup. If quorum is lost, run on that server: skep server recover. To restore the backup anyway, power off all old hosts first',
+      hint: "a surviving server has newer data than a backup. If quorum is lost, run 'skep server recover' on that server. To restore the backup anyway, power off all old hosts first",
     },
   );
 }
