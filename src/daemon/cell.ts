@@ -46,7 +46,6 @@ import type { RouteGate } from '../router/edge.ts';
 import { startPlaces } from '../router/places.ts';
 import type { AgentContext } from './context.ts';
 import type { Reloadable } from './core/reload.ts';
-import { failoverPorts } from './failover.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { outerAddressOf } from './mesh/outer-address.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
@@ -120,7 +119,6 @@ export async function runCell(
     doctor: cellDoctor(context, network?.router),
     serverRole: server,
     ...network,
-    failoverPorts: network && failoverPorts(context, () => network.router.bindsAddresses, signal),
     onServers: rememberServers(config.dataDir, log),
     clock,
     rng,

@@ -7,7 +7,12 @@ import { failoverPorts } from './failover.ts';
 
 function host(cellId: string) {
   const options = { config: { dataDir: '', address: '' }, clock: virtualClock(), log: silentLog };
-  const ports = failoverPorts(options, () => true, new AbortController().signal);
+  const ports = failoverPorts({
+    ...options,
+    router: { bindsAddresses: true },
+    stranded: { trackFence: () => undefined },
+    signal: new AbortController().signal,
+  });
   const { publicKey, privateKey } = ports.createKeys();
   const sent: string[] = [];
   const link = new PeerLink({ ...ports, send: (_to, text) => sent.push(text) }, cellId, privateKey);

@@ -12,6 +12,7 @@ import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import { copyPort } from '../model/firewall.ts';
+import { type StrandedClients } from '../router/kernel/stranded-clients.ts';
 import { askHost } from '../router/watch.ts';
 import { applyFence, failoverFiles } from './fence.ts';
 
@@ -22,18 +23,24 @@ interface Options {
   readonly config: { readonly dataDir: string; readonly address: string };
   readonly clock: Clock;
   readonly log: Log;
+  readonly signal: AbortSignal;
+  readonly router: { readonly bindsAddresses: boolean };
+  readonly stranded: Pick<StrandedClients, 'trackFence'>;
 }
 
-export function failoverPorts(options: Options, canFence: () => boolean, signal: AbortSignal): FailoverPorts {
-  const { config, clock } = options;
+export function failoverPorts(options: Options): FailoverPorts {
+  const { config, clock, router, stranded, signal } = options;
   return {
     ...failoverFiles(config.dataDir),
-    ...datagrams(options, signal),
+    ...datagrams(options),
     createKeys,
     sign: signer(),
     probe: (address) => probe(address, clock),
-    canFence,
-    fence: applyFence,
+    canFence: () => router.bindsAddresses,
+    async fence(addresses) {
+      await applyFence(addresses);
+      stranded.trackFence(addresses, signal);
+    },
   };
 }
 
@@ -62,7 +69,7 @@ function signer(): FailoverPorts['sign'] {
   };
 }
 
-function datagrams({ config, log }: Options, signal: AbortSignal): Pick<FailoverPorts, 'listen' | 'send'> {
+function datagrams({ config, log, signal }: Options): Pick<FailoverPorts, 'listen' | 'send'> {
   let socket: Socket | undefined;
   const close = (): void => {
     socket?.close();

@@ -4,6 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { problemChecks } from '../agent/core/host-doctor.ts';
 import { findEngine } from '../agent/docker/engine.ts';
+import { type FailoverPorts } from '../agent/failover/ports.ts';
 import { type Check, check } from '../api/status/doctor-shapes.ts';
 import { loopbackText } from '../api/status/status-text.ts';
 import { mayWrite } from '../base/may-write.ts';
@@ -33,6 +34,7 @@ import { HostProxy, type HostProxyOptions } from '../router/routes/proxy/host-pr
 import { askHost, watchNeighbours } from '../router/watch.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
+import { failoverPorts } from './failover.ts';
 import { fencedServices } from './fence.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
 import { checkDnsmasq, checkHaproxy, checkKeepalived } from './program-doctor.ts';
@@ -49,13 +51,20 @@ function hasOwnEngine(config: AgentConfig): boolean {
   );
 }
 
+interface HostNetwork {
+  readonly router: Router;
+  readonly edge: Edge;
+  readonly addresses: Addresses;
+  readonly failoverPorts: FailoverPorts;
+}
+
 /** Undefined when this agent shall leave the kernel of its host alone. */
 export function hostRouter(
   { config, clock, rng, log, gate }: BaseContext & Pick<HostProxyOptions, 'gate'>,
   places: RunningPlaces,
   certificate: HostProxyOptions['certificate'],
   signal: AbortSignal,
-): { readonly router: Router; readonly edge: Edge; readonly addresses: Addresses } | undefined {
+): HostNetwork | undefined {
   const { address, cell, dataDir, name } = config;
   // On loopback addresses several cells may share one kernel.
   if (!cell.services || isLoopback(address) || hasOwnEngine(config)) return undefined;
@@ -103,7 +112,12 @@ export function hostRouter(
     neighbours: watchNeighbours({ cellId: name, list, ask: askHost, clock, signal }),
   });
   const here = { folder: join(folder, 'address'), own: address, hasSystemd: isUnderSystemd(), putText };
-  return { router, edge: proxy, addresses: new AddressKeeper({ ...common, ...here }) };
+  return {
+    router,
+    edge: proxy,
+    addresses: new AddressKeeper({ ...common, ...here }),
+    failoverPorts: failoverPorts({ ...common, config, router, stranded: kernel.stranded }),
+  };
 }
 
 /**

@@ -44,12 +44,13 @@ export interface KernelOptions {
 /** The mark of connections that the rules have translated. */
 const ours = '0x1000/0x1000';
 
-export function linuxKernel(options: KernelOptions): Kernel {
+export function linuxKernel(options: KernelOptions): Kernel & { readonly stranded: StrandedClients } {
   const { folder, clock, log } = options;
   mkdirSync(folder, { recursive: true, mode: 0o755 });
   const session = new NftSession(clock);
   const stranded = new StrandedClients(clock, log);
   return {
+    stranded,
     obstacle,
     foreignRoutes: async (range, run) =>
       foreignRoutes(
@@ -225,13 +226,13 @@ function portsWithoutHairpin(bridge: string): string[] {
   }
 }
 
-/** Returns the open connections whose server has gone. */
+/** Returns the open connections to a host that has stopped responding. */
 async function forgetFlows(flows: Flows, run: RunOptions): Promise<TcpFlow[]> {
   let deleted = '';
   for (const filter of flows.kind === 'early' ? await earlyFilters(flows.ports, run) : filtersOf(flows))
     deleted += await deleteFlows(filter, run);
 
-  return establishedFlows(deleted).filter(({ client }) => 'address' in flows && client !== flows.address);
+  return flows.kind === 'host' ? establishedFlows(deleted) : [];
 }
 
 /** Returns the deleted entries. conntrack fails when there are none. */

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
-import { nudgeText, type TcpFlow } from '../core/stranded.ts';
+import { establishedFlows, nudgeText, type TcpFlow } from '../core/stranded.ts';
 import { runTool } from './program.ts';
 
 /** Idle connections survive a shorter partition. */
@@ -19,6 +19,8 @@ export class StrandedClients {
   readonly #log: Log;
   /** The number of rounds left for each flow. */
   readonly #flows = new Map<TcpFlow, number>();
+  /** The clients of each fenced container, by its address. */
+  readonly #fenced = new Map<string, Promise<TcpFlow[]>>();
   #isRunning = false;
 
   constructor(clock: Clock, log: Log) {
@@ -29,6 +31,28 @@ export class StrandedClients {
   add(flows: readonly TcpFlow[], signal: AbortSignal): void {
     for (const flow of flows.slice(0, flowsMax - this.#flows.size)) this.#flows.set(flow, rounds);
     if (!this.#isRunning) void this.#run(signal);
+  }
+
+  /** A fenced container cannot close its connections. They are listed early, because Docker deletes them when it stops. */
+  trackFence(addresses: readonly string[], signal: AbortSignal): void {
+    for (const [address, flows] of this.#fenced) {
+      if (addresses.includes(address)) continue;
+      this.#fenced.delete(address);
+      void flows.then((found) => this.add(found, signal));
+    }
+
+    for (const address of addresses.filter((one) => !this.#fenced.has(one))) {
+      const listed = runTool('conntrack', ['-L', '-p', 'tcp', '-r', address], { signal });
+      this.#fenced.set(
+        address,
+        listed.then(establishedFlows, (error: unknown) => this.#warn(error)),
+      );
+    }
+  }
+
+  #warn(error: unknown): [] {
+    this.#log.warn('network.clients_not_reset', { reason: messageOf(error) });
+    return [];
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -45,7 +69,7 @@ export class StrandedClients {
       await this.#nudge(
         due.map(([flow]) => flow),
         signal,
-      ).catch((error: unknown) => this.#log.warn('network.clients_not_reset', { reason: messageOf(error) }));
+      ).catch((error: unknown) => this.#warn(error));
     }
     this.#isRunning = false;
   }
