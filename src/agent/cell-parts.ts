@@ -172,6 +172,7 @@ export interface CellParts {
   readonly engine: Engine;
   readonly images: Images;
   readonly hostPorts: HostPorts;
+  readonly hostPaths?: HostPaths | undefined;
   readonly devices: CellDevices;
   readonly network: CellNetwork;
   readonly secrets: CellSecrets;

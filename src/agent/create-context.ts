@@ -70,6 +70,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     signal,
     ...own,
     images: sharedImages(images, clock, links),
+    hostPaths: options.hostPaths,
     hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
     devices: new CellDevices({ ...options, engine }, owner),
     network: new CellNetwork({ ...options, held }),

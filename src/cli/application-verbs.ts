@@ -53,4 +53,10 @@ export const applicationVerbs = [
     group: applications,
     load: async () => (await import('./applications/down.ts')).downCommand,
   },
+  {
+    name: 'build',
+    summary: "build a Compose project's images",
+    group: applications,
+    load: async () => (await import('./applications/build-only.ts')).buildCommand,
+  },
 ] as const;

@@ -26,7 +26,12 @@ export function readPassphraseFile(cli: Cli, field: string, path: string): strin
     throw new SkepError('InvalidRequest', `${field}: ${messageOf(cause)}`, { field, cause });
   }
   // An editor adds these, and nobody would type them at a restore.
-  return oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
+  const passphrase = oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
+  if (passphrase !== passphrase.trim())
+    cli.warn(
+      `Warning: the passphrase in ${path} starts or ends with a space, which is part of the passphrase.`,
+    );
+  return passphrase;
 }
 
 /** An arrow key would become part of it unseen. */

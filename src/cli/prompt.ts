@@ -48,6 +48,16 @@ export async function confirm(cli: Cli, lines: string | readonly string[]): Prom
   throw new SkepError('Cancelled', 'nothing was changed');
 }
 
+/** Warns that a command does more than the user may expect. Only a terminal is prompted, so scripts keep working. */
+export async function confirmSurprise(
+  cli: Cli,
+  warning: string,
+  { plan }: { readonly plan?: boolean },
+): Promise<void> {
+  cli.warn(`Warning: ${warning}`);
+  if (plan !== true && mayAsk(cli)) await confirm(cli, 'Continue?');
+}
+
 /**
  * For what cannot be undone: the operator types the name, and --yes is not enough.
  * @param flag the one that agrees without a question

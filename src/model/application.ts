@@ -6,6 +6,7 @@ import { scheduleNameOf, scheduleOwner, serviceScheduleSchema } from './applicat
 import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
 import { dockerVolumePatternSchema } from './docker-volume.ts';
+import { dataDirectorySchema } from './mount.ts';
 import { backPaceSchema, rolloutAtOnceMax } from './rollout.ts';
 import { applicationRouteSchema, routeName } from './route.ts';
 import { scheduleNameSchema } from './schedule.ts';
@@ -55,6 +56,8 @@ const dependencySchema = z.strictObject({
   condition: z.enum(['started', 'healthy', 'completed']).default('started'),
   /** `true`: this service continues when the other one fails. */
   optional: z.boolean().optional(),
+  /** Restarts this service when a deployment updates the other one. */
+  restart: z.boolean().optional(),
 });
 
 const serviceSchema = z.strictObject({
@@ -88,6 +91,8 @@ const volumeSchema = z.strictObject({
   external: z.boolean().optional(),
   /** The name of a Docker volume, perhaps with `{{.Task.Slot}}`. If a cell has one and this volume is new, it is adopted where it lies. */
   adopt: dockerVolumePatternSchema.optional(),
+  /** The host directory that it replaces. A new volume is rejected while any host has data there. */
+  hostPath: dataDirectorySchema.optional(),
   /** The client fills it from this directory, once, while it is new. `digest` changes when the directory does. */
   fill: z
     .strictObject({ folder: z.string().min(1).max(4_096), digest: z.string().min(1).max(128) })
@@ -168,6 +173,14 @@ export function withNeeded(
     for (const { service } of services.find((one) => one.name === name)?.dependsOn ?? []) needed.add(service);
   return services.filter(({ name }) => needed.has(name));
 }
+
+export const withoutDependencyRestarts = (spec: ApplicationSpec): ApplicationSpec => ({
+  ...spec,
+  services: spec.services.map((service) => ({
+    ...service,
+    dependsOn: service.dependsOn.map(({ restart: _restart, ...dependency }) => dependency),
+  })),
+});
 
 /** Why the parts of an application do not fit together. Undefined: they do. */
 export function specProblem(spec: ApplicationSpec): string | undefined {

@@ -442,6 +442,26 @@ export const capabilities = {
       ),
     },
   },
+  dependencyRestarts: {
+    servers: 'dependency-restarts',
+    what: 'depends_on.restart',
+    format: 5,
+    fields: { revision: ['services.dependsOn.restart'] },
+  },
+  bindsAsVolumes: {
+    servers: 'binds-as-volumes',
+    cells: 'binds-as-volumes',
+    what: 'storing bind mounts in volumes',
+    format: 5,
+    fields: { revision: ['volumes.hostPath'] },
+  },
+  anonymousVolumes: {
+    servers: 'anonymous-volumes',
+    cells: 'anonymous-volumes',
+    what: 'tasks with their own anonymous volumes',
+    format: 5,
+    fields: { task: ['anonymousVolumes'] },
+  },
   bootOrder: { servers: 'boot-order', what: 'depends_on after a reboot', format: 1 },
   // Without the fields, an update proceeds as it does in an older release.
   portAliases: {

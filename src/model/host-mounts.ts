@@ -28,6 +28,12 @@ export const engineSockets = [
 /** Every host has these, and no application keeps its data there. */
 export const systemPath = /^\/($|(proc|sys|dev|run|tmp|etc|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
 
+const otherSystemPath =
+  /^\/((boot|s?bin|lib\d+|var\/lib\/(skep|containerd|containers|kubelet))(\/|$)|(home|root|var|var\/lib)$)|\.sock(et)?$/;
+
+export const isDataDirectory = (path: string): boolean =>
+  !systemPath.test(path) && !otherSystemPath.test(path);
+
 /** For a cell that does not say what it allows. */
 export const noHostMounts: HostMounts = {
   writable: [],

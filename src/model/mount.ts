@@ -1,5 +1,7 @@
 /** What a container mounts: a volume of its application, or a directory or file of its host. */
+
 import { z } from 'zod';
+import { isDataDirectory } from './host-mounts.ts';
 import { volumeNameSchema } from './volume.ts';
 
 const absolute = (what: string) =>
@@ -8,9 +10,17 @@ const absolute = (what: string) =>
     .max(1_024)
     .regex(/^(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u, `must be an absolute path ${what}, without ":" and ".."`);
 
+export const containerPathSchema = absolute('in the container');
+
+/** A host directory that can be replaced with a volume. */
+export const dataDirectorySchema = absolute('on the host').refine(
+  isDataDirectory,
+  'must not be a system path',
+);
+
 const placeShape = {
   /** Path inside the container. */
-  path: absolute('in the container'),
+  path: containerPathSchema,
   /** `true`: the container cannot change it. */
   readOnly: z.boolean().optional(),
 };

@@ -129,5 +129,7 @@ export const secretRequest = {
     base64: z.string(),
     /** For a secret of an application: the names of that and of its services. Logs show a value that is only a name. */
     names: z.array(z.string()).optional(),
+    /** The hostnames of that application's routes. */
+    domains: z.array(z.string()).optional(),
   }),
 };

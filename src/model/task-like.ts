@@ -35,6 +35,7 @@ export const likeChangeSchema = updatedFieldsSchema
     taskSpecSchema.pick({
       resultFile: true,
       interactive: true,
+      anonymousVolumes: true,
       timeLimitMs: true,
       completionCallbackUrl: true,
     }).shape,
@@ -85,13 +86,18 @@ export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
 }
 
 /** Where a task that runs for a service may connect to. */
-export function networkRulesOf({ service }: DesiredLrp): TaskSpec['service'] {
+export function networkRulesOf({ service }: Pick<DesiredLrp, 'service'>): TaskSpec['service'] {
   const { mayReach, egress } = service ?? {};
   return (mayReach ?? egress) && { mayReach, egress };
 }
 
 /** In an instance, the names of its service may mean that instance. In a task they must mean the service. */
-function withoutOwnNames({ guid, service, hostname, extraHosts = [] }: DesiredLrp) {
+export function withoutOwnNames({
+  guid,
+  service,
+  hostname,
+  extraHosts = [],
+}: Pick<DesiredLrp, 'guid' | 'service' | 'hostname' | 'extraHosts'>) {
   const names = [guid, service?.name ?? [], service?.aliases ?? []].flat().map((name) => name.toLowerCase());
   const others = extraHosts.filter(({ address }) => address !== 'self');
   return {

@@ -14,6 +14,7 @@ import {
   taskGuidSchema,
 } from './ids.ts';
 import { imageReferenceSchema } from './image-reference.ts';
+import { containerPathSchema } from './mount.ts';
 import { type MoveCause, moveCauseSchema } from './move-cause.ts';
 import { placementSchema } from './placement.ts';
 import { serviceSettingsSchema } from './service.ts';
@@ -50,6 +51,8 @@ const specShape = {
    * `console` role.
    */
   interactive: z.boolean().optional(),
+  /** Container paths that get a new anonymous volume, populated from the image. */
+  anonymousVolumes: z.array(containerPathSchema).max(64).optional(),
 };
 
 export const taskSpecSchema = z.strictObject({ ...specShape, image: imageReferenceSchema });

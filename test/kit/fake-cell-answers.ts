@@ -1,9 +1,5 @@
 /** What the servers of fake-cell-server.ts tell a cell about their records. */
-import {
-  type AssignedLrp,
-  type CellRequestName,
-  type CellRequestParams,
-} from '../../src/api/cells/cell-protocol.ts';
+import type { AssignedLrp, CellRequestName, CellRequestParams } from '../../src/api/cells/cell-protocol.ts';
 import type { Socket } from '../../src/base/socket.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';

@@ -5,7 +5,7 @@ import type { Status } from '../../src/api/status/status-shapes.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { wsDial } from '../../src/base/node/ws-socket.ts';
 import { type Client, createClient } from '../../src/client/client.ts';
-import { type CliResult } from './e2e-cluster.ts';
+import type { CliResult } from './e2e-cluster.ts';
 import type { Rig } from './rig.ts';
 import { settled } from './settled.ts';
 import { eventually } from './wait.ts';

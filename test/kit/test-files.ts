@@ -25,6 +25,7 @@ export const slowFiles: readonly string[] = [
   'test/contract/volumes/volume-backups',
   'test/contract/volumes/volume-copies',
   'test/e2e/applications/compose-files',
+  'test/e2e/applications/continuity',
   'test/e2e/applications/parity',
   'test/e2e/auth/absence',
   'test/e2e/bad-input',

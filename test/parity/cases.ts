@@ -21,15 +21,20 @@ export const probesOf = (name: string): string[] =>
 
 const recordFile = (name: string): string => join(casesFolder, name, 'under-compose.txt');
 
-export function recordOf(name: string): Facts {
-  const text = existsSync(recordFile(name)) ? readFileSync(recordFile(name), 'utf8') : '';
-  return Object.fromEntries([...text.matchAll(/^(.+?): ?(.*)$/gm)].map(([, fact, value]) => [fact, value]));
-}
+export const parseFacts = (text: string): Facts =>
+  Object.fromEntries([...text.matchAll(/^(.+?): ?(.*)$/gm)].map(([, fact, value]) => [fact, value]));
 
-export function writeRecord(name: string, facts: Facts): void {
-  const lines = Object.entries(facts).map(([fact, value]) => `${`${fact}: ${value}`.trimEnd()}\n`);
-  writeFileSync(recordFile(name), lines.sort().join(''));
-}
+export const formatFacts = (facts: Facts): string =>
+  Object.entries(facts)
+    .map(([fact, value]) => `${`${fact}: ${value}`.trimEnd()}\n`)
+    .sort()
+    .join('');
+
+export const recordOf = (name: string): Facts =>
+  parseFacts(existsSync(recordFile(name)) ? readFileSync(recordFile(name), 'utf8') : '');
+
+export const writeRecord = (name: string, facts: Facts): void =>
+  writeFileSync(recordFile(name), formatFacts(facts));
 
 /** Gives the hosts the images of these cases, and the first one their files in `folder`. */
 export async function install(rig: Rig, hosts: readonly string[], cases: readonly string[], folder: string) {

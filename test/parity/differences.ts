@@ -1,11 +1,11 @@
-/** All that a process in one of the cases sees differently under Skep. What Compose shows is in the record of the case. */
+/** Every deliberate difference from Compose in the cases. What Compose shows is in the record of the case. */
 
 export interface Difference {
   /** `PROBE, NAME`. */
   readonly fact: string;
   /** What it is under Skep. */
   readonly skep: string;
-  /** Words that `skep up` prints for the file. */
+  /** Words that Skep prints when the difference matters. */
   readonly finding: string;
   /** Words of docs/reference/compose.md. */
   readonly manual: string;
@@ -72,5 +72,89 @@ export const differences: readonly Difference[] = [
     skep: 'CF_INSTANCE_ADDR|CF_INSTANCE_GUID|CF_INSTANCE_INDEX|CF_INSTANCE_INTERNAL_IP|CF_INSTANCE_IP|CF_INSTANCE_PORT|CF_INSTANCE_PORTS|HOME|HOSTNAME|INSTANCE_GUID|PATH',
     finding: 'also gets the environment variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*',
     manual: '`CF_INSTANCE_*`',
+  },
+  {
+    fact: 'up_first_name, store instances',
+    skep: '0',
+    finding: 'store is treated as the name of a new application',
+    manual: 'names a new application',
+  },
+  {
+    fact: 'up_encrypted_env_file, up',
+    skep: 'fails',
+    finding: 'The file is encrypted with SOPS',
+    manual: 'still encrypted',
+  },
+  {
+    fact: 'up_detached, up',
+    skep: 'succeeds',
+    finding: '-d does not wait for the services to start',
+    manual: 'Returns once the deployment is accepted',
+  },
+  {
+    fact: 'run_current_file, without build',
+    skep: 'one',
+    finding: 'which differs from this project',
+    manual: 'Uses the deployed configuration',
+  },
+  {
+    fact: 'run_own_anonymous_volume, without build',
+    skep: '',
+    finding: 'the task shares the anonymous volume at /app',
+    manual: 'shares its anonymous volumes',
+  },
+  {
+    fact: 'run_starts_stopped_dependency, without build',
+    skep: '0',
+    finding: 'depends on services that are stopped',
+    manual: 'starts no dependencies',
+  },
+  {
+    fact: 'stop_other_file, web by default',
+    skep: '0',
+    finding: 'add --only-enabled',
+    manual: 'Cover the whole application',
+  },
+  {
+    fact: 'profiles_down, debug instances',
+    skep: '0',
+    finding: 'add --only-enabled',
+    manual: 'Cover the whole application',
+  },
+  {
+    fact: 'down_keeps_volumes, anonymous',
+    skep: 'f',
+    finding: 'reuses its anonymous volume at /scratch',
+    manual: 'Keeps anonymous volumes',
+  },
+  {
+    fact: 'ps_quiet, output',
+    skep: 'table',
+    finding: 'use -o name',
+    manual: 'only hides progress messages',
+  },
+  {
+    fact: 'logs_after_restart, lines',
+    skep: 'line-start',
+    finding: 'add --history',
+    manual: 'Shows only the current containers',
+  },
+  {
+    fact: 'logs_after_stop, lines',
+    skep: '',
+    finding: 'add --history',
+    manual: 'Shows only the current containers',
+  },
+  {
+    fact: 'cp_to_replicas, by default',
+    skep: 'text',
+    finding: 'add --all',
+    manual: 'Copies to one instance',
+  },
+  {
+    fact: 'cp_from_stopped, copy',
+    skep: 'fails',
+    finding: 'does not keep the files of a stopped container',
+    manual: 'requires a running container',
   },
 ];

@@ -25,9 +25,7 @@ export function faultsOf(
   const wrong = listed.flatMap(({ fact, skep: expected, finding }) => {
     if (compose[fact] === skep[fact]) return `${both(fact)}. The difference is gone: take it from the list`;
     if (skep[fact] !== expected) return `${both(fact)}. The list has ${shown(expected)}`;
-    return said.replace(/\s+/g, ' ').includes(finding)
-      ? []
-      : `${both(fact)}. skep up did not say: ${finding}`;
+    return said.replace(/\s+/g, ' ').includes(finding) ? [] : `${both(fact)}. Skep did not say: ${finding}`;
   });
   return [
     ...unfinished.map((probe) => `${probe} did not finish under Compose`),

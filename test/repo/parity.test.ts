@@ -1,12 +1,14 @@
 /** The list of differences from Compose fits the cases and the manual, and the comparison can fail. */
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { allCases, probesOf } from '../parity/cases.ts';
+import { commandCases } from '../parity/commands.ts';
 import { differences } from '../parity/differences.ts';
 import { faultsOf } from '../parity/judge.ts';
 
 const manual = readFileSync(new URL('../../docs/reference/compose.md', import.meta.url), 'utf8');
-const probes = allCases.flatMap(probesOf);
+const probes = [...allCases.flatMap(probesOf), ...commandCases];
 
 test('no two probes have one name', () => expect(probes).toEqual([...new Set(probes)]));
 

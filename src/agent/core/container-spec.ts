@@ -95,7 +95,11 @@ export function taskSpec(owner: SpecOwner, task: Task, attempt: string): Contain
   const names = { kind: 'task', guid: task.guid, index: 0, instanceGuid: attempt } as const;
   const env = taskEnvironment(task.env, owner.address);
   const client = task.interactive === true && { isInteractive: true };
-  return withTemplates({ ...common(owner, task, names), env, ports: [], ...client }, owner, task);
+  return withTemplates(
+    { ...common(owner, task, names), env, ports: [], anonymousVolumes: task.anonymousVolumes, ...client },
+    owner,
+    task,
+  );
 }
 
 /** Linux has no room for a longer host name. */

@@ -125,6 +125,7 @@ export interface ContainerSpec {
   readonly files?: readonly { readonly source: string; readonly target: string }[] | undefined;
   /** Volumes and directories of the host. */
   readonly mounts?: readonly ContainerMount[] | undefined;
+  readonly anonymousVolumes?: readonly string[] | undefined;
   /** Labels of the workload, beside those of Skep. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly dir: string | undefined;

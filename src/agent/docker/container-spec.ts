@@ -45,6 +45,9 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
       ...devicesLabel(spec),
     },
     ExposedPorts: Object.fromEntries(spec.ports.map((port) => [portKey(port), {}])),
+    ...(spec.anonymousVolumes && {
+      Volumes: Object.fromEntries(spec.anonymousVolumes.map((path) => [path, {}])),
+    }),
     // Applies when the engine itself stops the container, as it does at shutdown without live-restore.
     ...(identity.stopGraceMs !== undefined && { StopTimeout: Math.ceil(identity.stopGraceMs / 1_000) }),
     Healthcheck: { Test: ['NONE'] },

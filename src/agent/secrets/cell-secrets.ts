@@ -213,12 +213,12 @@ export class CellSecrets {
     for (const [at, use] of uses) {
       const { kind, name, version } = use;
       try {
-        const { base64, names } = await this.#options.links.request(
+        const { base64, names, domains } = await this.#options.links.request(
           'secret',
           { kind, name, version },
           { signal },
         );
-        values.push({ at, use, value: Buffer.from(base64, 'base64'), names });
+        values.push({ at, use, value: Buffer.from(base64, 'base64'), names, domains });
       } catch (cause) {
         if (isDefinite(cause)) throw cause;
         const hint = cause instanceof SkepError && cause.hint !== undefined ? ` (${cause.hint})` : '';

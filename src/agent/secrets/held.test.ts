@@ -53,3 +53,29 @@ test('a name stays hidden when it is a secret file, or a secret of no applicatio
   expect(shown('shop', {}, 'shop')).toBe('[secret s]');
   expect(shown('shop', { ref: 'DB' }, 'shop', { names: undefined })).toBe('[secret s]');
 });
+
+test.each([
+  ['DB_PORT', '5432', true],
+  ['TZ', 'Europe/Berlin', true],
+  ['APP_URL', 'https://shop.test', true],
+  ['DOMAIN', 'other.test', false],
+  ['PORT', 'hunter22', false],
+  ['PIN', '3000', false],
+  ['SECRET_PORT', '3000', false],
+])('%s=%s is shown in logs: %s', (ref, value, isShown) => {
+  expect(shown(value, { ref }, value, { domains: ['shop.test'] })).toBe(isShown ? value : '[secret s]');
+});
+
+test('a setting stays masked if a secret has the same value', () => {
+  const dataDir = mkdtempSync('/dev/shm/skep-test-');
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const held = new HeldSecrets(secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir }), 'c');
+  const values = ['PORT', 'PIN'].map((ref, at) => ({
+    at,
+    value: Buffer.from('3000'),
+    names: [],
+    use: { kind: 'secret' as const, name: ref, ref },
+  }));
+  held.fill(values, {}, undefined);
+  expect(held.hider()('port 3000')).toBe('port [secret PIN]');
+});

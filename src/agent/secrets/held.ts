@@ -2,6 +2,7 @@
  * The secrets and files of one container and its sidecars. Each value is a file, named by its place in the list of uses. A note beside
  * them tells the next agent what they are.
  */
+
 import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
@@ -10,6 +11,7 @@ import { fillReferences } from '../../model/references.ts';
 import { type KnownUse, pathOf, secretText } from '../../model/secret-use.ts';
 import type { ContainerSpec } from '../core/container.ts';
 import { type Hidden, type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from './core/hide-secrets.ts';
+import { isPlainSetting } from './core/plain-settings.ts';
 import type { FileAccess, SecretDirectory } from './directory.ts';
 
 const noteSchema = z.object({
@@ -42,6 +44,8 @@ export interface Fetched {
   readonly value: Uint8Array;
   /** For a secret of an application: the names of that and of its services. */
   readonly names?: readonly string[] | undefined;
+  /** The hostnames of that application's routes. */
+  readonly domains?: readonly string[] | undefined;
   /** What is in it, if it is a directory. */
   readonly entries?: readonly DirectoryEntry[] | undefined;
 }
@@ -105,7 +109,7 @@ export class HeldSecrets {
   fill(values: readonly Fetched[], work: Work, stamp: string | undefined): void {
     for (const one of values) this.#write(one);
     const hidden = values
-      .filter((one) => one.use.kind === 'secret' && !isOnlyAName(one, work))
+      .filter((one) => one.use.kind === 'secret' && !isHarmless(one, work))
       .map(({ at, use: { name, ref } }) => ({ file: `${at}`, name, isRef: ref !== undefined }));
     const names = [...new Set(values.flatMap((one) => one.names ?? []))];
     this.#save({ hidden, names, stamp, firstStamp: stamp, owed: [] });
@@ -223,9 +227,15 @@ export class HeldSecrets {
 const signalOf = ({ signal, sidecar }: KnownUse): string[] =>
   signal === undefined ? [] : [sidecar === undefined ? signal : `${signal} ${sidecar}`];
 
-/** `POSTGRES_DB=shop` of the application `shop`. Its mask would spoil the log, and tell every reader the value. */
-const isOnlyAName = ({ use: { ref }, value, names = [] }: Fetched, work: Work): boolean =>
-  ref !== undefined && names.includes(Buffer.from(value).toString()) && !isPasswordRef(ref, work);
+/**
+ * An ordinary setting from the application's files, or a name as in `POSTGRES_DB=shop`. Masking it would spoil the log.
+ * If another secret of the instance has the same value, that one still masks it.
+ */
+function isHarmless({ use: { ref }, value, names, domains = [] }: Fetched, work: Work): boolean {
+  if (ref === undefined || names === undefined) return false;
+  const text = Buffer.from(value).toString();
+  return (names.includes(text) || isPlainSetting(ref, text, domains)) && !isPasswordRef(ref, work);
+}
 
 /** Without an owner everybody in the container may read it, because many programs give up root. */
 function accessOf({ uid, gid, mode }: KnownUse): FileAccess {

@@ -9,6 +9,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { Foreign, ForeignVolume } from '../foreign.ts';
 import type { SetLabel } from './core/set-label.ts';
+import { usedPaths } from './host-directories.ts';
 import { MountWait } from './mount-wait.ts';
 import { onDisk } from './open.ts';
 
@@ -31,6 +32,8 @@ export class AdoptedVolumes {
   }
 
   async answer(ask: ForeignAsk, signal: AbortSignal): Promise<unknown> {
+    if (ask.action === 'usedPaths') return await usedPaths(this.#cell().hostPaths, ask.paths);
+
     const foreign = this.#foreign;
     if (foreign === undefined) {
       if (ask.action === 'survey') return { hostname: '', volumes: [] };

@@ -22,6 +22,8 @@ const requestShape = {
   to: revisionNumberSchema.optional(),
   /** Deploys only these services and their dependencies, without removing anything. */
   only: serviceNames.min(1).optional(),
+  /** With `only`, leaves the dependencies unchanged too. */
+  noDeps: z.boolean().optional(),
   /** Services to leave unchanged even though they are missing from `spec`. */
   keep: serviceNames.optional(),
   /** Resolves image tags again. By default, services keep their pinned images. */

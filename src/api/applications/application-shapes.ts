@@ -25,6 +25,8 @@ export const applicationRowSchema = z.object({
   ...healthShape,
   /** `failed`: the last `up` or `rollback` failed. */
   state: z.enum(['up', 'changing', 'failed', 'stopping', 'down']),
+  /** Set if no service has instances left to run, as after `skep stop`. */
+  isStopped: z.boolean().optional(),
   revision: z.number().int(),
   /** When somebody last changed it, in ms since 1970. */
   at: z.number(),
@@ -92,6 +94,8 @@ export const applicationViewSchema = applicationRowSchema.extend({
       from: z.string(),
       to: z.string(),
       port: z.number().int().optional(),
+      /** For `depends`, whether `from` restarts together with `to`. */
+      restart: z.boolean().optional(),
     }),
   ),
   /** The last `up`, `rollback` or `down`. Here `text` also says what a step does or waits for. */

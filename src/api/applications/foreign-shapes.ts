@@ -1,8 +1,10 @@
 /** What a cell says about Docker's own volumes, and about the containers that Skep has not started. */
+
 import { z } from 'zod';
 import { applicationLimits } from '../../model/application-names.ts';
 import { dockerVolumePatternSchema } from '../../model/docker-volume.ts';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
+import { dataDirectorySchema } from '../../model/mount.ts';
 import { drawnIdSchema, volumeNameSchema } from '../../model/volume.ts';
 
 const engineIdSchema = z.string().regex(/^[a-z0-9]{12,64}$/, 'must be a container engine ID');
@@ -71,6 +73,11 @@ export const foreignAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('survey'), ...surveyRequestShape, isMeasured: z.boolean() }),
   /** Answers with the set that the Docker volume is afterwards. */
   z.object({ action: z.literal('adopt'), volume: volumeNameSchema, set: adoptedSetSchema }),
+  /** Responds with those of the host paths that hold data. */
+  z.object({
+    action: z.literal('usedPaths'),
+    paths: z.array(dataDirectorySchema).max(applicationLimits.volumes),
+  }),
   z.object({ action: z.literal('secret'), ...swarmSecretShape }),
 ]);
 export type ForeignAsk = z.infer<typeof foreignAskSchema>;

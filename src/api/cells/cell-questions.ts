@@ -138,6 +138,11 @@ export const cellQuestions = {
     request: (wanted: ActionFields<ForeignAsk, 'survey'>) => aboutForeign({ action: 'survey', ...wanted }),
     answer: engineSurveySchema,
   },
+  usedPaths: {
+    request: (wanted: ActionFields<ForeignAsk, 'usedPaths'>) =>
+      aboutForeign({ action: 'usedPaths', ...wanted }),
+    answer: z.array(z.string()),
+  },
   adoptVolume: {
     request: (wanted: ActionFields<ForeignAsk, 'adopt'>) => aboutForeign({ action: 'adopt', ...wanted }),
     answer: adoptedSetSchema,

@@ -86,7 +86,7 @@ export const backupAskSchema = z.discriminatedUnion('action', [
   /** Fills the set, and leaves it incomplete. So the cell deletes it by itself if the job never resumes. */
   z.object({ action: z.literal('fetchBackup'), set, repository, backupId: backupIdSchema, joined }),
   /** The same from the frames of `stdin`, which end with `endInput`. */
-  z.object({ action: z.literal('import'), set }),
+  z.object({ action: z.literal('import'), set, hostPath: z.string().optional() }),
   /** Marks the set as complete, if no container here uses the volume. With `mustBeWhole`, only if it lacks nothing. */
   z.object({ action: z.literal('completeSet'), set, joined, mustBeWhole: z.boolean().optional() }),
   /** Answers `measuredSchema`. */

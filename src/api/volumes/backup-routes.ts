@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
+import { dataDirectorySchema } from '../../model/mount.ts';
 import {
   backupIdSchema,
   backupKeysSchema,
@@ -111,6 +112,8 @@ export const importQuerySchema = z.strictObject({
   cell: z.string().max(256).optional(),
   /** `true`: refuse with `ResourceExists` when the volume holds data already. */
   ifNew: z.stringbool().default(false),
+  /** Copies this directory of the host `cell` instead of reading an archive. Requires the admin role. */
+  hostPath: dataDirectorySchema.optional(),
   /** As for a restore. */
   allowMissing: z.stringbool().optional(),
 });

@@ -92,8 +92,22 @@ export async function planAndApply(
   return await followApply(cli, name, id, { ...wait, reloading });
 }
 
-const fetchPlan = (cli: Cli, name: string, body: ApplyRequest): Promise<ApplicationPlan> =>
-  askPlan(cli, (limits) => cli.client.call('planApplication', { params: { name }, body }, limits));
+const busyRetries = 30;
+const busyPauseMs = 1_000;
+
+/** A server computes one plan at a time, so concurrent deployments take turns. */
+export async function fetchPlan(cli: Cli, name: string, body: ApplyRequest): Promise<ApplicationPlan> {
+  for (let retries = 0; ; retries++) {
+    try {
+      return await askPlan(cli, (limits) =>
+        cli.client.call('planApplication', { params: { name }, body }, limits),
+      );
+    } catch (error) {
+      if (!(error instanceof SkepError) || error.code !== 'Busy' || retries === busyRetries) throw error;
+      await cli.io.clock.sleep(busyPauseMs, cli.signal);
+    }
+  }
+}
 
 function formatPlan(
   { paint }: Cli,
@@ -131,7 +145,7 @@ const touchedBy = ({ spec, only }: ApplyRequest) => only ?? spec?.services.map((
 
 async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {
   refuseUnknownWaiver(error);
-  if (error instanceof SkepError && (error.field === 'only' || error.field === 'keep'))
+  if (error instanceof SkepError && ['only', 'keep', 'noDeps'].includes(error.field ?? ''))
     throw new SkepError(
       'Unavailable',
       "the server is running an older Skep version that cannot update a subset of an application's services",

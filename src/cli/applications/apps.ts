@@ -4,7 +4,7 @@ import type { ApplicationRow, ApplicationServiceView } from '../../api/applicati
 import { commitCell, followLines } from '../../api/follow/follow-text.ts';
 import { sidecarCounts } from '../../api/lrps/sidecar-text.ts';
 import { someOf } from '../../base/core/text.ts';
-import { type ProcessGuid } from '../../model/ids.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
@@ -48,8 +48,11 @@ const rowColumns = (now: number, hasCommits: boolean): Column<ApplicationRow>[] 
   { title: 'NAME', cell: ({ name }) => name },
   {
     title: 'STATE',
-    cell: ({ state, health }) =>
-      state === 'up' && (health === 'bad' || health === 'warn') ? 'unhealthy' : state,
+    cell({ state, health, isStopped }) {
+      if (state !== 'up') return state;
+      if (isStopped) return 'stopped';
+      return health === 'bad' || health === 'warn' ? 'unhealthy' : state;
+    },
   },
   { title: 'READY', align: 'right', cell: readyText },
   { title: 'REVISION', align: 'right', cell: ({ revision }) => String(revision) },

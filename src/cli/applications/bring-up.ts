@@ -4,16 +4,17 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import { SkepError } from '../../base/core/errors.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { some } from '../../compose/translate/spot.ts';
-import type { ApplicationSpec } from '../../model/application.ts';
+import { type ApplicationSpec, withoutDependencyRestarts } from '../../model/application.ts';
 import { heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { confirmSurprise } from '../prompt.ts';
 import { type RehearseFlags, rehearseRequest } from '../rehearsals/rehearse.ts';
 import { type SnapshotFlag, waiverOf } from '../updates/snapshot-flag.ts';
-import { type ApplyFlags, type DeployHooks, planAndApply } from './apply.ts';
+import { type ApplyFlags, type DeployHooks, fetchPlan, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
 import { printFindings } from './check.ts';
@@ -21,12 +22,15 @@ import { fillVolumes, refuseUnknownRefill } from './fill.ts';
 import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
 import { defaultLines, missingSettings } from './plan-end.ts';
+import { findRenewals, renewVolumes, withRenewals } from './renew.ts';
 import { takeOver } from './take-over.ts';
 import { type Move, warnOfOld } from './take-over-facts.ts';
 
 export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
   readonly rehearse?: boolean;
   readonly pull?: boolean;
+  readonly deps?: boolean | undefined;
+  readonly renewAnonVolumes?: boolean;
   readonly adopt?: readonly string[];
   readonly empty?: readonly string[];
   readonly refill?: readonly string[];
@@ -52,11 +56,14 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
   refuseUnknownRefill(uploads, refill);
   const adopt = parseAdoptFlags(flags.adopt);
 
+  if (project.remark !== undefined) await confirmSurprise(cli, project.remark, flags);
+
   // Build the images, and assemble the request.
   const keep = only === undefined ? await keptByProfile(cli, reading) : undefined;
   const { spec, warnings, missing } = await buildImages(cli, selected, flags, project.builds);
   const empty = flags.empty?.map((name) => volumeNamed(name, reading, spec));
-  const request = { spec, only, keep, pull: flags.pull, refill, adopt, empty, ...waiverOf(flags) };
+  const noDeps = (only !== undefined && flags.deps === false) || undefined;
+  const request = { spec, only, noDeps, keep, pull: flags.pull, refill, adopt, empty, ...waiverOf(flags) };
 
   if (flags.rehearse === true) {
     for (const warning of warnings) cli.warn(`Warning: ${warning}`);
@@ -65,9 +72,12 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
 
   // Builds, uploads and backup settings are the client's work, so the server's plan does not include them.
   const backups = await dueBackups(cli, spec.name, selected.backups);
+  const renewals = flags.renewAnonVolumes ? await findRenewals(cli, spec, only) : [];
   const hooks: DeployHooks = {
-    amend: (plan) => withBackups(withBuilds(plan, warnings, missing), backups),
+    isReplanned: renewals.length > 0,
+    amend: (plan) => withRenewals(withBackups(withBuilds(plan, warnings, missing), backups), renewals),
     async onConfirmed(plan) {
+      await renewVolumes(cli, spec.name, renewals);
       // Listing a volume in `refill` makes the server record which version of the directory it holds.
       for (const name of await fillVolumes(cli, uploads, plan)) if (!refill.includes(name)) refill.push(name);
     },
@@ -80,7 +90,19 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
       throw withNetworkLine(error, reading, spec);
     },
   );
+  if (code === exitCodes.done && flags.detach && !flags.plan)
+    cli.note('Unlike in Compose, -d does not wait for the services to start. To wait for them, add --wait.');
   return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
+}
+
+/** The fields in which a service's configuration and sources differ from what is deployed. Builds nothing. */
+export async function undeployedChanges(cli: Cli, project: Loaded, service: string): Promise<string[]> {
+  const { spec } = await buildImages(cli, selectServices(project), { plan: true }, project.builds);
+  const plan = await fetchPlan(cli, spec.name, { spec, only: [service], noDeps: true });
+  const { action, differences = [] } = plan.services.find(({ name }) => name === service) ?? {};
+  return action === 'update'
+    ? differences.map(({ field }) => field).filter((field) => field !== 'instances')
+    : [];
 }
 
 /** Deploys the application, or migrates it from Swarm or Compose. Retries without the fields that an older server rejects. */
@@ -96,6 +118,10 @@ async function deploy(cli: Cli, deployment: Move): Promise<number> {
   try {
     return await send(request.spec);
   } catch (error) {
+    if (error instanceof SkepError && /\.dependsOn\.\d+\.restart$/.test(error.field ?? '')) {
+      cli.warn('Warning: depends_on.restart is ignored until the server is upgraded');
+      return await send(withoutDependencyRestarts(request.spec));
+    }
     if (!isFromOlderServer(error)) throw error;
     cli.warn(`Warning: ${heldBackText('the server')}`);
     return await send(withoutDockerDefaults(request.spec));
@@ -119,7 +145,7 @@ function withBuilds(
 }
 
 /** With `skep up SERVICE...`, drops the builds, uploads and backup settings of all other services. */
-function selectServices(loaded: Loaded): Loaded {
+export function selectServices(loaded: Loaded): Loaded {
   const { only, builds, fills, backups = [] } = loaded;
   if (only === undefined) return loaded;
   const mounted = only.flatMap(({ lrp }) => volumeMounts(lrp).map(({ volume }) => volume));
@@ -130,8 +156,9 @@ function selectServices(loaded: Loaded): Loaded {
   return {
     ...loaded,
     builds: builds.filter(
-      ({ service, image }) =>
-        containers.some(({ name }) => name === service) || named.includes(fullImageName(image)),
+      ({ service, tags }) =>
+        containers.some(({ name }) => name === service) ||
+        tags.some((tag) => named.includes(fullImageName(tag))),
     ),
     fills: fills.filter(({ volume }) => mounted.includes(volume)),
     backups: backups.filter(({ volume }) => mounted.includes(volume)),

@@ -10,7 +10,7 @@ import {
   dockerPlatform,
 } from '../../compose/translate/build-platform.ts';
 import type { Build } from '../../compose/translate/builds.ts';
-import { type ApplicationService, type ApplicationSpec } from '../../model/application.ts';
+import type { ApplicationService, ApplicationSpec } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
@@ -29,6 +29,8 @@ interface BuildFlags {
   /** Nothing is built or sent. */
   readonly plan?: boolean;
   readonly pull?: boolean;
+  /** `false` rebuilds without Docker's cache. */
+  readonly cache?: boolean;
   readonly rehearse?: boolean;
 }
 
@@ -103,7 +105,7 @@ export async function buildImages(
     );
     const built = { image: await provide(site, build, platform, ran?.image), arch };
     byService.set(name, built);
-    byImage.set(fullImageName(build.image), built);
+    for (const tag of build.tags) byImage.set(fullImageName(tag), built);
   }
   const services = spec.services.map((one) => ({
     ...one,
@@ -154,7 +156,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   const inputs = await inputsOf(site, build);
   let name = nameOf(inputs.hash);
   let pushed = await pushedAs(cli, name);
-  if (pushed?.isOnCells !== true || inputs.isAlwaysBuilt || site.pull === true) {
+  if (pushed?.isOnCells !== true || inputs.isAlwaysBuilt || site.pull === true || site.cache === false) {
     if (site.plan === true) {
       if (pushed?.isOnCells === false) site.missing.add(name);
       for (const one of [...inputs.bases, build])
@@ -189,7 +191,8 @@ async function make(site: Site, build: Build, inputs: Inputs, platform: string |
     // Docker would ask a registry for that base too, and fail.
     const pull = site.pull === true && !hasLocalBase;
     const named = site.rehearse ? await forRehearsal(site.cli, one, bases) : one;
-    await (one.command ? runBuildCommand : runBuild)(site.cli, named, {
+    const uncached = site.cache === false ? { ...named, args: ['--no-cache', ...named.args] } : named;
+    await (one.command ? runBuildCommand : runBuild)(site.cli, uncached, {
       folder: site.folder,
       platform,
       pull,

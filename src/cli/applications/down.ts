@@ -1,29 +1,31 @@
 /** `skep down`: removes the services and routes of an application. */
 
-import { type ApplicationView } from '../../api/applications/application-shapes.ts';
+import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { plural } from '../../base/core/text.ts';
+import { plural, someOf } from '../../base/core/text.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import { edgeInForce } from '../in-force.ts';
 import type { Host } from '../io.ts';
+import { listTasks } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellLostSchedules } from '../schedules/of-application.ts';
 import { tellImageData } from '../volumes/image-data.ts';
-import type { ApplyFlags } from './apply.ts';
-import { applicationIfAny, findApplication } from './find.ts';
+import { type ApplyFlags, planAndApply } from './apply.ts';
+import { applicationIfAny, findApplication, ifAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs, withFollowFlags } from './follow-flags.ts';
 import { applicationHere, requireApplicationHere } from './here.ts';
+import { limitScope, type ScopeFlag, scopeOption } from './project-scope.ts';
 
-interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'> {
+interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'>, ScopeFlag {
+  readonly removeOrphans?: boolean;
   readonly forget?: boolean;
-  readonly plan?: boolean;
 }
 
 const manual = `
@@ -41,7 +43,8 @@ export function downCommand(host: Host): Command {
     .summary("remove an application's services, keeping its volumes")
     .description("Removes an application's services and routes.")
     .argument('[name]', 'application name (default: the one in the current directory)')
-    .addOption(new Option('--remove-orphans').hideHelp())
+    .option('--remove-orphans', "also cancel the application's unfinished tasks")
+    .addOption(scopeOption().conflicts(['forget', 'removeOrphans']))
     .option('--plan', 'preview what would be removed; exit with 11 if there are changes, or 0 if not')
     .option('--forget', "also delete the application's history, secrets and files");
   withFollowFlags(command)
@@ -63,12 +66,13 @@ async function nameOf(cli: Cli, name = '.'): Promise<string> {
   });
 }
 
-async function takeDown(
-  cli: Cli,
-  name: string,
-  { plan, forget = false, detach = false, timeout = applyTimeoutMs }: Flags,
-): Promise<number> {
+async function takeDown(cli: Cli, name: string, flags: Flags): Promise<number> {
+  const { plan, forget = false, detach = false, timeout = applyTimeoutMs, removeOrphans = false } = flags;
   const view = await findApplication(cli, name);
+  const scope = removeOrphans ? view : await limitScope(cli, view, 'down', flags);
+  if (scope.services.length < view.services.length) return await removeServices(cli, view, scope, flags);
+
+  const tasks = await tasksToCancel(cli, name, removeOrphans);
   const { state, services, wanted, volumes, addresses, follow } = view;
   const runs = `${plural(services.length, 'service')} with ${plural(wanted, 'instance')}`;
   await tellImageData(cli, { domain: name }, { container: leavesText });
@@ -83,6 +87,8 @@ async function takeDown(
   if (state !== 'down')
     await confirm(cli, `Take down ${name} (${runs})${forget ? ' and delete its history and secrets' : ''}?`);
   else if (forget) await confirm(cli, `Delete the history and secrets for ${name}?`);
+
+  for (const guid of tasks) await cancelTask(cli, guid);
   const { rows } = await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal });
   const hasRoutes = rows.some((route) => addresses.includes(route.name));
   const request = { params: { name }, query: { forget: String(forget) } };
@@ -94,6 +100,46 @@ async function takeDown(
   if (code === exitCodes.done && names.length > 0)
     cli.note(`Volumes kept: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);
   return code === exitCodes.done && hasRoutes && !detach ? await edgeInForce(cli, { revokes: true }) : code;
+}
+
+/** Without `--remove-orphans`, it only names the unfinished tasks. */
+async function tasksToCancel(cli: Cli, name: string, removeOrphans: boolean): Promise<string[]> {
+  const guids = (await listTasks(cli))
+    .filter(
+      ({ domain, state, inside }) =>
+        domain === name && !inside && (state === 'PENDING' || state === 'RUNNING'),
+    )
+    .map(({ guid }) => guid);
+  if (guids.length === 0) return [];
+
+  if (removeOrphans) cli.note(`These tasks will be cancelled: ${someOf(guids, 10)}`);
+  else
+    cli.warn(`Warning: these tasks keep running: ${someOf(guids, 10)}. To cancel them, add --remove-orphans`);
+  return removeOrphans ? guids : [];
+}
+
+async function cancelTask(cli: Cli, guid: string): Promise<void> {
+  await ifAny(cli.client.call('cancelTask', { params: { guid } }, cli)).catch((error: unknown) => {
+    // The task may have finished in the meantime.
+    if (!(error instanceof SkepError) || error.code !== 'InvalidStateTransition') throw error;
+  });
+}
+
+/** Deploys a revision without the services in `scope`, and leaves the others unchanged. */
+async function removeServices(
+  cli: Cli,
+  { name, services }: ApplicationView,
+  scope: ApplicationView,
+  flags: Flags,
+): Promise<number> {
+  const { spec } = await cli.client.call('getApplicationSpec', { params: { name }, query: {} }, cli);
+  const keep = services.filter((one) => !scope.services.includes(one)).map((one) => one.name);
+  return await planAndApply(
+    cli,
+    name,
+    { spec: { name, services: [], middlewares: spec.middlewares }, keep },
+    flags,
+  );
 }
 
 async function printPlan(cli: Cli, view: ApplicationView, forget: boolean): Promise<number> {

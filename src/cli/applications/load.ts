@@ -1,4 +1,5 @@
 /** Finds and loads Compose files, and turns them into an application. */
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { SkepError } from '../../base/core/errors.ts';
 import { decodeText } from '../../base/read-text.ts';
@@ -14,7 +15,7 @@ import type { Disk } from '../../compose/translate/disk.ts';
 import { type Translation, translate, withoutStored } from '../../compose/translate/translate.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
-import { type Command } from '../command.ts';
+import type { Command } from '../command.ts';
 import { collect } from '../lrps/spec-flags.ts';
 import { loadDisk } from './disk.ts';
 import { ifAny } from './find.ts';
@@ -31,6 +32,9 @@ export interface FileOptions {
   readonly projectName?: string | undefined;
   /** Only these change, with what they depend on. */
   readonly services?: readonly string[];
+  /** `false` leaves their dependencies unchanged. */
+  readonly deps?: boolean | undefined;
+  readonly projectDirectory?: string | undefined;
   /** The text of the file `-`. Absent: it comes from standard input. */
   readonly input?: string | undefined;
   /** `true`: no cluster is asked. */
@@ -42,6 +46,8 @@ export interface Loaded extends Translation {
   readonly reading?: Reading;
   /** The services that are to change. Absent: all. */
   readonly only?: readonly ApplicationService[];
+  /** Explains how an ambiguous name was interpreted. */
+  readonly remark?: string | undefined;
   /** The directories of this machine from which new volumes are filled. */
   readonly fills: readonly { readonly volume: string; readonly path: string }[];
 }
@@ -59,15 +65,40 @@ export const withFileOptions = (command: Command): Command =>
       collect,
     )
     .option('--env-file <file>', 'read variables from this file instead of .env (repeatable)', collect)
-    .option('--profile <name>', 'enable a Compose profile (repeatable)', collect);
+    .option('--profile <name>', 'enable a Compose profile (repeatable)', collect)
+    .option(
+      '--project-directory <path>',
+      "base directory for relative paths and .env (default: the first file's directory)",
+    );
+
+/** Adds the flags before the command. They are Compose's, so all arguments are then services. */
+export function withProjectFlags<T extends FileOptions>({ project }: Pick<Cli, 'project'>, flags: T): T {
+  if (project === undefined) return flags;
+  const all = (first: readonly string[], later: readonly string[] = []) =>
+    first.length + later.length === 0 ? undefined : [...first, ...later];
+  return {
+    ...flags,
+    file: all(project.files, flags.file),
+    envFile: all(project.envFiles, flags.envFile),
+    profile: all(project.profiles, flags.profile),
+    projectDirectory: flags.projectDirectory ?? project.directory,
+    projectName: flags.projectName || project.name || '',
+  };
+}
 
 export async function loadApplication(cli: Surroundings, options: FileOptions): Promise<Loaded> {
   const { signal, io } = cli;
+  if (options.projectDirectory !== undefined && !existsSync(`${options.projectDirectory}/.`))
+    throw new SkepError(
+      'InvalidRequest',
+      `--project-directory: ${options.projectDirectory} is not a directory`,
+    );
+
   // A pipe can be read only once.
   const texts = new Map<string, string | undefined>();
   const textOf = (path: string) => (texts.has(path) ? texts : texts.set(path, textAt(path))).get(path);
   const given = { read: textOf, shell: io.env, envFiles: options.envFile };
-  const choice = options.file === undefined ? chosen(given, options.name) : undefined;
+  const choice = options.file === undefined ? chosen(given, options) : undefined;
   if (choice?.refusals.length) return { findings: choice.refusals, builds: [], fills: [] };
   if (choice !== undefined) cli.note?.(choiceText(choice));
   const files = options.file ?? choice?.files ?? [];
@@ -81,7 +112,9 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
       files: sorted.compose,
       isChosen: choice !== undefined,
       profiles: options.profile,
-      folderName: directoryNameOf(sorted.compose),
+      noDeps: options.deps === false,
+      directory: options.projectDirectory,
+      folderName: directoryNameOf(sorted.compose, options.projectDirectory),
     });
   const { name, services = [], projectName } = options;
   const client = options.check ? undefined : cli.client;
@@ -94,12 +127,12 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
     if (reading !== undefined) meant = await meantBy({ client, signal }, reading, name, services);
   }
   refuseOddName(meant.name);
-  if (meant.remark !== undefined) cli.note?.(meant.remark);
   const read = readAs(meant);
   if (read.reading === undefined) return { findings: read.findings, builds: [], fills: [] };
   const loaded = await translated({ client, signal, io }, read.reading, read.findings, sorted);
-  const only = loaded.spec && meant.services.length > 0 && chosenServices(loaded.spec, meant.services);
-  return { ...loaded, ...(only && { only }) };
+  const only =
+    loaded.spec && meant.services.length > 0 && chosenServices(loaded.spec, meant.services, options.deps);
+  return { ...loaded, remark: meant.remark, ...(only && { only }) };
 }
 
 async function translated(
@@ -174,11 +207,14 @@ function inOrder(findings: readonly Finding[]): Finding[] {
   return findings.toSorted((a, b) => files.indexOf(a.file) - files.indexOf(b.file) || a.line - b.line);
 }
 
-function chosen(given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>, name: string | undefined): Choice {
-  const choice = filesHere(given);
+function chosen(
+  given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>,
+  { name, projectDirectory }: FileOptions,
+): Choice {
+  const choice = filesHere(given, projectDirectory);
   if (choice.files.length + choice.refusals.length > 0) return choice;
   refuseOddName(name);
-  const message = 'no compose.yaml or docker-compose.yml found in this directory or any parent';
+  const message = `no compose.yaml or docker-compose.yml found in ${projectDirectory ?? 'this directory or any parent'}`;
   throw new SkepError('InvalidRequest', message, { hint: 'specify a file: -f docker-stack.yml' });
 }
 

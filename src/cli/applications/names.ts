@@ -55,10 +55,15 @@ export function refuseOddName(name: string | undefined): void {
 }
 
 /** The named services, and those that they depend on. */
-export function chosenServices({ name, services }: ApplicationSpec, typed: readonly string[]) {
+export function chosenServices(
+  { name, services }: ApplicationSpec,
+  typed: readonly string[],
+  withDeps = true,
+) {
   const names = services.flatMap(serviceNamesOf);
   const unknown = typed.find((one) => !names.includes(one));
   const meant = services.filter((one) => serviceNamesOf(one).some((own) => typed.includes(own)));
+  if (unknown === undefined && !withDeps) return meant;
   if (unknown === undefined)
     return withNeeded(
       services,

@@ -1,20 +1,26 @@
 /** The last lines of the plan of a Compose file, and of `skep up --check`. */
+import { someOf } from '../../base/core/text.ts';
 import type { Project } from '../../compose/read/project.ts';
 import { cellSettingLines } from '../../compose/translate/cell-settings.ts';
 import { hasNoPolicy } from '../../compose/translate/deploy.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellPresence } from '../../model/cell.ts';
+import { isDataDirectory, isWithin } from '../../model/host-mounts.ts';
+import { allMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 
 /** The defaults that differ from Compose on purpose. */
-export function defaultLines(project: Project, { services }: ApplicationSpec): string[] {
+export function defaultLines(project: Project, spec: ApplicationSpec): string[] {
+  const { services } = spec;
   const isRestarted = services.some(
     ({ name, lrp }) => lrp.completes === 'may' && !lrp.noRestart && hasNoPolicy(project.services[name] ?? {}),
   );
   const ofSwarm = services.filter(
     ({ name, lrp }) => lrp.completes === undefined && hasNoPolicy(project.services[name] ?? {}),
   );
+  const swarmNames = ofSwarm.map(({ name }) => name);
   return [
+    ...bindMountLines(spec),
     services.length > 1 &&
       'Unlike Compose, Skep blocks traffic between services on undeclared ports. To declare a port, add "expose: [PORT]" to the service',
     isRestarted &&
@@ -22,13 +28,37 @@ export function defaultLines(project: Project, { services }: ApplicationSpec): s
     services.some(({ lrp }) => lrp.noRestart) &&
       'Unlike Compose, Skep restarts a service with restart: "no" if its host fails or reboots. To run it at most once: deploy: {mode: replicated-job}',
     ofSwarm.length > 0 &&
-      'Unlike Compose, Skep restarts a service with "deploy" even after exit status 0. To disable this: restart: on-failure',
+      `Unlike Compose, Skep restarts a service with "deploy" even after exit status 0 (${someOf(swarmNames, 5)}). To disable this: restart: on-failure`,
     services.some(({ lrp }) => !lrp.noRestart) &&
       'Unlike Compose, Skep creates a new container on every restart. To keep files, store them in a volume',
     services.length > 1 &&
       "A service's address routes only to healthy instances, does not respond to ping, and may hide the client's IP.",
     'Each container also gets the environment variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*.',
   ].filter((line) => line !== false);
+}
+
+const fileName = /[^./]\.(?!d$)[a-z]\w{0,5}$/;
+
+/** Suggests volumes for the host directories that services write to. */
+function bindMountLines({ services, volumes }: ApplicationSpec): string[] {
+  const binds = services
+    .flatMap(({ lrp }) => (lrp.everyCell ? [] : allMounts(lrp)))
+    .filter((one) => one.kind === 'host');
+  const directories = binds.filter(({ source }) => isDataDirectory(source) && !fileName.test(source));
+  const written = directories
+    .map(({ source }) => source)
+    .filter((path) => directories.some(({ source, readOnly }) => !readOnly && isWithin(source, path)));
+  const paths = [...new Set(written)].filter(
+    (path) => !written.some((one) => one !== path && isWithin(path, one)),
+  );
+  if (paths.length === 0) return [];
+
+  const list = [...volumes.flatMap(({ hostPath }) => hostPath ?? []), ...paths].map((path) =>
+    /^[\w./-]+$/.test(path) ? path : JSON.stringify(path),
+  );
+  return [
+    `Skep cannot back up, move or fail over bind mounts. To store their data in volumes, add this top-level key: x-skep: {bindsAsVolumes: [${list.join(', ')}]}`,
+  ];
 }
 
 export const settingLines = (

@@ -4,30 +4,62 @@ import { basename, dirname, resolve } from 'node:path';
 import { errnoOf } from '../../base/core/errno.ts';
 import { readText } from '../../base/read-text.ts';
 import { type Choice, type Choosing, chooseFiles } from '../../compose/read/choose-files.ts';
-import { readProjectName } from '../../compose/read/read-project.ts';
-import { maxFileBytes } from '../../compose/read/reading.ts';
+import { readProjectName, readServiceNames, readVariable } from '../../compose/read/read-project.ts';
+import { maxFileBytes, type ReadRequest } from '../../compose/read/reading.ts';
 import type { ProjectFlags } from '../core/compose-words.ts';
 import type { Io } from '../io.ts';
 import { directoriesUp } from './directories.ts';
 
-export const filesHere = (given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>): Choice =>
-  chooseFiles({ ...given, directories: directoriesUp(), exists: existsSync });
+export const filesHere = (given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>, directory?: string): Choice =>
+  chooseFiles({
+    ...given,
+    directories: directory === undefined ? directoriesUp() : [directory],
+    exists: existsSync,
+  });
 
-export const directoryNameOf = (files: readonly string[]): string =>
-  basename(resolve(dirname(files[0] ?? '')));
+export const directoryNameOf = (files: readonly string[], directory?: string): string =>
+  basename(resolve(directory ?? dirname(files[0] ?? '')));
 
 /** Undefined: there is no file, or one of them cannot be read. */
 export function projectNameHere(shell: Io['env'], flags: ProjectFlags | undefined): string | undefined {
   const named = flags?.name || shell['COMPOSE_PROJECT_NAME'];
   if (named) return named.toLowerCase();
+  const request = requestHere(shell, flags);
+  return request && readProjectName(request);
+}
+
+export function serviceNamesHere(shell: Io['env'], flags: ProjectFlags | undefined) {
+  const request = requestHere(shell, flags);
+  return request && readServiceNames(request);
+}
+
+export function variableHere(
+  shell: Io['env'],
+  flags: ProjectFlags | undefined,
+  name: string,
+): string | undefined {
+  const request = requestHere(shell, flags);
+  return request && readVariable(request, name);
+}
+
+function requestHere(shell: Io['env'], flags: ProjectFlags | undefined): ReadRequest | undefined {
+  const { name, profiles, directory } = flags ?? {};
   // A pipe would wait for its writer, and its text would be gone for `skep up`.
   const read = (path: string) =>
     statSync(path, { throwIfNoEntry: false })?.isFile() ? textAt(path) : undefined;
   const given = { read, shell, envFiles: flags?.envFiles.length ? flags.envFiles : undefined };
   const isChosen = !flags?.files.length;
-  const files = flags?.files.length ? flags.files : filesHere(given).files;
+  const files = flags?.files.length ? flags.files : filesHere(given, directory).files;
   if (files.length === 0) return undefined;
-  return readProjectName({ ...given, files, isChosen, folderName: directoryNameOf(files) });
+  return {
+    ...given,
+    name,
+    profiles,
+    directory,
+    files,
+    isChosen,
+    folderName: directoryNameOf(files, directory),
+  };
 }
 
 export const tooLarge = `it is larger than ${maxFileBytes / 2 ** 20} MiB`;

@@ -1,9 +1,11 @@
 /** The services that `stop`, `start` and `restart` of a whole application concern. */
+
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { isTool } from '../../model/tool.ts';
 import type { Cli } from '../cli.ts';
-import { listLrps } from '../lookup.ts';
+import { findLrp, listLrps } from '../lookup.ts';
 import { applicationIfAny } from './find.ts';
 
 /**
@@ -20,7 +22,8 @@ export async function servicesOf(
     throw new SkepError('InvalidStateTransition', `${name} has a deployment in progress`, {
       hint: `specify individual services, or wait for the deployment to finish. To check its progress: skep apps ${name}`,
     });
-  const lrps = new Map((await listLrps(cli, name)).map(({ desired }) => [desired.guid, desired]));
+  const listed = (await listLrps(cli, name)).filter(({ desired }) => !isTool(desired));
+  const lrps = new Map(listed.map(({ desired }) => [desired.guid, desired]));
   return services.flatMap(({ guid, wanted, completed }) =>
     completed > 0 && completed >= wanted ? [] : (lrps.get(guid) ?? []),
   );
@@ -38,4 +41,24 @@ export async function stoppedNeeds(cli: Cli, { guid, domain }: DesiredLrp): Prom
       if (kind === 'depends' && from === name) needed.add(to);
   const services = view.services.filter((one) => one !== own && needed.has(one.name));
   return (await servicesOf(cli, { ...view, services })).filter(({ instances }) => instances === 0);
+}
+
+/** Adds the running services that depend on the named ones with `depends_on.restart`. */
+export async function withRestartingDependants(cli: Cli, names: readonly string[]): Promise<string[]> {
+  // The loop also visits what it adds. A single instance has no dependants.
+  const all = new Set(names);
+  for (const typed of all) {
+    if (/[/:]/.test(typed)) continue;
+    const { guid, domain } = (await findLrp(cli, typed)).desired;
+    const { services = [], connections = [] } = (await applicationIfAny(cli, domain)) ?? {};
+    const own = services.find((one) => one.guid === guid)?.name;
+
+    for (const { name, guid: dependant, wanted, completed } of services) {
+      const follows = connections.some(({ restart, from, to }) => restart && from === name && to === own);
+      if (!follows || wanted <= completed || all.has(dependant)) continue;
+      cli.note(`${dependant} also restarts because of depends_on.restart. To skip it, add --no-deps.`);
+      all.add(dependant);
+    }
+  }
+  return [...all];
 }

@@ -14,7 +14,7 @@ import type { UpFlags } from './bring-up.ts';
 import { printCheck } from './check.ts';
 import { applicationIfAny } from './find.ts';
 import { withFollowFlags } from './follow-flags.ts';
-import { type FileOptions, loadApplication, withFileOptions } from './load.ts';
+import { type FileOptions, loadApplication, withFileOptions, withProjectFlags } from './load.ts';
 
 interface Flags extends UpFlags, Omit<FileOptions, 'input'> {
   readonly check?: boolean;
@@ -83,6 +83,8 @@ export function upCommand(host: Host): Command {
       'fail if --rehearse would pause the live containers for longer than this (default: 15s)',
       (text) => parseWithin('--pause-limit', text, '1h'),
     )
+    .option('--no-deps', 'do not start or update the dependencies of the specified services')
+    .option('-V, --renew-anon-volumes', 'recreate anonymous volumes, keeping their data as old copies')
     .option('--message <text>', 'message to record in the deployment history')
     .option(
       '--refill <volume>',
@@ -110,24 +112,11 @@ export function upCommand(host: Host): Command {
     .addOption(untilOption())
     .details(manual)
     .action((name: string | undefined, services: string[], flags: Flags) =>
-      runCli(host, command, (cli) => up(cli, { ...flags, ...projectOf(cli, flags), name, services }), {
+      runCli(host, command, (cli) => up(cli, { ...withProjectFlags(cli, flags), name, services }), {
         offline: flags.check === true,
       }),
     );
   return withGlobals(command);
-}
-
-/** Flags before the command are Compose's, and there the arguments are services. */
-function projectOf({ project }: Cli, flags: Flags): Partial<Flags> {
-  if (project === undefined) return {};
-  const all = (first: readonly string[], later: readonly string[] = []) =>
-    first.length + later.length === 0 ? undefined : [...first, ...later];
-  return {
-    file: all(project.files, flags.file),
-    envFile: all(project.envFiles, flags.envFile),
-    profile: all(project.profiles, flags.profile),
-    projectName: flags.projectName ?? project.name ?? '',
-  };
 }
 
 function parseWithin(flag: string, text: string, most: string): number {
@@ -136,7 +125,19 @@ function parseWithin(flag: string, text: string, most: string): number {
   throw new SkepError('InvalidRequest', `${flag} must be a duration from 1s to ${most}`, { field: flag });
 }
 
-function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check, noSnapshot }: Flags): void {
+function refuseMix({
+  rehearse,
+  keep,
+  pauseLimit,
+  takeOver,
+  adopt,
+  refill,
+  check,
+  noSnapshot,
+  renewAnonVolumes,
+}: Flags): void {
+  if (renewAnonVolumes && (rehearse || takeOver))
+    throw new SkepError('InvalidRequest', '-V cannot be used with --rehearse or --take-over');
   if (rehearse === true && noSnapshot === true)
     throw new SkepError('InvalidRequest', '--rehearse cannot be used with --no-snapshot');
   if (rehearse !== true && (keep ?? pauseLimit) !== undefined)

@@ -1,5 +1,5 @@
 /** `skep exec`: runs a command in a running instance. */
-import { type ParseOptionsResult } from 'commander';
+import type { ParseOptionsResult } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { StreamOptions } from '../../client/urls.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
@@ -13,7 +13,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { parseEnvVar } from '../lrps/env-file.ts';
+import { parseEnvVar, withoutUnset } from '../lrps/env-file.ts';
 import { collect } from '../lrps/spec-flags.ts';
 import { openOrFail, pickAnyContainer } from './pick-instance.ts';
 import { joinConsole, terminalSize } from './terminal.ts';
@@ -132,10 +132,10 @@ function checkLengths(args: readonly string[]): void {
   );
 }
 
-function processOf({ io }: Cli, { env, workdir }: Flags): StreamOptions['process'] {
+function processOf(cli: Cli, { env, workdir }: Flags): StreamOptions['process'] {
   if (workdir?.startsWith('/') === false) throw wrongValue('-w', workdir, 'an absolute path');
   if ((env ?? workdir) === undefined) return undefined;
-  return { env: env?.map((text) => parseEnvVar(text, io.env)), dir: workdir };
+  return { env: env && withoutUnset(cli, env).map((text) => parseEnvVar(text, cli.io.env)), dir: workdir };
 }
 
 async function exec(cli: Cli, name: string, args: readonly string[], flags: Flags): Promise<number> {

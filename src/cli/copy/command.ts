@@ -2,6 +2,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
+import { instanceName } from '../../model/instance-name.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
@@ -17,6 +18,7 @@ import { Tally, withProgress } from './progress.ts';
 import { copyIn, copyOut } from './transfer.ts';
 
 interface Flags {
+  readonly all?: boolean;
   readonly archive?: boolean;
   readonly followLink?: boolean;
   readonly chown?: string;
@@ -47,6 +49,7 @@ export function copyCommand(host: Host): Command {
     .argument('<source>', 'local path, NAME:PATH or -')
     .argument('<target>', 'local path, NAME:PATH or -')
     .option('-a, --archive', 'preserve ownership; requires root when copying to this machine')
+    .option('--all', 'copy into every instance of the service, as Compose does')
     .option('-L, --follow-link', 'if SOURCE is a symbolic link, copy what it points to')
     .option('--chown <uid:gid>', 'numeric user and group IDs for the files in the container')
     .details(manual)
@@ -99,7 +102,20 @@ function ownerOf({ archive, chown }: Flags, isIn: boolean, local: string): Owner
 async function copy(cli: Cli, source: string, target: string, flags: Flags): Promise<number> {
   const { remote, local, isIn } = sidesOf(cli, source, target);
   const owner = ownerOf(flags, isIn, local);
+  if (flags.all && (!isIn || local === '-' || remote.name.includes('/')))
+    refuse('--all copies local files into a service, so it cannot be used with NAME/INDEX or a tar stream');
   const container = await pickAnyContainer(cli, remote.name);
+
+  if (flags.all && container.task !== true) {
+    const { name } = parseTarget(container.target);
+    let code: number = exitCodes.done;
+    for (const index of new Set((await listInstances(cli, name)).map((one) => one.index))) {
+      const instance = withSidecarName(instanceName(name, index), container.sidecar);
+      code = Math.max(code, await copy(cli, source, `${instance}:${remote.path}`, { ...flags, all: false }));
+    }
+    return code;
+  }
+
   const tally = new Tally();
   const transfer = {
     cli,
@@ -134,7 +150,12 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
 async function refuseStopped(cli: Cli, instance: string, error: unknown): Promise<void> {
   if (!(error instanceof SkepError) || !['NotRunning', 'ResourceNotFound'].includes(error.code)) return;
   const { desired } = await findLrp(cli, parseTarget(instance).name);
-  if (!desired.mounts?.length || (error.code !== 'NotRunning' && desired.instances > 0)) return;
+  if (error.code !== 'NotRunning' && desired.instances > 0) return;
+  if (!desired.mounts?.length && desired.dockerDefaults === undefined) return;
+  if (!desired.mounts?.length)
+    throw new SkepError(error.code, error.message, {
+      hint: 'unlike Compose, Skep does not keep the files of a stopped container. To keep them, mount a volume',
+    });
   throw new SkepError(error.code, error.message, {
     hint: `to open a shell in a new container with the same volumes: skep task run -it --like ${instance} --entrypoint sh`,
   });
@@ -144,5 +165,8 @@ async function refuseStopped(cli: Cli, instance: string, error: unknown): Promis
 async function tellOthers(cli: Cli, instance: string): Promise<void> {
   const [guid = ''] = instance.split('/');
   const count = new Set((await listInstances(cli, guid).catch(() => [])).map(({ index }) => index)).size;
-  if (count > 1) cli.note(`${guid} has ${count} instances, but the files were only copied to ${instance}.`);
+  if (count > 1)
+    cli.note(
+      `${guid} has ${count} instances, but the files were only copied to ${instance}. To copy to all of them, add --all.`,
+    );
 }

@@ -1,11 +1,12 @@
 /** Habits from Docker, Compose and kubectl: Skep runs the unambiguous ones, and has a hint for the others. */
 
-/** What `-f`, `-p`, `--env-file` and `--profile` before a command say. */
+/** What Compose's flags, such as `-f` and `-p`, before a command say. */
 export interface ProjectFlags {
   readonly files: readonly string[];
   readonly envFiles: readonly string[];
   readonly profiles: readonly string[];
   readonly name?: string | undefined;
+  readonly directory?: string | undefined;
 }
 
 const lists = {
@@ -17,10 +18,11 @@ const lists = {
 const isList = (flag: string): flag is keyof typeof lists => Object.hasOwn(lists, flag);
 
 export const isProjectFlag = (flag: string): boolean =>
-  isList(flag) || flag === '-p' || flag === '--project-name';
+  isList(flag) || ['-p', '--project-name', '--project-directory'].includes(flag);
 
 export function withProjectFlag(before: ProjectFlags | undefined, flag: string, value: string): ProjectFlags {
   const flags = before ?? { files: [], envFiles: [], profiles: [] };
+  if (flag === '--project-directory') return { ...flags, directory: value };
   return isList(flag)
     ? { ...flags, [lists[flag]]: [...flags[lists[flag]], value] }
     : { ...flags, name: value };
@@ -66,7 +68,6 @@ const guesses: Readonly<Record<string, string>> = {
 
 const commands: Readonly<Record<string, string>> = {
   apply: "use 'skep up' to deploy or update an application from a Compose file",
-  build: "'skep up' rebuilds images whose sources have changed, and 'skep up --pull' rebuilds all images",
   compose: "omit \"compose\": run 'skep up' or 'skep logs' in the directory that contains your Compose file",
   config:
     "use 'skep up --check' to print the parsed configuration, or 'skep export NAME' to print the deployed configuration",
@@ -76,7 +77,7 @@ const commands: Readonly<Record<string, string>> = {
   kill: "use 'skep stop NAME' to stop a service. To send a signal: skep exec NAME kill -HUP 1",
   ls: "use 'skep apps' to list applications, or 'skep ps' to list services",
 
-  port: "use 'skep services' to list ports, or 'skep forward NAME PORT' to access one locally",
+  port: "use 'skep ps NAME' to list a service's ports, or 'skep forward NAME PORT' to access one locally",
   pull: "use 'skep up --pull' to pull and deploy newer images",
   push: "'skep up' pushes the images it builds to the hosts. For other images, use 'skep image push IMAGE'",
   rollout:
@@ -87,6 +88,7 @@ const commands: Readonly<Record<string, string>> = {
   system: "'skep volumes' and 'skep images' show disk usage, and 'skep image prune' removes unused images",
   unpause:
     "Skep has no command to pause or unpause containers. To start a stopped service, use 'skep start NAME'",
+  wait: "'skep up' waits for services with deploy.mode: replicated-job. To get a service's exit status: skep task run --like SERVICE --build",
   watch:
     "Skep does not watch files. Run 'skep up' after a change to rebuild and redeploy only the affected services",
 };
@@ -95,6 +97,10 @@ const deleteVolumes =
   "'skep down' never deletes volumes. Remove each volume afterwards: skep volume rm APP/VOLUME";
 const likeService =
   "to run a one-off command with a service's configuration: skep task run --like SERVICE -- COMMAND";
+const exitStatus =
+  'to run a service with its dependencies and get its exit status: skep task run --like SERVICE --build';
+const taskPorts = "tasks cannot publish ports. Deploy the service with 'skep up' instead";
+const buildArgs = 'set build.args in the Compose file. Its values can refer to environment variables';
 const recreate =
   "use 'skep restart' to recreate all of the application's containers, or 'skep restart SERVICE' for one service";
 const oneInstance = 'use NAME/INDEX, such as web/1; indexes start at 0';
@@ -105,8 +111,8 @@ const grace =
 
 /** By the command and the flag. */
 const flags: Readonly<Record<string, string>> = {
+  'build --build-arg': buildArgs,
   'cp --index': oneInstance,
-  'cp --all': 'copy to each instance separately, using NAME/INDEX:PATH',
   'cp -r': 'directories are always copied recursively',
   'down -t': grace,
   'down -v': deleteVolumes,
@@ -122,16 +128,24 @@ const flags: Readonly<Record<string, string>> = {
   'logs --no-color': 'use --color never',
   'logs -p': 'put the flag before the command: skep -p NAME logs',
   'ps --services': "use 'skep ps . -o name'",
+  'ps --status': "use 'skep ps NAME -o json' and filter the instances by state",
   'restart -t': grace,
   'run --rm': likeService,
   'run --no-deps': likeService,
   'stop -t': grace,
+  'task run -w': 'use --workdir',
+  'task run --publish': taskPorts,
+  'task run --service-ports': taskPorts,
+  'up --abort-on-container-exit': exitStatus,
+  'up --abort-on-container-failure': exitStatus,
+  'up --build-arg': buildArgs,
+  'up --exit-code-from': exitStatus,
+  'up --no-cache': "run 'skep build --no-cache' first",
   'up --force-recreate': recreate,
   'up --always-recreate-deps': recreate,
 
   'up --no-build':
     'Skep builds only what has changed. To skip building, replace "build" with "image" in the Compose file',
-  'up --no-deps': 'Skep updates a dependency only if its configuration has changed; use --plan to check',
   'up --no-recreate': 'Skep recreates only services whose configuration has changed; use --plan to list them',
   'up --pull': pullAlone,
   'up --scale': 'set "scale" in the Compose file, or run \'skep scale SERVICE N\' afterwards',

@@ -14,7 +14,7 @@ ${topExamples.join('\n')}
 
 Usage: skep VERB NAME
   inspect   ps, show, why, logs, top, history, events
-  deploy    up, run, update, edit, rollback, down, rm
+  deploy    up, build, run, update, edit, rollback, down, rm
   connect   shell, exec, cp, forward
   control   scale, restart, stop, start, pause, resume, cancel
 

@@ -9,6 +9,7 @@ import { neverRan } from '../../model/crash-cause.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
+import { applicationHere } from '../applications/here.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
@@ -16,8 +17,9 @@ import { parseWhole } from '../core/quantity.ts';
 import type { Target } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { listLrps } from '../lookup.ts';
 import { endNote } from './end-note.ts';
-import { printLrpLogs } from './follow-lrp-logs.ts';
+import { followNewServices, printLrpLogs } from './follow-lrp-logs.ts';
 import {
   asSearch,
   defaultLines,
@@ -118,7 +120,9 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
     const following = { range: engineRange(range), stored, isAsked, sidecar: about.sidecar };
     // The others go on when the search breaks off.
     const past = stored.print().catch((error: unknown) => cli.warn(`-- ${messageOf(error)} --`));
-    await Promise.all([past, ...(lrps ?? [{}]).map((lrp) => printLrpLogs(cli, printer, lrp, following))]);
+    const print = (lrp: Partial<Target>) => printLrpLogs(cli, printer, lrp, following);
+    const later = about.application ? [followNewServices(cli, about.application, lrps ?? [], print)] : [];
+    await Promise.all([past, ...later, ...(lrps ?? [{}]).map(print)]);
     return exitCodes.done;
   } finally {
     printer.finish();
@@ -200,7 +204,7 @@ async function readAll(
     const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
     cli.note(`No logs are available because no instance has a container. For details: ${why}`);
   }
-  if (!range.isSearch && !previous) hintAtHistory(cli, range, instances);
+  if (!range.isSearch && !previous) await hintAtHistory(cli, range, instances, lrps);
   const failed = codes.filter((each) => each !== exitCodes.done);
   if (failed.length === 0) return code;
   return failed.length < codes.length || counts.size > 0 || code === exitCodes.partial
@@ -209,16 +213,36 @@ async function readAll(
 }
 
 /** Cron mails what a script writes to standard error. So a script gets the hint only where silence would mislead. */
-function hintAtHistory(cli: Cli, { grep, isTailImplied }: LogRange, instances: readonly ActualLrp[]): void {
+async function hintAtHistory(
+  cli: Cli,
+  { grep, isTailImplied }: LogRange,
+  instances: readonly ActualLrp[],
+  targets: readonly Target[],
+): Promise<void> {
   const hasEarlier =
     instances.length === 0 ||
-    instances.some(({ crashCount, definition = 1 }) => crashCount > 0 || definition > 1);
+    instances.some(
+      ({ crashCount, rollout, definition = 1 }) => crashCount > 0 || rollout !== undefined || definition > 1,
+    );
   if (grep !== undefined && isTailImplied)
     cli.note(
       `-- --grep only searched the last ${defaultLines} lines of each container; add --history to search all logs --`,
     );
-  else if (cli.io.stderr.isTTY === true && (grep !== undefined || hasEarlier))
+  else if (
+    (cli.io.stderr.isTTY === true && (grep !== undefined || hasEarlier)) ||
+    (await composeShowsMore(cli, targets, hasEarlier))
+  )
     cli.note('-- showing logs from current containers only; add --history to include earlier ones --');
+}
+
+/** Compose keeps a container and its log through `restart`, `stop` and `start`, so its users expect those lines. */
+async function composeShowsMore(cli: Cli, targets: readonly Target[], hasEarlier: boolean): Promise<boolean> {
+  const application = await applicationHere(cli);
+  const own = application === undefined ? [] : await listLrps(cli, application).catch(() => []);
+  return own.some(
+    ({ desired }) =>
+      targets.some(({ name }) => name === desired.guid) && (hasEarlier || desired.modificationIndex > 0),
+  );
 }
 
 /** For an instance that could not start, the useful answer is why, and not that it has no log. */

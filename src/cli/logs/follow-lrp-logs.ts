@@ -1,5 +1,6 @@
 /** `logs -f`: prints the logs of an LRP's instances, and says when one begins or ends. */
 
+import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { rangeAfter } from '../../client/log-source.ts';
 import { followLrpLogs, type LrpLogs } from '../../client/lrp-logs.ts';
@@ -7,6 +8,7 @@ import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
 import type { Target } from '../core/target.ts';
 import { retryOf } from '../feeds.ts';
+import { listLrps } from '../lookup.ts';
 import { endNote } from './end-note.ts';
 import type { LogPrinter } from './log-printer.ts';
 import type { StoredLogs } from './stored-logs.ts';
@@ -59,3 +61,30 @@ export const printLrpLogs = (
       },
     },
   );
+
+const servicesPollMs = 2_000;
+
+/** Calls `print` for each service that is added to the application, until Ctrl-C. */
+export async function followNewServices(
+  cli: Cli,
+  application: string,
+  known: readonly Target[],
+  print: (lrp: Partial<Target>) => Promise<void>,
+): Promise<void> {
+  const followed = new Set(known.map(({ name }) => name));
+  const printing: Promise<void>[] = [];
+  while (await pause(cli.io.clock, servicesPollMs, cli.signal)) {
+    // The other streams already report an unreachable server.
+    const listed = await listLrps(cli, application).catch(() => []);
+    for (const name of listed.map(({ desired }) => desired.guid).filter((one) => !followed.has(one))) {
+      followed.add(name);
+      cli.note(`-- new service: ${name} --`);
+      printing.push(
+        print({ name }).catch((error: unknown) => {
+          if (!cli.signal.aborted) cli.warn(`-- ${name}: ${messageOf(error)} --`);
+        }),
+      );
+    }
+  }
+  await Promise.all(printing);
+}

@@ -2,8 +2,11 @@
  * Reads variables from `-e` and `--env-file`. An error names the line and the variable, but never the value, which
  * may be secret.
  */
+
 import { SkepError } from '../../base/core/errors.ts';
+import { encryptedWith } from '../../model/encrypted-file.ts';
 import type { EnvVar } from '../../model/workload.ts';
+import type { Cli } from '../cli-parts.ts';
 
 /** Only text like this is surely a name and no part of a secret, so an error may repeat it. */
 const plainName = /^[A-Za-z_][\w.-]{0,127}$/;
@@ -23,6 +26,13 @@ export function parseEnvVar(text: string, environment: Readonly<Record<string, s
   if (value !== undefined) return { name, value };
   const shown = plainName.test(name) ? `variable ${name}` : 'the variable';
   throw refused('-e', `${shown} is not set in your environment`, 'use NAME=VALUE');
+}
+
+/** For `-e NAME` without a value, Docker and Compose skip the variable if it is not set. */
+export function withoutUnset({ io, note }: Pick<Cli, 'io' | 'note'>, texts: readonly string[]): string[] {
+  const unset = texts.filter((text) => plainName.test(text) && io.env[text] === undefined);
+  for (const name of unset) note(`-e: ${name} is not set in your environment, so it is ignored.`);
+  return texts.filter((text) => !unset.includes(text));
 }
 
 function problemOf(name: string): string | undefined {
@@ -54,6 +64,9 @@ export function valueWarnings(variables: readonly EnvVar[]): readonly ValueWarni
 
 /** Reads `NAME=VALUE` lines as Docker does. Skips empty lines and lines that begin with `#`. */
 export function parseEnvFile(path: string, text: string): readonly EnvVar[] {
+  const tool = encryptedWith(text);
+  if (tool !== undefined) throw refused(path, `the file is encrypted with ${tool}`, 'decrypt it first');
+
   const lines = text.split(/\r?\n/);
   return lines.flatMap((line, index) => {
     if (line.trim() === '' || line.trimStart().startsWith('#')) return [];

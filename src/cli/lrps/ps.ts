@@ -69,6 +69,8 @@ async function list(
   name: string | undefined,
   { watch = false, app, cell }: Flags,
 ): Promise<undefined> {
+  if (cli.flags.quiet && cli.format === 'table')
+    cli.warn('Warning: unlike in Docker, -q only hides progress messages. To print only names, use -o name');
   if (cell !== undefined) return await (await import('./ps-cell.ts')).listOnCell(cli, cell, name, watch);
   if (name === undefined) return await listAll(cli, watch, app);
   const target = parseTarget(app === undefined ? name : lrpNameOf(app, name));

@@ -85,7 +85,7 @@ export function withSpecFlags(command: Command): Command {
     .option('--pull <when>', 'image pull policy: missing, always or never (default: missing)', (text) =>
       parseOneOf('--pull', text, ['missing', 'always', 'never']),
     )
-    .option('--user <user>', "run the command as this user (default: the image's user)")
+    .option('-u, --user <user>', "run the command as this user (default: the image's user)")
     .addOption(
       new Option(
         '--workdir <path>',

@@ -4,6 +4,7 @@ import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { applicationIfAny } from '../applications/find.ts';
 import { wholeApplication } from '../applications/here.ts';
+import { limitScope, type ScopeFlag, scopeOption } from '../applications/project-scope.ts';
 import { servicesOf, stoppedNeeds } from '../applications/services-of.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
@@ -12,7 +13,7 @@ import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { awaitEveryCell } from './await-every-cell.ts';
-import { type Count, type PlanFlag, planCount, printPlans } from './plans.ts';
+import { type Count, planCount, printPlans } from './plans.ts';
 import { printChanged, scale } from './scale.ts';
 
 const manual = `
@@ -21,7 +22,7 @@ service starts with one. Use 'skep scale NAME N' for a different number. Service
 already running are not affected.
 
 Services start in dependency order. Without NAME, the command starts the application in the
-current directory.
+current directory, except for services whose profile is not enabled.
 
 Examples:
   $ skep start hello
@@ -32,17 +33,21 @@ export function startCommand(host: Host): Command {
     .description('Starts the specified services, or all stopped services in an application.')
     .argument('[name...]', 'service or application name');
   withWaitFlags(command)
+    .addOption(scopeOption())
     .details(manual)
     .plannable()
-    .action((names: string[], flags: WaitFlags & PlanFlag) =>
+    .action((names: string[], flags: WaitFlags & ScopeFlag) =>
       runCli(host, command, (cli) => start(cli, names, flags)),
     );
   return withGlobals(command);
 }
 
-async function start(cli: Cli, names: readonly string[], flags: WaitFlags & PlanFlag): Promise<number> {
+async function start(cli: Cli, names: readonly string[], flags: WaitFlags & ScopeFlag): Promise<number> {
   const application = await wholeApplication(cli, names);
-  const lrps = application === undefined ? [] : await servicesOf(cli, application);
+  const lrps =
+    application === undefined
+      ? []
+      : await servicesOf(cli, await limitScope(cli, application, 'start', flags));
   for (const name of new Set(application === undefined ? names : [])) {
     const { desired } = await findLrp(cli, name);
     requireWholeName(name, desired.guid);

@@ -6,19 +6,20 @@ import { someOf } from '../../base/core/text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { wholeApplication } from '../applications/here.ts';
+import { limitScope, type ScopeFlag, scopeOption } from '../applications/project-scope.ts';
 import { servicesOf } from '../applications/services-of.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseTarget } from '../core/target.ts';
-import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
+import { defaultTimeoutMs, type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { awaitLrp } from './await-lrp.ts';
-import { type LrpPlan, type PlanFlag, planCount, planEnd, printPlans, requireIndex } from './plans.ts';
+import { type LrpPlan, planCount, planEnd, printPlans, requireIndex } from './plans.ts';
 import { printChanged } from './scale.ts';
 import { countAtStart } from './start.ts';
 
@@ -40,11 +41,11 @@ export function stopCommand(host: Host): Command {
   const command = new Command('stop')
     .description('Stops services without removing them, or stops a single instance.')
     .argument('[name...]', 'service, application or NAME/INDEX');
-  withWaitFlags(command);
+  withWaitFlags(command).addOption(scopeOption());
   command
     .details(manual)
     .plannable()
-    .action((names: string[], flags: WaitFlags & PlanFlag) =>
+    .action((names: string[], flags: WaitFlags & ScopeFlag) =>
       runCli(host, command, (cli) => stop(cli, names, flags)),
     );
   return withGlobals(command);
@@ -57,7 +58,7 @@ interface Stop {
   readonly leavesEveryCell?: boolean;
 }
 
-async function stop(cli: Cli, names: readonly string[], flags: WaitFlags & PlanFlag): Promise<number> {
+async function stop(cli: Cli, names: readonly string[], flags: WaitFlags & ScopeFlag): Promise<number> {
   const stops = await stopsOf(cli, names, flags);
   if (flags.plan === true) return await printPlans(cli, stops, (one) => planStop(cli, one));
   const code = await stopAll(cli, stops, flags);
@@ -80,13 +81,14 @@ async function stopAll(cli: Cli, stops: readonly Stop[], flags: WaitFlags): Prom
 }
 
 /** Every name is looked up before the first LRP stops. */
-async function stopsOf(cli: Cli, names: readonly string[], { plan }: PlanFlag): Promise<Stop[]> {
+async function stopsOf(cli: Cli, names: readonly string[], flags: ScopeFlag): Promise<Stop[]> {
   const application = await wholeApplication(cli, names);
   if (application !== undefined) {
-    const lrps = (await servicesOf(cli, application)).filter((lrp) => lrp.instances > 0 || isAsleep(lrp));
+    const scope = await limitScope(cli, application, 'stop', flags);
+    const lrps = (await servicesOf(cli, scope)).filter((lrp) => lrp.instances > 0 || isAsleep(lrp));
     const guids = lrps.map(({ guid }) => guid);
     if (lrps.length === 0) cli.note(`${application.name} has no running services. To start it: skep start`);
-    else if (plan !== true) await confirm(cli, `Stop ${someOf(guids, 10)}?`);
+    else if (flags.plan !== true) await confirm(cli, `Stop ${someOf(guids, 10)}?`);
     return lrps.toReversed().map((lrp) => ({ lrp, leavesEveryCell: lrp.everyCell === true }));
   }
   const stops: Stop[] = [];
@@ -114,6 +116,9 @@ async function tellLosses(cli: Cli, guid: string): Promise<void> {
   await tellImageData(cli, { guid }, { container: leavesText });
   await tellLostLogins(cli, [guid]);
 }
+
+export const stopService = (cli: Cli, lrp: DesiredLrp): Promise<number> =>
+  stopOne(cli, { lrp, leavesEveryCell: lrp.everyCell === true }, { timeout: defaultTimeoutMs });
 
 async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: WaitFlags): Promise<number> {
   const { client, signal } = cli;

@@ -1,6 +1,6 @@
 /** `skep task run` starts a task, and `skep task wait` waits for its end. */
 
-import { type RouteOutput } from '../../api/endpoints.ts';
+import type { RouteOutput } from '../../api/endpoints.ts';
 import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { neverRan } from '../../model/crash-cause.ts';
@@ -23,7 +23,7 @@ import { uploadsOf, withUploadFlag } from '../lrps/step-flags.ts';
 import { confirm } from '../prompt.ts';
 import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
-import { prepareTool } from './tool-service.ts';
+import { prepareCopy, prepareTool, withProjectEnv } from './tool-service.ts';
 import { type WatchOptions, watchTask } from './watch.ts';
 
 interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags, Pick<ServiceFlags, 'mayReach' | 'egress'> {
@@ -33,6 +33,8 @@ interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags, Pick<ServiceFla
   readonly timeLimit?: number;
   readonly upload?: readonly string[];
   readonly like?: string;
+  readonly build?: boolean;
+  readonly deps?: boolean;
   readonly interactive?: boolean;
 }
 
@@ -48,6 +50,10 @@ sidecars. Flags override the inherited values, and the command defaults to the s
 own. Skep waits without a timeout, and asks for confirmation if the task would bypass a
 sidecar such as a VPN. In a Compose project directory, you can also use a service whose
 profile is not enabled.
+
+Add --build to get the behaviour of 'docker compose run --build'. The task then uses the
+current Compose files and sources, and gets its own anonymous volumes. The service's
+dependencies are deployed first, but the service itself is not changed.
 
 -i attaches standard input and streams the output byte for byte, and -it also allocates a
 TTY. Interactive tasks are not logged, stop when you disconnect, and require the console
@@ -66,7 +72,7 @@ Examples:
   $ skep task run sum python:3 --download https://files.example/sum.tgz:/app --time-limit 5m \\
       --upload /tmp/sum.csv=https://files.example/sums -- python3 /app/sum.py
   $ skep task run scan scanner:2 --result-file /out.json --callback https://ci.example/done
-  $ skep task run --like shop_web -- rake db:migrate
+  $ skep task run --like web --build -- rake db:migrate
   $ skep task run -it --like shop_db -- psql -h db -U postgres`;
 
 const waitManual = `
@@ -84,6 +90,8 @@ export function taskRunCommand(host: Host): Command {
     .argument('[image]', 'image to run, such as busybox:1.37')
     .argument('[command...]', "override the image's default command")
     .option('--like <service>', 'use the configuration of this service or instance (NAME/INDEX)')
+    .option('--build', 'with --like, use the current Compose files and sources, and start the dependencies')
+    .option('--no-deps', 'with --build, do not start or update the dependencies')
     .option('-i, --interactive', 'pass standard input to the command')
     .option('--result-file <path>', 'file in the container to return as the result')
     .option('--time-limit <duration>', 'stop the task after this time; 0 for no limit', (text) =>
@@ -133,6 +141,7 @@ interface Input {
 function inputOf(command: Command): Input {
   const flags = command.opts<RunFlags>();
   if (flags.like === undefined) {
+    if (flags.build) throw new SkepError('InvalidRequest', '--build requires --like SERVICE');
     const [name, image, ...args] = command.args;
     if (name !== undefined && image !== undefined) return { name, source: { image }, args, flags };
     const missing = `error: missing required argument '${name === undefined ? 'name' : 'image'}'`;
@@ -165,7 +174,7 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
     ...(flags.interactive === true && { interactive: true }),
     ...(flags.timeLimit && { timeLimitMs: flags.timeLimit }),
     ...uploadsOf(flags.upload),
-    ...specOf(cli, flags, args),
+    ...specOf(cli, 'like' in source ? await withProjectEnv(cli, flags) : flags, args),
     ...placementOf(flags),
   };
   if ('image' in source) {
@@ -181,9 +190,16 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
   const [target, sidecar] = splitSidecar(source.like);
   if (sidecar !== undefined) throw likeSidecar(source.like);
   const { name: typed, index } = parseTarget(target);
-  const service = await prepareTool(cli, typed);
+  if (flags.build && index !== undefined)
+    throw new SkepError('InvalidRequest', '--build requires a service name, not NAME/INDEX');
+  const { service, ...own } = flags.build
+    ? await prepareCopy(cli, typed, flags.deps)
+    : { service: await prepareTool(cli, typed) };
   const desire = async (allowed: Record<string, true>): Promise<RouteOutput<'desireTaskLike'>> => {
-    const input = { params: { guid: service }, body: { guid: name, index, change: fields, ...allowed } };
+    const input = {
+      params: { guid: service },
+      body: { guid: name, index, change: { ...fields, ...own }, ...allowed },
+    };
     return await client.call('desireTaskLike', input, { signal }).catch(async (error: unknown) => {
       if (!(error instanceof SkepError)) throw error;
       const { field = '', message, hint } = error;

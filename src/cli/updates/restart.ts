@@ -6,7 +6,8 @@ import { plural } from '../../base/core/text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { wholeApplication } from '../applications/here.ts';
-import { servicesOf } from '../applications/services-of.ts';
+import { limitScope, type ScopeFlag, scopeOption } from '../applications/project-scope.ts';
+import { servicesOf, withRestartingDependants } from '../applications/services-of.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
@@ -15,7 +16,7 @@ import { parseTarget } from '../core/target.ts';
 import { defaultTimeoutMs, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, listLrps, requireWholeName } from '../lookup.ts';
-import { type PlanFlag, planEnd, printPlans, requireIndex } from '../lrps/plans.ts';
+import { planEnd, printPlans, requireIndex } from '../lrps/plans.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { followRollout } from './follow-rollout.ts';
@@ -40,7 +41,8 @@ Examples:
 
 const atOnceMax = 50;
 
-interface Flags extends PlanFlag {
+interface Flags extends ScopeFlag {
+  readonly deps?: boolean;
   readonly maxParallel: number;
   readonly timeout: number;
   readonly stop?: boolean;
@@ -62,6 +64,8 @@ export function restartCommand(host: Host): Command {
         .argParser((text) => parseDurationMs('--ready-within', text))
         .default(defaultTimeoutMs, '5m'),
     )
+    .option('--no-deps', 'do not restart dependent services that set depends_on.restart')
+    .addOption(scopeOption())
     // Replaced by `skep cancel`.
     .addOption(new Option('--stop').hideHelp())
     .details(manual)
@@ -76,17 +80,21 @@ export function restartCommand(host: Host): Command {
 }
 
 /** An application stands for its services. */
-async function namesOf(cli: Cli, names: readonly string[], { stop }: Flags): Promise<readonly string[]> {
+async function namesOf(cli: Cli, names: readonly string[], flags: Flags): Promise<readonly string[]> {
+  const { stop, deps } = flags;
   // With --stop the beginning of an LRP's name is enough, so a name never means an application there.
   const application = stop && names.length > 0 ? undefined : await wholeApplication(cli, names);
-  if (application === undefined) return names;
+  if (application === undefined)
+    return stop || deps === false ? names : await withRestartingDependants(cli, names);
   const guids = stop
     ? (await listLrps(cli, application.name)).flatMap(({ desired, rollout }) =>
         rollout !== undefined && rollout.to === undefined && rollout.endedAt === undefined
           ? desired.guid
           : [],
       )
-    : (await servicesOf(cli, application)).flatMap(({ guid, instances }) => (instances > 0 ? guid : []));
+    : (await servicesOf(cli, await limitScope(cli, application, 'restart', flags))).flatMap(
+        ({ guid, instances }) => (instances > 0 ? guid : []),
+      );
   if (guids.length > 0) return guids;
   const [what, hint] = stop
     ? ['is restarting', `skep apps ${application.name}`]

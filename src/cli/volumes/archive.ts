@@ -123,6 +123,7 @@ async function writeArchive(data: AsyncIterable<Uint8Array>, file: string): Prom
 }
 
 interface ImportFlags {
+  readonly hostPath?: string;
   readonly cell?: string;
   readonly allowMissing?: boolean;
 }
@@ -140,6 +141,10 @@ export function volumeImportCommand(host: Host): Command {
         '--cell',
       ),
     )
+    .option(
+      '--host-path <path>',
+      'copy this directory on --host instead of an archive; requires the admin role',
+    )
     .option(...allowMissingOption)
     .details(
       '\nExamples:\n  $ skep volume import data data.tar.gz\n  $ tar -C /srv/old -c . | skep volume import data --yes',
@@ -154,9 +159,11 @@ async function importFrom(
   cli: Cli,
   id: VolumeId,
   file: string,
-  { cell, allowMissing }: ImportFlags,
+  { cell, allowMissing, hostPath }: ImportFlags,
 ): Promise<number> {
-  if (file === '-' && cli.io.stdin.isTTY === true)
+  if (hostPath !== undefined && (cell === undefined || file !== '-'))
+    throw new SkepError('InvalidRequest', '--host-path requires --host, and cannot be used with an archive');
+  if (hostPath === undefined && file === '-' && cli.io.stdin.isTTY === true)
     throw new SkepError('InvalidRequest', 'cannot read an archive from a terminal', {
       hint: 'specify a file',
     });
@@ -168,7 +175,9 @@ async function importFrom(
     const volume = await volumeIfAny(cli, id);
     const ifNew = volume === undefined || volume.isNew === true;
     if (!ifNew) await confirm(cli, `${oldCopyText(volume)} Replace the data in ${volumeText(id)}?`);
-    const isImported = await upload(cli, { ...id, cell, ifNew, allowMissing }, async (write, signal) => {
+    const query = { ...id, cell, ifNew, allowMissing, hostPath: hostPath?.replace(/(?<=.)\/$/, '') };
+    const isImported = await upload(cli, query, async (write, signal) => {
+      if (hostPath !== undefined) return;
       try {
         for await (const chunk of handle?.createReadStream({ signal }) ?? inputOf(cli, signal))
           await write(chunk as Buffer);
@@ -201,6 +210,13 @@ async function upload(cli: Cli, query: ImportQuery, produce: Producer): Promise<
     close();
   });
   return await isDone(cli, { domain: query.domain, name: query.name }, jobId, 'import');
+}
+
+/** Replaces a volume's data with an empty directory, and keeps the previous data as an old copy. */
+export async function emptyVolume(cli: Cli, id: VolumeId): Promise<void> {
+  const emptyArchive = new Uint8Array(10_240);
+  if (await upload(cli, { ...id, ifNew: false, allowMissing: true }, (write) => write(emptyArchive))) return;
+  throw new SkepError('Unavailable', `could not recreate volume ${volumeText(id)}`);
 }
 
 interface FillOptions {

@@ -104,7 +104,8 @@ function sshKeys({ io }: Cli, { sshKey, hostKey }: KeyFlags): NonNullable<Backup
       throw new SkepError('InvalidRequest', `${flag}: ${messageOf(cause)}`, { field: flag, cause });
     }
   };
-  const key = read('--ssh-key', sshKey);
+  // OpenSSH cannot read a pasted key whose lines have surrounding spaces.
+  const key = read('--ssh-key', sshKey).replace(/^[ \t]+|[ \t]+$/gm, '');
   const lines = read('--host-key', hostKey).replace(/^\s*[#@].*/gm, '');
   const hostKeys = lines.match(/(?<=^|\s)(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+/g) ?? [];
   if (hostKeys.length > 0) return { key, hostKeys };

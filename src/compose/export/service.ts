@@ -67,9 +67,9 @@ export function composeService({
       ...(lrp.dockerDefaults?.unsetEnv ?? []).map((unset) => [unset, null]),
     ]),
     depends_on: Object.fromEntries(
-      dependsOn.map(({ service, condition, optional }) => [
+      dependsOn.map(({ service, condition, optional, restart }) => [
         service,
-        { condition: `service_${conditions[condition]}`, required: optional ? false : undefined },
+        { condition: `service_${conditions[condition]}`, required: optional ? false : undefined, restart },
       ]),
     ),
     healthcheck: {

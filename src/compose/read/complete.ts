@@ -26,16 +26,35 @@ export function isActive(service: Node, profiles: readonly string[]): boolean {
   return own.length === 0 || profiles.includes('*') || own.some((profile) => profiles.includes(profile));
 }
 
+/** The named services, those that share their network, and optionally all that they depend on. */
+export function selectedServices(root: Mapping, named: readonly string[], withDeps: boolean): Set<string> {
+  const services = mappingAt(root, 'services')?.entries ?? new Map<string, Node>();
+  const mainOf = (name: string) =>
+    /^service:(.+)/.exec(textAt(services.get(name), 'network_mode') ?? '')?.[1];
+
+  // The loop also visits what it adds.
+  const selected = new Set(named);
+  for (const name of selected) {
+    for (const other of services.keys())
+      if (mainOf(other) === name || mainOf(name) === other) selected.add(other);
+    const service = services.get(name);
+    if (!withDeps || service?.kind !== 'mapping') continue;
+    const dependencies = mappingAt(withDependencies(service, new Set()), 'depends_on');
+    for (const other of dependencies?.entries.keys() ?? []) selected.add(other);
+  }
+  return selected;
+}
+
 export function complete(
   root: Mapping,
   name: string,
   inactive: ReadonlySet<string>,
-  loading: Loading,
+  loadingFor: (service: string) => Loading,
 ): Mapping {
   const none = mappingOf({}, root.place);
   const services = mapEntries(mappingAt(root, 'services') ?? none, (service, key) =>
     service.kind === 'mapping' && !inactive.has(key)
-      ? withDependencies(withServiceDefaults(withFiles(service, key, loading)), inactive)
+      ? withDependencies(withServiceDefaults(withFiles(service, key, loadingFor(key))), inactive)
       : undefined,
   );
   const usesDefault = [...services.entries.values()].some((service) => at(service, 'networks', 'default'));

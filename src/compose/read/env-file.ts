@@ -1,4 +1,5 @@
 /** `.env`, `env_file` and `label_file`, read as Compose reads them. */
+import { encryptedWith } from '../../model/encrypted-file.ts';
 import type { Place } from './finding.ts';
 import { interpolate, type Lookup, type Scope } from './interpolate.ts';
 import { checkPasted, newlinesIn } from './pasted.ts';
@@ -40,6 +41,10 @@ export function readEnvFile(
   outer: Scope,
 ): void {
   const { report } = outer;
+  const tool = encryptedWith(text);
+  if (tool !== undefined)
+    return report.refuse({ file, line: 0 }, [], `The file is encrypted with ${tool}. Decrypt it first.`);
+
   const lookup: Lookup = (name) => {
     const entry = entries.get(name);
     return outer.lookup(name) ?? (entry && { text: entry.text, from: '.env' });

@@ -28,3 +28,10 @@ export const keyOf = (path: Path): string =>
 
 export const isRefused = (findings: readonly Finding[]): boolean =>
   findings.some(({ severity }) => severity === 'refused');
+
+/** An error in a service that is not being deployed does not stop the plan. */
+export const asUnselected = (finding: Finding): Finding => ({
+  ...finding,
+  severity: 'warning',
+  text: `${finding.text} This does not affect the selected services.`,
+});

@@ -18,6 +18,10 @@ export interface ReadRequest {
   readonly isChosen?: boolean;
   /** The services that the user has named. Their profiles are active. */
   readonly services?: readonly string[];
+  /** `--no-deps`: the dependencies of `services` are not deployed. */
+  readonly noDeps?: boolean | undefined;
+  /** `--project-directory`. Defaults to the directory of the first file. */
+  readonly directory?: string | undefined;
   /** `--profile`. Without it, `COMPOSE_PROFILES` counts. */
   readonly profiles?: readonly string[] | undefined;
   /** The name that the user typed. It wins over `COMPOSE_PROJECT_NAME`, `name:` and `folderName`, in this order. */
@@ -62,6 +66,10 @@ export interface Reading {
   readonly folder: string;
   /** Services that are left out because none of their profiles is active. */
   readonly inactive: readonly string[];
+  /** Their configuration, without env files and defaults. */
+  readonly inactiveServices?: Project['services'];
+  /** Active services that a partial deployment leaves alone. Their errors are only warnings. */
+  readonly unselected?: readonly string[];
 }
 
 export interface ReadResult {

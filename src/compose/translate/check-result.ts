@@ -1,23 +1,64 @@
 /** Checks the result of the translation as the server will, and leads each complaint back to its line. */
+
 import type { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
 import { type ApplicationSpec, applicationSpecSchema, specProblem } from '../../model/application.ts';
-import { applicationLimits } from '../../model/application-names.ts';
+import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
 import { howToAllow, rightsOf } from '../../model/container-rights.ts';
 import { usesOf } from '../../model/secret-use.ts';
-import { type Job, type Member } from './job.ts';
+import { asUnselected, type Finding } from '../read/finding.ts';
+import type { Job, Member } from './job.ts';
 import { refuseField } from './origins.ts';
 import { isObject, type Spot } from './spot.ts';
 import type { Volumes } from './volumes.ts';
 
-export function checked(
-  job: Job,
-  volumes: Volumes,
-  input: {
-    readonly services: readonly { readonly name: string; readonly lrp: Made }[];
-    readonly [more: string]: unknown;
-  },
+interface Input {
+  readonly services: readonly {
+    readonly name: string;
+    readonly lrp: Made;
+    readonly dependsOn: readonly { readonly service: string }[] | undefined;
+  }[];
+  readonly routes: readonly { readonly targets: readonly { readonly guid: string }[] }[];
+  readonly [more: string]: unknown;
+}
+
+interface Checking {
+  readonly job: Job;
+  readonly volumes: Volumes;
+  /** All findings so far. Errors in `unselected` services are turned into warnings. */
+  readonly findings: Finding[];
+  readonly unselected: readonly string[];
+}
+
+/** Leaves out invalid services that are not being deployed. The server keeps them as they are. */
+export function checkSelected(
+  { job, volumes, findings, unselected }: Checking,
+  input: Input,
 ): ApplicationSpec | undefined {
+  const spec = checked(job, volumes, input);
+
+  const invalid = new Set<string>();
+  for (const [at, finding] of findings.entries()) {
+    if (finding.severity !== 'refused') continue;
+    // Service names can contain dots, so a key may match several of them.
+    const owners = job.members.filter(({ name }) => `${finding.key}.`.startsWith(`services.${name}.`));
+    if (owners.length === 0 || !owners.every(({ name }) => unselected.includes(name))) continue;
+    for (const { guid } of owners) invalid.add(guid);
+    findings[at] = asUnselected(finding);
+  }
+  if (invalid.size === 0) return spec;
+
+  const isValid = (name: string): boolean => !invalid.has(lrpNameOf(job.project.name, name));
+  const services = input.services
+    .filter(({ name }) => isValid(name))
+    .map((one) => ({ ...one, dependsOn: one.dependsOn?.filter(({ service }) => isValid(service)) }));
+  const routes = input.routes
+    .map((route) => ({ ...route, targets: route.targets.filter(({ guid }) => !invalid.has(guid)) }))
+    .filter(({ targets }) => targets.length > 0);
+  return checked(job, volumes, { ...input, services, routes });
+}
+
+function checked(job: Job, volumes: Volumes, input: Input): ApplicationSpec | undefined {
   const { data, error } = applicationSpecSchema.safeParse(input, { error: phrase });
   for (const issue of error?.issues ?? []) {
     const [section, at] = issue.path;

@@ -177,12 +177,11 @@ export function dependenciesOf({ project, members }: Job, member: Member): Appli
     if (members.some((other) => other.name === name && other.guid === guid && (member.main ?? other.main)))
       return [];
     const isImplied = service.links?.some((link) => link.split(':')[0] === name);
-    if (restart === true && !isImplied)
-      place
-        .at('restart')
-        .warn(
-          `This service is not restarted when ${name} is replaced, because ${name} keeps its address. To restart it anyway, use skep restart.`,
-        );
-    return { service: name, condition: conditions[condition], optional: !required || undefined };
+    return {
+      service: name,
+      condition: conditions[condition],
+      optional: !required || undefined,
+      restart: (restart && !isImplied) || undefined,
+    };
   });
 }

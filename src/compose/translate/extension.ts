@@ -3,11 +3,13 @@
 import { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
 import { applicationShape } from '../../model/application.ts';
+import { applicationLimits } from '../../model/application-names.ts';
 import { serviceScheduleSchema } from '../../model/application-schedule.ts';
 import { autoscaleSchema } from '../../model/autoscale.ts';
 import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import { watchImageSchema } from '../../model/image-watch.ts';
 import { logBytesIn, logRateSchema } from '../../model/log-limit.ts';
+import { dataDirectorySchema } from '../../model/mount.ts';
 import { prioritySchema } from '../../model/placement.ts';
 import { forwardAuthSchema, routeShape, routeTargetSchema } from '../../model/route.ts';
 import { reloadSignalSchema } from '../../model/secret.ts';
@@ -34,6 +36,17 @@ export const projectExtensionSchema = z.strictObject({
   plain: variables,
   /** Variables whose values the cluster has. If one is not set, its secret stays as it is. */
   stored: variables,
+  /** Absolute bind mount paths to store in volumes instead, which Skep can back up and move. */
+  bindsAsVolumes: z
+    .array(
+      withShortForm(
+        { type: 'string' },
+        (path) => (typeof path === 'string' ? path.replace(/(?<=.)\/$/, '') : path),
+        dataDirectorySchema,
+      ),
+    )
+    .max(applicationLimits.volumes)
+    .default([]),
   middlewares: applicationShape.middlewares,
   /** Enables automatic failover for all volumes, with the longest period of writes that it may lose, such as `15m`. */
   failover: failoverExtensionSchema.optional(),

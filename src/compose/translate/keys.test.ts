@@ -227,8 +227,7 @@ deploy: {mode: global, replicas: 2}
 deploy: {restart_policy: {delay: 10ms}}
 deploy: {placement: {preferences: [{spread: node.role}]}}
 deploy: {update_config: {failure_action: continue}}
-deploy: {replicas: 60, endpoint_mode: vip, update_config: {parallelism: 0}}
-depends_on: {b: {condition: service_started, restart: true}}`;
+deploy: {replicas: 60, endpoint_mode: vip, update_config: {parallelism: 0}}`;
 
 const wayOut = /\. (To|For|If|Use|Set|Specify|List|Make|Put|Move|Connect|Lower|Remove) /;
 

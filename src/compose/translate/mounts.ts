@@ -33,7 +33,7 @@ export function mountsOf(job: Job, volumes: Volumes, member: Member, lines: Line
     const local = localPathOf(job.project, line.mount, line.spot.at('source').parts);
     if (local !== undefined) addLocal(job, volumes, { ...line, local }, path, mounted);
     else if (type === 'volume') addVolume(volumes, line, path, mounted);
-    else if (type === 'bind') addHost(line.mount.source ?? '', line, path, mounted);
+    else if (type === 'bind') addHost(volumes, line.mount.source ?? '', line, path, mounted);
     else if (type === 'tmpfs') {
       const options = [size && `size=${size}`, mode && `mode=${mode.toString(8)}`, readOnly && 'ro'];
       mounted.tmpfs.push({ path, options: options.filter(Boolean).join(',') || undefined });
@@ -62,7 +62,7 @@ function addVolume(volumes: Volumes, line: Line, path: string, mounted: Mounted)
     return;
   }
   const declared = volumes.declared(mount.source, owner, spot);
-  if ('host' in declared) return addHost(`${declared.host}/${subpath ?? ''}`, line, path, mounted);
+  if ('host' in declared) return addHost(volumes, `${declared.host}/${subpath ?? ''}`, line, path, mounted);
   if ('tmpfs' in declared) {
     mounted.tmpfs.push({ path, options: declared.tmpfs || undefined });
     return spot.warn(
@@ -133,12 +133,29 @@ function addLocal(
   }
 }
 
-function addHost(given: string, { owner, mount, spot }: Line, path: string, mounted: Mounted): void {
+function addHost(
+  volumes: Volumes,
+  given: string,
+  { owner, mount, spot }: Line,
+  path: string,
+  mounted: Mounted,
+): void {
   if (given.startsWith('~'))
     return spot.refuse(
       '~/ expands only to your own home directory, and only if HOME is set. Use an absolute path.',
     );
   const source = cleanPath(given);
+  const held = volumes.replacing(source, spot);
+  if (held !== undefined) {
+    if (isGlobal(owner.service))
+      return spot.refuse(
+        `A global service uses ${source} on every host, so one volume cannot replace it. Use a named volume.`,
+      );
+    const noCopy = mount.type === 'bind' || mount.volume?.nocopy || undefined;
+    mounted.mounts.push({ kind: 'volume', ...held, path, readOnly: mount.read_only || undefined, noCopy });
+    return;
+  }
+
   const isSystem = systemPath.test(source);
   // Docker creates a directory that is missing. In the place of a socket or a file of the system, that would harm the host.
   const create = createsPath(mount) && (!isSystem || source.startsWith('/tmp/'));

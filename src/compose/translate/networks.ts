@@ -23,6 +23,17 @@ export function withNetworkMode({ networks }: Project, service: Service, spot: S
   return { ...service, networks: {}, network_mode: mode };
 }
 
+function noteSharedAliases({ service: { networks = {} }, spot }: Member): void {
+  const lists = Object.values(networks).map((use) => use?.aliases ?? []);
+  const partial = lists.flat().find((alias) => lists.some((list) => !list.includes(alias)));
+  if (partial !== undefined)
+    spot
+      .at('networks')
+      .note(
+        `Unlike in Compose, the alias ${partial} also resolves on the service's other networks in this application.`,
+      );
+}
+
 /**
  * Which service answers to which name in the application. The names of services come first.
  * @param dotted the words with a dot in all that the services get
@@ -58,6 +69,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
     for (const [network, use] of Object.entries(service.networks ?? {}))
       for (const [at, alias] of (use?.aliases ?? []).entries())
         claim(alias, member, spot.at('networks', network, 'aliases', at));
+    noteSharedAliases(member);
     claim(service.container_name, member, spot.at('container_name'));
     for (const [at, link] of (service.links ?? []).entries()) {
       const [name, alias] = cut(link, ':');

@@ -183,6 +183,8 @@ function merged(all: readonly Dependency[], next: Dependency): Dependency[] {
   if (same === undefined) return [...all, next];
   const { condition } = strength.indexOf(next.condition) > strength.indexOf(same.condition) ? next : same;
   return all.map((one) =>
-    one === same ? { ...one, condition, optional: same.optional && next.optional } : one,
+    one === same
+      ? { ...one, condition, optional: same.optional && next.optional, restart: same.restart ?? next.restart }
+      : one,
   );
 }

@@ -1,11 +1,12 @@
 /** Translates a Compose project into an application spec, with a finding for each setting it cannot honour. */
+
 import type { ApplicationSpec } from '../../model/application.ts';
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
 import { sidecarsMax } from '../../model/sidecar-use.ts';
 import { type Finding, isRefused } from '../read/finding.ts';
 import type { Reading } from '../read/reading.ts';
 import { type Build, buildOf } from './builds.ts';
-import { checked } from './check-result.ts';
+import { checkSelected } from './check-result.ts';
 import { limitFields, optionFields, textFields } from './container.ts';
 import { Contents } from './contents.ts';
 import { deployFields, updateOf } from './deploy.ts';
@@ -59,7 +60,7 @@ interface Draft {
 }
 
 export function translate(
-  { project, sources }: Reading,
+  { project, sources, inactiveServices = {}, unselected = [] }: Reading,
   disk: Disk,
   earlier: Earlier = { volumes: [] },
 ): Translation {
@@ -114,9 +115,10 @@ export function translate(
 
   // Second pass: connect the services, then validate the result.
   const routes = routesOf(drafts);
-  const spec = checked(job, volumes, {
+  const checking = { job, volumes, findings, unselected };
+  const spec = checkSelected(checking, {
     name: project.name,
-    services: servicesOf(job, drafts, passwords),
+    services: servicesOf(job, drafts, passwords, inactiveServices),
     volumes: volumes.list().map(({ volume }) => volume),
     routes,
     secrets: job.contents.list(),
@@ -145,20 +147,20 @@ export function withoutStored(findings: readonly Finding[], { project }: Reading
 }
 
 /** Builds the service specs, exposing the ports and DNS names that the services' configuration refers to. */
-function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
+function servicesOf(
+  job: Job,
+  drafts: readonly Draft[],
+  passwords: Passwords,
+  inactive: Reading['project']['services'],
+) {
   // Scan each text only once, because many services may mount the same large file.
   const scans = new Map([...new Set(drafts.flatMap(({ texts }) => texts))].map((text) => [text, scan(text)]));
   const scansByDraft = drafts.map(({ texts }) => texts.flatMap((text) => scans.get(text) ?? []));
   const owners = ownersOf(job, new Set([...scans.values()].flatMap(({ dotted }) => [...dotted])));
   noteOneAddress(job);
 
-  const connections = drafts.flatMap(({ member }, index) =>
-    [...(scansByDraft[index] ?? []).flatMap(({ dials }) => dials), ...dialsInPairs(member.service)].flatMap(
-      ({ host, port, protocol }) => {
-        const to = ownerOf(job, owners, host);
-        return to === undefined ? [] : [{ to, port, protocol, by: (member.main ?? member).name }];
-      },
-    ),
+  const connections = clientsOf(drafts, scansByDraft, inactive).flatMap(({ by, dials }) =>
+    dials.map(({ host, port, protocol }) => ({ to: ownerOf(job, owners, host), port, protocol, by })),
   );
   // Routes in other applications may use one of these services for forward auth.
   const authAddresses = Object.values(job.extension.middlewares)
@@ -213,6 +215,30 @@ function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
       dialled: dialled.filter(({ by }) => by !== member.name).slice(0, 256),
     };
   });
+}
+
+/** Everything that may connect to a service. One whose profile is disabled may still run as a task. */
+function clientsOf(
+  drafts: readonly Draft[],
+  scans: ReturnType<typeof scan>[][],
+  inactive: Reading['project']['services'],
+) {
+  const clients = [
+    ...drafts.map(({ member }, index) => ({
+      by: (member.main ?? member).name,
+      service: member.service,
+      results: scans[index] ?? [],
+    })),
+    ...Object.entries(inactive).map(([by, service]) => ({
+      by,
+      service,
+      results: textsOf(service).map(scan),
+    })),
+  ];
+  return clients.map(({ by, service, results }) => ({
+    by,
+    dials: [...results.flatMap(({ dials }) => dials), ...dialsInPairs(service)],
+  }));
 }
 
 /** Sidecars share their instance's network and host, so their ports and host pinning apply to all of it. */

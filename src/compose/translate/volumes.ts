@@ -3,6 +3,7 @@
 import type { ApplicationVolume } from '../../model/application.ts';
 import { slugOf, unnamedVolumeOf } from '../../model/application-names.ts';
 import { dockerVolumePatternSchema } from '../../model/docker-volume.ts';
+import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import { fillTemplates } from '../../model/templates.ts';
 import type { Volume } from '../read/project.ts';
 import { type Directory, directoryName, type Earlier, markedName, usualName } from './directory-names.ts';
@@ -146,6 +147,24 @@ export class Volumes {
       volume: name,
       ...(path !== root && { subpath: root === '.' ? path : path.slice(root.length + 1) }),
     };
+  }
+
+  /** The volume that replaces this host path because of `x-skep.bindsAsVolumes`, and the place in it. */
+  replacing(path: string, spot: Spot): { readonly volume: string; readonly subpath?: string } | undefined {
+    const listed = this.#job.extension.bindsAsVolumes;
+    if (systemPath.test(path)) return undefined;
+    const inner = listed.find((one) => one !== path && isWithin(one, path));
+    if (inner !== undefined)
+      return spot.refuse(
+        `This mount would not see the data in ${inner}, which is stored in a volume. List only ${path} in x-skep.bindsAsVolumes.`,
+      );
+
+    const [hostPath] = listed.filter((one) => isWithin(path, one)).sort((a, b) => b.length - a.length);
+    if (hostPath === undefined) return undefined;
+    const name = `${slugOf(hostPath)}.host`;
+    if (!this.#all.has(name)) spot.note(`${hostPath} is stored in volume ${name} instead of on the host.`);
+    this.#add({ name, hostPath }, spot);
+    return { volume: name, ...(path !== hostPath && { subpath: path.slice(hostPath.length + 1) }) };
   }
 
   #refuseTwin(root: string, spot: Spot): string {

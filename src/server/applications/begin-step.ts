@@ -12,6 +12,7 @@ import { retireInstance } from '../lrps/instances.ts';
 import { createLrp, removeLrp, updateLrp } from '../lrps/lrps.ts';
 import { beginUpdate } from '../updates/updates.ts';
 import { hasOtherNotes } from './compare-services.ts';
+import { restartIfDue } from './dependant-restarts.ts';
 import { type Applying, guidOf, ownLrp } from './records.ts';
 import { stuckIndexes, updateFor } from './service-change.ts';
 
@@ -68,11 +69,12 @@ function unlessRefused(error: unknown): void {
 /** Returns the number of the definition that is to run. */
 async function changeService(
   context: ApiContext,
-  { state, application, revision, now }: Applying,
+  applying: Applying,
   service: ApplicationService,
   { action }: Step,
   call: Call,
 ): Promise<number | undefined> {
+  const { state, application, revision, now } = applying;
   const { lrp } = service;
   const { guid } = lrp;
   const imageDigest = revision.digests[guid];
@@ -84,6 +86,7 @@ async function changeService(
     return (await createLrp(context, lrp, async () => imageDigest, call)).desired.generation;
   }
   if (action === 'repeat') await repeat(context, desired, application.apply.at, call);
+  if (action === 'keep') await restartIfDue(context, applying, service, desired, call);
   if (action === 'repeat' || action === 'keep') return desired.generation;
   const message = `revision ${revision.number} of ${application.name}`;
   // An earlier leader may have begun the update. It must not begin again after it has failed.
@@ -108,7 +111,10 @@ async function changeService(
     { ...request, message, nextRoutes: revision.routes },
     call,
   );
-  if (id === undefined) await repeat(context, desired, application.apply.at, call);
+  if (id !== undefined) return definition;
+
+  await repeat(context, desired, application.apply.at, call);
+  await restartIfDue(context, applying, service, desired, call);
   return definition;
 }
 

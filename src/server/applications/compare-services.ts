@@ -211,7 +211,10 @@ function policyDifferences(current: Revision | undefined, service: ApplicationSe
   if (old === undefined) return [];
   const needs = ({ dependsOn }: ApplicationService): string =>
     dependsOn
-      .map((one) => `${one.service} (${one.condition}${one.optional ? ', optional' : ''})`)
+      .map(
+        (one) =>
+          `${one.service} (${one.condition}${one.optional ? ', optional' : ''}${one.restart ? ', restart' : ''})`,
+      )
       .sort()
       .join(', ') || 'nothing';
   const policy = ({ update }: ApplicationService): string =>

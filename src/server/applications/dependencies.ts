@@ -1,6 +1,6 @@
 /** Tells a host that has just booted whether an instance's dependencies are up. */
 
-import { type CellRequestParams, type CellRequestResult } from '../../api/cells/cell-protocol.ts';
+import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';

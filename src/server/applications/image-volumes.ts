@@ -9,13 +9,14 @@ import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import { type CellId } from '../../model/ids.ts';
+import type { CellId } from '../../model/ids.ts';
 import { pathIn, plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { mountsSchema } from '../../model/mount.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
-import { type Sidecar } from '../../model/sidecar.ts';
+import type { Sidecar } from '../../model/sidecar.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
+import { originalOf } from '../../model/tool.ts';
 import { unmounted, volumeMounts } from '../../model/volume-use.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -195,7 +196,7 @@ async function askImage(
   signal: AbortSignal,
 ): Promise<Declared> {
   // Nothing reads what a job leaves there, and a volume would tie it to one cell.
-  if (lrp.completes === 'must') return [];
+  if (lrp.completes === 'must' || originalOf(lrp) !== undefined) return [];
   const { state } = context.replica;
   const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });
   const runner = runningImages(state, lrp).find(([, running]) => running === image)?.[0];

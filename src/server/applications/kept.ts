@@ -31,6 +31,7 @@ interface Narrowing {
   readonly application: Application | undefined;
   readonly current: Revision | undefined;
   readonly only?: readonly string[] | undefined;
+  readonly noDeps?: boolean | undefined;
   readonly keep?: readonly string[] | undefined;
 }
 
@@ -46,7 +47,7 @@ export function withKept(file: ApplicationSpec, narrowing: Narrowing): { spec: A
   const unknown = only?.find((name) => !file.services.some((one) => one.name === name));
   if (unknown !== undefined)
     throw new SkepError('InvalidRequest', `${file.name} has no service ${unknown}`, { field: 'spec' });
-  const chosen = only === undefined ? file.services : withNeeded(file.services, only);
+  const chosen = only === undefined ? file.services : selectedIn(file, narrowing);
   const running = (application?.services ?? []).flatMap(({ name, guid }) => {
     const stays = (only !== undefined || keep.includes(name)) && !guidsOf(chosen).has(guid);
     const lrp = stays ? ownLrp(state, file.name, guid) : undefined;
@@ -57,14 +58,14 @@ export function withKept(file: ApplicationSpec, narrowing: Narrowing): { spec: A
     return { spec: file, kept: { lrps, routes: new Set(), volumes: new Set() } };
   const staying = running.map(({ name, lrp }) => serviceOf(name, lrp, current));
   const parts = { ...narrowing, file, chosen, staying };
-  const all = [...chosen, ...staying];
+  const all = [...chosen.map((service) => (only ? withPortsInUse(service, parts) : service)), ...staying];
   const [routes, volumes] = [routesOf(parts), volumesOf(parts)];
   const networks = new Set(all.flatMap(({ lrp }) => lrp.networks?.map(({ name }) => name) ?? []));
   const external = new Set([...file.externalNetworks, ...(current?.externalNetworks ?? [])]);
   return {
     spec: {
       name: file.name,
-      services: [...chosen, ...staying.map((service) => withoutLostNeeds(service, all))],
+      services: all.map((service) => withoutLostNeeds(service, all)),
       routes: [...routes.changed, ...routes.kept],
       volumes: [...volumes.changed, ...volumes.kept],
       secrets: secretsOf(parts),
@@ -77,6 +78,26 @@ export function withKept(file: ApplicationSpec, narrowing: Narrowing): { spec: A
       volumes: new Set(volumes.kept.map(({ name }) => name)),
     },
   };
+}
+
+const selectedIn = (
+  { services }: ApplicationSpec,
+  { only = [], noDeps }: Pick<Narrowing, 'only' | 'noDeps'>,
+) => (noDeps ? services.filter(({ name }) => only.includes(name)) : withNeeded(services, only));
+
+/** Unchanged services still connect to their ports, even if the client could not read their configuration. */
+function withPortsInUse(service: ApplicationService, { current, staying }: Parts): ApplicationService {
+  const { lrp } = service;
+  const before = current?.services.find(({ name }) => name === service.name);
+  const lost = (before?.dialled ?? []).filter(
+    ({ by, port }) =>
+      staying.some(({ name }) => name === by) && !lrp.expose?.some((one) => one.port === port),
+  );
+  const ports = (before?.lrp.expose ?? []).filter(({ port }) => lost.some((one) => one.port === port));
+  if (ports.length === 0 || lrp.networkMode !== undefined) return service;
+
+  const expose = [...(lrp.expose ?? []), ...ports].sort((a, b) => a.port - b.port);
+  return { ...service, lrp: { ...lrp, expose }, dialled: [...service.dialled, ...lost] };
 }
 
 export const withoutKeptVolumes = (revision: Revision, { volumes }: Kept): Revision => ({
@@ -175,10 +196,10 @@ function secretsOf({ application, current, file, chosen, staying }: Parts): Appl
 export function keptWarnings(
   file: ApplicationSpec,
   { lrps, routes }: Kept,
-  { application, only }: Narrowing,
+  { application, only, noDeps }: Narrowing,
   secrets: readonly ComparedSecret[],
 ): string[] {
-  const chosen = withNeeded(file.services, only ?? []).map(({ name }) => name);
+  const chosen = selectedIn(file, { only, noDeps }).map(({ name }) => name);
   const nameOf = (guid: string) => application?.services.find((one) => one.guid === guid)?.name;
   const values = [...lrps.values()].flatMap((lrp) =>
     secrets

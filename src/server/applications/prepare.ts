@@ -13,12 +13,14 @@ import { refuseSameServerName } from '../routes/save.ts';
 import { applyPasswordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
 import { mountNotes } from '../volumes/notes.ts';
+import { refuseHiddenHostData } from '../volumes/replaced-binds.ts';
 import { catchUp, readBeforeWrite } from '../write.ts';
 import { withAdopted } from './adopt.ts';
 import { guidsOf, plannedBasis } from './basis.ts';
 import { compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
 import { refusalOf, type ServiceChange } from './compare-services.ts';
 import { idleWarnings, rerunWarnings, sparingCompleted } from './completed.ts';
+import { withRestartNotes } from './dependant-restarts.ts';
 import { handoverWarnings } from './handover.ts';
 import { compareOnOneCell } from './host-data.ts';
 import { hostPathWarnings } from './host-paths.ts';
@@ -33,7 +35,13 @@ import { rightsWarnings } from './rights.ts';
 import { compareSchedules, type ScheduleChange, scheduleDifference } from './schedules.ts';
 import { type ComparedSecret, secretsAfter } from './secrets.ts';
 import { sidecarWarnings } from './sidecars.ts';
-import { compareVolumes, outdatedWarnings, type VolumeChange, volumesAfter } from './volumes.ts';
+import {
+  compareVolumes,
+  keptAnonymousWarnings,
+  outdatedWarnings,
+  type VolumeChange,
+  volumesAfter,
+} from './volumes.ts';
 import { watchedUntil, withoutWatch } from './watched.ts';
 
 export interface Prepared {
@@ -104,6 +112,8 @@ async function computeChanges(
   request: PlanRequest,
   signal: AbortSignal,
 ): Promise<Changes> {
+  await refuseHiddenHostData(context, withoutKeptVolumes(revision, kept), request.empty, signal);
+
   // Services are checked and placed as if their volumes, secrets and routes already existed.
   const adoptions = await adoptionsFor(context, withoutKeptVolumes(revision, kept), request, signal);
   const withVolumes = withParts(state, {
@@ -141,11 +151,21 @@ async function computeChanges(
     ...applyPasswordWarnings(state, current, services),
     ...dataWarnings,
     ...hostWarnings,
+    ...keptAnonymousWarnings(current, target, services),
     ...rerunWarnings(state, services),
     ...outdatedWarnings(application, withoutKeptVolumes(target, kept), volumes),
   ];
 
-  const changes = { services, routes, schedules, secrets, volumes, adoptions, emptied, differences };
+  const changes = {
+    services: withRestartNotes(state, target, kept, services),
+    routes,
+    schedules,
+    secrets,
+    volumes,
+    adoptions,
+    emptied,
+    differences,
+  };
   return { state: withVolumes, projected, target, ...changes, warnings };
 }
 

@@ -31,6 +31,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   if (spec.services.some(({ lrp }) => logLimitOf(lrp))) refuseOlderHosts(state, capabilities.logLimits);
   if (spec.services.some(({ lrp }) => hasHttpOptions(lrp)))
     refuseOlderHosts(state, capabilities.httpCheckOptions);
+  if (spec.volumes.some(({ hostPath }) => hostPath)) refuseOlderHosts(state, capabilities.bindsAsVolumes);
   if (spec.routes.some(hasLaterFields)) refuseOlderHosts(state, capabilities.routeOptions);
   if (spec.volumes.some(({ backup }) => backup)) refuseOlderHosts(state, capabilities.clusterBackups);
   const problem =

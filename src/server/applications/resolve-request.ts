@@ -8,13 +8,14 @@ import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { isExact } from '../../model/image-name.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { type ApiContext, type HandlerInput } from '../context.ts';
+import type { ApiContext, HandlerInput } from '../context.ts';
 import { pinImage } from '../images/images.ts';
 import { pushedId } from '../images/pushed.ts';
 import { asPinnedByUp } from '../images/sidecars.ts';
 import { refuseForeignLogins } from '../routes/logins.ts';
 import { basisOf, guidsOf } from './basis.ts';
 import { checkedRoute } from './compare-routes.ts';
+import { withSupportedRestarts } from './dependant-restarts.ts';
 import { type Kept, keptWarnings, withKept } from './kept.ts';
 import { type KeptImages, keptImages } from './kept-images.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
@@ -53,7 +54,14 @@ export async function resolveRequest(
   refuseForm(state, name, fullSpec);
 
   // In a partial deployment, the other services keep their current definitions.
-  const selection = { state, application, current, only: request.only, keep: request.keep };
+  const selection = {
+    state,
+    application,
+    current,
+    only: request.only,
+    noDeps: request.noDeps,
+    keep: request.keep,
+  };
   const { spec, kept } = withKept(fullSpec, selection);
 
   const guids = guidsOf(application, spec);
@@ -73,7 +81,8 @@ export async function resolveRequest(
   const digests = earlier?.digests ?? (await resolveDigests(context, spec, images, signal));
   const supported = asHostsKnowIt(state, await withWholeSidecars(context, spec, images, signal), running);
 
-  const revision = buildRevision(supported.spec, (current?.number ?? 0) + 1, {
+  const restarts = withSupportedRestarts(state, supported.spec);
+  const revision = buildRevision(restarts.spec, (current?.number ?? 0) + 1, {
     running,
     secrets,
     digests,
@@ -83,6 +92,7 @@ export async function resolveRequest(
     ...(updated?.warnings ?? []),
     ...keptWarnings(fullSpec, kept, selection, secrets),
     ...supported.warnings,
+    ...restarts.warnings,
   ];
   return { revision, kept, secrets, basis, warnings };
 }

@@ -107,7 +107,7 @@ export function hasStarted(state: ClusterState, desired: DesiredLrp, now: number
 /** The engine judges an update. This judges what is left: new instances, and those that nothing replaces. */
 export function judge(judged: Judged, { action, since = 0, definition }: Step): Verdict {
   const { state, desired } = judged;
-  const { at = 0, change } = state.rollouts.get(desired.guid)?.value ?? {};
+  const { at = 0, change, kind, ended } = state.rollouts.get(desired.guid)?.value ?? {};
   // A later update would return to this definition only if that was healthy when it took over.
   if (action === 'update' && change && at > since && change.from === definition && change.to !== definition)
     return { state: 'done' };
@@ -117,6 +117,8 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
     if (problem === undefined) return going;
     return failed(`${rollout.change?.back?.problem.text ?? 'its update is paused'}; then ${problem.text}`);
   }
+  if (kind === 'restart' && at >= since && ended?.problem)
+    return failed(`its restart failed: ${ended.problem.text}`);
   if (desired.generation !== definition) {
     const text = state.definitions.get(desired.guid)?.get(definition ?? 0)?.value.failed?.text;
     return failed(
@@ -149,7 +151,12 @@ function judgeInstances(judged: Judged, begunAt: number): Verdict {
   const isLate =
     desired.healthcheck && open.some(({ ordinary }) => ordinary?.crashCause?.code === 'start-timeout');
   const slow = isLate ? '. If it is just slow to start, increase start_period' : '';
-  const why = (): string => serviceHealth(state, desired, now).why + slow;
+  const isJob = open.some(
+    ({ ordinary }) => ordinary?.crashCause?.code === 'exited' && ordinary.crashCause.status === 0,
+  );
+  const job =
+    isJob && desired.completes === undefined ? '. If it is meant to exit, set restart: on-failure' : '';
+  const why = (): string => serviceHealth(state, desired, now).why + slow + job;
   if (open.some((records) => isHopeless(judged, records, begunAt))) return failed(why());
   if (open.some(({ ordinary }) => isPulling(state, desired, ordinary))) return going;
   const timeoutMs = timeoutOf(service);

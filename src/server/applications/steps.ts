@@ -152,13 +152,15 @@ function beforeService(applying: Applying, steps: readonly Step[], step: Step) {
     const isFree = until !== undefined && mayOverlap(applying, step, until);
     return isFree ? undefined : behindAll(applying, other, 'is updated');
   };
-  const needs = dependsOn.map(({ service, condition, optional }) => {
+  const needs = dependsOn.map(({ service, condition, optional, restart }) => {
     if (isGiver && waitsFor(revision, handovers, service, step.name)) return undefined;
     const other = services.find(({ name }) => name === service);
     if (other === undefined || (optional === true && isOver(other))) return undefined;
     if (other.action === 'update' || isUpdating(applying, other)) return behindUpdate(other);
     const guid = other.state === 'going' ? guidOf(application, service) : undefined;
-    const lrp = guid && condition === 'started' ? ownLrp(state, application.name, guid) : undefined;
+    const mayBeRestarting = restart && other.action === 'keep';
+    const lrp =
+      guid && condition === 'started' && !mayBeRestarting ? ownLrp(state, application.name, guid) : undefined;
     if (lrp && hasStarted(state, lrp, now)) return undefined;
     return behind(other, conditionTexts[condition]);
   });

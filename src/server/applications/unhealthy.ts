@@ -9,7 +9,7 @@ import { paceOf } from '../../model/healthcheck-pace.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import { askCells } from '../ask-cell.ts';
-import { type ApiContext, type Call } from '../context.ts';
+import type { ApiContext, Call } from '../context.ts';
 import { instancesOf } from '../routes/ports.ts';
 import { recallUpdate } from '../updates/steer-update.ts';
 import { type Applying, guidOf, ownLrp } from './records.ts';

@@ -15,6 +15,7 @@ import type { Application, Revision, Step } from '../../model/application-record
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { openPreparations, phaseOf, watchEndOf } from '../../model/rollout.ts';
+import { isTool } from '../../model/tool.ts';
 import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -22,6 +23,7 @@ import { recordsOf } from '../rows.ts';
 import { placesOnCells } from '../volumes/data-places.ts';
 import { failureOf, isOver } from './after-steps.ts';
 import { type Applying, guidOf, isApplying, mustBeHealthy, mustComplete, ownLrp } from './records.ts';
+import { isStopped } from './service-change.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
 import { obstacleOf } from './steps.ts';
 import { volumesIn } from './volumes.ts';
@@ -68,6 +70,7 @@ export function applicationRow(viewContext: ViewContext, application: Applicatio
   const sum = <T>(all: readonly T[], of: (one: T) => number): number =>
     all.reduce((total, one) => total + of(one), 0);
   const counted = routes.flatMap(({ traffic }) => traffic ?? []);
+  const hasStopped = lrps.some(({ lrp }) => lrp && !lrp.everyCell && isStopped(lrp) && !isTool(lrp));
   const published = lrps.flatMap(({ lrp }) => lrp?.service?.publish ?? []);
   return {
     name,
@@ -76,6 +79,7 @@ export function applicationRow(viewContext: ViewContext, application: Applicatio
     ready: sum(healths, (one) => one.ready),
     completed: sum(healths, (one) => one.completed),
     state: stateOf(application),
+    ...(hasStopped && healths.every(({ wanted, completed }) => wanted <= completed) && { isStopped: true }),
     revision: history[0].number,
     at: apply.at,
     by: apply.by,
@@ -167,7 +171,12 @@ export function applicationView(
         })),
       ),
       ...present.flatMap(({ name: own, dependsOn, dialled }) => [
-        ...dependsOn.map(({ service }) => ({ kind: 'depends' as const, from: own, to: service })),
+        ...dependsOn.map(({ service, restart }) => ({
+          kind: 'depends' as const,
+          from: own,
+          to: service,
+          restart,
+        })),
         ...dialled.map(({ by, port }) => ({ kind: 'dials' as const, from: by, to: own, port })),
       ]),
     ],

@@ -8,6 +8,7 @@ import { withStandby } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
+import { anonymousMounts, keptAnonymousText } from '../../model/anonymous-volumes.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
 import { emptyDigest } from '../../model/application.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
@@ -310,5 +311,25 @@ async function create(
       message: `created for application ${id.domain}`,
     });
     return { puts: [put(key, volume), line], result: undefined };
+  });
+}
+
+/** An anonymous volume such as `/app/node_modules` hides the files of a new image, and outlives `skep down`. */
+export function keptAnonymousWarnings(
+  current: Revision | undefined,
+  target: Revision,
+  services: readonly ServiceChange[],
+): string[] {
+  return services.flatMap(({ name, before, next }) => {
+    const ran = before ?? current?.services.find((one) => one.name === name)?.lrp;
+    if (ran === undefined || next === undefined || before?.image === next.image) return [];
+
+    const paths = anonymousMounts(name, next, target.volumes)
+      .filter(
+        ({ volume }) => mountedBy([ran]).has(volume) && target.volumes.some((one) => one.name === volume),
+      )
+      .map(({ path }) => path);
+    if (paths.length === 0) return [];
+    return `${name} ${keptAnonymousText} at ${paths.join(', ')}, which hides the image's files there. To recreate it: skep up -V --no-deps ${target.name} ${name}`;
   });
 }

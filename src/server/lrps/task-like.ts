@@ -4,6 +4,7 @@ import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { anonymousMounts } from '../../model/anonymous-volumes.ts';
 import { type DataPlace, placeText, writtenByBoth } from '../../model/data-places.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -11,7 +12,7 @@ import { directoriesAt } from '../../model/image-data.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { type TaskSpec, taskSpecSchema } from '../../model/task.ts';
 import { changedTask, type LikeChange, taskOfService, type UnnamedTask } from '../../model/task-like.ts';
-import { isTool } from '../../model/tool.ts';
+import { isTool, originalOf } from '../../model/tool.ts';
 import { unmounted } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
 import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
@@ -75,10 +76,11 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
   const own = taskOfService(lrp, { index, cellId: lastCell, isRunning, hasLocalData });
   const task = changedTask(own, change);
   // A stopped service may start at any time, and nothing makes it wait for the task.
-  if (isRunning || (lrp.completes !== 'must' && !isTool(desired))) {
+  const original = state.desired.get(originalOf(desired) ?? service)?.value ?? desired;
+  if (isRunning || (lrp.completes !== 'must' && !isTool(original))) {
     const isTyped = Boolean(change.action?.args.length) || change.entrypoint !== undefined;
     if (!isTyped || (like.allowSecondCopy !== true && isServer(own, change)))
-      refuseSecondWriter(service, own, task, isTyped);
+      refuseSecondWriter(original.guid, own, task, isTyped);
   }
   const ofCell = checkCellOfData(state, lrp, task);
   const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
@@ -92,6 +94,7 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
     spec: validate(taskSpecSchema, JSON.parse(JSON.stringify({ ...task, guid })), 'body'),
     notes: [
       ...ofCell,
+      ...sharedVolumeNotes(state, lrp, task),
       ...(lacksDevices
         ? [`the task has no access to GPUs or devices, because ${service} is using them`]
         : []),
@@ -113,6 +116,19 @@ function checkCellOfData(state: ClusterState, lrp: DesiredLrp, task: UnnamedTask
   const hint = "specify the host: --constraint 'node.id == HOST'";
   if (lrp.placement.sticky) throw new SkepError('InvalidStateTransition', message, { hint });
   return [`${message}. If that matters, ${hint}`];
+}
+
+function sharedVolumeNotes({ applications }: ClusterState, lrp: DesiredLrp, task: UnnamedTask): string[] {
+  const name = applications.get(lrp.domain)?.value.services.find(({ guid }) => guid === lrp.guid)?.name;
+  const paths = (name === undefined ? [] : anonymousMounts(name, lrp))
+    .filter(({ volume }) =>
+      task.mounts?.some((one) => one.kind === 'volume' && one.volume.startsWith(`${volume}.`)),
+    )
+    .map(({ path }) => path);
+  if (paths.length === 0) return [];
+  return [
+    `unlike in Compose, the task shares the anonymous volume at ${paths.join(', ')} with ${lrp.guid}. To give the task its own, add --build`,
+  ];
 }
 
 function unknownService(state: ClusterState, name: string): SkepError {

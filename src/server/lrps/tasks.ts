@@ -67,6 +67,7 @@ function refuseInputToSteps({ interactive, main }: TaskSpec): void {
 
 /** Throws what speaks against a task. Returns it with the exact image, if that was pushed. */
 export async function admitTask(context: ApiContext, body: TaskSpec, signal: AbortSignal): Promise<TaskSpec> {
+  if (body.anonymousVolumes) refuseOlderHosts(context.replica.state, capabilities.anonymousVolumes);
   if ((body.service ?? body.interactive) !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.likeTasks);
   const later = laterOptionOf(body);

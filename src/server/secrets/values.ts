@@ -99,7 +99,12 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
 }
 
 /** Only for a secret that came with the application. Whoever sets one by hand wants it hidden. */
-function namesOf(application: Application | undefined, { kind, name }: SecretId): { names?: string[] } {
+function namesOf(
+  application: Application | undefined,
+  { kind, name }: SecretId,
+): { names?: string[]; domains?: string[] } {
   if (!application?.secrets.some((own) => own.kind === kind && own.name === name)) return {};
-  return { names: [application.name, ...application.services.map((service) => service.name)] };
+  const names = [application.name, ...application.services.map((service) => service.name)];
+  const domains = application.routes.flatMap((route) => /^[\w.-]+/.exec(route)?.[0] ?? []);
+  return { names, ...(domains.length > 0 && { domains }) };
 }

@@ -1,6 +1,6 @@
 /** Pauses an update, lets it continue, or returns to the definition before. */
 import { SkepError } from '../../base/core/errors.ts';
-import { type Rollout, type RolloutProblemCode } from '../../model/rollout.ts';
+import type { Rollout, RolloutProblemCode } from '../../model/rollout.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { continueUpdate, pauseUpdate, returnUpdate, type UpdateStep } from '../../store/core/updates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';

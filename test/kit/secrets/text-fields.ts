@@ -39,7 +39,7 @@ export const shownFields = words({
   continueRecovery:
     'volumes.skipped volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image volumes.backup.hostnames.service volumes.backup.hostnames.name',
   changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
-  work: `checks.host checks.statuses readinessChecks.host readinessChecks.statuses
+  work: `anonymousVolumes checks.host checks.statuses readinessChecks.host readinessChecks.statuses
     image action.dir action.user env.name secrets.path secrets.mode
     secrets.env secrets.ref files.path files.mode files.env files.ref mounts.subpath mounts.path
     mounts.source capAdd capDrop dockerDefaults.unsetEnv stopSignal ulimits.name sysctls.name sysctls.value hostname tmpfs.path

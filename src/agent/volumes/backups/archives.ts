@@ -1,11 +1,13 @@
 /** Exports a volume as a tar, and fills a new set from one. */
 
+import { PassThrough } from 'node:stream';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import { type AskOf, dataOf } from '../../../api/volumes/backup-asks.ts';
 import { within } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
+import { resolveImport } from '../host-directories.ts';
 import { pauseTooShort, withCopies } from './one-pause.ts';
 import { requireRoom, whileThereIsRoom } from './room.ts';
 import { fillSet, type Work } from './work.ts';
@@ -38,14 +40,36 @@ export async function exportVolume(work: Work, socket: Socket, { volume, pauseLi
   });
 }
 
-export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'>): Promise<void> {
+export async function importVolume(
+  work: Work,
+  socket: Socket,
+  { set, hostPath }: AskOf<'import'>,
+): Promise<void> {
   const { cell, files, signal } = work;
-  const archive = dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
-  return fillSet(work, set, async (folder) => {
-    work.report('extracting the archive');
+  const source = hostPath && (await resolveImport(cell.hostPaths, hostPath));
+  const archive = source
+    ? packDirectory(work, source)
+    : dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
+
+  await fillSet(work, set, async (folder) => {
+    work.report(source ? `copying ${source}` : 'extracting the archive');
     await whileThereIsRoom(work, 'the archive', (inner) => files.unpack(folder, archive, inner));
     const { remappedTo } = cell.engine.status;
     if (remappedTo !== undefined) await files.shiftOwners(folder, remappedTo, signal);
     await files.flush(folder, signal);
   });
+}
+
+/** Streams a directory as a tar archive. It throws if tar fails, as it does when a file changes while it is read. */
+async function* packDirectory({ files, signal }: Work, directory: string): AsyncGenerator<Uint8Array> {
+  const stream = new PassThrough({ signal }).on('error', () => undefined);
+  const write = (chunk: Uint8Array) =>
+    new Promise<void>(
+      (resolve, reject) => void stream.write(chunk, (error) => (error ? reject(error) : resolve())),
+    );
+  files.pack(directory, write, signal).then(
+    () => stream.end(),
+    (error: unknown) => stream.destroy(error as Error),
+  );
+  yield* stream;
 }

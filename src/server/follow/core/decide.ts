@@ -1,8 +1,10 @@
 /** What becomes of a commit. */
+
 import type { ApplicationPlan } from '../../../api/applications/application-shapes.ts';
 import { someOf } from '../../../base/core/text.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { Follow, Head } from '../../../model/follow.ts';
+import { taskCopyName } from '../../../model/tool.ts';
 
 const volumeReasons: Record<ApplicationPlan['volumes'][number]['action'], string | undefined> = {
   create: undefined,
@@ -16,10 +18,11 @@ const volumeReasons: Record<ApplicationPlan['volumes'][number]['action'], string
 
 /** Why a person must see the plan first. */
 function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
+  const taskCopies = services.map(({ name }) => taskCopyName(name));
   return [
     ...services.flatMap(
       ({ name, action, deletes, startsWithout, differences, leavesData = [], removesSidecars = [] }) => [
-        ...(action === 'remove' ? [`it removes service ${name}`] : []),
+        ...(action === 'remove' && !taskCopies.includes(name) ? [`it removes service ${name}`] : []),
         ...removesSidecars.map((sidecar) => `it removes service ${sidecar}`),
         ...leavesData,
         ...(deletes.length > 0 ? [`it starts ${name} without its data in ${deletes.join(', ')}`] : []),

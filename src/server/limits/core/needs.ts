@@ -244,6 +244,8 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     adopt: (docker, { name }) =>
       docker === `${spec.name}_${name}` || volumes.has(name) ? [] : need('dockerVolumes')(docker),
     fill: 'own',
+    // The plan for a new volume reveals whether the directory holds data.
+    hostPath: (source, { name }) => (volumes.has(name) ? [] : folder({ source, readOnly: true })),
   });
   return by<ApplicationSpec>({
     name: 'own',

@@ -1,6 +1,6 @@
 /** Passes a tar between a client and a cell: the export and the import of a volume. */
 
-import { authorize, authorizeLimited, type Caller } from '../../../api/access.ts';
+import { authorize, authorizeLimited, type Caller, may } from '../../../api/access.ts';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import { validate } from '../../../api/validation.ts';
 import { dataOf, silenceMaxMs } from '../../../api/volumes/backup-asks.ts';
@@ -17,6 +17,7 @@ import { connectSockets } from '../../connect-sockets.ts';
 import { type ApiContext, currentState } from '../../context.ts';
 import { putEvent, write } from '../../write.ts';
 import { existingVolume } from '../lookup.ts';
+import { refuseHostImport } from '../replaced-binds.ts';
 import { homeWithData, openAsk } from './repository.ts';
 import {
   beginNewData,
@@ -85,7 +86,9 @@ export async function prepareImport(
   authorizeLimited(caller, 'change');
   const query = validate(importQuerySchema, asked, 'query');
   const { actor, requestId } = caller;
-  const { ifNew } = query;
+  const { ifNew, hostPath } = query;
+  if (hostPath !== undefined && !may(caller, 'admin'))
+    throw new SkepError('Unauthorized', 'importing a host directory requires the admin role');
 
   await currentState(context, opening);
   const volume = volumeOrNew(context, query);
@@ -95,6 +98,7 @@ export async function prepareImport(
   refuseLimits(context.replica.state, volume);
   const to = receivingCell(context.replica.state, volume, query.cell as CellId | undefined);
   refuseApart(context.replica.state, volume, to);
+  if (hostPath !== undefined) refuseHostImport(context.replica.state, to, hostPath);
 
   const set = randomName(context.rng);
   return serving(async (client, signal) => {
@@ -102,7 +106,7 @@ export async function prepareImport(
       context,
       client,
       to,
-      await openAsk(context, to, { action: 'import', set: setOf(volume, set) }, signal),
+      await openAsk(context, to, { action: 'import', set: setOf(volume, set), hostPath }, signal),
     );
     const job = {
       kind: 'import',

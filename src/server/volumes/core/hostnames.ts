@@ -7,7 +7,7 @@ import { hostnamesMax, type RecordedHostname } from '../../../model/hostname.ts'
 import type { Volume } from '../../../model/volume.ts';
 import { volumesOf } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { mountersOf, usersOf, volumeOf } from '../../../store/core/volumes.ts';
+import { usersOf, volumeOf } from '../../../store/core/volumes.ts';
 
 type Instance = Pick<ActualLrp, 'index' | 'cellId'>;
 
