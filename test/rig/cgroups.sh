@@ -110,6 +110,13 @@ thaw_host() {
   [ -e "$(freezer_of "$1")" ] || return 0
   if is_v2; then echo 0; else echo THAWED; fi >"$(freezer_of "$1")"
 }
+# Under cgroup v1, a paused container outlives SIGKILL until it is thawed.
+thaw_containers() {
+  local file
+  is_v2 || find "$(dirname "$(freezer_of "$1")")" -name freezer.state 2>/dev/null | while read -r file; do
+    { echo THAWED >"$file"; } 2>/dev/null || true
+  done
+}
 is_frozen() { ! grep -qxE '0|THAWED' "$(freezer_of "$1")"; }
 
 # All hosts together get as much processor time as so many busy processes. A kernel without that controller has no file.

@@ -227,6 +227,11 @@ unshare_rest() { # NAME
     bash "$RIG_DIR/program/host.sh" __init "$1"
 }
 
+thaw_until_off() {
+  thaw_containers "$1"
+  fails pid_of "$1"
+}
+
 # Power loss. The link goes first: else the kernel would close the sockets and peers would get a FIN or RST, which
 # no power loss sends.
 power_off() {
@@ -239,7 +244,7 @@ power_off() {
   thaw_host "$1"
   if pid=$(pid_of "$1"); then
     kill -s KILL "$pid"
-    within 20 fails pid_of "$1"
+    within 20 thaw_until_off "$1"
   fi
   [ -n "$supervisor" ] || return 0
   within 20 fails supervisor_of "$1" || {
