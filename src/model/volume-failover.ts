@@ -23,6 +23,8 @@ export const failoverPresenceSchema = z.object({
   publicKey: z.string().max(128),
   /** The latest pairs that this host agreed to take over. A restored store may have forgotten them. */
   consents: z.array(z.string().max(64)).max(256),
+  /** The IDs of the copies that it has fenced. */
+  fenced: z.array(z.string().max(64)).max(10_000),
 });
 
 const peerSchema = z.object({ cellId: cellIdSchema, address: z.string(), publicKey: z.string() });

@@ -63,7 +63,9 @@ export class FailoverGuard {
 
   get presence(): CellPresence['failover'] {
     if (this.#durable === undefined || !this.#options.ports.canFence()) return undefined;
-    return { publicKey: this.#keys.publicKey, consents: this.#durable.consents };
+
+    const fenced = [...new Set(fencedInstances(this.#durable).flatMap(({ sets }) => sets))];
+    return { publicKey: this.#keys.publicKey, consents: this.#durable.consents, fenced };
   }
 
   /** Starts the timer, which stops by itself once this host has no volume with failover. */

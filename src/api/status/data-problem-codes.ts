@@ -15,6 +15,10 @@ export const volumeKinds = {
     ...volumeError,
     means: 'a host has conflicting data for the volume, so nothing that mounts it can start',
   },
+  'volume.fenced': {
+    ...volumeError,
+    means: 'its host is blocking traffic to its services until a failover is ruled out',
+  },
   'volume.newer': {
     ...volumeError,
     means:

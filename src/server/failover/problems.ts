@@ -27,6 +27,16 @@ export function unprotectedProblems(state: ClusterState, volume: Volume): Proble
   return [{ severity: 'warning', text: `it cannot fail over automatically: ${text}`, hint }];
 }
 
+/** A connected host stays fenced only while a restored store cannot rule out a failover. */
+export function fencedProblems({ cells }: ClusterState, { home, data }: Volume): Problems {
+  if (home === undefined || cells.get(home)?.value.failover?.fenced.includes(data) !== true) return [];
+
+  const text = `${home} is blocking traffic to its services, because the volume may have failed over to another host`;
+  const hint =
+    'bring the standby host back. If it is permanently lost, see Fencing in docs/reference/failover.md';
+  return [{ severity: 'error', text, hint }];
+}
+
 /** Offers the manual options only if failover is not going to handle the failure. */
 export function homeDownProblem({ failover }: Volume, manual: Problems[number]): Problems[number] {
   if (failover === undefined) return manual;

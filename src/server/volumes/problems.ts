@@ -16,7 +16,12 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
-import { homeDownProblem, lostWriteProblems, unprotectedProblems } from '../failover/problems.ts';
+import {
+  fencedProblems,
+  homeDownProblem,
+  lostWriteProblems,
+  unprotectedProblems,
+} from '../failover/problems.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
@@ -179,6 +184,7 @@ function codedProblems(
   return [
     ...coded('volume.home', homeProblems(state, volume, now)),
     ...coded('volume.conflict', foundProblems(state, volume)),
+    ...coded('volume.fenced', fencedProblems(state, volume)),
     ...coded('volume.newer', laterWriterProblems(state, volume)),
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
@@ -263,6 +269,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.backup-late': (volume) => `backup of ${volume} is overdue`,
   'volume.backup-target': (volume) => `${volume} needs another backup target`,
   'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
+  'volume.fenced': (volume) => `${volume} is fenced`,
   'volume.failed-over': (volume) => `${volume} failed over`,
   'volume.unprotected': (volume) => `${volume} cannot fail over`,
   'volume.standby': (volume) => `standby copy of ${volume} needs attention`,

@@ -148,6 +148,12 @@ export const volumeScenarios = {
     records: [volume('a', { backup: { ...backup, localTo: a } })],
     advises: ['volume backup data --to TARGET'],
   },
+  'volume.fenced': {
+    records: [
+      { cells: [{ ...cell('a'), failover: { publicKey: '', consents: [], fenced: ['set-data'] } }] },
+      volume('a'),
+    ],
+  },
   'volume.unprotected': {
     records: [volume('a', { failover: { maxLossMs: 180_000 } })],
     advises: ['volume show data'],

@@ -5,6 +5,7 @@ import { attempt, type } from '../hosts/laptop.ts';
 import { must, rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { hosts } from '../upkeep/world.ts';
+import { operate } from './operations.ts';
 import {
   auditWrites,
   deployShop,
@@ -31,6 +32,7 @@ const scenario = (id: number, network: 'mesh' | 'ufw', faults: readonly Fault[])
     await installCluster(notes, network);
     await deployShop(notes);
     for (const [place, fault] of faults.entries()) await failHost(notes, `h${place + 1}`, fault);
+    if (network === 'ufw') await operate(notes);
   },
 });
 

@@ -84,7 +84,7 @@ describe('a failed home', () => {
   });
 
   test('stays fenced when a restored store has forgotten the failover', async () => {
-    const { shop, home, until, hasMoved, stage } = await protectedShop();
+    const { shop, home, until, hasMoved, stage, problems } = await protectedShop();
     const backup = await shop.save();
     const heal = shop.isolate(home);
     await until(hasMoved);
@@ -94,6 +94,7 @@ describe('a failed home', () => {
     heal();
     await stage.advance(60_000);
     expect(home.failover.fenced).not.toEqual([]);
+    expect(await problems()).toContain('is blocking traffic');
   });
 });
 
@@ -213,6 +214,34 @@ test('the standby host has the images in advance, and keeps capacity free', asyn
   await stage.advance(30_000);
   home.lose();
   await until(hasMoved);
+});
+
+test('a job that mounts the volume is fenced too', async () => {
+  const { shop, home, stage } = await protectedShop();
+  const change = { action: { kind: 'run', args: ['dump'] } };
+  await shop.ask('desireTaskLike', { params: { guid: 'shop_db' }, body: { guid: 'job', change } });
+  await stage.advance(5_000);
+
+  shop.isolate(home);
+  await stage.advance(40_000);
+  const job = home.engine.running().find(({ spec }) => spec.identity.guid === 'job');
+  expect(home.failover.fenced).toContain(job?.ipAddress);
+});
+
+test('the host of a manual standby copy also pulls the images in advance', async () => {
+  const shop = await Shop.open();
+  shop.file.versions.db += 5;
+  await shop.up();
+  await shop.settle();
+  const pullers = () =>
+    shop.stage.cluster.hosts.filter(({ engine }) =>
+      engine.pulls.join().includes(`db:${shop.file.versions.db}`),
+    );
+  expect(pullers()).toHaveLength(1);
+
+  await shop.ask('setStandby', { params: { domain: 'shop', name: shop.file.places.db } });
+  await shop.stage.advance(20_000);
+  expect(pullers()).toHaveLength(2);
 });
 
 test('protection returns after a move, a rehearsal and a restore of the store', async () => {
