@@ -331,7 +331,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'brain',
-    summary: 'confirm a mass host failure to the scheduler',
+    summary: 'reschedule instances after many hosts fail at once',
     group: cluster,
     commands: ['settings', 'confirm-loss'],
     load: async () => (await import('./cells/brain.ts')).brainCommand,

@@ -47,8 +47,8 @@ const phrases = {
 
   rebalanced: ({ from, to }) => `moving from ${from} to ${to} to rebalance the hosts`,
   restarted: ({ by }) => `restart requested by ${by}`,
-  updated: ({ definition }) => `updating to definition ${definition}`,
-  returned: ({ definition }) => `rolling back to definition ${definition}`,
+  updated: ({ definition }) => `updating to version ${definition}`,
+  returned: ({ definition }) => `rolling back to version ${definition}`,
   'not-replaced': () => 'its replacement was cancelled',
   'gives-way': () => 'the instance must stop before its replacement can start',
   renewed: ({ count, of }) => `${count} of ${of} replaced`,

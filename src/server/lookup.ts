@@ -26,7 +26,7 @@ export function noSuchLrp(state: ClusterState, guid: string): SkepError {
     const hint = `it is a sidecar: refer to it as ${found.service}:${found.sidecar}`;
     return new SkepError('ResourceNotFound', `service "${guid}" not found`, { field: 'sidecar', hint });
   }
-  const hint = didYouMean(guid, state.desired.keys()) ?? 'list services with `skep ps`';
+  const hint = didYouMean(guid, state.desired.keys()) ?? "list services with 'skep ps'";
   return new SkepError('ResourceNotFound', `service "${guid}" not found`, { field: 'guid', hint });
 }
 
@@ -41,7 +41,7 @@ export function noSuchCell(state: ClusterState, id: string): SkepError {
     if (!state.cells.has(id as CellId))
       return new SkepError('ResourceNotFound', `host ${id} is down`, { field: 'id', hint });
   }
-  const hint = didYouMean(id, state.cells.keys()) ?? 'list hosts with `skep hosts`';
+  const hint = didYouMean(id, state.cells.keys()) ?? "list hosts with 'skep hosts'";
   return new SkepError('ResourceNotFound', `host "${id}" not found`, { field: 'id', hint });
 }
 

@@ -148,7 +148,7 @@ longTest(
     );
     for (const line of ['status', 'doctor']) await shows(line, 'cannot store container logs');
     expect(await said('update web -e ROUND=2 --healthy-for 1s --watch-for 1s --yes')).toContain(
-      'running definition 2',
+      'running version 2',
     );
     await eventually('the old one is gone', async () =>
       expect(await own.containers({ all: true })).toHaveLength(1),

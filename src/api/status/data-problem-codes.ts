@@ -9,7 +9,7 @@ export const volumeKinds = {
     ...volumeError,
     ...volumeWarning,
     means:
-      "the volume's home host is down, has lost the data, or has a full or unreadable disk. If the volume is unused, this is only a warning",
+      'the host that stores the volume is down, has lost the data, or has a full or unreadable disk. If the volume is unused, this is only a warning',
   },
   'volume.conflict': {
     ...volumeError,
@@ -22,12 +22,12 @@ export const volumeKinds = {
   'volume.newer': {
     ...volumeError,
     means:
-      'its data was written by a newer image than the one in the restored cluster state, so the older image is not started',
+      "the volume's data was written by a newer image than the one in the restored cluster state, so Skep does not start the older image",
   },
-  'volume.backup': { ...volumeError, means: 'its last backup failed' },
+  'volume.backup': { ...volumeError, means: "the volume's last backup failed" },
   'volume.drill': {
     ...volumeError,
-    means: 'its last restore drill failed. Clears when a drill passes',
+    means: "the volume's last restore drill failed. Clears when a drill passes",
   },
   'volume.times': {
     ...volumeWarning,
@@ -36,7 +36,7 @@ export const volumeKinds = {
   },
   'volume.backup-late': {
     ...volumeWarning,
-    means: 'its backup is an hour overdue, or six hours if already running',
+    means: "the volume's backup is an hour overdue, or six hours overdue if a backup is in progress",
   },
   'volume.backup-target': {
     ...volumeWarning,
@@ -59,7 +59,7 @@ export const volumeKinds = {
   },
   'volume.incomplete': {
     ...volumeWarning,
-    means: "one of the image's `VOLUME` paths is missing from its backups and copies",
+    means: "data in one of the image's `VOLUME` paths is not included in backups or volume copies",
   },
   'volume.changed': { ...volumeWarning, means: "an update was rolled back, but the volume's data was not" },
   'volume.unknown': {
@@ -72,7 +72,7 @@ export const volumeKinds = {
 export const backupKinds = {
   'backup.foreign': {
     error: '',
-    means: 'the `skep backup to` target belongs to another cluster, so this cluster is not being backed up',
+    means: 'the cluster backup target belongs to another cluster, so this cluster is not being backed up',
   },
   'backup.failed': { error: '', means: 'the last cluster backup failed' },
   'backup.damaged': {
@@ -85,7 +85,7 @@ export const backupKinds = {
   },
   'backup.late': {
     warning: '',
-    means: 'the cluster backup is an hour overdue, or six hours if already running',
+    means: 'the cluster backup is an hour overdue, or six hours overdue if a backup is in progress',
   },
   'backup.local': { warning: '', means: "cluster backups are stored on one of the cluster's own hosts" },
 } as const;

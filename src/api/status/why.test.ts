@@ -66,7 +66,7 @@ test('during an update each instance starts with the checks of its own definitio
   const why = explain(state, { guid: 'web', now, rollout });
   expect(why?.instances.map(({ summary }) => /tcp:\d+/.exec(summary)?.[0])).toEqual(['tcp:80', 'tcp:81']);
   expect(why?.head).toBe(
-    '0 of 2 ready; the update to definition 2 is in progress: 0 of 2 instances replaced. To follow its progress: skep update --watch web',
+    '0 of 2 ready; the update to version 2 is in progress: 0 of 2 instances replaced. To follow its progress: skep update --watch web',
   );
 });
 

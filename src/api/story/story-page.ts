@@ -181,5 +181,5 @@ function changeWords(event: ClusterEvent, text: string): string {
   const shown = differences.slice(0, 3).map(changedText);
   const more = differences.length + moreDifferences - shown.length;
   const all = [...shown, ...(more > 0 ? [`and ${more} more`] : [])].join(', ');
-  return `${event.cause?.code} to definition ${definition}: ${clipped(all, 200)}`;
+  return `${event.cause?.code} to version ${definition}: ${clipped(all, 200)}`;
 }

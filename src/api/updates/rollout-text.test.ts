@@ -18,43 +18,43 @@ const view: RolloutView = {
   to: 3,
 };
 const crashed = { code: 'crashed', text: 'web/0 crashed' };
-const steer = 'To continue: skep resume web. To roll back to definition 2: skep cancel web';
+const steer = 'To continue: skep resume web. To roll back to version 2: skep cancel web';
 
 test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
     {},
     undefined,
-    'the update to definition 3 is in progress: 1 of 3 instances replaced. To follow its progress: skep update --watch web',
+    'the update to version 3 is in progress: 1 of 3 instances replaced. To follow its progress: skep update --watch web',
   ],
   [
     { phase: 'preparing', before: 'web-before-3' },
     undefined,
-    'the update to definition 3 is waiting for its pre-update command. To see the output: skep task logs web-before-3',
+    'the update to version 3 is waiting for its pre-update command. To see the output: skep task logs web-before-3',
   ],
   [
     { phase: 'watching', until: Date.UTC(2026, 0) },
     undefined,
-    'the update to definition 3 has replaced all instances and is monitoring them; monitoring ends at 2026-01-01T00:00:00.000Z',
+    'the update to version 3 has replaced all instances and is monitoring them; monitoring ends at 2026-01-01T00:00:00.000Z',
   ],
   [
     { phase: 'canary' },
     'waits',
-    `the update to definition 3 is awaiting approval: 1 of 3 instances replaced. ${steer}`,
+    `the update to version 3 is awaiting approval: 1 of 3 instances replaced. ${steer}`,
   ],
   [
     { phase: 'paused', problem: crashed },
     'waits',
-    `the update to definition 3 is paused because web/0 crashed: 1 of 3 instances replaced. ${steer}`,
+    `the update to version 3 is paused because web/0 crashed: 1 of 3 instances replaced. ${steer}`,
   ],
   [
     { phase: 'returning', problem: crashed },
     'failed',
-    'the service is rolling back to definition 2 because web/0 crashed. To follow its progress: skep update --watch web',
+    'the service is rolling back to version 2 because web/0 crashed. To follow its progress: skep update --watch web',
   ],
   [
     { phase: 'ended', problem: crashed },
     'failed',
-    'the update to definition 3 failed because web/0 crashed. The service was rolled back to definition 2. To compare the two definitions: skep diff web 2 3',
+    'the update to version 3 failed because web/0 crashed. The service was rolled back to version 2. To compare the two versions: skep diff web 2 3',
   ],
   [{ phase: 'ended', problem: { code: 'aborted', text: 'ann went back' } }, undefined, ''],
   [{ phase: 'ended' }, undefined, ''],

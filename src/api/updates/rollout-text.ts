@@ -8,7 +8,7 @@ import type { RolloutView } from './rollout-routes.ts';
 
 /** `the update to definition 3`, `the restart`. */
 export const rolloutName = ({ kind, to }: Pick<RolloutView, 'kind' | 'to'>): string =>
-  to === undefined ? `the ${kind}` : `the ${kind} to definition ${to}`;
+  to === undefined ? `the ${kind}` : `the ${kind} to version ${to}`;
 
 /** An operator must decide, or should know that it failed. */
 export type RolloutNeed = 'waits' | 'failed' | undefined;
@@ -31,7 +31,7 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
   const name = rolloutName(rollout);
   const count = `${done} of ${of} instances replaced`;
   const because = problem === undefined ? '' : ` because ${problem.text}`;
-  const steer = `To continue: skep resume ${guid}. To roll back to definition ${from}: skep cancel ${guid}`;
+  const steer = `To continue: skep resume ${guid}. To roll back to version ${from}: skep cancel ${guid}`;
   const watch = `To follow its progress: skep update --watch ${guid}`;
   switch (phase) {
     case 'preparing':
@@ -41,13 +41,13 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
     case 'paused':
       return `${name} is paused${because}: ${count}. ${steer}`;
     case 'returning':
-      return `the service is rolling back to definition ${from}${because}. ${watch}`;
+      return `the service is rolling back to version ${from}${because}. ${watch}`;
     case 'watching':
       return `${name} has replaced all instances and is monitoring them${until === undefined ? '' : `; monitoring ends ${atText(until)}`}`;
     case 'ended':
       if (needOf(rollout) === undefined) return '';
       if (from === undefined) return `${name} stopped${because}: ${count}`;
-      return `${name} failed${because}. The service was rolled back to definition ${from}. To compare the two definitions: skep diff ${guid} ${from} ${to}`;
+      return `${name} failed${because}. The service was rolled back to version ${from}. To compare the two versions: skep diff ${guid} ${from} ${to}`;
     default:
       return `${name} is in progress: ${rollout.preparingOn ? preparingText(rollout.preparingOn) : count}. ${from === undefined ? `To cancel it: skep cancel ${guid}` : watch}`;
   }

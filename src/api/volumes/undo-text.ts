@@ -18,7 +18,7 @@ export function undoLines({ guid, from, to, volumes, warnings }: UndoPlan, now: 
         ]),
   ]);
   return [
-    `${guid} will stop, then restart with definition ${to}${from === to ? '' : ` instead of ${from}`}.`,
+    `${guid} will stop, then restart with version ${to}${from === to ? '' : ` instead of ${from}`}.`,
     ...ofVolumes,
     'A copy of the current data stays on disk until you delete it.',
     ...warnings.map((text) => `Warning: ${text}`),

@@ -38,7 +38,7 @@ function removeCommand(host: Host): Command {
     .aliases(['remove', 'delete'])
     .summary('remove a channel')
     .description('Removes a channel and its stored URL, after asking for confirmation.')
-    .argument('<name>', 'a channel from `skep alert ls`')
+    .argument('<name>', "channel name, as shown by 'skep alert ls'")
     .plannable()
     .example('phone')
     .action((name: string) => runCli(host, command, (cli) => remove(cli, name)));

@@ -129,7 +129,7 @@ test('pause, resume and cancel steer an update, a schedule and a task', async ()
   expect(paused()).toEqual([true, true]);
   for (const name of ['web', 'dump']) await skep(`resume ${name} -d`);
   expect(paused()).toEqual([false, false]);
-  expect((await skep('cancel web -d')).err).toContain('rolling back to definition 1');
+  expect((await skep('cancel web -d')).err).toContain('rolling back to version 1');
   expect((await skep('cancel dump-1')).err).toContain('dump-1 was cancelled');
 });
 

@@ -63,7 +63,7 @@ function tellCells(cli: Cli, what: string, cells: ImageList['silent']): number {
 
 const removeManual = `
 You cannot remove an image used by a container, a task or either of a service's two latest
-definitions. Images used by older definitions can be removed only if they came from a
+versions. Images used by older versions can be removed only if they came from a
 registry.`;
 
 export function removeCommand(host: Host): Command {

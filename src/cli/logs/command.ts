@@ -51,7 +51,7 @@ With --history, --since, --until, --host or --definition, or for a removed servi
 searches all stored logs, across crashes, updates and moves. In this mode, -n limits the
 number of matching lines, and any gaps in the logs are reported with their cause.
 
-Lines are sorted by time and prefixed with their instance and host, plus the definition
+Lines are sorted by time and prefixed with their instance and host, plus the version
 number if there are several. -f also picks up new instances and reports when one exits.
 Control characters are escaped, for example as ^[, but colours are preserved in a terminal.
 

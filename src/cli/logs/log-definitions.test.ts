@@ -27,8 +27,8 @@ test('lines of an instance and its replacement name their definitions', async ()
     await cell.send(frame('control', { kind: 'opened' }));
     await cell.send(frame('stdout', { at: 1, text }));
   }
-  await eventually(() => expect(run.out.text).toContain('web/0 c-1 definition 1 | old\n'));
-  await eventually(() => expect(run.out.text).toContain('web/0 c-1 definition 2 | new\n'));
+  await eventually(() => expect(run.out.text).toContain('web/0 c-1 version 1 | old\n'));
+  await eventually(() => expect(run.out.text).toContain('web/0 c-1 version 2 | new\n'));
   run.signal('SIGINT');
   await run.code;
 });

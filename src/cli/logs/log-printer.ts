@@ -168,7 +168,7 @@ export class LogPrinter {
   #sourceOf(origin: LogOrigin): string {
     const isMixed = (this.#definitions.get(guidOf(origin))?.size ?? 0) > 1;
     const { cellId, definition } = origin;
-    const more = isMixed && definition !== undefined ? ` definition ${definition}` : '';
+    const more = isMixed && definition !== undefined ? ` version ${definition}` : '';
     return `${nameOf(origin)} ${cellId}${more}`;
   }
 

@@ -37,7 +37,7 @@ test('it spans an update and two cells', async () => {
   await updated();
   expect(await skep(['logs', 'web/0', '--history', '-n', '3'])).toEqual({
     code: 0,
-    out: 'web/0 b definition 2 | line 3\nweb/0 a definition 1 | line 4\nweb/0 b definition 2 | line 5\n',
+    out: 'web/0 b version 2 | line 3\nweb/0 a version 1 | line 4\nweb/0 b version 2 | line 5\n',
     err: '',
   });
   expect(await numbers('web', '--history')).toEqual([0, 1, 2, 3, 4, 5]);

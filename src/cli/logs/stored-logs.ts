@@ -73,9 +73,7 @@ export async function openStored(
       if (isSearch && range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
         cli.note(`-- showing the last ${defaultLines} lines of each instance; use -n all for more --`);
       if (about.definition !== undefined && counts.size === 0)
-        cli.note(
-          `-- no matching logs for definition ${about.definition}; to list definitions: skep history --`,
-        );
+        cli.note(`-- no matching logs for version ${about.definition}; to list versions: skep history --`);
       const isPartial =
         range.mustBeWhole && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
       tellMissing(cli, isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));

@@ -37,7 +37,7 @@ function removeCommand(host: Host): Command {
     .description(
       'Removes a log sink and its stored URL, after asking for confirmation. Queued logs are not sent.',
     )
-    .argument('<name>', 'a sink from `skep sink ls`')
+    .argument('<name>', "sink name, as shown by 'skep sink ls'")
     .plannable()
     .example('loki')
     .action((name: string) => runCli(host, command, (cli) => remove(cli, name)));

@@ -30,7 +30,7 @@ export function definitionWith({ lrp, definitions }: History, number: number): D
   if (found !== undefined) return found;
   const { guid } = lrp.desired;
   const numbers = definitions.map((one) => one.number).join(', ');
-  throw new SkepError('ResourceNotFound', `${guid} has no definition ${number}; available: ${numbers}`, {
+  throw new SkepError('ResourceNotFound', `${guid} has no version ${number}; available: ${numbers}`, {
     field: 'NUMBER',
     hint: `to list its versions: skep history ${guid}`,
   });
@@ -54,7 +54,7 @@ export function earlierDefinition({ lrp, definitions }: History, number: number)
     'ResourceNotFound',
     `${guid} has no successfully deployed version earlier than version ${number}`,
     {
-      hint: `to list definitions: skep history ${guid}${failed}`,
+      hint: `to list versions: skep history ${guid}${failed}`,
     },
   );
 }

@@ -14,8 +14,8 @@ import {
 } from './definitions.ts';
 
 const manual = `
-With two numbers, the command shows the changes from the older definition to the newer one.
-With one, it shows the changes that definition introduced. By default, it shows the latest
+With two numbers, the command shows the changes from the older version to the newer one.
+With one, it shows the changes that version introduced. By default, it shows the latest
 update. Environment variable values are included, except for users with the viewer role.
 
 Examples:
@@ -28,8 +28,8 @@ export function diffCommand(host: Host): Command {
     .description('Compares two versions of a service.')
     .usage('[OPTIONS] NAME [NUMBER] [NUMBER]')
     .argument('<name>', 'service name')
-    .argument('[number]', "definition number from 'skep history' (default: the current one)", parseNumber)
-    .argument('[other]', 'definition to compare against (default: the preceding one)', parseNumber)
+    .argument('[number]', "version number from 'skep history' (default: the current one)", parseNumber)
+    .argument('[other]', 'version to compare against (default: the preceding one)', parseNumber)
     .details(manual)
     .action((name: string, number: number | undefined, other: number | undefined) =>
       runCli(host, command, (cli) => compare(cli, name, number, other)),
@@ -48,7 +48,7 @@ async function compare(cli: Cli, name: string, number?: number, other?: number):
     await printData(cli, { guid, from: before.number, to: after.number, differences });
     return;
   }
-  cli.note(`${guid}, from definition ${before.number} to ${after.number}:`);
+  cli.note(`${guid}, from version ${before.number} to ${after.number}:`);
   for (const one of differences) cli.print(differenceText(one));
   if (differences.length === 0) cli.note('No differences.');
 }

@@ -51,10 +51,10 @@ test('history: what ran, what failed and why', async () => {
 });
 
 test.each([
-  [['web'], 'memory 128 MiB → 256 MiB\n', 'web, from definition 1 to 3:\n'],
-  [['web', '2'], 'memory 128 MiB → 64 MiB\n', 'web, from definition 1 to 2:\n'],
-  [['web', '3', '2'], 'memory 64 MiB → 256 MiB\n', 'web, from definition 2 to 3:\n'],
-  [['web', '1', '1'], '', 'web, from definition 1 to 1:\nNo differences.\n'],
+  [['web'], 'memory 128 MiB → 256 MiB\n', 'web, from version 1 to 3:\n'],
+  [['web', '2'], 'memory 128 MiB → 64 MiB\n', 'web, from version 1 to 2:\n'],
+  [['web', '3', '2'], 'memory 64 MiB → 256 MiB\n', 'web, from version 2 to 3:\n'],
+  [['web', '1', '1'], '', 'web, from version 1 to 1:\nNo differences.\n'],
 ])('diff %j', async (args, out, err) => {
   expect(await skep(['diff', ...args])).toEqual({ code: 0, out, err });
 });
@@ -70,7 +70,7 @@ test('diff as JSON', async () => {
 
 test('rollback: the newest one before that did not fail, unless a number is given', async () => {
   const back = await skep(['rollback', 'web', '-yd']);
-  expect(back.err).toMatch(/^Definition 1 was created .* ago by /);
+  expect(back.err).toMatch(/^Version 1 was created .* ago by /);
   expect([back.code, desired()?.generation, desired()?.memoryMb]).toEqual([0, 1, 128]);
   await end();
   const failed = await skep(['rollback', 'web', '2', '-yd']);
@@ -81,7 +81,7 @@ test('rollback: the newest one before that did not fail, unless a number is give
 test('rollback during an update aborts it', async () => {
   await skep(['update', 'web', '-m', '32', '-yd']);
   const run = start(['rollback', 'web', '-y']);
-  await eventually(() => expect(run.err.text).toMatch(/web is rolling back to definition 3/));
+  await eventually(() => expect(run.err.text).toMatch(/web is rolling back to version 3/));
   expect(desired()).toMatchObject({ generation: 3, memoryMb: 256 });
   await end();
   expect(await run.code).toBe(0);
@@ -91,17 +91,17 @@ test.each([
   [
     ['diff', 'web', '9'],
     3,
-    /web has no definition 9; available: 3, 2, 1\n {2}hint: to list its versions: skep history web/,
+    /web has no version 9; available: 3, 2, 1\n {2}hint: to list its versions: skep history web/,
   ],
   [
     ['diff', 'web', '1'],
     3,
-    /web has no successfully deployed version earlier than version 1\n {2}hint: to list definitions: skep history web\n/,
+    /web has no successfully deployed version earlier than version 1\n {2}hint: to list versions: skep history web\n/,
   ],
   [['diff', 'web', 'x'], 2, /NUMBER: "x" is not a whole number/],
   [['history', 'nothing'], 3, /service "nothing" not found/],
-  [['rollback', 'web', '9'], 3, /web has no definition 9/],
-  [['rollback', 'web', '3'], 2, /web is already running definition 3/],
+  [['rollback', 'web', '9'], 3, /web has no version 9/],
+  [['rollback', 'web', '3'], 2, /web is already running version 3/],
   [['rollback', 'we'], 2, /use the full name: web/],
 ])('%j is refused', async (args, code, said) => {
   const refused = await skep([...args, '-y']);

@@ -16,7 +16,7 @@ import type { Host } from '../io.ts';
 import { readHistory } from './definitions.ts';
 
 const manual = `
-Each service update creates a numbered definition, and Skep keeps the last 20. RUNS is the
+Each service update creates a numbered version, and Skep keeps the last 20. RUNS is the
 number of instances currently using it, and MESSAGE comes from 'skep update --message'.
 
 Each 'skep up' that changes an application creates a revision, and Skep keeps the last 10.

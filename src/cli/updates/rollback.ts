@@ -21,7 +21,7 @@ import { steer } from './steer.ts';
 type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
 
 const manual = `
-By default, a service rolls back to the most recent earlier definition that did not fail. If
+By default, a service rolls back to the most recent earlier version that did not fail. If
 an update is in progress, it is cancelled and the service returns to the version it had
 before. Instances are replaced as in 'skep update', and you can follow the progress from
 another terminal with 'skep update --watch NAME'.
@@ -42,7 +42,7 @@ Examples:
 
 export function rollbackCommand(host: Host): Command {
   const command = new Command('rollback')
-    .description('Rolls back a service to an earlier definition, or an application to an earlier revision.')
+    .description('Rolls back a service to an earlier version, or an application to an earlier revision.')
     .usage('[OPTIONS] [NAME [NUMBER]]')
     .argument(
       '[name]',
@@ -85,7 +85,7 @@ async function rollBack(
   if (isUndone) {
     await confirm(
       cli,
-      `${guid} is being updated to definition ${rollout.to}. Roll back to version ${rollout.from}?`,
+      `${guid} is being updated to version ${rollout.to}. Roll back to version ${rollout.from}?`,
     );
     return (await steer(cli, guid, { abort: true, ...detached(flags) }, { name, changes: false })) ?? 0;
   }
@@ -101,12 +101,12 @@ function tellTarget(cli: Cli, history: History, number: number): void {
   const { by, at, message, failed, isWanted } = definitionWith(history, number);
   const { guid } = history.lrp.desired;
   if (isWanted && history.lrp.rollout?.endedAt !== undefined) {
-    throw new SkepError('InvalidRequest', `${guid} is already running definition ${number}`, {
-      hint: `to list earlier definitions: skep history ${guid}`,
+    throw new SkepError('InvalidRequest', `${guid} is already running version ${number}`, {
+      hint: `to list earlier versions: skep history ${guid}`,
     });
   }
   const said = message === '' ? '' : `, "${message}"`;
   const age = formatAge(at, cli.io.clock.now());
-  cli.note(`Definition ${number} was created ${age} ago by ${by === '' ? 'an unknown user' : by}${said}.`);
+  cli.note(`Version ${number} was created ${age} ago by ${by === '' ? 'an unknown user' : by}${said}.`);
   if (failed !== undefined) cli.warn(`It failed previously: ${failed.text}`);
 }

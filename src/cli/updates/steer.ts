@@ -94,8 +94,8 @@ function steeredText(guid: string, order: Order, { done, of, from, to }: Rollout
   if (order === 'continue')
     return `Resumed the update of ${guid}. To follow its progress: skep update --watch ${guid}`;
   if (order === 'abort')
-    return `${guid} is rolling back to definition ${from}. To follow its progress: skep update --watch ${guid}`;
-  return `The update of ${guid} is paused: ${done} of ${of} running definition ${to}. To continue: skep resume ${guid}`;
+    return `${guid} is rolling back to version ${from}. To follow its progress: skep update --watch ${guid}`;
+  return `The update of ${guid} is paused: ${done} of ${of} running version ${to}. To continue: skep resume ${guid}`;
 }
 
 /** An update that has just ended counts, too: the answer is how it ended. */

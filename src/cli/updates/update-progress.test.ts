@@ -35,7 +35,7 @@ describe('the lines of an update', () => {
     const now = { phase: 'watching', done: 3, until: 61_000 };
     expect(news(view({ turns: [2] }), now)).toEqual([
       'web/2 updated (3 of 3)',
-      '3 instances of web are running definition 2. Monitoring them for 1m',
+      '3 instances of web are running version 2. Monitoring them for 1m',
     ]);
   });
 
@@ -45,7 +45,7 @@ describe('the lines of an update', () => {
     ]);
     const returning = { phase: 'returning', problem: crashed, turns: [0] };
     expect(news(view({ turns: [0, 1] }), returning)).toEqual([
-      'web is rolling back to definition 1: web/0 crashed',
+      'web is rolling back to version 1: web/0 crashed',
     ]);
     expect(news(view(returning), { ...returning, turns: [1], done: 2 })).toEqual([
       'web/0 rolled back (2 of 3)',
@@ -64,16 +64,16 @@ describe('how an update ended', () => {
   });
 
   test.each<[Partial<RolloutView>, number, string]>([
-    [{ phase: 'ended', endedAt: 1, done: 3 }, 0, 'web: 3 of 3 running definition 2'],
+    [{ phase: 'ended', endedAt: 1, done: 3 }, 0, 'web: 3 of 3 running version 2'],
     [
       { phase: 'canary', done: 1, problem: { code: 'canary', text: '' } },
       0,
-      'web: 1 of 3 running definition 2; the update is awaiting approval',
+      'web: 1 of 3 running version 2; the update is awaiting approval',
     ],
     [
       { phase: 'ended', endedAt: 1, done: 3, problem: { code: 'before', text: '' } },
       1,
-      'web: no instances were replaced; definition 1 is still running',
+      'web: no instances were replaced; version 1 is still running',
     ],
     [
       { phase: 'paused', done: 1 },
@@ -83,7 +83,7 @@ describe('how an update ended', () => {
     [
       { phase: 'ended', endedAt: 1, done: 3, problem: crashed },
       1,
-      'web was rolled back: 3 of 3 running definition 1',
+      'web was rolled back: 3 of 3 running version 1',
     ],
   ])('%j', (now, exit, result) => expect(verdict(now)).toMatchObject({ exit, result }));
 
@@ -91,7 +91,7 @@ describe('how an update ended', () => {
     const problem = { code: 'aborted', text: 'ann went back' };
     expect(verdict({ phase: 'ended', endedAt: 1, done: 3, problem }, true)).toEqual({
       exit: 0,
-      result: 'web was rolled back: 3 of 3 running definition 1',
+      result: 'web was rolled back: 3 of 3 running version 1',
       advice: [],
     });
   });

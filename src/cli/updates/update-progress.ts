@@ -38,11 +38,11 @@ function phaseNews(guid: string, { phase, before, from, to, of, until, problem }
       const left = Math.ceil(((until ?? at) - at) / 1_000) * 1_000;
       const time = left <= 0 ? '' : ` for ${formatDuration(left)}`;
       return [
-        `${plural(of, 'instance')} of ${guid} ${of === 1 ? 'is' : 'are'} running definition ${to}. Monitoring ${of === 1 ? 'it' : 'them'}${time}`,
+        `${plural(of, 'instance')} of ${guid} ${of === 1 ? 'is' : 'are'} running version ${to}. Monitoring ${of === 1 ? 'it' : 'them'}${time}`,
       ];
     }
     case 'returning': {
-      const what = problem?.code === 'before' ? 'is unchanged' : `is rolling back to definition ${from}`;
+      const what = problem?.code === 'before' ? 'is unchanged' : `is rolling back to version ${from}`;
       return [`${guid} ${what}: ${problem?.text ?? 'requested by a user'}`];
     }
     default:
@@ -71,11 +71,11 @@ export function updateOutcome(
   skipsWatch = false,
 ): UpdateOutcome | undefined {
   const { phase, from, to, done, of, problem } = now;
-  const steer = `To continue: skep resume ${guid}. To roll back to definition ${from}: skep cancel ${guid}`;
+  const steer = `To continue: skep resume ${guid}. To roll back to version ${from}: skep cancel ${guid}`;
   const data = now.data === undefined ? [] : [`Warning: ${now.data}`];
   const why = problem?.text ?? 'an operator paused it';
   if (phase === 'canary') {
-    const result = `${guid}: ${done} of ${of} running definition ${to}; the update is awaiting approval`;
+    const result = `${guid}: ${done} of ${of} running version ${to}; the update is awaiting approval`;
     return { exit: exitCodes.done, result, advice: [steer] };
   }
   if (phase === 'paused') {
@@ -85,14 +85,14 @@ export function updateOutcome(
   const isHealthy = phase === 'watching' && now.turns.length === 0;
   if (now.endedAt === undefined && !(skipsWatch && isHealthy)) return undefined;
   if (problem === undefined) {
-    return { exit: exitCodes.done, result: `${guid}: ${done} of ${of} running definition ${to}`, advice: [] };
+    return { exit: exitCodes.done, result: `${guid}: ${done} of ${of} running version ${to}`, advice: [] };
   }
   const isUntouched = problem.code === 'before';
   return {
     exit: wasAborted ? exitCodes.done : exitCodes.failed,
     result: isUntouched
-      ? `${guid}: no instances were replaced; definition ${from} is still running`
-      : `${guid} was rolled back: ${done} of ${of} running definition ${from}`,
+      ? `${guid}: no instances were replaced; version ${from} is still running`
+      : `${guid} was rolled back: ${done} of ${of} running version ${from}`,
     ...(wasAborted ? {} : { why }),
     advice: wasAborted ? data : [...data, `For details: skep events ${guid}`],
   };

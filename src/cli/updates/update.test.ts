@@ -57,7 +57,7 @@ describe('an update', () => {
     await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
     await end(asked);
     expect(await run.code).toBe(0);
-    expect(run.out.text).toBe('web: 2 of 2 running definition 2\n');
+    expect(run.out.text).toBe('web: 2 of 2 running version 2\n');
   });
 
   async function watched(flags: string[], options: Parameters<typeof start>[1]) {
@@ -187,7 +187,7 @@ describe('an update', () => {
     [
       'returned',
       1,
-      /^web was rolled back: 2 of 2 running definition 1$/m,
+      /^web was rolled back: 2 of 2 running version 1$/m,
       /^Reason: the new web\/0 crashed: exit 3$/m,
     ],
     [
@@ -219,10 +219,10 @@ describe('an update', () => {
     expect((await skep(['update', '--continue', 'web', '-d'])).code).toBe(0);
     expect(rollout()?.change?.pause).toBeUndefined();
     const aborting = start(['update', '--abort', 'web']);
-    await eventually(() => expect(aborting.err.text).toMatch(/web is rolling back to definition 1/));
+    await eventually(() => expect(aborting.err.text).toMatch(/web is rolling back to version 1/));
     await end(rollout() as Rollout, 2, rollout()?.change?.back);
     expect(await aborting.code).toBe(0);
-    expect(aborting.out.text).toBe('web was rolled back: 2 of 2 running definition 1\n');
+    expect(aborting.out.text).toBe('web was rolled back: 2 of 2 running version 1\n');
   });
 
   test('a second operator learns of the first, and may take over', async () => {
@@ -274,5 +274,5 @@ test('`rollout status` without an update succeeds only if the service is ready',
 test('`why` describes a command change and a group of instances', async () => {
   expect((await skep(['why', 'web'])).out).toContain('running (2 instances)');
   await skep(['update', 'web', '-dy', '--', 'serve']);
-  expect((await skep(['why', 'web'])).out).toContain('update to definition 2: command changed');
+  expect((await skep(['why', 'web'])).out).toContain('update to version 2: command changed');
 });

@@ -29,7 +29,7 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
     guid,
     id,
     howToWatch,
-    afterInterrupt: `To roll back to the old definition: skep cancel ${guid}`,
+    afterInterrupt: `To roll back to the old version: skep cancel ${guid}`,
     isDone: (now) => updateOutcome(guid, now, wasAborted, skipsWatch) !== undefined,
     news(last, now) {
       isReasonTold ||= now.phase === 'returning' && cli.flags.quiet !== true;

@@ -170,19 +170,19 @@ test('an update has a line when it waits, fails, returns and ends, and none for 
       ],
       builtAt,
     ).map(({ subject, message }) => `${subject}: ${message}`);
-  const what = 'web: the update to definition 3 requested by ann';
+  const what = 'web: the update to version 3 requested by ann';
   expect(told(update(), update({}, { turns: [{ index: 0, since: 1 }] }))).toEqual([]);
   expect(told(update(), update({ pause: { at: 1, problem: { code: 'canary', text: '1 is new' } } }))).toEqual(
     [`${what} is waiting for approval: 1 is new`],
   );
   expect(told(update(), update({ back }))).toEqual([
-    `${what} failed: web/0 crashed; rolling back to definition 2`,
+    `${what} failed: web/0 crashed; rolling back to version 2`,
   ]);
   expect(told(update({ back }), update({ back, pause: { at: 1, problem: crashed } }))).toEqual([
     `${what} is paused: web/0 crashed`,
   ]);
   expect(told(update({ back }), update({ back }, { ended }))).toEqual([
-    'web: rolled back to definition 2: 3 of 3 instances are running it',
+    'web: rolled back to version 2: 3 of 3 instances are running it',
   ]);
   expect(told(update(), update({}, { ended }))).toEqual([`${what} finished: 3 of 3 instances replaced`]);
   expect(told(update(), undefined)).toEqual([`${what} was cancelled because the service was removed`]);

@@ -128,7 +128,7 @@ function rolloutNews(before: Rollout, next: Rollout | undefined): string | undef
   const { kind, by, change } = before;
   if (next === undefined || next.ended !== undefined) return rolloutEnd(before, next);
   if (change === undefined || next.change === undefined) return undefined;
-  const what = `the ${kind} to definition ${change.to} requested by ${by}`;
+  const what = `the ${kind} to version ${change.to} requested by ${by}`;
   const { pause, back } = next.change;
   if (pause?.problem !== undefined && change.pause === undefined) {
     return pause.problem.code === 'canary'
@@ -136,17 +136,17 @@ function rolloutNews(before: Rollout, next: Rollout | undefined): string | undef
       : `${what} is paused: ${pause.problem.text}`;
   }
   if (back === undefined || change.back !== undefined) return undefined;
-  return `${what} failed: ${back.problem.text}; rolling back to definition ${change.from}`;
+  return `${what} failed: ${back.problem.text}; rolling back to version ${change.from}`;
 }
 
 function rolloutEnd({ kind, by, change }: Rollout, next: Rollout | undefined): string {
-  const target = change === undefined ? '' : ` to definition ${change.to}`;
+  const target = change === undefined ? '' : ` to version ${change.to}`;
   const what = `the ${kind}${target} requested by ${by}`;
   if (next?.ended === undefined) return `${what} was cancelled because the service was removed`;
   const { done, of, problem } = next.ended;
   const count = `${done} of ${of} instances replaced`;
   if (next.change?.back !== undefined) {
-    return `rolled back to definition ${next.change.from}: ${done} of ${of} instances are running it`;
+    return `rolled back to version ${next.change.from}: ${done} of ${of} instances are running it`;
   }
   return problem === undefined
     ? `${what} finished: ${count}`

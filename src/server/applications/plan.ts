@@ -119,7 +119,7 @@ function ownerWarnings({ state, services }: Prepared): string[] {
     .map(({ name }) => name);
   if (names.length === 0 || !hasOlderHost(state, capabilities.directoryOwners)) return [];
   return [
-    `a host is running an older release. If a read-only directory mounted by ${names.join(', ')} has files with different owners, they will be owned by root on that host. To preserve ownership, first run: skep upgrade`,
+    `a host is running an older Skep version. If a read-only directory mounted by ${names.join(', ')} has files with different owners, they will be owned by root on that host. To preserve ownership, first run: skep upgrade`,
   ];
 }
 

@@ -51,7 +51,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   );
   if (unreadable !== undefined)
     throw new SkepError('Internal', `cannot read record ${unreadable}`, {
-      hint: 'run `skep status` for details',
+      hint: "run 'skep status' for details",
     });
 }
 

@@ -123,7 +123,7 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
     const text = state.definitions.get(desired.guid)?.get(definition ?? 0)?.value.failed?.text;
     return failed(
       text === undefined
-        ? `the service is running definition ${desired.generation} instead of ${definition}, because someone else changed it`
+        ? `the service is running version ${desired.generation} instead of ${definition}, because someone else changed it`
         : `${text}; ${instancesOf(state, desired).some(serves) ? 'it was rolled back to the previous version' : 'the previous version is not running either'}`,
     );
   }
@@ -150,7 +150,7 @@ function judgeInstances(judged: Judged, begunAt: number): Verdict {
   if (open.length === 0) return { state: 'done' };
   const isLate =
     desired.healthcheck && open.some(({ ordinary }) => ordinary?.crashCause?.code === 'start-timeout');
-  const slow = isLate ? '. If it is just slow to start, increase start_period' : '';
+  const slow = isLate ? '. If the service is just slow to start, increase start_period' : '';
   const isJob = open.some(
     ({ ordinary }) => ordinary?.crashCause?.code === 'exited' && ordinary.crashCause.status === 0,
   );

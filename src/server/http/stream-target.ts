@@ -144,7 +144,7 @@ export function requireExecOptions(state: ClusterState, cellId: CellId): void {
   const { execOptions } = capabilities;
   if (cellKnows(state.cells.get(cellId)?.value, execOptions)) return;
   const message = `host ${cellId} is running an older Skep version that does not support ${execOptions.what}`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: `skep upgrade`' });
+  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade Skep first: skep upgrade' });
 }
 
 /** For a stream about a whole cell. */

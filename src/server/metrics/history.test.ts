@@ -137,7 +137,7 @@ test('updates, crashes and lost hosts of the LRP are marked, and those of others
   const { marks } = await ask(answers, { name: 'web', points: 100 }, { events, definitions });
   expect(marks.map(({ at, kind, text }) => `${(at - hourAgo) / minuteMs} ${kind}: ${text}`)).toEqual([
     '2 crash: web/0 crashed',
-    '10 update: web was updated to definition 2',
+    '10 update: web was updated to version 2',
     '20 crash: web/1 crashed',
     '30 lost: a went down',
     '40 lost: gone went down',

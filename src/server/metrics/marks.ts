@@ -52,8 +52,8 @@ function updatesOf(state: ClusterState, guid: ProcessGuid): Mark[] {
   return (desired === undefined ? [] : historyOf(state, desired).toReversed())
     .filter(({ number }) => number > 1)
     .flatMap(({ number, at, failed }) => [
-      { at, kind: 'update', text: `${guid} was updated to definition ${number}` },
-      ...(failed ? [{ at: failed.at, kind: 'update', text: `definition ${number} of ${guid} failed` }] : []),
+      { at, kind: 'update', text: `${guid} was updated to version ${number}` },
+      ...(failed ? [{ at: failed.at, kind: 'update', text: `version ${number} of ${guid} failed` }] : []),
     ]);
 }
 

@@ -64,6 +64,6 @@ export function routeFor({ edge }: ClusterState, { host = '', path, listen }: Ro
 }
 
 export function noSuchRoute({ edge }: ClusterState, name: string): SkepError {
-  const hint = didYouMean(name, edge.routes.keys()) ?? 'list routes with `skep routes`';
+  const hint = didYouMean(name, edge.routes.keys()) ?? "list routes with 'skep routes'";
   return new SkepError('ResourceNotFound', `route ${name} not found`, { field: 'name', hint });
 }

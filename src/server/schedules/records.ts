@@ -28,7 +28,7 @@ export const scheduleKey = (name: string): string => keyOf('schedule', { name })
 
 export const noSuchSchedule = ({ schedules }: ClusterState, name: string): SkepError =>
   new SkepError('ResourceNotFound', `schedule "${name}" not found`, {
-    hint: didYouMean(name, schedules.keys()) ?? '`skep schedule ls` lists them',
+    hint: didYouMean(name, schedules.keys()) ?? 'to list schedules: skep schedule ls',
   });
 
 export const maxTries = 5;

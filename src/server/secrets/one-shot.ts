@@ -62,7 +62,7 @@ export async function redefineEnded(
         { at, by: call.actor, message: request.message },
         desired.generation,
       );
-      const message = `definition ${next.generation} applies from the next run (${request.message})`;
+      const message = `service version ${next.generation} applies from the next run (${request.message})`;
       const puts = [
         ...firstDefinition(state, desired),
         made.put,

@@ -80,7 +80,7 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   const older = olderServer(state, capabilities.sinks);
   if (older !== undefined) {
     const message = `server ${older} is running an older Skep version that does not support log sinks`;
-    throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: `skep upgrade`' });
+    throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade Skep first: skep upgrade' });
   }
   const name = nameOf(state, body, kind);
   await refuseTwin(context, state, body, call);

@@ -204,7 +204,7 @@ function historyWarnings(state: ClusterState, next: DesiredLrp, running: Rollout
   const took = running && `the ${running.kind} by ${running.by} is ${how}`;
   return [
     ...(took === undefined ? [] : [took]),
-    ...(failed === undefined ? [] : [`definition ${generation} failed previously: ${failed.text}`]),
+    ...(failed === undefined ? [] : [`version ${generation} failed previously: ${failed.text}`]),
   ];
 }
 

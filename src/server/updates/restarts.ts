@@ -133,7 +133,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
 function notARestart({ guid, kind }: Rollout): SkepError {
   const message = `"${guid}" has ${kind === 'update' ? 'an' : 'a'} ${kind} in progress, not a restart`;
   return new SkepError('InvalidStateTransition', message, {
-    hint: `to pause the operation: skep pause ${guid}. To roll back to the previous definition: skep cancel ${guid}`,
+    hint: `to pause the operation: skep pause ${guid}. To roll back to the previous version: skep cancel ${guid}`,
   });
 }
 

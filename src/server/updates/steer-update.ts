@@ -32,7 +32,7 @@ export async function recallUpdate(
     const { ended: _ended, ...rollout } = stored;
     const back = { now: context.clock.now(), problem: { code, text } };
     const step = returnUpdate(state, livingLrp(state, guid, record), { ...rollout, change }, back);
-    const message = `rolling back to definition ${change.from} because ${text}`;
+    const message = `rolling back to version ${change.from} because ${text}`;
     const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });
     return { puts: [...putsOf(step), line], result: undefined };
   });
@@ -47,7 +47,7 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
     const change = rollout?.change;
     if (rollout === undefined || change === undefined) {
       throw new SkepError('ResourceNotFound', `no update of "${guid}" is in progress`, {
-        hint: `to roll back to an earlier definition: skep rollback ${guid}`,
+        hint: `to roll back to an earlier version: skep rollback ${guid}`,
       });
     }
     const { actor: by } = call;
@@ -67,11 +67,11 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
       },
     };
     const step = steps[order]();
-    const what = `the ${rollout.kind} to definition ${change.to}`;
+    const what = `the ${rollout.kind} to version ${change.to}`;
     const message = {
       pause: `${what} was paused`,
       continue: `${what} was resumed`,
-      abort: `${what} was cancelled: rolling back to definition ${change.from}`,
+      abort: `${what} was cancelled: rolling back to version ${change.from}`,
     }[order];
     const puts = [...putsOf(step), putEvent(context, call, { type: 'lrp.changed', subject: guid, message })];
     return { puts, result: step.next };

@@ -127,7 +127,7 @@ function scaledAs(desired: DesiredLrp, request: UpdateRequest, now: Millis): Des
 /** Whoever decided saw another definition, so they decided about something else. */
 function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateRequest): void {
   if (ifDefinition === undefined || ifDefinition === generation) return;
-  const message = `${guid} is now at definition ${generation}, not ${ifDefinition}: nothing was changed`;
+  const message = `${guid} is now at version ${generation}, not ${ifDefinition}: nothing was changed`;
   const hint = `review the latest changes: skep history ${guid}`;
   throw new SkepError('ResourceConflict', message, { field: 'ifDefinition', hint });
 }
@@ -136,7 +136,7 @@ function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateR
 function refuseCanary(desired: DesiredLrp, { canary }: UpdateRequest): void {
   const wanted = wantedInstances(desired);
   if (canary === undefined || canary < wanted) return;
-  const message = `${desired.guid} has ${wanted === 1 ? 'one instance' : `${wanted} instances`}, so a canary count of ${canary} would leave no instances on the old definition`;
+  const message = `${desired.guid} has ${wanted === 1 ? 'one instance' : `${wanted} instances`}, so a canary count of ${canary} would leave no instances on the old version`;
   const hint = wanted > 1 ? `use ${wanted - 1} or fewer` : 'update the service without a canary';
   throw new SkepError('InvalidRequest', message, { field: 'canary', hint });
 }
@@ -145,7 +145,7 @@ function refuseCanary(desired: DesiredLrp, { canary }: UpdateRequest): void {
 export function goesOn(state: ClusterState, running: Rollout): SkepError {
   const { guid, kind, by, change } = running;
   const { done, of } = rolloutCounts(state, running);
-  const target = change === undefined ? '' : ` to definition ${change.to}`;
+  const target = change === undefined ? '' : ` to version ${change.to}`;
   const what = `${kind === 'update' ? 'an' : 'a'} ${kind} of "${guid}"${target} by ${by}`;
   const hint =
     change === undefined
@@ -169,7 +169,7 @@ interface Target {
 function targetOf(state: ClusterState, desired: DesiredLrp, request: PinnedRequest): Target {
   const { to, change, imageDigest } = request;
   if (to !== undefined && change !== undefined) {
-    const message = 'specify either `change` for a new definition or `to` for an existing one, not both';
+    const message = 'specify either `change` for a new version or `to` for an existing one, not both';
     throw new SkepError('InvalidRequest', message, { field: 'to' });
   }
   if (to === undefined) {
@@ -180,9 +180,9 @@ function targetOf(state: ClusterState, desired: DesiredLrp, request: PinnedReque
   const defined = history.find((one) => one.number === to);
   if (defined !== undefined) return { defined: definedBy(defined), number: to, isKnown: true };
   const numbers = history.map((one) => one.number).join(', ');
-  throw new SkepError('ResourceNotFound', `service "${desired.guid}" has no definition ${to}`, {
+  throw new SkepError('ResourceNotFound', `service "${desired.guid}" has no version ${to}`, {
     field: 'to',
-    hint: `available definitions are ${numbers}: skep history ${desired.guid}`,
+    hint: `available versions are ${numbers}: skep history ${desired.guid}`,
   });
 }
 

@@ -64,7 +64,7 @@ test('it writes the definition with its author, and the instances keep theirs un
     { number: 2, image: 'web:2', message: 'new logo', by: rollout()?.by, isWanted: true, instances: 0 },
     { number: 1, image: 'web:1', isWanted: false, instances: 2 },
   ]);
-  expect(messages()).toEqual(['update to definition 2: image web:1 → web:2 (new logo)']);
+  expect(messages()).toEqual(['update to version 2: image web:1 → web:2 (new logo)']);
 });
 
 test('number 1 has the author of the LRP', async () => {
@@ -88,7 +88,7 @@ describe('it is refused, and nothing changes,', () => {
     [
       'with an unknown definition',
       { to: 7 },
-      { code: 'ResourceNotFound', hint: 'available definitions are 1: skep history web' },
+      { code: 'ResourceNotFound', hint: 'available versions are 1: skep history web' },
     ],
     ['with an old and a new definition', { ...second, to: 1 }, { code: 'InvalidRequest', field: 'to' }],
     [
@@ -167,7 +167,7 @@ test('the number of instances can change with the definition, or alone', async (
   expect(wanted()).toMatchObject({ instances: 4, generation: 2 });
   expect(messages()).toEqual([
     'instances 2 → 3',
-    'update to definition 2: image web:1 → web:2, instances 3 → 4',
+    'update to version 2: image web:1 → web:2, instances 3 → 4',
   ]);
 });
 
@@ -191,7 +191,7 @@ describe('while one goes on', () => {
     const refused = {
       code: 'ResourceConflict',
       message: expect.stringMatching(
-        /^an update of "web" to definition 2 by .* is in progress: 0 of 2 instances replaced$/,
+        /^an update of "web" to version 2 by .* is in progress: 0 of 2 instances replaced$/,
       ),
       hint: expect.stringContaining('--take-over'),
     };
@@ -243,7 +243,7 @@ describe('while one goes on', () => {
     expect(problemList).toContainEqual(
       expect.objectContaining({ code: 'update.waiting', subject: web, since }),
     );
-    expect(problems.join()).toContain('web: the update to definition 2 is paused');
+    expect(problems.join()).toContain('web: the update to version 2 is paused');
     expect(verdict?.items).toContainEqual({
       level: 'warn',
       text: 'update of web needs attention',
@@ -265,13 +265,13 @@ describe('while one goes on', () => {
       {},
     ]);
     expect(messages().slice(1)).toEqual([
-      'the update to definition 2 was paused',
-      'the update to definition 2 was resumed',
-      'the update to definition 2 was cancelled: rolling back to definition 1',
+      'the update to version 2 was paused',
+      'the update to version 2 was resumed',
+      'the update to version 2 was cancelled: rolling back to version 1',
     ]);
     expect(await planned({ to: 2, takeOver: true })).toMatchObject({
       warnings: expect.arrayContaining([
-        expect.stringMatching(/^definition 2 failed previously: .* requested a rollback$/),
+        expect.stringMatching(/^version 2 failed previously: .* requested a rollback$/),
       ]),
     });
   });

@@ -241,7 +241,7 @@ function describe(
   const scaled = [...scaledText(before, next), ...(isReached ? ['names and published ports changed'] : [])];
   scaled.push(...autoscaleChanges(before, next), ...watchChanges(before, next));
   if (isDone) return scaled.join(', ');
-  const what = `${to === undefined ? 'update' : 'rollback'} to definition ${next.generation}`;
+  const what = `${to === undefined ? 'update' : 'rollback'} to version ${next.generation}`;
   const image =
     before.image !== next.image
       ? [`image ${before.image} → ${next.image}`]

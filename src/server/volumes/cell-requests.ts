@@ -223,7 +223,7 @@ function refuseOnProblem(volume: Volume, problem: VolumeProblem | undefined): vo
 function refuseOldDefinition(state: ClusterState, { guid, generation }: DesiredLrp): void {
   const change = activeRollout(state, guid)?.change;
   if (change !== undefined && change.back === undefined) return;
-  throw new SkepError('InvalidStateTransition', `definition ${generation} of ${guid} is no longer current`);
+  throw new SkepError('InvalidStateTransition', `version ${generation} of ${guid} is no longer current`);
 }
 
 /** Records a running instance's hostname with the volumes that it writes to. */

@@ -254,7 +254,7 @@ export function refuseOlderHome(state: ClusterState, volumes: readonly Volume[],
     throw new SkepError(
       'InvalidStateTransition',
       `host ${cellId} is running an older Skep version, so on that host ${joined.of} would not find its data for ${joined.path} in volume ${volumeText(volume)}`,
-      { hint: 'upgrade it first: `skep upgrade`' },
+      { hint: 'upgrade Skep first: skep upgrade' },
     );
   }
 }

@@ -31,7 +31,7 @@ export const undoKind: JobKind<'undo'> = {
   atOnce: 16,
   async run(undo) {
     const { lrp, to } = undo.job;
-    const stoppedAt = await stopUsers(undo, `${lrp} and its data are being rolled back to definition ${to}`);
+    const stoppedAt = await stopUsers(undo, `${lrp} and its data are being rolled back to version ${to}`);
 
     for (const volume of undo.volumes) {
       const set = snapshotOf(volume);
@@ -39,7 +39,7 @@ export const undoKind: JobKind<'undo'> = {
     }
 
     const change = (volume: Volume) => returnToSnapshot(volume, { lrp, to }, stoppedAt);
-    const text = `${lrp} and its data were rolled back to definition ${to}. The data that was replaced is retained as an old copy of the volume`;
+    const text = `${lrp} and its data were rolled back to version ${to}. The data that was replaced is retained as an old copy of the volume`;
     await undo.finish(change, text, 'volume.switched', rollBackLrp(undo));
   },
 };
@@ -151,7 +151,7 @@ function rollBackLrp({ context, job, signal }: RunningJob<'undo'>): Alongside {
       const lrp = withSnapshotWaiver(returned, false);
       const next = lrp === desired ? [] : [put(desiredKey(guid), lrp)];
 
-      const message = `rollback to definition ${to}, including data`;
+      const message = `rollback to version ${to}, including data`;
       const call = { actor: job.by ?? '', signal };
       const stillCrashed = crashed.filter(({ revision }, at) => instances[at]?.revision === revision);
       return {

@@ -35,7 +35,7 @@ export function refuseOlderHosts(state: ClusterState, capability: Capability, wh
     'InvalidStateTransition',
     `${older} is running an older Skep version that does not support ${what}`,
     {
-      hint: 'upgrade it first: `skep upgrade`',
+      hint: 'upgrade Skep first: skep upgrade',
     },
   );
 }

@@ -281,7 +281,7 @@ const refusals: readonly Refusal[] = [
     pattern: /member not found/,
     code: 'ResourceNotFound',
     says: 'the server is no longer in the cluster',
-    hint: '`skep status` shows the servers',
+    hint: 'to list the servers: skep status',
   },
 ];
 

@@ -38,7 +38,7 @@ export const alert = (time: string, subject: string) =>
 export const begun = [event('01:00:00', 'lrp.desired', 'web', { actor: 'ann' }), runs('01:00:05')];
 export const update = event('03:05:00', 'lrp.changed', 'web', {
   actor: 'bob',
-  message: 'update to definition 2: env',
+  message: 'update to version 2: env',
   cause: {
     code: 'update',
     previous: 1,

@@ -46,7 +46,7 @@ export function metricData(want: Want, change: Partial<MetricHistory> = {}): rea
       },
     ],
     marks: [
-      { at: point(20).at, kind: 'update', text: 'auth was updated to definition 2' },
+      { at: point(20).at, kind: 'update', text: 'auth was updated to version 2' },
       { at: point(30).at, kind: 'crash', text: 'auth/0 crashed' },
       { at: point(44).at, kind: 'lost', text: 'host-a went down' },
     ],

@@ -99,7 +99,7 @@ function compared(before: Definition, after: Definition, seesValues: boolean) {
 }
 
 const updateText = (word: string, from: number, to: number, message = ''): string =>
-  `${word} from definition ${from} to ${to}${message === '' ? '' : ` (${message})`}`;
+  `${word} from version ${from} to ${to}${message === '' ? '' : ` (${message})`}`;
 
 function told(event: ClusterEvent, kept: readonly Definition[], seesValues: boolean): Found {
   const { previous, definition, differences = [], moreDifferences = 0 } = eventFacts(event);
@@ -137,8 +137,8 @@ function recorded(made: Definition, kept: readonly Definition[], seesValues: boo
   const before = definitionBefore(kept, number);
   if (before === undefined)
     return {
-      change: { ...change, definition: number, text: `update to definition ${number}` },
-      missing: [`the diff of definition ${number}: ${notKept}`],
+      change: { ...change, definition: number, text: `update to version ${number}` },
+      missing: [`the diff of version ${number}: ${notKept}`],
     };
   const text = updateText('update', before.number, number, message);
   return {

@@ -26,7 +26,7 @@ test('a kill for memory after an update, of a service that was removed since', (
     runs('03:12:06'),
     killed('03:14:00'),
     event('03:14:01', 'lrp.changed', 'web', {
-      message: 'the update to definition 2 that bob asked for has failed',
+      message: 'the update to version 2 that bob asked for has failed',
       cause: { code: 'renewed', returnsTo: 1 },
     }),
     runs('03:14:03'),
@@ -42,14 +42,14 @@ test('a kill for memory after an update, of a service that was removed since', (
   expect(tell(events, '03:12:00', { evidence, offsetMinutes: -60 }).page).toMatchInlineSnapshot(`
     "web at 2026-03-01 04:12:00 UTC+01:00
       web/0 was OOM-killed at 04:12:04 on a.
-      That was 7 min after the change to definition 2 by bob.
+      That was 7 min after the change to version 2 by bob.
       web crashed 2 times, first at 04:12:04 and last at 04:14:00.
-      Skep restarted it, started a rollback to definition 1 at 04:14:01, and sent an alert to ops at 04:14:30.
+      Skep restarted it, started a rollback to version 1 at 04:14:01, and sent an alert to ops at 04:14:30.
       State at 04:12:00: web/0 had been running on a since 02:00:05.
       web no longer exists: it was removed at 09:00:00 by ann.
 
     Preceding change
-      04:05:00  update from definition 1 to 2, by bob
+      04:05:00  update from version 1 to 2, by bob
         image web:1 → web:2
 
     Last log lines from web/0
@@ -68,7 +68,7 @@ test('a kill for memory after an update, of a service that was removed since', (
     Skep's actions and subsequent events
       04:12:06  web/0 started on a
       04:14:00  web/0 crashed: out of memory
-      04:14:01  the update to definition 2 that bob asked for has failed
+      04:14:01  the update to version 2 that bob asked for has failed
       04:14:03  web/0 started on a
       04:14:30  alert to ops sent: error: web is down
 
@@ -105,7 +105,7 @@ test('a start after somebody has changed the LRP is no restart by Skep', () => {
 
 test('a crash of the old definition is not put on the update', () =>
   expect(tell([...begun, update, killed('03:06:00', { definition: 1 })], '03:06:00').summary[1]).toContain(
-    'but it was running definition 1',
+    'but it was running version 1',
   ));
 
 const retired = (time: string, subject: string, cause: ClusterEvent['cause']) =>

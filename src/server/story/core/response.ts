@@ -27,7 +27,7 @@ export function responseText(
   const before = unaided.filter(({ at }) => at < (back?.at ?? Infinity) || back === incident);
   const did = [
     incident.type === 'cell.lost' ? undefined : restartText(context, incident, before),
-    back && `started a rollback to definition ${eventFacts(back).returnsTo} ${atText(back.at)}`,
+    back && `started a rollback to version ${eventFacts(back).returnsTo} ${atText(back.at)}`,
     alert && `sent an alert to ${alert.subject} ${atText(alert.at)}`,
   ].filter((text) => text !== undefined);
   if (did.length === 0) return undefined;

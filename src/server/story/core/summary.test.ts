@@ -123,13 +123,13 @@ test('the page names the sidecar that was killed', () =>
   ));
 
 test('an update that went well is one line', () => {
-  const message = 'the update to definition 2 that bob asked for has ended: 1 of 1 instances are new';
+  const message = 'the update to version 2 that bob asked for has ended: 1 of 1 instances are new';
   const ended = event('03:05:09', 'lrp.changed', 'web', {
     message,
     cause: { code: 'renewed', isDone: true },
   });
   const { page } = tell([...begun, update, runs('03:05:05'), ended], '03:04:00');
-  expect(page).toContain('Later events\n  03:05:00  update to definition 2: image web:1 → web:2, by bob\n\n');
+  expect(page).toContain('Later events\n  03:05:00  update to version 2: image web:1 → web:2, by bob\n\n');
 });
 
 test('a crash of a replacement says that the old instance ran, and its rollback is no restart', () => {

@@ -125,8 +125,8 @@ function changeText(incident: ClusterEvent, change: Change | undefined): string 
   if (change?.definition === undefined || !incident.type.endsWith('.crashed')) return undefined;
   const { definition: ran = change.definition } = eventFacts(incident);
   if (ran !== change.definition && incident.at - change.at > beforeMs) return undefined;
-  const other = ran === change.definition ? '' : `, but it was running definition ${ran}`;
-  return `That was ${spanOf(incident.at - change.at)} after the change to definition ${change.definition}${byText(change.by)}${other}`;
+  const other = ran === change.definition ? '' : `, but it was running version ${ran}`;
+  return `That was ${spanOf(incident.at - change.at)} after the change to version ${change.definition}${byText(change.by)}${other}`;
 }
 
 function repeatsText(context: StoryContext): string | undefined {
@@ -250,5 +250,5 @@ function nowText(state: ClusterState, { kind, name, own }: StoryContext): string
     serves({ ordinary: one.ordinary?.value, evacuating: one.evacuating?.value }),
   );
   const isDone = ready.length > 0 && ready.every((one) => one.ordinary?.value.state === 'COMPLETED');
-  return `${name} is now on definition ${desired.generation}, with ${ready.length} of ${plural(wantedInstances(desired), 'instance')} ${isDone ? 'completed' : 'ready'}`;
+  return `${name} is now on version ${desired.generation}, with ${ready.length} of ${plural(wantedInstances(desired), 'instance')} ${isDone ? 'completed' : 'ready'}`;
 }
