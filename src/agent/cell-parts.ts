@@ -20,7 +20,15 @@ import type { Engine } from './engine.ts';
 import { type CellFailover } from './failover/cell-failover.ts';
 import { type FailoverPorts } from './failover/ports.ts';
 import type { Foreign } from './foreign.ts';
-import type { Host, HostProblemSource, Installer, Meter, OpenHostShell, Witness } from './host.ts';
+import type {
+  Host,
+  HostInspector,
+  HostProblemSource,
+  Installer,
+  Meter,
+  OpenHostShell,
+  Witness,
+} from './host.ts';
 import type { ImageEngine, LayerSpool } from './images/ports.ts';
 import type { ImageMemory } from './images/pulled-images.ts';
 import type { Images } from './images/pulls.ts';
@@ -125,6 +133,7 @@ export interface CellOptions {
   /** Absent: this cell gets no work with steps. */
   readonly stepHost?: StepHost | undefined;
   readonly meter: Meter;
+  readonly inspector?: HostInspector | undefined;
   /** Absent: this cell keeps no history of metrics. */
   readonly metricFiles?: MetricFiles | undefined;
   /** Looks into a container that never became healthy. */

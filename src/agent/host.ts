@@ -1,5 +1,6 @@
 /** The interfaces between a cell and its host: facts, measurements, upgrades and shells. */
 import type { UpgradeAction, UpgradeReport } from '../api/auth/server-shapes.ts';
+import type { DiskConsumer, HostDisks, HostProcess } from '../api/cells/host-inspection.ts';
 import type { HostProblem } from '../model/host-problem.ts';
 import type { HostDevices } from './core/devices.ts';
 import type { ProcessLookup } from './core/start-findings.ts';
@@ -21,6 +22,25 @@ export interface Meter {
   containers(running: Running): Promise<ReadonlyMap<string, ContainerReading>>;
   /** The same, but only CPU, memory and network. It is cheap enough to run all the time. */
   usage(running: Running): Promise<ReadonlyMap<string, UsageReading>>;
+}
+
+/** Measures disk usage and processes. It does no work between requests. */
+export interface HostInspector {
+  disks(waitMs: number): Promise<HostDisks>;
+  processes(withCommands: boolean): Promise<HostProcess[]>;
+}
+
+/** Something that uses disk space, and where it is stored. */
+export type LocatedConsumer = DiskConsumer & { readonly path: string };
+
+/** The container engine's share of the host, including what Skep did not create. */
+export interface EngineUsage {
+  /** Display names of all containers, by ID. */
+  containerNames(): Promise<ReadonlyMap<string, string>>;
+  /** The engine's data directory, and the one that holds its layers. */
+  directories(): Promise<{ readonly root: string; readonly layers: string }>;
+  /** Writable layers, images, the build cache and Docker volumes. */
+  consumers(deadlineMs: number): Promise<LocatedConsumer[]>;
 }
 
 // Looks into a container without the engine. It is used when an instance never became healthy, to say what runs there.

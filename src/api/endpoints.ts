@@ -25,6 +25,7 @@ import {
   lostCellSchema,
   settingsChangeSchema,
 } from './cells/cell-shapes.ts';
+import { hostDisksSchema, hostProcessesSchema } from './cells/host-inspection.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
 import { failoverRoutes } from './failover/routes.ts';
 import { followRoutes } from './follow/follow-routes.ts';
@@ -214,6 +215,10 @@ export const routes = {
   undrainCell: { ...paths.undrainCell, params: cellParams, response: written },
   /** Returns a drain's progress and estimated time remaining. */
   getDrain: { ...paths.getDrain, params: cellParams, response: drainViewSchema },
+  /** Returns a host's file systems, their free space and what uses them. */
+  getHostDisks: { ...paths.getHostDisks, params: cellParams, response: hostDisksSchema },
+  /** Lists the processes that use the most CPU and memory on a host, including those outside containers. */
+  listHostProcesses: { ...paths.listHostProcesses, params: cellParams, response: hostProcessesSchema },
   /** Returns the scheduling and server management settings. */
   getSettings: { ...paths.getSettings, response: brainSettingsSchema },
   /**

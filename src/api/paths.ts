@@ -157,6 +157,8 @@ export const paths = {
   undrainCell: { method: 'POST', path: '/v1/cells/:id/undrain', right: 'change' },
   listPaths: { method: 'GET', path: '/v1/mesh/paths', right: 'read' },
   getDrain: { method: 'GET', path: '/v1/cells/:id/drain', right: 'read' },
+  getHostDisks: { method: 'GET', path: '/v1/cells/:id/disks', right: 'read' },
+  listHostProcesses: { method: 'GET', path: '/v1/cells/:id/processes', right: 'read' },
   getHostHealth: { method: 'GET', path: '/v1/hosts/:id/health', right: 'read', isInternal: true },
   planReboot: { method: 'GET', path: '/v1/hosts/:id/reboot', right: 'admin' },
   rebootHost: { method: 'POST', path: '/v1/hosts/:id/reboot', right: 'admin', isInternal: true },

@@ -7,9 +7,11 @@ import { type Cell, type CellConfig, startCell } from '../agent/cell.ts';
 import { meteredRuntime, readCell } from '../agent/cell-metrics.ts';
 import { dockerNetworks } from '../agent/docker/docker-networks.ts';
 import { dockerRuntime } from '../agent/docker/docker-runtime.ts';
+import { engineUsage } from '../agent/docker/engine-usage.ts';
 import { foreignEngine } from '../agent/docker/foreign-engine.ts';
 import { imageEngine } from '../agent/docker/image-engine.ts';
 import type { CreateEmulator } from '../agent/emulator.ts';
+import { DiskScanner } from '../agent/host/disk-scanner.ts';
 import { hostDevices } from '../agent/host/host-devices.ts';
 import { hostFacts } from '../agent/host/host-facts.ts';
 import { hostPaths } from '../agent/host/host-paths.ts';
@@ -20,6 +22,7 @@ import { imageMemory } from '../agent/host/image-memory.ts';
 import { layerSpool } from '../agent/host/layer-spool.ts';
 import { metricFiles } from '../agent/host/metric-files.ts';
 import { procMeter, procWitness } from '../agent/host/proc-meter.ts';
+import { processSampler } from '../agent/host/process-sampler.ts';
 import { ptyShell } from '../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../agent/host/release-installer.ts';
 import { resticRepositories } from '../agent/host/restic.ts';
@@ -31,9 +34,10 @@ import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { stepHost } from '../agent/host/step-host.ts';
 import { volumeDirectories } from '../agent/host/volume-directories.ts';
 import { volumeFiles } from '../agent/host/volume-files.ts';
-import type { Installer } from '../agent/host.ts';
+import type { EngineUsage, Installer } from '../agent/host.ts';
 import type { ImageEngine } from '../agent/images/ports.ts';
 import type { Runtime } from '../agent/runtime.ts';
+import type { VolumeDirectories } from '../agent/volumes/directories.ts';
 import { networkProber } from '../agent/workloads/prober.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { directSockets } from '../base/node/direct-sockets.ts';
@@ -92,6 +96,8 @@ export async function runCell(
   // All parts of the cell share this object, so a reload changes it in place.
   const live = { ...cellConfig(context), ...settings.now() };
   const images = imageParts(config.dataDir, engineOptions);
+  const mounts = mountParts(context, live);
+  const usage = engineUsage(engineOptions, () => cell.status().clusterId, signal);
   const cell: Cell = startCell({
     config: live,
     runtime: meteredRuntime({ runtime: engine, metrics, clock }),
@@ -105,12 +111,10 @@ export async function runCell(
     sinkDirectory: join(config.dataDir, 'sinks'),
     spoolDirectory: join(config.dataDir, 'spool'),
     secretsDirectory: secretDirectory(config, () => cell.status().engine.remappedTo),
-    ...mountParts(context, live),
+    ...mounts,
     backupTools: backupTools(context, images.imageCopies.engine),
     stepHost: stepsOf(config.dataDir, engine, engineOptions),
-    meter: procMeter({ clock }),
-    metricFiles: metricFiles(config.dataDir),
-    witness: procWitness(),
+    ...measuringParts(context, mounts.volumeDirectories, usage, signal),
     installer: installerOf(config.dataDir, clock),
     rebooter: hostRebooter(),
     createEmulator,
@@ -187,6 +191,24 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
     copier: rsyncCopier(clock),
     directSockets: directSockets(),
     hostPaths: hostPaths(() => ({ ...live, dockerHost, own })),
+  };
+}
+
+function measuringParts(
+  { config: { dataDir }, clock }: AgentContext,
+  volumes: VolumeDirectories,
+  engine: EngineUsage,
+  signal: AbortSignal,
+) {
+  const scanner = new DiskScanner({ dataDir, volumes, engine, clock, signal });
+  return {
+    meter: procMeter({ clock, dataPaths: [dataDir, volumes.root] }),
+    metricFiles: metricFiles(dataDir),
+    witness: procWitness(),
+    inspector: {
+      disks: (waitMs: number) => scanner.read(waitMs),
+      processes: processSampler(engine, clock, signal),
+    },
   };
 }
 

@@ -495,6 +495,7 @@ export const capabilities = {
     format: 1,
     fields: { volume: ['standby.obstacle'], presence: ['failover'] },
   },
+  hostInspection: { cells: 'host-inspection', what: 'listing disk usage and processes', format: 1 },
   portTries: { cells: 'port-tries', what: 'port probes', format: 1 },
   // An older cell would run the command without them.
   execOptions: { cells: 'exec-options', what: '-e and -w for skep exec', format: 1 },

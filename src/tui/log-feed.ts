@@ -91,7 +91,7 @@ class LogFeed {
       },
       clock,
       signal: this.#signal,
-      note: (text) => this.#note(text),
+      note: (text) => this.#notice(text),
       hasAnswered: true,
       patienceMs: Number.POSITIVE_INFINITY,
       wait: () => {
@@ -151,7 +151,7 @@ class LogFeed {
         // A page that resumes has these lines already.
         if (since === undefined) this.#readLateCrashes(instances);
       },
-      onAway: (text) => this.#note(`-- ${text} --`),
+      onAway: (text) => this.#notice(`-- ${text} --`),
       onCrowd: (shown, waiting) =>
         this.#note(`-- showing ${shown} instances; open one of the other ${waiting} to see its logs --`),
       open: ({ name, id, cellId: cell, sidecar }, isNew) => {
@@ -339,12 +339,16 @@ class LogFeed {
       if (channel === 'note') this.#sources.delete(stream);
     }
     for (const stream of stalled)
-      this.#note(
+      this.#notice(
         `-- ${this.#sources.get(stream)?.name ?? stream} has not responded for 10 s: its logs may be out of order --`,
       );
     if (againAt !== undefined)
       this.#timer = clock.after(Math.max(1, againAt - clock.monotonic()), () => this.#flush());
     if (!this.#isFull()) for (const resume of this.#room.splice(0)) resume();
+  }
+
+  #notice(text: string): void {
+    this.#emit({ at: this.#options.clock.now(), source: '', cell: '', stream: 'note', text, isNotice: true });
   }
 
   #note(text: string): void {

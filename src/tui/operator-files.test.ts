@@ -111,3 +111,11 @@ test('a page is saved under a name that is one, whatever it is called', async ()
   expect(readFileSync(path, 'utf8')).toBe('lines\n');
   expect(await files.saveText('…', '')).toMatch(/page-2026/);
 });
+
+test('the dark theme that older releases saved by default becomes automatic, but a chosen one is kept', async () => {
+  write('.local/state/skep/ui.json', JSON.stringify({ settings: { theme: 'dark' }, commandHistory: [] }));
+  expect((await open().load()).settings.theme).toBe('auto');
+
+  await open().keep({ ...settings, theme: 'dark' }, [], silent);
+  expect((await open().load()).settings.theme).toBe('dark');
+});

@@ -20,6 +20,8 @@ const historyMax = 200;
 /** Not the order: whoever opens the UI sees first what is broken. */
 const viewSchema = z.object({ columns: z.array(z.string()).optional() });
 const stateSchema = z.object({
+  /** Absent in files from releases before 0.4.0, which saved the `dark` theme even if the user never chose it. */
+  version: z.number().optional(),
   settings: z.object({
     theme: z.string().optional(),
     times: z.enum(['age', 'local', 'utc']).optional(),
@@ -29,6 +31,11 @@ const stateSchema = z.object({
     views: z.partialRecord(z.enum(viewKinds), viewSchema).optional(),
   }),
   commandHistory: z.array(z.string()).max(historyMax),
+});
+
+const migrateState = ({ version, settings, commandHistory }: z.infer<typeof stateSchema>) => ({
+  settings: version === undefined && settings.theme === 'dark' ? { ...settings, theme: 'auto' } : settings,
+  commandHistory,
 });
 
 /** What was kept, as far as it can be read. */
@@ -86,11 +93,11 @@ export function operatorFiles(env: Environment, now: () => number): OperatorFile
       const nothing = { settings: {}, commandHistory: [] };
       if (text === '') return { ...nothing, problem };
       const read = stateSchema.safeParse(parseJson(text));
-      if (read.success) return { ...read.data, problem: '' };
+      if (read.success) return { ...migrateState(read.data), problem: '' };
       return { ...nothing, problem: `${statePath}: ${problemOf(read.error)}; using the default settings` };
     },
     keep({ readOnly: _, at: _at, ...settings }, commandHistory, onProblem) {
-      next = JSON.stringify({ settings, commandHistory: commandHistory.slice(-historyMax) });
+      next = JSON.stringify({ version: 2, settings, commandHistory: commandHistory.slice(-historyMax) });
       writing ??= writeAll(onProblem);
       return writing;
     },

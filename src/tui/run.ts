@@ -50,6 +50,8 @@ export interface TuiOptions extends ClusterTarget {
   readonly problems: readonly string[];
   readonly parts: Omit<AppParts, 'screens'>;
   themeOf(name: string): Theme;
+  /** Redirects what libraries print, until the signal aborts. */
+  captureOutput?(listener: (text: string) => void, signal: AbortSignal): void;
   readonly charts?: Charts | undefined;
   openLogs(
     ...args: [...Parameters<FeedsOptions['openLogs']>, timeOf: (at: number) => string]
@@ -189,6 +191,7 @@ class Tui {
     this.#timer = clock.after(tickMs, tick);
     this.#signal.addEventListener('abort', () => this.#stop());
 
+    this.#options.captureOutput?.((text) => this.#send({ kind: 'libraryOutput', text }), this.#signal);
     terminal.listen((event) => this.#handleTerminalEvent(event));
     terminal.title(`skep ${context}`);
     terminal.mouse(this.#model.settings.mouse === true);

@@ -1,4 +1,6 @@
 /** The operator's terminal, as the UI sees it. The real one is blessed/screen.ts; tests use a fake one. */
+
+import type { Background } from './core/screen/colour.ts';
 import type { Frame } from './core/screen/frame.ts';
 import type { Key, Size } from './core/screen/key.ts';
 import type { Mouse } from './core/screen/mouse.ts';
@@ -6,6 +8,8 @@ import type { Mouse } from './core/screen/mouse.ts';
 export interface TerminalFeatures {
   /** 0 is none: only bold, underline and inverse. */
   readonly colours: 0 | 8 | 16 | 256;
+  /** Absent if the terminal does not report it. */
+  readonly background?: Background | undefined;
   readonly unicode: boolean;
   /** The Linux console, whose fonts have few signs. */
   readonly isConsole: boolean;

@@ -31,7 +31,7 @@ async function read({ id, pid }: Container): Promise<ContainerReading> {
 }
 
 const countsDisk = ({ problem }: ContainerReading): boolean => {
-  expect(problem).toMatch(/^$|^disk usage unavailable/);
+  expect(problem).toMatch(/^$|^container I\/O usage unavailable/);
   return problem === '';
 };
 

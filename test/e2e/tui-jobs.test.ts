@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import type { HostDisks } from '../../src/api/cells/host-inspection.ts';
 import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal, type TestTerminal } from '../kit/tui/pty.ts';
@@ -86,7 +87,7 @@ beforeEach(async () => {
   };
   terminal = openTerminal([...skepProgram, 'ui'], { columns: 80, rows: 24, env });
   pressed = 0;
-  for (const part of [/\[5:apps\]/, / web +\d/, /volume data/, /schedule db_vacuum/])
+  for (const part of [/\[1:apps\]/, / web +\d/, /volume data/, /schedule db_vacuum/])
     await terminal.untilScreen(part);
 });
 
@@ -116,13 +117,21 @@ const volume = () =>
   cluster.client().call('getVolume', { params: { domain: 'shop', name: 'data' } }, limits());
 
 test('inspect a host', async () => {
-  await press('2', /o inspect/);
+  await skep('exec shop_db/0 -- dd if=/dev/zero of=/big bs=1M count=300');
+  await press('2', /Enter inspect/);
   await select(/cell-2/);
-  await press('o', /CPU +\d[^]*shop_db\/0/);
+  await press('\r', /CPU +\d[^]*free of[^]*shop_db\/0 +RUNNING/);
+  await press('\t\t', /PROCESS.*\n> +\S+ +\d+/);
+
+  const { fileSystems } = JSON.parse(await skep('host show cell-2 -o json')).disks as HostDisks;
+  const container = fileSystems
+    .flatMap(({ consumers }) => consumers)
+    .find(({ instance }) => instance === 'shop_db/0');
+  expect(container?.bytes).toBeGreaterThanOrEqual(300 * 2 ** 20);
 });
 
 test.each([
-  ['the database', / {2}db[ ~]/, 'database'],
+  ['the database', /[├└] db[ ~]/, 'database'],
   ['a sidecar', /\+tools/, 'toolbox'],
 ])('open a shell in %s', async (_, row, role) => {
   await select(row);
@@ -132,7 +141,7 @@ test.each([
 });
 
 test('scale a service', async () => {
-  await select(/ {2}web[ ~]/);
+  await select(/[├└] web[ ~]/);
   await press('s', /Scale shop_web/);
   terminal.type('2');
   await terminal.untilScreen(/from 1 to 2[^]*starts on/);
@@ -142,7 +151,7 @@ test('scale a service', async () => {
 test('read the logs of an application', async () => {
   await select(/^.. shop/);
   await press('l', /logs of shop[^]*database is ready/);
-  await terminal.untilScreen(/INFO +serving blue \(\+1\)/);
+  await terminal.untilScreen(/INFO +serving blue \w+=/);
 });
 
 test('restart an application', async () => {
@@ -168,7 +177,7 @@ test('change a variable, and watch the update', async () => {
 
 test('beyond the twelve: look at the time before that update', async () => {
   const { at } = await cluster.client().call('getApplication', { params: { name: 'shop' } }, limits());
-  await select(/ {2}web[ ~]/);
+  await select(/[├└] web[ ~]/);
   await press('@', /:at/);
   terminal.type(new Date(at - 1).toISOString());
   await press('\r', /PAST[^]*shop_web[^]*serving blue/);
@@ -204,7 +213,7 @@ test('make the first backup', async () => {
 test('take over a volume', async () => {
   await skep('volume standby shop/data --cell cell-1 --pause-limit 1m --now');
   await cluster.kill(cluster.agentNamed('cell-2'), 'SIGKILL');
-  await terminal.untilScreen(/✗ +volume data/);
+  await terminal.untilScreen(/✗ [├└] volume data/);
   await press('!', /cell-2.* down[^]*fail over to the copy/);
   await select(/fail over to the copy/);
   await press('\r', /Fail over to the standby copy of shop\/data[^]*will be missing/);
@@ -214,6 +223,6 @@ test('take over a volume', async () => {
 
 test('read the traceback of a crash', async () => {
   await up('work', ' --detach');
-  await select(/ {2}worker[ ~].*KeyError/);
+  await select(/[├└] worker[ ~].*KeyError/);
   await press('l', /logs of work_worker[^]*Traceback\n.*in parse_order\n.*KeyError/);
 });

@@ -39,12 +39,12 @@ describe('the tree', () => {
   test('keeps rows below their application when it is filtered, sorted and folded', async () => {
     const { app, press, screen } = openShop();
     await press('C');
-    expect(screen()).toMatch(/✗ shop .*\n.*  web .*\n.*  db /);
+    expect(screen()).toMatch(/✗ shop .*\n.*├ web .*\n.*├ db /);
     await press('j', 'left');
     expect(screen()).toMatch(/>✗ shop \(\+7\).*\n.*blog/);
     app.type('/worker');
     expect(selected(app)).toBe('shop_worker');
-    expect(screen()).toMatch(/✗ shop .*\n.*  worker .*\n\s*\n/);
+    expect(screen()).toMatch(/✗ shop .*\n.*└ worker .*\n\s*\n/);
   });
 
   test('takes clicks, and a double click opens', () => {
@@ -58,7 +58,7 @@ describe('the tree', () => {
 
   test('acts on marked rows of one kind', async () => {
     const { press, screen, select } = openShop();
-    select('  db');
+    select('├ db');
     await press('space', 'space', 'r');
     expect(screen()).toContain('skep restart shop_db shop_web');
     await press('escape', 'g', 'space', 'r');
@@ -67,7 +67,7 @@ describe('the tree', () => {
 
   test('opens a shell in an instance that runs, and z stops only the selected service', async () => {
     const { app, press, screen, select } = openShop({ start: { isUnnamed: true } });
-    select('  db');
+    select('├ db');
     await press('S');
     expect(app.effects.at(-1)).toMatchObject({ effect: { do: 'console', open: { target: 'shop_db/1' } } });
     await press('z');
@@ -110,7 +110,7 @@ test('a way out opens its plan, and runs nothing before the operator agrees', as
   expect(screen()).toContain('Fail over to the standby copy of shop/uploads');
   await press('escape', 'down', 'enter');
   expect([screen(), app.model.workspace.panes]).toEqual([
-    expect.stringContaining('You lose all its data'),
+    expect.stringContaining('Cost: loses all its data'),
     [],
   ]);
   await press('tab', 'enter');
@@ -148,14 +148,14 @@ test.each([
   expect(asked()).toBe(present);
 });
 
-test('* and a filter show the other fields of a line', async () => {
+test('logs show their fields, * shows raw lines, and filters match fields', async () => {
   const { app, press, screen } = openShop({ size: { columns: 160, rows: 24 } });
   await press('l', '*');
   expect(screen()).toContain('"user":"ann"');
   await press('*');
-  expect(screen()).toContain('INFO  GET /cart 200 (+2)');
-  app.type('/ann');
-  expect(screen()).toContain('"user":"ann"');
+  expect(screen()).toContain('INFO  GET /cart 200 user=ann ms=12');
+  app.type('/user=ann');
+  expect(screen().match(/INFO.*|WARN.*/g)).toEqual(['INFO  GET /cart 200 user=ann ms=12']);
 });
 
 test.each(['1', '5'])(

@@ -13,6 +13,7 @@ import { pictureOf } from '../kit/tui/picture.ts';
 import { driveTui } from '../kit/tui/tui-app.ts';
 import { clusterNow, clusterRows, clusterStatusOf, type Situation } from '../kit/tui/tui-cluster.ts';
 import { clusterStatus, now, viewData } from '../kit/tui/tui-data.ts';
+import { openFullHost } from '../kit/tui/tui-host.ts';
 import { openShop } from '../kit/tui/tui-shop.ts';
 import { root } from '../repo/sources.ts';
 
@@ -71,6 +72,11 @@ const pictures: Readonly<Record<string, () => Frame | Promise<Frame>>> = {
   trouble: () => cluster('trouble'),
   healthy: () => cluster('healthy'),
   panes,
+  host() {
+    const app = openFullHost({ columns: 150, rows: 35 });
+    app.press('!', 'enter');
+    return app.draw();
+  },
 };
 
 describe('pictures', () => {

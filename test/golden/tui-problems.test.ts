@@ -54,7 +54,7 @@ test('the page of an application has whole reasons, and no good sign beside 0/1'
   });
   app.press('j');
   expect(screen()).toMatch(/worker: exit 1: psycopg2[^]*Connection\s+refused/);
-  expect(screen()).toMatch(/! +web +0\/1/);
+  expect(screen()).toMatch(/! [├└] web +0\/1/);
 });
 
 test.each([

@@ -101,7 +101,7 @@ describe('a key of release 0.2.0 that means something else now', () => {
 
   test('says so only once if its new meaning works there', async () => {
     const { app, press } = openShop();
-    await press('l', '2', '5', 'l', '2');
+    await press('l', '2', '1', 'l', '2');
     expect(app.model.messages.filter(({ text }) => text.includes('F2'))).toHaveLength(1);
     expect(topOf(app.model).page.kind).toBe('cells');
   });

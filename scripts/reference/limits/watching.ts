@@ -1,4 +1,8 @@
 /** Timers and caps of alerts, logs, metrics and events. */
+
+import { fileSystemsMax, scanCacheMs } from '../../../src/agent/core/disk-scan.ts';
+import { scanStepMs, searchFromPercent } from '../../../src/agent/host/disk-scanner.ts';
+import { busiestCount } from '../../../src/agent/host/process-sampler.ts';
 import { logsMax } from '../../../src/agent/logs/archives.ts';
 import { leastBytes, reserveBytes } from '../../../src/agent/logs/core/retention.ts';
 import { pieceBytes } from '../../../src/agent/logs/line-feed.ts';
@@ -115,6 +119,17 @@ export const watchingTopics: readonly Topic[] = [
       ],
       ['Samples buffered in memory while the disk is full', count(waitingMax)],
       ['Services or routes per Prometheus metric', count(lrpsMax)],
+    ],
+  },
+  {
+    title: 'Host inspection',
+    page: 'cli-and-ui.md#host-page',
+    rows: [
+      ['File systems listed', count(fileSystemsMax)],
+      ['Disk scan timeout', `${scanStepMs / 1_000} s`],
+      ['How long a disk scan is reused', `${scanCacheMs / 60_000} min`],
+      ['Disk usage at which Skep searches for other large files', `${searchFromPercent} %`],
+      ['Processes listed', `${busiestCount} by CPU and ${busiestCount} by memory`],
     ],
   },
   {

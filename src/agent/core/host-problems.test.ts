@@ -34,7 +34,7 @@ test.each<[string, Partial<HostLook>, RegExp]>([
   [
     'nearly full',
     withDisk({ space: { freeMb: 200, freeFiles: 9, files: 9 } }),
-    /only 128 MiB free on the disk containing/,
+    /less than 256 MiB free on the disk containing/,
   ],
   [
     'without inodes',

@@ -46,6 +46,6 @@ export function hostMetrics(before: HostReading | undefined, now: HostReading): 
   return {
     cpuPercent: before === undefined ? null : share(hostSample(before, now).cpuPercent, 100),
     memoryPercent: share(now.memoryUsedBytes, now.memoryBytes),
-    diskPercent: share(now.diskUsedBytes, now.diskBytes),
+    diskPercent: now.fullestDiskPercent ?? share(now.diskUsedBytes, now.diskBytes),
   };
 }

@@ -31,6 +31,8 @@ export interface HostReading {
   readonly writtenBytes: number;
   readonly diskBytes: number;
   readonly diskUsedBytes: number;
+  /** Of the disks that hold containers, volumes and the agent's data. */
+  readonly fullestDiskPercent?: number;
   readonly problem: string;
 }
 

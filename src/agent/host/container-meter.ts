@@ -145,7 +145,7 @@ export class ContainerMeter {
     }
     const { cpu, memory, io, pids } = folders;
     const missing = [
-      ...(countsDisk ? [] : ['disk']),
+      ...(countsDisk ? [] : ['container I/O']),
       ...(cpu === undefined ? ['CPU'] : []),
       ...(memory === undefined ? ['memory'] : []),
     ];
@@ -162,8 +162,8 @@ export class ContainerMeter {
     };
     const isNew = folders.version === 2;
     const bytes = isNew
-      ? read(io, 'io.stat', 'disk', (text) => parseIoStat(text, this.#stacked), noBytes)
-      : read(io, serviceBytes, 'disk', (text) => parseServiceBytes(text, this.#stacked), noBytes);
+      ? read(io, 'io.stat', 'container I/O', (text) => parseIoStat(text, this.#stacked), noBytes)
+      : read(io, serviceBytes, 'container I/O', (text) => parseServiceBytes(text, this.#stacked), noBytes);
     return {
       at,
       cpuMs: cpuMsOf(folders, readOptional) ?? 0,

@@ -1,6 +1,7 @@
 /** Measures a Linux host and its containers, from /proc and the control groups. */
 import { statfs } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { usedPercent } from '../../api/cells/host-inspection.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
@@ -53,10 +54,16 @@ const readAtOnce = 25;
 /** A broken disk may never answer. */
 const diskDeadlineMs = 1_000;
 
-export function procMeter({ clock }: { readonly clock: Clock }): Meter {
+export function procMeter({
+  clock,
+  dataPaths = [],
+}: {
+  readonly clock: Clock;
+  readonly dataPaths?: readonly string[];
+}): Meter {
   const containers = new ContainerMeter(() => clock.monotonic());
   return {
-    host: (containersPath = usualContainersPath) => readHost(clock, containersPath),
+    host: (containersPath = usualContainersPath) => readHost(clock, containersPath, dataPaths),
     containers: (running) => readAll(running, (container) => containers.read(container)),
     usage: (running) => readAll(running, (container) => containers.readUsage(container)),
   };
@@ -76,7 +83,11 @@ async function readAll<C extends { readonly id: string }, R>(
   return readings;
 }
 
-async function readHost(clock: Clock, containersPath: string): Promise<HostReading> {
+async function readHost(
+  clock: Clock,
+  containersPath: string,
+  dataPaths: readonly string[],
+): Promise<HostReading> {
   const problems: string[] = [];
   const read = <T>(path: string, parse: (text: string) => T): T => {
     try {
@@ -87,7 +98,7 @@ async function readHost(clock: Clock, containersPath: string): Promise<HostReadi
     }
   };
   const memory = read('/proc/meminfo', parseMemory);
-  const disk = await readDisk(clock, containersPath).catch((error: unknown) => {
+  const disk = await readDisks(clock, containersPath, dataPaths).catch((error: unknown) => {
     problems.push(messageOf(error));
     return { diskBytes: 0, diskUsedBytes: 0 };
   });
@@ -105,15 +116,23 @@ async function readHost(clock: Clock, containersPath: string): Promise<HostReadi
   };
 }
 
-/** Counts as `df` does: space that only root can use is neither free nor used. */
-async function readDisk(
-  clock: Clock,
-  path: string,
-): Promise<Pick<HostReading, 'diskBytes' | 'diskUsedBytes'>> {
+/** Measures the engine's disk, and finds the fullest of it and the disks that hold Skep's own data. */
+function readDisks(clock: Clock, enginePath: string, dataPaths: readonly string[]) {
+  let path = enginePath;
   const late = (): Error => new SkepError('Unavailable', `the file system of ${path} is not responding`);
-  const { signal } = new AbortController();
-  const disk = await withDeadline(clock, diskDeadlineMs, signal, late, () =>
-    statfs(path).catch(() => statfs('/')),
-  );
-  return { diskBytes: disk.blocks * disk.bsize, diskUsedBytes: (disk.blocks - disk.bfree) * disk.bsize };
+
+  return withDeadline(clock, diskDeadlineMs, new AbortController().signal, late, async () => {
+    const engine = await statfs(path).catch(() => statfs('/'));
+    const disks = [engine];
+    for (path of dataPaths) disks.push(await statfs(path).catch(() => engine));
+
+    const percents = disks.map(({ blocks, bfree, bavail, bsize }) =>
+      usedPercent({ usedBytes: (blocks - bfree) * bsize, freeBytes: bavail * bsize }),
+    );
+    return {
+      diskBytes: engine.blocks * engine.bsize,
+      diskUsedBytes: (engine.blocks - engine.bfree) * engine.bsize,
+      fullestDiskPercent: Math.round(10 * Math.max(...percents)) / 10,
+    };
+  });
 }

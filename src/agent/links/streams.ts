@@ -18,7 +18,7 @@ import type { Log } from '../../base/log.ts';
 import type { Dial, Socket } from '../../base/socket.ts';
 import type { Container } from '../core/container.ts';
 import { hiddenError } from '../core/start-error.ts';
-import type { Witness } from '../host.ts';
+import type { HostInspector, Witness } from '../host.ts';
 import { type PulledImages } from '../images/pulled-images.ts';
 import type { CellLogs } from '../logs/cell-logs.ts';
 import { shownLines } from '../logs/shown-lines.ts';
@@ -59,6 +59,7 @@ export interface StreamsOptions extends RebootParts, NetworkParts {
   readonly serverRole?: ServerRole | undefined;
   /** Runs the checks of the doctor on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
+  readonly inspector?: HostInspector | undefined;
   readonly witness?: Witness | undefined;
   /** The logs of tasks that have no container. */
   readonly outputs?: { outputOf(attempt: string): StreamService<LogsRequest> | undefined };
@@ -183,6 +184,9 @@ async function serveKind(
     case 'tryPorts':
     case 'arrivedTries':
       return await sendData(socket, await answerAboutNetwork(options, request, signal));
+    case 'disks':
+    case 'processes':
+      return await sendData(socket, await inspectHost(options, request));
     case 'listening':
       return await serveListening(options, socket, request);
     case 'imageCopy':
@@ -365,4 +369,14 @@ async function hangUp(options: StreamsOptions, process: ProcessStream): Promise<
 function aborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+}
+
+async function inspectHost(
+  { inspector }: StreamsOptions,
+  request: Extract<StreamRequest, { kind: 'disks' | 'processes' }>,
+) {
+  if (inspector === undefined) throw new SkepError('Unavailable', 'this host cannot measure its usage');
+  return request.kind === 'disks'
+    ? await inspector.disks(request.waitMs)
+    : { rows: await inspector.processes(request.withCommands) };
 }

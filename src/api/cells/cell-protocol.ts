@@ -342,6 +342,9 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('connections') }),
   /** One frame with the requests that are open on this edge host. */
   z.object({ kind: z.literal('requests') }),
+  /** One frame with the file systems. Waits up to `waitMs` for a scan in progress. */
+  z.object({ kind: z.literal('disks'), waitMs: z.number() }),
+  z.object({ kind: z.literal('processes'), withCommands: z.boolean() }),
   /** One frame with the ports on which programs of this container listen. */
   z.object({ kind: z.literal('listening'), instanceGuid: z.string() }),
   z.object({ kind: z.literal('volume'), ask: volumeAskSchema }),

@@ -25,6 +25,7 @@ import type { VolumeAsk } from '../volumes/volume-asks.ts';
 import { callbackAnswerSchema } from './callback-shapes.ts';
 import type { StreamRequest } from './cell-protocol.ts';
 import { consoleListSchema } from './console-shapes.ts';
+import { hostDisksSchema, hostProcessesSchema } from './host-inspection.ts';
 import { preparedSchema } from './preparation.ts';
 import { statsSampleSchema } from './stats-shapes.ts';
 import { keptUsageSchema } from './usage-shapes.ts';
@@ -62,6 +63,9 @@ export const cellQuestions = {
     request: (history: HistoryAsk) => ({ kind: 'stats', kept: { of: [] }, history }),
     answer: z.union([cellHistorySchema, keptUsageSchema, statsSampleSchema]),
   },
+
+  disks: { request: ownKind('disks'), answer: hostDisksSchema },
+  processes: { request: ownKind('processes'), answer: hostProcessesSchema },
 
   images: { request: ownKind('images'), answer: z.array(storedImageSchema) },
   /** False: the engine keeps the image. */

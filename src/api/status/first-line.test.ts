@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { firstLine, sentLine } from './first-line.ts';
 import { type FoundProblem, listedMax, problem, problemList } from './problem.ts';
 import { type ProblemCode, problemKinds, type Severity } from './problem-codes.ts';
+import { problemGroups } from './problem-groups.ts';
 
 const one = (code: ProblemCode, subject = '', severity?: Severity): FoundProblem =>
   problem(code, {
@@ -63,4 +64,9 @@ test('the green line of an older server does not stand above its problems', () =
     level: 'warn',
     items: [{ level: 'warn', text: '1 problem: skep status' }],
   });
+});
+
+test('the problem list has the order of the first line', () => {
+  const found = [one('disk.usage', 'a'), one('lrp.unhealthy', 'web')];
+  expect(problemGroups(found).map(({ title }) => title)).toEqual(texts(...found));
 });

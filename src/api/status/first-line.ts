@@ -2,12 +2,13 @@
 
 import { plural } from '../../base/core/text.ts';
 import { countOf, type FoundProblem, lineOf } from './problem.ts';
-import { kindOfCode, problemKinds } from './problem-codes.ts';
+import { kindOfCode } from './problem-codes.ts';
+import { causeTitle, effectsByCause, problemKey, rankOf, withOutages } from './problem-groups.ts';
 import type { Headline, Problem, Status } from './status-shapes.ts';
 
 type Item = Headline['items'][number];
 
-const ranks = new Map(Object.keys(problemKinds).map((code, at) => [code, at]));
+const wordsOf = ({ code, severity }: Problem): string => kindOfCode(code)?.[severity] || code;
 
 /** The host, LRP or volume of a subject such as `host-b:/var/lib/skep`. */
 const ownerOf = ({ subject }: Problem): string => subject.split(':')[0] ?? '';
@@ -24,14 +25,8 @@ function isCovered(one: Problem, all: readonly Problem[]): boolean {
 
 /** By the words of the first line. Kinds with the same words are counted together. */
 function groupsOf<P extends Problem>(problems: readonly P[]): Map<string, P[]> {
-  const shown = problems
-    .filter((one) => !isCovered(one, problems))
-    .sort(
-      (a, b) =>
-        Number(b.severity === 'error') - Number(a.severity === 'error') ||
-        (ranks.get(a.code) ?? 0) - (ranks.get(b.code) ?? 0),
-    );
-  return Map.groupBy(shown, ({ code, severity }) => kindOfCode(code)?.[severity] || code);
+  const shown = problems.filter((one) => !isCovered(one, problems)).sort((a, b) => rankOf(a) - rankOf(b));
+  return Map.groupBy(shown, wordsOf);
 }
 
 const notedMax = 3;
@@ -47,11 +42,39 @@ export function countedNotes(found: readonly FoundProblem[]): string[] {
   });
 }
 
+/** A root cause, with the severity and rank of the worst problem in its group. */
+interface Cause extends Problem {
+  readonly effects: readonly Problem[];
+  readonly rank: number;
+  readonly words: string;
+}
+
+function rootCauses(problems: readonly Problem[]): Cause[] {
+  const effectsOf = effectsByCause(problems);
+  const explained = new Set([...effectsOf.values()].flat());
+
+  return problems.flatMap((one) => {
+    const effects = effectsOf.get(problemKey(one)) ?? [];
+    if (explained.has(one) || (effects.length === 0 && isCovered(one, problems))) return [];
+    const [worst = one] = [one, ...effects].sort((a, b) => rankOf(a) - rankOf(b));
+    return { ...one, effects, severity: worst.severity, rank: rankOf(worst), words: wordsOf(one) };
+  });
+}
+
 /** @param calm what the line says while there is no problem */
 export function firstLine(problems: readonly Problem[], calm: readonly string[]): Headline {
-  const troubles = [...groupsOf(problems)].flatMap(([words, group]) => itemOf(words, group));
+  const causes = rootCauses(problems).sort((a, b) => a.rank - b.rank);
+  const troubles = [...Map.groupBy(causes, ({ words }) => words)].flatMap(([words, group]) =>
+    itemOf(words, group),
+  );
   const items = troubles.length > 0 ? troubles : calm.map((text): Item => ({ level: 'ok', text }));
-  const of = (name: string) => levelOf(items.filter(({ list }) => list === name));
+
+  // A tab also shows the problems that are listed under a cause elsewhere.
+  const all = [...groupsOf(problems).values()].flat();
+  const of = (name: string): Headline['level'] => {
+    const own = all.filter(({ code }) => kindOfCode(code)?.list === name);
+    return own.some(({ severity }) => severity === 'error') ? 'bad' : own.length > 0 ? 'warn' : 'ok';
+  };
   return {
     level: levelOf(items),
     items,
@@ -60,7 +83,7 @@ export function firstLine(problems: readonly Problem[], calm: readonly string[])
 }
 
 /** One is named, several are counted. */
-function itemOf(words: string, group: readonly Problem[]): Item[] {
+function itemOf(words: string, group: readonly Cause[]): Item[] {
   const [first] = group;
   if (first === undefined) return [];
   const { list, age } = kindOfCode(first.code) ?? {};
@@ -68,12 +91,17 @@ function itemOf(words: string, group: readonly Problem[]): Item[] {
   const all = owners.size + countOf(group.filter(({ count }) => count !== undefined));
   const starts =
     age === 'oldest' || (age === 'single' && all === 1) ? group.flatMap(({ since }) => since ?? []) : [];
+
+  const effects = [...new Set(group.flatMap((cause) => cause.effects))];
+  const bare = all === 1 ? first.short : `${all} ${words}`;
+  const text = all === 1 ? causeTitle(first, effects) : withOutages(bare, effects);
   return [
     {
       level: first.severity === 'error' ? 'bad' : 'warn',
-      text: all === 1 ? first.short : `${all} ${words}`,
+      text,
       ...(list && { list }),
-      ...(starts.length > 0 && { since: Math.min(...starts) }),
+      // After a list of outages, an age would seem to belong to the last one.
+      ...(text === bare && starts.length > 0 && { since: Math.min(...starts) }),
     },
   ];
 }

@@ -1,10 +1,14 @@
 /** The problems by cause, for `skep status` and the terminal UI: a lost host is one entry, with what it broke. */
 import { commandText, type Way } from '../../base/core/advice.ts';
-import { kindOfCode } from './problem-codes.ts';
+import { plural } from '../../base/core/text.ts';
+import { countOf } from './problem.ts';
+import { kindOfCode, problemKinds } from './problem-codes.ts';
 import type { Problem } from './status-shapes.ts';
 
 export interface ProblemGroup {
   readonly cause: Problem;
+  /** The cause and its consequences in one line. */
+  readonly title: string;
   /** Errors first. */
   readonly effects: readonly Problem[];
   /** The worst of them all. */
@@ -19,30 +23,70 @@ export const problemKey = ({ code, subject }: Pick<Problem, 'code' | 'subject'>)
 /** It only counts the instances of the LRPs that have problems of their own. */
 export const isInstanceCount = ({ code }: Problem): boolean => code.startsWith('instances.');
 
+const ranks = new Map(Object.keys(problemKinds).map((code, at) => [code, at]));
+
+/** Errors first, then in the order of the table of codes. */
+export const rankOf = ({ code, severity }: Problem): number =>
+  (ranks.get(code) ?? 0) + (severity === 'error' ? 0 : ranks.size);
+
 const errorsFirst = (a: Pick<Problem, 'severity'>, b: Pick<Problem, 'severity'>): number =>
   Number(b.severity === 'error') - Number(a.severity === 'error');
 
-/** Errors come first. An older server names no causes, so each of its problems is a group. */
+/** The effects of each listed cause, by its `problemKey`. */
+export function effectsByCause(problems: readonly Problem[]): ReadonlyMap<string, readonly Problem[]> {
+  const effects = new Map(problems.map((one): [string, Problem[]] => [problemKey(one), []]));
+  for (const one of problems)
+    for (const cause of one.causedBy ?? []) effects.get(problemKey(cause))?.push(one);
+  return effects;
+}
+
+/** Appends the outages to their cause: `h2 is down: shop_db stopped; a standby is ready`. */
+export function withOutages(cause: string, effects: readonly Problem[]): string {
+  const errors = (code: string) => effects.filter((one) => one.code === code && one.severity === 'error');
+  const name = (some: readonly Problem[], noun: string, state: string): string => {
+    const count = countOf(some);
+    return count === 0 ? '' : `${count === 1 ? some[0]?.subject : plural(count, noun)} ${state}`;
+  };
+
+  const standbys = countOf(errors('volume.takeover'));
+  const parts = [
+    name(errors('lrp.unhealthy'), 'service', 'stopped') ||
+      name(errors('volume.home'), 'volume', 'affected') ||
+      name(errors('route.errors'), 'route', 'failing'),
+    standbys > 0 && (standbys === 1 ? 'a standby is ready' : `${standbys} standbys are ready`),
+  ].filter(Boolean);
+  return parts.length === 0 ? cause : `${cause}: ${parts.join('; ')}`;
+}
+
+export function causeTitle({ code, subject, short }: Problem, effects: readonly Problem[]): string {
+  const cause = code === 'cell.lost' ? `${subject} is down` : short;
+  const title = withOutages(cause, effects);
+  return title === cause ? short : title;
+}
+
+/** In the order of the first line. An older server names no causes, so each of its problems is a group. */
 export function problemGroups(problems: readonly Problem[]): ProblemGroup[] {
   const namesLrps = problems.some(({ code }) => code === 'lrp.unhealthy');
   // `volume.takeover` repeats `volume.home` for the first line.
   const all = problems.filter(
     (one) => one.code !== 'volume.takeover' && !(namesLrps && isInstanceCount(one)),
   );
-  const effectsOf = new Map(all.map((one): [string, Problem[]] => [problemKey(one), []]));
-  const causes: Problem[] = [];
-  for (const one of all) {
-    const lists = (one.causedBy ?? []).map((cause) => effectsOf.get(problemKey(cause)));
-    for (const list of lists) list?.push(one);
-    if (lists.every((list) => list === undefined)) causes.push(one);
-  }
-  return causes
+  const effectsOf = effectsByCause(problems);
+  const explained = new Set([...effectsOf.values()].flat());
+  const listed = new Set(all);
+  const rank = (cause: Problem) =>
+    Math.min(...[cause, ...(effectsOf.get(problemKey(cause)) ?? [])].map(rankOf));
+
+  return all
+    .filter((one) => !explained.has(one))
+    .sort((a, b) => rank(a) - rank(b))
     .map((cause): ProblemGroup => {
-      const effects = effectsOf.get(problemKey(cause))?.sort(errorsFirst) ?? [];
+      const consequences = effectsOf.get(problemKey(cause)) ?? [];
+      const effects = consequences.filter((one) => listed.has(one)).sort(errorsFirst);
       const severity = effects[0]?.severity === 'error' ? 'error' : cause.severity;
-      return { cause, effects, severity, ways: waysOf(cause, effects) };
-    })
-    .sort(errorsFirst);
+      const title = causeTitle(cause, consequences);
+      return { cause, title, effects, severity, ways: waysOf(cause, effects) };
+    });
 }
 
 /** An effect ends with its cause. So it adds only the commands that help while the cause lasts. */

@@ -48,7 +48,7 @@ export function withCommand(text: string, ...command: string[]): Sentence {
 
 export function problem(code: ProblemCode, draft: Draft, lines = [lineOf(draft)]): FoundProblem {
   const { subject = '', since, short, text, hint, concerns } = draft;
-  // A way without `loses` promises to lose nothing. A command in a bare hint has made no such promise.
+  // A hint that names a command is not a manual step.
   const ways = draft.ways ?? (/skep [a-z]/.test(hint) ? undefined : [{ text: hint }]);
   const severity = draft.severity ?? (problemKinds[code].error === undefined ? 'warning' : 'error');
   const known = { ...(since !== undefined && { since }), ...(concerns && { concerns }) };

@@ -103,7 +103,8 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
     what:
       figure === 0
         ? `the disk containing ${path} is full`
-        : `only ${figure} MiB free on the disk containing ${path}`,
+        : // Hosts round the figure down to a power of two.
+          `less than ${2 * figure} MiB free on the disk containing ${path}`,
     remedy: `find what is using the space: du -xh --max-depth=3 ${mountOf(path)} | sort -h | tail`,
   }),
   'disk.files': ({ path }) => ({

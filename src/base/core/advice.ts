@@ -6,7 +6,7 @@ export interface Way {
   readonly text: string;
   /** The words after `skep`. They work as they are. Absent: no command of Skep does it, or a value must be chosen. */
   readonly command?: readonly string[] | undefined;
-  /** `the writes since that backup`. Absent: nothing. */
+  /** `the writes since that backup`. Other costs are listed in api/status/fix-costs.ts. */
   readonly loses?: string | undefined;
   /** The command only shows more. */
   readonly onlyReads?: boolean | undefined;

@@ -32,7 +32,7 @@ describe('a lost cell', () => {
 
   test('is a problem and a row until it is forgotten', async () => {
     expect((await skep(['status'])).out).toMatch(
-      /PROBLEM +1 host is down: gone for 12 min\. If gone is permanently gone: skep host forget gone/,
+      /PROBLEM +1 host is down: gone for 12 min\n +Try: power it on.*\n +or: remove the host .*: skep host forget gone/,
     );
     expect((await skep(['cells'])).out).toMatch(/^gone +lost +z2 .*not seen for 12m/m);
     expect(JSON.parse((await skep(['cells', '-o', 'json'])).out)).toHaveLength(2);

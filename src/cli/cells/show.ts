@@ -14,6 +14,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { isMesh, printPaths } from '../mesh/paths.ts';
 import { printHostProblems } from '../status/host-problems.ts';
+import { diskLines, fetchDisks } from './disk-usage.ts';
 import { rowLine } from './drain-progress.ts';
 
 const manual = `
@@ -26,22 +27,28 @@ export function cellShowCommand(host: Host): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary('show details of a host')
-    .description('Shows a host, its cordon or drain status, and its workloads.')
+    .description('Shows a host, its cordon or drain status, its workloads and its disk usage.')
     .argument('<host>', 'host name')
     .details(manual)
-    .action((name: string) => runCli(host, command, (cli) => show(cli, name as CellId)));
+    .action((name: string) =>
+      runCli(host, command, (cli) => show(cli, name as CellId).then(() => undefined)),
+    );
   return withGlobals(command);
 }
 
-async function show(cli: Cli, id: CellId): Promise<undefined> {
+async function show(cli: Cli, id: CellId): Promise<void> {
   const { client, signal, io } = cli;
   const drain = await client.call('getDrain', { params: { id } }, { signal });
   const cell = drain.present ? await presentCell(cli, id) : undefined;
-  if (isData(cli)) await printData(cli, { cell, drain });
-  else if (cli.format === 'name') cli.print(id);
-  else for (const line of cellLines(cell, drain, io.clock.now())) cli.print(line);
+  if (isData(cli)) return await printData(cli, { cell, drain, disks: cell && (await fetchDisks(cli, cell)) });
+  if (cli.format === 'name') return cli.print(id);
+
+  for (const line of cellLines(cell, drain, io.clock.now())) cli.print(line);
   if (cell === undefined || isMesh([cell])) await printPaths(cli, [id]);
-  await printHostProblems(cli, id);
+  await printHostProblems(cli, id, `skep host show ${id}`);
+
+  const disks = cell && (await fetchDisks(cli, cell));
+  for (const line of disks ? diskLines(disks) : []) cli.print(line);
 }
 
 /** Undefined when the cell disappeared between the two requests. */
@@ -68,12 +75,16 @@ const awayText = ({ away }: DrainView, now: number): string =>
     ? 'not connected'
     : `lost for ${formatAge(away.lostAt, now)}`;
 
+const qualifiers: Readonly<Record<string, string>> = { MEMORY: ' reserved', DISK: ' reserved' };
+
 function cellLines(cell: CellView | undefined, drain: DrainView, now: number): string[] {
   const columns = cellColumns(now).filter(({ title }) => title !== 'WHY');
   const facts =
     cell === undefined
       ? [['CELL', drain.cellId] as const, ['STATE', awayText(drain, now)] as const]
-      : columns.map((column) => [column.title, column.cell(cell)] as const);
+      : columns.map(
+          (column) => [column.title, column.cell(cell) + (qualifiers[column.title] ?? '')] as const,
+        );
   const { left, rows, spec, remainingMs } = drain;
   const overheadMb = cell?.presence.overheadMemoryMb ?? 0;
   if (cell !== undefined && isMesh([cell])) facts.push(['IN THE MESH', cell.presence.address]);

@@ -1,24 +1,33 @@
 /** A cause with what it broke and the ways out, as text for people. */
+
+import { fixCost } from '../../api/status/fix-costs.ts';
 import type { ProblemGroup } from '../../api/status/problem-groups.ts';
+import type { Problem } from '../../api/status/status-shapes.ts';
 import { wayText } from '../../base/core/advice.ts';
 import { someLines } from '../../base/core/text.ts';
 import { escapeText } from './escape.ts';
 import type { Paint } from './format.ts';
 
 const shownMax = 12;
+const textMaxLength = 300;
+
+/** Cuts the middle of a long text that may quote a workload, since a stack trace has its error at either end. */
+const abridgedText = ({ code, text }: Problem): string =>
+  text.length <= textMaxLength || !/^(update|image|lrp|task|schedule)\./.test(code)
+    ? text
+    : `${text.slice(0, textMaxLength / 2)} ... ${text.slice(-textMaxLength / 3)}`;
 
 /** Each command ends its line, so that people can copy it. */
-export function groupLines({ cause, effects, ways }: ProblemGroup, paint: Paint): string[] {
-  const broken = someLines(
-    effects.map(({ text }) => text),
-    shownMax,
-  );
-  const lines = [`${paint('red', 'PROBLEM')}  ${escapeText(cause.text)}`];
+export function groupLines({ cause, effects, severity, ways }: ProblemGroup, paint: Paint): string[] {
+  const broken = someLines(effects.map(abridgedText), shownMax);
+  const lines = [
+    `${paint(severity === 'error' ? 'red' : 'yellow', 'PROBLEM')}  ${escapeText(abridgedText(cause))}`,
+  ];
   lines.push(...broken.map((text) => `         - ${escapeText(text)}`));
   for (const [at, way] of ways.slice(0, shownMax).entries()) {
     lines.push(`    ${paint('cyan', at === 0 ? 'Try:' : ' or:')} ${escapeText(wayText(way))}`);
-    if (way.loses !== undefined)
-      lines.push(`           ${paint('yellow', `loses ${escapeText(way.loses)}`)}`);
+    const cost = way.onlyReads ? undefined : fixCost(way);
+    if (cost !== undefined) lines.push(`           ${paint('yellow', escapeText(cost))}`);
   }
   if (ways.length > shownMax) lines.push(`         ${ways.length - shownMax} more options: skep ui`);
   return lines;

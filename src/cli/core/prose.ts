@@ -107,19 +107,35 @@ function verdictLine({ items }: Headline, now: number, paint: Paint): string {
   return texts.join('   ');
 }
 
+const groupsShown = 20;
+
+/** The same entries as the UI's problem list. The oldest servers send only sentences. */
+function problemEntries({ problemList, problems }: Status, paint: Paint): string[] {
+  if (problemList === undefined)
+    return problems.map((text) => `${paint('red', 'PROBLEM')}  ${escapeText(text)}`);
+
+  const groups = problemGroups(problemList);
+  const lines = groups.slice(0, groupsShown).flatMap((group) => groupLines(group, paint));
+  const hidden = groups.length - groupsShown;
+  return hidden > 0
+    ? [...lines, `To see ${plural(hidden, 'more problem')}: skep ui --plain=problems`]
+    : lines;
+}
+
+/** Servers repeat some problems as notes, for older clients. */
+const ownNotes = ({ notes = [], problemList = [] }: Status): string[] =>
+  notes.filter((note) => !problemList.some(({ text }) => note.startsWith(text)));
+
 /** The verdict and the problems come first: most people look here because of one. */
 export function statusLines(status: Status, now: number, paint: Paint): string[] {
-  const { singleProblems: problems = status.problems, problemList = [] } = status;
   const verdict = sentLine(status);
   const lines = verdict === undefined ? [] : [verdictLine(verdict, now, paint)];
-  for (const group of problemGroups(problemList))
-    if (group.effects.length > 0) lines.push(...groupLines(group, paint));
-  lines.push(...problems.map((problem) => `${paint('red', 'PROBLEM')}  ${escapeText(problem)}`));
+  lines.push(...problemEntries(status, paint));
   for (const { key, reason } of status.corrupt) {
     lines.push(`${paint('red', 'CORRUPT')}  ${escapeText(key)}: ${escapeText(reason)}`);
   }
   if (lines.length === 0) lines.push(`${paint('green', 'OK')}  nothing needs attention`);
-  for (const note of status.notes ?? []) lines.push(`${paint('yellow', 'NOTE')}  ${escapeText(note)}`);
+  for (const note of ownNotes(status)) lines.push(`${paint('yellow', 'NOTE')}  ${escapeText(note)}`);
   const { lrps, tasks, cells, leader } = status;
   const leads =
     leader === undefined

@@ -3,7 +3,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { actionIds } from '../../tui/core/actions.ts';
 import { keymapOf } from '../../tui/core/keymap.ts';
-import { themeNames } from '../../tui/core/screen/palettes.ts';
+import { themeChoices } from '../../tui/core/screen/palettes.ts';
 import { operatorFiles } from '../../tui/operator-files.ts';
 import { type Cli, isData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
@@ -40,7 +40,7 @@ export function uiCommand(host: Host, verbs: readonly Verb[]): Command {
   const command = new Command('ui')
     .description('Opens the terminal UI.')
     .option('--read-only', 'start in read-only mode; toggle it with :ro')
-    .addOption(choiceOption('--theme <name>', 'colour theme', themeNames))
+    .addOption(choiceOption('--theme <name>', 'colour theme', themeChoices))
     .option(
       '--plain [view]',
       'print a view as plain text for screen readers; VIEW is the name of a UI page (default: pulses)',

@@ -26,6 +26,7 @@ import { type SshTunnel, tunnelOf } from '../hosts/ssh-tunnel.ts';
 import { loadContext } from '../load-context.ts';
 import { serverPass } from '../server-pass.ts';
 import type { Verb } from '../verbs.ts';
+import { captureConsole } from './capture-console.ts';
 import { holdWarnings } from './held-warnings.ts';
 import { refuseLimited, rolesOf } from './ui-access.ts';
 import { UiClients } from './ui-clients.ts';
@@ -51,7 +52,7 @@ export async function runUi(options: UiOptions): Promise<number> {
   const kept = await files.load();
   await logInFirst(cli);
   const terminal = openOperatorTerminal({ clock: io.clock, env: io.env });
-  const { theme = 'dark', times = 'age', wide = false, ...more } = kept.settings;
+  const { theme = 'auto', times = 'age', wide = false, ...more } = kept.settings;
   const settings: Settings = {
     ...more,
     readOnly: options.readOnly,
@@ -90,6 +91,7 @@ export async function runUi(options: UiOptions): Promise<number> {
     parts: appParts(pages, keymap, shellLanguage(io, options.verbs)),
     themeOf: themes(terminal),
     charts: lazyCharts(),
+    captureOutput: captureConsole,
     openLogs: (connection, request, signal, timeOf) =>
       openLogs({ connection, clock: io.clock, request, signal, timeOf }),
     consoles: ({ env, ...shell }) =>
@@ -178,10 +180,11 @@ function themes(terminal: Terminal): (name: string) => Theme {
   return (name) => {
     const { features } = terminal;
     const glyphs = glyphsFor(features);
-    const known = made.get(name);
+    const key = `${name} ${features.background}`;
+    const known = made.get(key);
     if (known?.glyphs === glyphs) return known;
-    const theme = themeOf(name, paletteOf(name, features.colours), glyphs);
-    made.set(name, theme);
+    const theme = themeOf(name, paletteOf(name, features.colours, features.background), glyphs);
+    made.set(key, theme);
     return theme;
   };
 }

@@ -13,11 +13,13 @@ import { type Scenarios, startScenario } from '../../../test/kit/problems/scenar
 import { lostHome, volumeScenarios } from '../../../test/kit/problems/volume-scenarios.ts';
 import { workScenarios } from '../../../test/kit/problems/work-scenarios.ts';
 import { until } from '../../../test/kit/wait.ts';
+import { fixCost } from '../../api/status/fix-costs.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import { problemGroups } from '../../api/status/problem-groups.ts';
 import { commandText } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
+import { incidentsOf } from '../../server/alerts/incidents/incidents.ts';
 import { serverHealth } from '../../server/quorum/server-health.ts';
 import { findProblems } from '../../server/status/problems.ts';
 
@@ -96,6 +98,13 @@ test.each(cases)('the advice for %s works as printed', async (code, scenario) =>
   const first = await startScenario(scenario);
   const problems = (await allProblemsOf(first)).filter((one) => one.code === code);
   expect(problems).not.toEqual([]);
+  const fixes = problems.flatMap(({ ways = [] }) => ways).filter(({ command }) => command !== undefined);
+  expect
+    .soft(
+      fixes.filter((fix) => fixCost(fix) === undefined),
+      'fixes missing from fix-costs.ts',
+    )
+    .toEqual([]);
   const commands = problems.flatMap(commandsOf);
   expect.soft(commands.map((words) => words.join(' '))).toEqual(scenario.advises ?? []);
   for (const [at, command] of commands.entries()) {
@@ -128,4 +137,21 @@ test('a lost host is one problem, with what it broke and the ways out', async ()
   await expect(api.client.call('getCell', { params: { id: 'b' as CellId } }, api)).rejects.toThrow(
     'host b is down',
   );
+});
+
+test('the first line, the problem list, skep status and alerts all start with the cause', async () => {
+  const api = await startScenario({ records: [...lostHome, lrp('web', [crashedOn('a')])] });
+  const { verdict, problemList = [] } = await api.client.call('status', {}, api);
+  const title = 'b is down: db stopped; a standby is ready';
+
+  expect(verdict?.items.map(({ text }) => text)).toEqual([title, 'web is down']);
+  expect(problemGroups(problemList).map((group) => group.title)).toEqual([title, 'web is down']);
+  expect(incidentsOf(api.replica.state, await allProblemsOf(api), Date.now())[0]?.title).toBe(
+    `host ${title}`,
+  );
+
+  const run = runCli(['status'], { server: api.socketPath });
+  await run.code;
+  expect(run.out.text.match(/^PROBLEM/gm)).toHaveLength(2);
+  expect(run.out.text).toContain('Try: see why: skep why web');
 });

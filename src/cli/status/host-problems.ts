@@ -1,12 +1,16 @@
 /** What is wrong with one host, below the answers of `skep why` and `skep host show`. */
 import { groupsOfHost, problemGroups } from '../../api/status/problem-groups.ts';
+import { commandText } from '../../base/core/advice.ts';
 import { type Cli, isData } from '../cli.ts';
 import { painted } from '../core/escape.ts';
 import { groupLines } from '../core/problem-prose.ts';
 
-export async function printHostProblems(cli: Cli, host: string): Promise<void> {
+/** @param running the current command, which is pointless to suggest */
+export async function printHostProblems(cli: Cli, host: string, running?: string): Promise<void> {
   if (isData(cli) || cli.format === 'name') return;
   const { problemList = [] } = await cli.client.call('status', {}, cli);
-  for (const group of groupsOfHost(problemGroups(problemList), host))
-    for (const line of ['', ...groupLines(group, cli.paint)]) cli.print(painted(line));
+  for (const group of groupsOfHost(problemGroups(problemList), host)) {
+    const ways = group.ways.filter(({ command = [] }) => commandText(command) !== running);
+    for (const line of ['', ...groupLines({ ...group, ways }, cli.paint)]) cli.print(painted(line));
+  }
 }

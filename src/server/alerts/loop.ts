@@ -1,6 +1,7 @@
 /** The leader's loop: it finds incidents, stores what must be sent, and only then sends it. */
 import { isDeepStrictEqual } from 'node:util';
 import type { AlertChannel, AlertState } from '../../model/alert.ts';
+import { diskAlertDetails } from '../cells/inspection.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { serverHealth } from '../quorum/server-health.ts';
@@ -40,6 +41,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
     signal,
     wake,
     targetOf: ({ name }) => readTarget(context, name, signal),
+    detailsOf: (incident) => diskAlertDetails(context, incident, signal),
     linesOf: (incident) => lastLinesOf(context, incident, signal),
   });
   const began = clock.monotonic();

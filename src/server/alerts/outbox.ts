@@ -52,6 +52,8 @@ interface Options extends Pick<ApiContext, 'clock' | 'rng' | 'log' | 'clusterId'
   readonly wake: () => void;
   readonly targetOf: (channel: AlertChannel) => Promise<AlertTarget>;
   readonly linesOf: (incident: Incident) => Promise<string[]>;
+  /** Sentences to append to the message, which only the affected host can provide. */
+  detailsOf?(incident: Incident): Promise<string[]>;
 }
 
 export class Outbox {
@@ -117,7 +119,9 @@ export class Outbox {
     let failure: string | undefined;
     try {
       const [target, lastLines] = await Promise.all([targetOf(channel), this.#linesOf(message.id, incident)]);
-      await sender.send(target, { ...message, lastLines }, signal);
+      const details = (incident && (await this.#options.detailsOf?.(incident))) ?? [];
+      const text = [message.text, ...details].join('. ');
+      await sender.send(target, { ...message, text, lastLines }, signal);
       Object.assign(lane, { failures: 0, failedId: undefined, tokens: Math.max(0, lane.tokens - 1) });
       if (channel.kind === 'heartbeat') lane.notBefore = began + heartbeatMs;
       else log.info('alert.sent', { channel: channel.name, state: message.state, title: message.title });

@@ -1,17 +1,19 @@
 /** Remembers how full the disks of each host were, and names those that will be full soon. */
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { advice } from '../../base/core/advice.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { diskSampleMs, diskSamplesMax, fullIn } from './core/disk-trend.ts';
+import { showDiskUsage } from './core/host-problems.ts';
 
 interface Trend {
   readonly samples: number[];
   filling?: { readonly since: Millis; readonly inMs: Millis; readonly percent: number } | undefined;
 }
 
-const disks = ['containers', 'volumes'] as const;
+const disks = ['fullest', 'volumes'] as const;
 
 export class DiskTrends {
   readonly #hosts = new Map<CellId, Record<(typeof disks)[number], Trend>>();
@@ -20,12 +22,12 @@ export class DiskTrends {
   sample({ cells }: ClusterState, metrics: Pick<LiveMetrics, 'ofHost'>, now: Millis): void {
     for (const cellId of cells.keys())
       if (!this.#hosts.has(cellId))
-        this.#hosts.set(cellId, { containers: { samples: [] }, volumes: { samples: [] } });
-    for (const [cellId, { containers, volumes }] of this.#hosts) {
+        this.#hosts.set(cellId, { fullest: { samples: [] }, volumes: { samples: [] } });
+    for (const [cellId, { fullest, volumes }] of this.#hosts) {
       const { freeMb = Number.NaN, totalMb = Number.NaN } = cells.get(cellId)?.value.volumeDisk ?? {};
-      add(containers, metrics.ofHost(cellId)?.diskPercent ?? Number.NaN, now);
+      add(fullest, metrics.ofHost(cellId)?.diskPercent ?? Number.NaN, now);
       add(volumes, 100 - (100 * freeMb) / totalMb, now);
-      if (!cells.has(cellId) && containers.samples.every(Number.isNaN)) this.#hosts.delete(cellId);
+      if (!cells.has(cellId) && fullest.samples.every(Number.isNaN)) this.#hosts.delete(cellId);
     }
   }
 
@@ -40,8 +42,8 @@ export class DiskTrends {
         subject: cellId,
         since: filling.since,
         short: `${cellId} disk full ${when}`,
-        text: `${cellId}: the disk that stores its ${disk} is ${Math.round(filling.percent)}% full, and at this rate will be full ${when}`,
-        hint: 'check disk usage on that host: df -h; docker system df',
+        text: `${cellId}: ${disk === 'volumes' ? 'the disk that stores its volumes' : 'its fullest disk'} is ${Math.round(filling.percent)}% full, and at this rate will be full ${when}`,
+        ...advice(showDiskUsage(cellId)),
       });
     });
   }

@@ -15,6 +15,7 @@ import { clusterBackupHandlers } from '../backups/handlers.ts';
 import { brainHandlers } from '../cells/brain.ts';
 import { cellHandlers } from '../cells/cells.ts';
 import { drainHandlers } from '../cells/drain.ts';
+import { inspectionHandlers } from '../cells/inspection.ts';
 import { usageHandlers } from '../cells/usage.ts';
 import type { Handler } from '../context.ts';
 import { failoverHandlers } from '../failover/handlers.ts';
@@ -90,6 +91,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...peerHandlers,
   ...recoveryHandlers,
   ...usageHandlers,
+  ...inspectionHandlers,
   ...metricHandlers,
   ...storyHandlers,
   ...imageHandlers,

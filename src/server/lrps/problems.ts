@@ -11,6 +11,8 @@ import {
   withCommand,
   withFewLines,
 } from '../../api/status/problem.ts';
+import { definitionBefore } from '../../api/updates/definition-diff.ts';
+import type { Way } from '../../base/core/advice.ts';
 import { lookAt } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -18,6 +20,7 @@ import { wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts';
 import { hasFailedLately, type Task } from '../../model/task.ts';
 import { parseKey } from '../../store/core/keys.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { crashTimes, crashWords, firstCrashAt, reasonOf, unhealthyInstances } from './unhealthy.ts';
@@ -69,7 +72,28 @@ function explained(
   const since = starts.length > 0 ? Math.min(...starts) : found.since;
   const isReady = state.lrpWatch.missing(guid) === 0;
   const text = `${isReady ? `${guid} is ready now, but keeps crashing` : found.text}: ${reasonOf(guid, worst)}`;
-  return { ...found, text, ...(since !== undefined && { since }) };
+  const isFailing = worst.isLooping || worst.trouble === 'crashed' || worst.trouble === 'unready';
+  const ways = [...(found.ways ?? []), ...(isFailing ? rollbackFixes(state, guid, now) : [])];
+  return { ...found, text, ways, ...(since !== undefined && { since }) };
+}
+
+/** How long an update remains the likely cause of a failure. */
+const recentUpdateMs = 24 * 3_600_000;
+
+function rollbackFixes(state: ClusterState, guid: ProcessGuid, now: Millis): Way[] {
+  const lrp = state.desired.get(guid)?.value;
+  if (lrp === undefined || activeRollout(state, guid) !== undefined) return [];
+
+  const definitions = [...(state.definitions.get(guid)?.values() ?? [])]
+    .map(({ value }) => value)
+    .filter(({ epoch }) => epoch === lrp.epoch)
+    .sort((a, b) => b.number - a.number);
+  const [latest] = definitions;
+  const previous = definitionBefore(definitions, lrp.generation);
+  if (previous === undefined || latest?.number !== lrp.generation || now - latest.at > recentUpdateMs)
+    return [];
+
+  return [{ text: 'roll back the recent update', command: ['rollback', guid, String(previous.number)] }];
 }
 
 function wantedOf({ desired }: ClusterState, guid: ProcessGuid): number {

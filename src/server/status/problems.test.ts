@@ -99,7 +99,13 @@ const cases: readonly Case[] = [
     'x 2 hosts down',
     '2 hosts are down: b for 3 min, c for 2 min. If b is permanently gone: skep host forget b',
   ],
-  ['cell.lost b', lrps({ web: [suspect, suspect] }), {}, 'x b down', '2 instances on lost host b'],
+  [
+    'cell.lost b',
+    lrps({ web: [suspect, suspect] }),
+    {},
+    'x b is down: web stopped',
+    '2 instances on lost host b',
+  ],
   [
     'cell.lost h2',
     roster({ h2: { ...lost(), awaitedSince: 0 }, h3: { ...lost(), awaitedSince: 0 } }),
@@ -201,7 +207,7 @@ const cases: readonly Case[] = [
     'volume.takeover data',
     { ...away, ...lrps({ web: [noPlace] }), desired: [buildDesired({ mounts: [mountOf('data')] })] },
     {},
-    'x volume data can fail over',
+    'x volume data is on gone, which is down: a standby is ready',
     'skep volume takeover data',
   ],
   [
@@ -296,7 +302,7 @@ test('the first line has the worst first', async () => {
   expect([...line(answer), tabs(answer)]).toEqual([
     'x mailer is down',
     'x e down',
-    'x a disk 98%',
+    'x a disk full',
     'x task backup failed',
     '! shop 1 of 2 ready',
     'xxx',
@@ -323,7 +329,6 @@ test('the first line counts several', async () => {
     'x 2 tasks failed',
     '! 2 services need attention',
     '! 2 services are nearly out of memory',
-    '! 2 hosts are draining',
     '! 2 tasks cannot be scheduled',
   ]);
 });

@@ -288,7 +288,7 @@ function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
   return advice(
     lastAt !== undefined && lastAt < updatedAt
       ? { text, command: ['volume', 'restore', name], loses: 'data written since the backup' }
-      : { text: `${text} from before the update`, command: ['volume', 'backups', name] },
+      : { text: `${text} from before the update`, command: ['volume', 'backups', name], onlyReads: true },
   );
 }
 

@@ -96,3 +96,9 @@ test('every size and every value is drawn or refused, and nothing is left behind
   expect(drawn).toBeGreaterThan(400);
   expect(charts.kept).toBeLessThanOrEqual(8);
 }, 30_000);
+
+test.each([5, 12, 30])('a line at the top of the scale is drawn in %i rows', (rows) => {
+  const frame = createFrame(60, rows);
+  charts.line(canvasOf(frame), { ...chart, series: [{ name: '', values: [100, 100], colour: 2 }] }, theme);
+  expect(frame.attrs.slice(0, 60)).toContain(theme.attr('chart2'));
+});

@@ -15,6 +15,8 @@ const rowsMin = 5;
 const labelMaxColumns = 12;
 /** Dots of braille in a cell. */
 const dots = { across: 2, down: 4 };
+/** The height that contrib reserves for the time axis. */
+const axisDots = 11;
 /** Widgets of as many sizes are kept: while nothing is resized there are one or two. */
 const widgetsMax = 8;
 
@@ -114,6 +116,8 @@ function draw(widget: LineWidget, canvas: Canvas, chart: LineChart, theme: Theme
   widget.ctx.fillText = (text, _, y) => {
     if (text !== '') rows.push(Math.floor(y / dots.down));
   };
+  // contrib shifts every line up by two dots, which would push the top of the scale off the canvas.
+  const highest = top * (1 - 2.5 / (canvas.rows * dots.down - axisDots));
   const count = Math.max(...chart.series.map(({ values }) => values.length));
   const x = Array.from<string>({ length: count }).fill('');
   widget.setData(
@@ -121,7 +125,7 @@ function draw(widget: LineWidget, canvas: Canvas, chart: LineChart, theme: Theme
       .filter(({ values }) => values.length > 0)
       .map(({ values, colour }) => ({
         x,
-        y: aligned(values, count, top),
+        y: aligned(values, count, highest),
         style: { line: series[colour - 1] ?? axis },
       })),
   );

@@ -12,6 +12,7 @@ export interface InputOptions {
   readonly emit: (event: InputEvent) => void;
   /** The terminal says in which column its cursor is. */
   readonly onCursor?: (column: number) => void;
+  readonly onReply?: (text: string) => void;
 }
 
 export interface Input {
@@ -33,9 +34,9 @@ const sequenceHoldMs = 500;
 const replyHoldMs = 1_000;
 const pasteHoldMs = 2_000;
 
-export function createInput({ clock, emit, onCursor }: InputOptions): Input {
+export function createInput({ clock, emit, onCursor, onReply }: InputOptions): Input {
   let decoder = new StringDecoder('utf8');
-  let parser = createInputParser(onCursor);
+  let parser = createInputParser(onCursor, onReply);
   let timer: Timer | undefined;
   let waitingFor: Unfinished | undefined;
   let escapeHold = escapeHoldMs;
@@ -86,7 +87,7 @@ export function createInput({ clock, emit, onCursor }: InputOptions): Input {
       timer = undefined;
       waitingFor = undefined;
       decoder = new StringDecoder('utf8');
-      parser = createInputParser(onCursor);
+      parser = createInputParser(onCursor, onReply);
     },
     get held() {
       return parser.held;

@@ -2,6 +2,8 @@
  * What the operator's terminal can do, and how to reach its clipboard. It looks only at the environment: an answer
  * from the terminal may come late and would look like keys. Where the UI cannot run, it says what to use instead.
  */
+
+import type { Background } from '../core/screen/colour.ts';
 import type { TerminalFeatures } from '../terminal.ts';
 
 // The sequence that puts text on the clipboard of the terminal that the operator sits at, however many SSH
@@ -67,12 +69,20 @@ export function profileOf(env: Environment): TerminalProfile {
   return {
     terminal: term.startsWith('linux') ? 'linux' : /^vt\d/.test(term) ? 'xterm' : 'xterm-256color',
     colours: coloursOf(env, term),
+    background: declaredBackground(env),
     // screen on a console calls itself `screen.linux`.
     isConsole: /^(screen\.)?linux/.test(term),
     unicode: /utf-?8/i.test(env['LC_ALL'] || env['LC_CTYPE'] || env['LANG'] || ''),
     remote: Boolean(env['SSH_TTY'] || env['SSH_CONNECTION'] || env['MOSH_CONNECTION']),
     multiplexer: env['TMUX'] ? 'tmux' : env['STY'] ? 'screen' : undefined,
   };
+}
+
+/** COLORFGBG ends with the palette number of the background. 8 is dark grey in most colour schemes. */
+function declaredBackground(env: Environment): Background | undefined {
+  const colour = /;(\d{1,2})$/.exec(env['COLORFGBG'] ?? '')?.[1];
+  if (colour === undefined) return undefined;
+  return colour === '7' || Number(colour) > 8 ? 'light' : 'dark';
 }
 
 /** Terminals that draw 256 colours whatever their name says. */

@@ -362,3 +362,17 @@ test('a title has no control characters, and none is set on the Linux console', 
   console.terminal.title('x');
   expect(console.written()).not.toContain('\x1b]0');
 });
+
+test.each([
+  [{}, '\x1b]11;rgb:fdfd/f6f6/e3e3\x1b\\', 'light'],
+  [{ COLORFGBG: '0;15' }, '\x1b]11;rgb:00/2b/36\x07', 'dark'],
+  [{ COLORFGBG: '0;default;15' }, '', 'light'],
+  [{ COLORFGBG: '15;0' }, '', 'dark'],
+  [{}, '\x1b]11;nonsense\x07', undefined],
+])('with %j and the reply %j, the background is %s', (env, reply, background) => {
+  const { terminal, written, type, events } = open(env);
+  expect(written()).toContain('\x1b]11;?');
+  for (const character of reply) type(character);
+  expect(terminal.features.background).toBe(background);
+  expect(events.filter(({ kind }) => kind === 'key')).toEqual([]);
+});

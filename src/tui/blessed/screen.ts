@@ -3,6 +3,8 @@
  * the process ends, the terminal is restored; for SIGKILL, keeper.ts does that.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
+import type { Background } from '../core/screen/colour.ts';
+import { reportedBackground } from '../core/screen/colour.ts';
 import type { Frame } from '../core/screen/frame.ts';
 import type { Size } from '../core/screen/key.ts';
 import type { Terminal, TerminalEvent, TerminalWire } from '../terminal.ts';
@@ -53,6 +55,7 @@ const endMaxMs = 3_000;
 /** A stop that nobody could have undone did not happen: then it continues. */
 const stopSettleMs = 100;
 
+const backgroundQuestion = '\x1b]11;?\x1b\\';
 /** Draws a line and asks where the cursor is. The answer from the first row would look like Shift-F3. */
 const widthQuestion = '\x1b[2;1H─\x1b[6n';
 /** Nothing is drawn until the answer is there, or this time is over. A later answer counts, too. */
@@ -107,10 +110,13 @@ class OperatorTerminal implements Terminal {
       clock,
       emit: (event) => this.#tell(event),
       onCursor: (column) => this.#widthCame(column),
+      onReply: (text) => this.#setBackground(reportedBackground(text)),
     });
     this.#listenToStreams();
     this.#listenToProcess();
     this.#take();
+    // Asked first, so that the reply arrives before the first frame is drawn.
+    if (profile.colours >= 16 && !profile.isConsole) this.#writer.write(backgroundQuestion);
     this.#askWidth();
   }
 
@@ -201,6 +207,10 @@ class OperatorTerminal implements Terminal {
     // Who was told that it ended has heard, and goes.
     this.#endTimer?.cancel();
     this.#close();
+  }
+
+  #setBackground(background: Background | undefined): void {
+    if (background !== undefined) this.#features = { ...this.#features, background };
   }
 
   #askWidth(): void {

@@ -5,6 +5,7 @@
  */
 
 import type { Action } from './action.ts';
+import { change } from './action.ts';
 import { alertActions } from './alerts/alert-actions.ts';
 import { applicationActions } from './applications/application-actions.ts';
 import { forwardActions } from './forwards/forward-actions.ts';
@@ -91,10 +92,11 @@ const table = {
     keys: ['ctrl-]'],
     command: 'panes',
   },
-  openLrps: { hint: 'LRPs', help: 'Go to services', keys: ['1'] },
+  openHome: { hint: 'first page', help: 'Go to applications, or to services if there are none', keys: ['1'] },
   openCells: { hint: 'cells', help: 'Go to hosts', keys: ['2'] },
   openTasks: { hint: 'tasks', help: 'Go to tasks', keys: ['3'] },
   openEvents: { hint: 'events', help: 'Go to events', keys: ['4'] },
+  openLrps: { hint: 'LRPs', help: 'Go to services', keys: ['5'] },
   openVolumes: { hint: 'volumes', help: 'Go to volumes', keys: ['6'] },
   openRoutes: { hint: 'routes', help: 'Go to routes', keys: ['7'] },
   openPages: { hint: 'more', help: 'List all pages', keys: ['0'] },
@@ -228,7 +230,7 @@ const table = {
   },
   cellOf: {
     hint: 'host',
-    help: 'Show the host, with its load and workloads',
+    help: 'Show the host, with its disks, processes and instances',
     keys: ['o'],
     pages: ofRows,
   },
@@ -344,6 +346,7 @@ const table = {
     pages: ofRows,
     changes: true,
   },
+  cleanUp: change(['X'], 'clean up', 'Free up disk space on the host page; shows the plan first'),
   drainProgress: {
     hint: 'drain progress',
     help: 'Show drain progress',

@@ -24,7 +24,7 @@ const meanings: Readonly<Record<string, readonly ActionId[]>> = {
   stop: ['stop', 'cancelJob'],
   pause: ['pauseJob', 'pauseUpdate', 'follow'],
   'let it take work again': ['uncordon', 'resumeJob'],
-  'do it once, now': ['runJob', 'refreshCopy', 'testChannel'],
+  'do it once, now': ['runJob', 'refreshCopy', 'testChannel', 'cleanUp'],
   'return to an earlier version': ['rollback', 'restore', 'returnSecret'],
   'show the progress': ['updateProgress', 'drainProgress'],
   'show charts': ['metrics', 'volumeMetrics'],

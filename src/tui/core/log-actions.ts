@@ -3,8 +3,8 @@ import type { Action } from './action.ts';
 
 export const logActions = {
   logFields: {
-    hint: 'all fields',
-    help: 'Show all JSON or logfmt fields, or only the level and message',
+    hint: 'raw',
+    help: 'Switch between formatted and raw JSON or logfmt lines',
     keys: ['*'],
     pages: ['logs'],
   },

@@ -28,7 +28,7 @@ import type { StoredAnswer, StoredAsk } from './logs/stored-part.ts';
 import type { Canvas } from './screen/frame.ts';
 import type { Key, Size } from './screen/key.ts';
 import type { Mouse } from './screen/mouse.ts';
-import type { Theme } from './screen/theme.ts';
+import type { Role, Theme } from './screen/theme.ts';
 import type { PageKind, Subject } from './subject.ts';
 import type { TextLine } from './text-line.ts';
 import type { Thing } from './things/thing.ts';
@@ -90,8 +90,13 @@ export type PageEvent =
   /** A key that has no action on this page. Dialogs use it as typed text. */
   | { readonly kind: 'key'; readonly key: Key }
   | { readonly kind: 'paste'; readonly text: string }
-  /** A click or a drag, never the wheel. The position counts from the top left of the page. */
-  | { readonly kind: 'mouse'; readonly mouse: Mouse; readonly isDouble: boolean }
+  /** A click or a drag, never the wheel. The position counts from the top left of the page. `control`: see `Click`. */
+  | {
+      readonly kind: 'mouse';
+      readonly mouse: Mouse;
+      readonly isDouble: boolean;
+      readonly control?: string | undefined;
+    }
   | { readonly kind: 'data'; readonly want: string; readonly data: Data }
   /** The result of the effect with that id. */
   | { readonly kind: 'answer'; readonly id: string; readonly value: unknown }
@@ -284,6 +289,8 @@ export interface DrawContext extends PageContext {
    * plus this.
    */
   readonly skewMs: number;
+  /** Another panel has the focus, so this one shows no cursor. */
+  readonly isBlurred?: boolean;
   /** Draws line charts. Absent when the terminal cannot show them. */
   readonly charts?: Charts | undefined;
   /** The keys of an action, for hints that the page itself draws. Absent: the default keys. */
@@ -335,6 +342,12 @@ export interface Row extends ViewRow {
   readonly keys?: Keys;
   /** The key of the row above it in a tree. */
   readonly parent?: string | undefined;
+  /** The style of its name while it is healthy. */
+  readonly role?: Role;
+  /** The colour of its meters. Absent: by their level. */
+  readonly meterRole?: Role;
+  /** The tree lines that are drawn over its indentation. */
+  readonly guide?: string;
   /** It begins folded, and its children are asked for when it is unfolded. */
   readonly isLazy?: true;
   /** By column: what to sort by, where the value is a text such as `38M`. */

@@ -110,7 +110,7 @@ describe('the reason', () => {
       },
     };
     expect(line(host, hosts)).toMatch(/42% +- +98% .*disk 98% full$/);
-    expect(line(host, hosts, 132)).toContain('[||||      ] 42%');
+    expect(line(host, hosts, 132)).toContain('━━━━╸──────  42%');
   });
   test('and the name are the last to lose room', () => {
     const text = line(lrp('warn', metrics), list, 50);

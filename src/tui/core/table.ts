@@ -5,10 +5,13 @@
 import type { Severity, ViewColumn } from '../../api/views/view-columns.ts';
 import type { ViewRow } from '../../api/views/view-shapes.ts';
 import { isNumeric, type TimeWriting, valueText } from './columns-format.ts';
-import { barColumns, isBar, type PlacedColumn, placeColumns } from './columns-layout.ts';
+import { isBar, type PlacedColumn, placeColumns } from './columns-layout.ts';
+import type { Row } from './page.ts';
 import { type Attr, type Canvas, inverted } from './screen/frame.ts';
+import { drawMeter } from './screen/meter.ts';
 import { clip, widthOf, wrap } from './screen/text.ts';
 import type { Role, Theme } from './screen/theme.ts';
+import { roleOfName } from './screen/theme.ts';
 
 export interface Sort {
   readonly column: string;
@@ -26,7 +29,7 @@ export interface TableView {
   /** Place of the cursor; -1: no cursor. */
   readonly at: number;
   /** Undefined while the row is not loaded. */
-  rowAt(place: number): ViewRow | undefined;
+  rowAt(place: number): Row | undefined;
   isMarked(key: string): boolean;
   /** How well the row is; the sign shows it. Absent: the rows have no sign. */
   readonly severityOf?: ((row: ViewRow) => Severity | undefined) | undefined;
@@ -96,6 +99,7 @@ function drawTitles(canvas: Canvas, view: TableView, placed: readonly PlacedColu
     const title = clip(column.title, width, '');
     const indent = isNumeric(column.format) && !isBar(at) ? width - widthOf(title) : 0;
     const end = canvas.text(gutter + x + indent, 0, title, attr);
+    canvas.link(gutter + x + indent, end, 0, { control: `sort ${column.id}` });
     // Behind every column is a blank, where the arrow fits.
     canvas.text(end, 0, arrow, theme.attr('key'));
   }
@@ -135,25 +139,52 @@ function drawRow(
   const isMarked = view.isMarked(row.key);
   if (severity !== undefined) {
     const attr = theme.attr(severity);
-    // The sign keeps its colour in the row of the cursor.
-    canvas.text(1, 0, theme.glyphs.severity[severity], isCursor ? inverted(attr) : attr);
+    // A warning or error sign keeps its colour in the row of the cursor.
+    canvas.text(
+      1,
+      0,
+      theme.glyphs.severity[severity],
+      isCursor && isTrouble(severity) ? inverted(attr) : look(severity),
+    );
   }
   if (isMarked) canvas.text(2, 0, '*', look('marked'));
   const reason = placedReason(view, row, placed, severity);
   for (const [order, at] of placed.entries()) {
     if (reason !== undefined && order >= reason.from && order <= reason.to) continue;
+    const percent = isBar(at) ? row.values[at.column.id] : undefined;
+    if (typeof percent === 'number') {
+      const meter = { x: gutter + at.x, columns: at.width, percent, role: row.meterRole };
+      drawMeter(canvas, meter, { glyphs: theme.glyphs, attr: look });
+      continue;
+    }
     const hasChanged = order === 0 && view.changes?.has(row.key) === true;
-    const role = order > 0 ? roleOf(at.column, row, severity) : isMarked ? 'marked' : nameRole(severity);
+    const role = order > 0 ? roleOf(at.column, row, severity) : isMarked ? 'marked' : nameRole(row, severity);
     const end = drawValue(canvas, row, at, style, look(hasChanged ? 'changed' : role));
     if (hasChanged) canvas.text(end, 0, '~', look('changed'));
   }
+  if (row.guide) drawGuide(canvas, row.guide, theme, look('border'));
   if (reason === undefined) return;
   const text = clip(reason.text, reason.columns, theme.glyphs.more);
-  canvas.text(gutter + reason.x, 0, text, look('text'));
+  canvas.text(gutter + reason.x, 0, text, look(isTrouble(severity) ? 'text' : 'dim'));
 }
 
-const nameRole = (severity: Severity | undefined): Role =>
-  severity === 'bad' || severity === 'warn' ? severity : 'text';
+const asciiGuides: Readonly<Record<string, string>> = { '│': '|', '├': '|', '└': '`' };
+
+function drawGuide(canvas: Canvas, guide: string, { glyphs }: Theme, attr: Attr): void {
+  for (let x = 0; x < guide.length; x += 2) {
+    const line = guide.charAt(x);
+    canvas.cell(gutter + x, 0, glyphs.unicode ? line : (asciiGuides[line] ?? ' '), 1, attr);
+  }
+}
+
+const isTrouble = (severity: Severity | undefined) => severity === 'bad' || severity === 'warn';
+
+function nameRole({ role, values: { lrp, instance } }: Row, severity: Severity | undefined): Role {
+  if (isTrouble(severity)) return severity;
+  return role ?? (typeof lrp === 'string' && instance === undefined ? roleOfName(lrp) : 'text');
+}
+
+const secondaryColumns: ReadonlySet<string> = new Set(['on', 'zone', 'kind', 'pid', 'at', 'image']);
 
 function roleOf(
   { format, id, alarm }: ViewColumn,
@@ -161,6 +192,7 @@ function roleOf(
   severity: Severity | undefined,
 ): Role {
   if (format === 'state' && severity !== undefined) return severity;
+  if (secondaryColumns.has(id)) return 'dim';
   const value = values[id];
   if (alarm === undefined || typeof value !== 'number') return 'text';
   const { warn, bad = Number.POSITIVE_INFINITY } = alarm;
@@ -205,21 +237,10 @@ const givesWay = (column: ViewColumn): boolean => isFigure(column) || column.giv
 /** Draws a value, and returns the column behind it. */
 function drawValue(canvas: Canvas, row: ViewRow, at: PlacedColumn, style: TableStyle, attr: Attr): number {
   const { column, x, width } = at;
-  const whole = isBar(at) ? barText(row.values[column.id]) : valueText(row.values, column, style);
+  const whole = valueText(row.values, column, style);
   const text = clip(whole, width, style.theme.glyphs.more);
   const indent = isNumeric(column.format) ? width - widthOf(text) : 0;
   return canvas.text(gutter + x + indent, 0, text, attr);
-}
-
-/**
- * `[
- * ] 42%`. Only ASCII, so that it looks the same on every terminal.
- */
-export function barText(value: unknown, columns = barColumns): string {
-  if (typeof value !== 'number') return '-';
-  const cells = columns - 6;
-  const full = Math.max(value > 0 ? 1 : 0, Math.min(cells, Math.round((value / 100) * cells)));
-  return `[${'|'.repeat(full).padEnd(cells)}]${`${Math.round(value)}%`.padStart(4)}`;
 }
 
 /**

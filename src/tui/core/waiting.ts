@@ -13,3 +13,6 @@ export function waitingText({ connection, settings }: PageContext, what: string,
   const why = problem || reason;
   return why === '' ? `loading ${what} from ${server}` : `waiting for ${what} from ${server}: ${why}`;
 }
+
+/** How long a notice about a finished update or a log connection is shown. */
+export const noticeMs = 30_000;

@@ -30,6 +30,18 @@ const schedule = (cron: string, more: object = {}) =>
     ...more,
   });
 
+const crashingAfterUpdate = (at: number) => [
+  lrp('web', [crashedOn('a')], { generation: 2 }),
+  ...[1, 2].map((number) =>
+    raw(keyOf('definition', { guid, number }), {
+      ...inlineDefinition(buildDesired({ guid }), 'ann'),
+      image: `web:${number}`,
+      number,
+      at,
+    }),
+  ),
+];
+
 const follow = (change: object) =>
   raw(keyOf('follow', { name: 'shop' }), {
     name: 'shop',
@@ -144,7 +156,11 @@ function failingRoute(): Scenario {
 }
 
 export const workScenarios = {
-  'lrp.unhealthy': { records: [lrp('web', [crashedOn('a')])], advises: ['why web'] },
+  'lrp.unhealthy': [
+    { records: [lrp('web', [crashedOn('a')])], advises: ['why web'] },
+    { records: crashingAfterUpdate(now), advises: ['why web', 'rollback web 1'] },
+    { records: crashingAfterUpdate(now - 25 * hourMs), advises: ['why web'] },
+  ],
   'lrp.memory': {
     records: [web],
     prepare: ({ figures }) =>

@@ -17,6 +17,7 @@ import { type KeyChanges, keymapOf } from '../../../src/tui/core/keymap.ts';
 import type { Data, FindEffect, Page, Want } from '../../../src/tui/core/page.ts';
 import type { PageFactories } from '../../../src/tui/core/pages.ts';
 import type { Frame } from '../../../src/tui/core/screen/frame.ts';
+import { frameText } from '../../../src/tui/core/screen/frame.ts';
 import { createInputParser, type InputEvent } from '../../../src/tui/core/screen/input-parser.ts';
 import { paletteOf } from '../../../src/tui/core/screen/palettes.ts';
 import { type Theme, themeOf, unicodeGlyphs } from '../../../src/tui/core/screen/theme.ts';
@@ -175,4 +176,15 @@ export function driveTui(options: TuiAppOptions): TuiApp {
     reset: (earlier) => void (model = earlier),
     draw: (theme = darkTheme) => drawApp(model, { keysOf: keymap.keysOf, pages, screens, theme }),
   };
+}
+
+/** Clicks the first occurrence of a text on the screen. */
+export function clickOn(app: TuiApp, text: string): void {
+  const lines = frameText(app.draw()).split('\n');
+  const y = lines.findIndex((line) => line.includes(text));
+  if (y < 0) throw new Error(`"${text}" is not on the screen:\n${lines.join('\n')}`);
+
+  for (const kind of ['press', 'release'] as const)
+    app.send({ kind: 'mouse', mouse: { kind, x: lines[y]?.indexOf(text) ?? 0, y } });
+  app.feed();
 }

@@ -5,6 +5,7 @@ import type {
   ApplicationView,
 } from '../../../src/api/applications/application-shapes.ts';
 import type { RouteName } from '../../../src/api/endpoints.ts';
+import { firstLine } from '../../../src/api/status/first-line.ts';
 import type { Problem, Status } from '../../../src/api/status/status-shapes.ts';
 import type { ViewQuery, ViewRow } from '../../../src/api/views/view-shapes.ts';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
@@ -113,6 +114,10 @@ const problemList = [
       },
     ),
   }),
+  problem('volume.takeover', 'shop/uploads', 'volume shop/uploads can fail over', {
+    causedBy: [{ code: 'cell.lost', subject: 'host-e' }],
+    ...advice(),
+  }),
   problem('lrp.unhealthy', 'shop_worker', 'shop_worker is down', lookAt('why', 'shop_worker')),
 ];
 
@@ -120,14 +125,7 @@ const status: Status = {
   ...clusterStatusOf('trouble'),
   applications: 2,
   problemList,
-  verdict: {
-    level: 'bad',
-    items: [
-      { level: 'bad', text: 'shop_worker is down' },
-      { level: 'bad', text: 'host-e down', since: now - 120_000 },
-    ],
-    lists: { lrps: 'bad', cells: 'bad', tasks: 'ok' },
-  },
+  verdict: firstLine(problemList, []),
 };
 
 const output = (

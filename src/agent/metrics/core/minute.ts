@@ -90,7 +90,9 @@ export function hostValues(before: HostReading | undefined, now: HostReading): V
     cpuPercent: rates?.cpuPercent,
     ...(isSteady && { rxBytesPerS: rates?.rxBytesPerS, txBytesPerS: rates?.txBytesPerS }),
     ...(now.memoryBytes > 0 && { memoryBytes: now.memoryUsedBytes, memoryLimitBytes: now.memoryBytes }),
-    ...(now.diskBytes > 0 && { diskPercent: (100 * now.diskUsedBytes) / now.diskBytes }),
+    ...(now.diskBytes > 0 && {
+      diskPercent: now.fullestDiskPercent ?? (100 * now.diskUsedBytes) / now.diskBytes,
+    }),
     restarts: 0,
   };
 }

@@ -1,6 +1,7 @@
 /** Decides which problems are worth a message. One cause is one incident, and what somebody asked for is none. */
 
 import { type FoundProblem, listedMax } from '../../../api/status/problem.ts';
+import { withOutages } from '../../../api/status/problem-groups.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -122,7 +123,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
     title: isLoop
       ? `${subject} keeps crashing`
       : code === 'cell.lost'
-        ? `host ${subject} is down`
+        ? withOutages(`host ${subject} is down`, effects)
         : root.short,
     ...sentenceOf(root, effects),
     affected: affectedBy(state, root, effects, moved),

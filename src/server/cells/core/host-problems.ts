@@ -1,10 +1,11 @@
 /** What hosts lack, such as space or memory. It is often the cause of the other problems. */
 
+import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspection.ts';
 import { type FoundProblem, problem, sharingLine, someNames } from '../../../api/status/problem.ts';
 import { hostProblemText, type UnhealthyHost } from '../../../api/status/status-text.ts';
+import type { Way } from '../../../base/core/advice.ts';
 import { advice, justRun } from '../../../base/core/advice.ts';
 import { type HostProblem, type HostProblemCode, hostProblemCodes } from '../../../model/host-problem.ts';
-import { diskBadPercent, diskWarnPercent } from '../../views/core/cell-health.ts';
 
 const network = 'has a network problem';
 
@@ -59,15 +60,22 @@ export function hostProblems(hosts: readonly UnhealthyHost[]): FoundProblem[] {
           short: `${host} ${shortWords[code]}`,
         };
       },
-      (some, { what, remedy, trouble: { reason = '' } }) => ({
+      (some, { host, what, remedy, trouble: { reason = '' } }) => ({
         text: `${someNames(some.map(({ host }) => host))}: ${what}`,
         ...(remedy === `skep restart ${reason}`
           ? justRun('restart it', 'restart', reason)
           : { hint: remedy }),
+        ...(code === 'disk.full' && { ways: [showDiskUsage(host), { text: `on that host, ${remedy}` }] }),
       }),
     );
   });
 }
+
+export const showDiskUsage = (host: string): Way => ({
+  text: 'see what is using the space',
+  command: ['host', 'show', host],
+  onlyReads: true,
+});
 
 /** @param disks how full the fullest disk of each host is */
 export function diskProblems(
@@ -82,14 +90,11 @@ export function diskProblems(
         severity: isBad ? 'error' : 'warning',
         short: `${cellId} disk ${Math.round(percent)}%`,
         text: `${cellId}: a disk is ${Math.round(percent)}% full`,
-        ...advice(
-          { text: 'check disk usage on that host: df -h' },
-          {
-            text: 'delete unused images',
-            command: ['image', 'prune', '--cell', cellId],
-            loses: 'unused images',
-          },
-        ),
+        ...advice(showDiskUsage(cellId), {
+          text: 'delete unused images',
+          command: ['image', 'prune', '--cell', cellId],
+          loses: 'unused images',
+        }),
       } as const;
       return problem('disk.usage', draft, isBad ? undefined : []);
     });

@@ -1,5 +1,6 @@
 /** How a cell is, and why, for its row. */
 
+import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspection.ts';
 import { noAnswer, type RowHealth } from '../../../api/lrps/row-health.ts';
 import { hostProblemText } from '../../../api/status/status-text.ts';
 import { andMore } from '../../../base/core/text.ts';
@@ -19,9 +20,6 @@ export interface CellSituation {
   /** How full the fullest disk is. Undefined: nobody knows. */
   readonly diskPercent?: number | null | undefined;
 }
-
-export const diskBadPercent = 95;
-export const diskWarnPercent = 85;
 
 export function cellHealth(cell: CellSituation): RowHealth {
   const [health, why] = verdictOf(cell);

@@ -59,17 +59,17 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
     routes: routesPage,
     application: applicationPage,
     pulses: () => pulsesPage(pages),
-    cell: (id) => orAway({ kind: 'cell', id }, cellPage(id, pages)),
+    cell: (id) => orAway(pages, { kind: 'cell', id }, cellPage(id, pages)),
     instance: instancePage,
     task: taskPage,
-    describe: (subject) => orAway(subject, describePage(subject)),
-    raw: (subject) => orAway(subject, rawPage(subject, yaml)),
+    describe: (subject) => orAway(pages, subject, describePage(subject)),
+    raw: (subject) => orAway(pages, subject, rawPage(subject, yaml)),
     tree: treePage,
     why: (subject) => pages.reasons(thingOf(subject)),
     reasons: (thing) =>
       timedPage((at) => {
         const page = textPage(reasonText(thing, at));
-        return thing.kind === 'host' ? orAway(thing.subject, page) : page;
+        return thing.kind === 'host' ? orAway(pages, thing.subject, page) : page;
       }),
     metrics: (subject) => timedPage((at) => metricsPage(subject, at)),
     story: storyPage,

@@ -37,7 +37,7 @@ export function drawApp(model: AppModel, parts: DrawParts): Frame {
   const offers = offersOf(model, parts);
   drawHeader(model, line(0), theme, parts.keysOf);
   drawTabs(model, line(1), parts);
-  drawPage(model, canvas.within(bodyOf(model.size)), { ...parts, keysOf: offers.keysOf });
+  drawPage(model, frame, { ...parts, keysOf: offers.keysOf });
   drawKeys(model, line(canvas.rows - 1), { theme, offers });
   return frame;
 }
@@ -49,7 +49,8 @@ function drawPromptOver(model: AppModel, canvas: Canvas, parts: DrawParts): void
   drawKeys(model, line, { theme: parts.theme, offers: offersOf(model, parts) });
 }
 
-function drawPage(model: AppModel, canvas: Canvas, { theme, charts, keysOf }: DrawParts): void {
+function drawPage(model: AppModel, frame: Frame, { theme, charts, keysOf }: DrawParts): void {
+  const canvas = canvasOf(frame).within(bodyOf(model.size));
   const context: DrawContext = {
     ...contextOf(model),
     theme,
@@ -58,5 +59,9 @@ function drawPage(model: AppModel, canvas: Canvas, { theme, charts, keysOf }: Dr
     ...(charts === undefined ? {} : { charts }),
   };
   pageOf(model).page.draw(canvas, context);
-  for (const { page: dialog } of model.dialogs) dialog.draw(canvas, context);
+  for (const { page: dialog } of model.dialogs) {
+    // Nothing behind a dialog can be clicked.
+    frame.links.length = 0;
+    dialog.draw(canvas, context);
+  }
 }

@@ -2,7 +2,7 @@
 
 import { type ActionId, actions, scrolling, sorting } from '../actions.ts';
 import type { Canvas } from '../screen/frame.ts';
-import { keyName } from '../screen/key.ts';
+import { keyFromLabel, keyName } from '../screen/key.ts';
 import { drawLine } from '../screen/line-editor.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
@@ -93,6 +93,7 @@ function drawHints(hints: readonly Hint[], canvas: Canvas, theme: Theme): void {
   let x = 1;
   for (const { key, text, width } of hints) {
     if (x + width > canvas.columns) return;
+    canvas.link(x, x + width, 0, { key: keyFromLabel(key) });
     x = canvas.text(x, 0, key, theme.attr('key'));
     x = canvas.text(x, 0, ` ${text}`, theme.attr('hint')) + gap;
   }

@@ -36,6 +36,8 @@ export type PageKey = string;
 export interface Entry {
   readonly key: PageKey;
   readonly page: Page;
+  /** The page that the UI opened with. Escape stops there. */
+  readonly isHome?: true;
   /** When it was last visible. */
   readonly leftAt?: Millis;
 }
@@ -115,6 +117,8 @@ export type AppMessage =
       readonly text: string;
       readonly hint?: string | undefined;
     }
+  /** Listed in `:messages`, but never shown on its own. */
+  | { readonly kind: 'libraryOutput'; readonly text: string }
   /** The session of a pane has ended, and the operator has seen why. The pane is removed. */
   | { readonly kind: 'paneGone'; readonly pane: PaneId }
   /** Sent once a second. */

@@ -2,29 +2,26 @@
 
 import { workspaceMouse } from '../consoles/workspace.ts';
 import type { PageContext, PageEvent } from '../page.ts';
+import type { Click } from '../screen/frame.ts';
 import type { Mouse } from '../screen/mouse.ts';
-import { widthOf } from '../screen/text.ts';
+import { palettes } from '../screen/palettes.ts';
+import { themeOf, unicodeGlyphs } from '../screen/theme.ts';
+import { drawApp } from './app-draw.ts';
 import { type AppMessage, type AppModel, type AppParts, type AppStep, bodyOf, topOf } from './app-model.ts';
-import { hasSign, shownTabs, type Tab, tabName } from './app-stack.ts';
 
 type MouseMessage = Extract<AppMessage, { kind: 'mouse' }>;
 
 const wheelRows = 3;
 const doubleMs = 400;
 
-/** A tab is wider than its name: it has a blank at each side, and a sign with its own blank. */
-const tabEdges = 2;
-const tabSign = 2;
+/** Layout is the same in every theme. */
+const anyTheme = themeOf('mono', palettes.mono, unicodeGlyphs);
 
-/** The tab that was clicked; undefined for other places, and while a dialog is open. */
-export function clickedTab(model: AppModel, { kind, x, y }: Mouse, { keysOf }: AppParts): Tab | undefined {
-  if (kind !== 'press' || y !== 1 || model.dialogs.length > 0) return undefined;
-  let end = 0;
-  for (const tab of shownTabs(model)) {
-    end += tabEdges + widthOf(tabName(tab, keysOf)) + (hasSign(tab.crumb) ? tabSign : 0);
-    if (x < end) return tab;
-  }
-  return undefined;
+/** Finds what was clicked by drawing the screen again, so that links always match what is shown. */
+export function clickAt(model: AppModel, { kind, x, y }: Mouse, parts: AppParts): Click | undefined {
+  if (kind !== 'press') return undefined;
+  const { links } = drawApp(model, { ...parts, theme: anyTheme });
+  return links.findLast((link) => link.y === y && x >= link.from && x < link.to)?.click;
 }
 
 /** The events that the page or dialog on top gets for the mouse. */
@@ -32,6 +29,7 @@ export function mouseEvents(
   model: AppModel,
   { mouse, at }: MouseMessage,
   context: PageContext,
+  control?: string,
 ): { readonly model: AppModel; readonly events: readonly PageEvent[] } {
   const { page } = topOf(model);
   const body = bodyOf(model.size);
@@ -47,7 +45,12 @@ export function mouseEvents(
   const { click } = model;
   const isDouble =
     kind === 'press' && click !== undefined && click.x === x && click.y === y && at - click.at <= doubleMs;
-  const event: PageEvent = { kind: 'mouse', mouse: { kind, x: x - body.x, y: y - body.y }, isDouble };
+  const event: PageEvent = {
+    kind: 'mouse',
+    mouse: { kind, x: x - body.x, y: y - body.y },
+    isDouble,
+    control,
+  };
   const isClick = kind === 'press' && !isDouble;
   return {
     model: kind === 'press' ? { ...model, click: isClick ? { x, y, at } : undefined } : model,

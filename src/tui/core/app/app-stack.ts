@@ -15,12 +15,19 @@ export interface Tab {
   readonly action: ActionId;
 }
 
+const appsTab: Tab = { crumb: 'apps', title: 'apps', action: 'openApps' };
+const lrpsTab: Tab = { crumb: 'lrps', title: 'LRPs', action: 'openLrps' };
+
+/** The first page, which is also the first tab. */
+export const homeTab = ({ status }: AppModel): Tab =>
+  status?.applications === undefined ? lrpsTab : appsTab;
+
 export const tabs: readonly Tab[] = [
-  { crumb: 'lrps', title: 'LRPs', action: 'openLrps' },
   { crumb: 'cells', title: 'cells', action: 'openCells' },
   { crumb: 'tasks', title: 'tasks', action: 'openTasks' },
   { crumb: 'events', title: 'events', action: 'openEvents' },
-  { crumb: 'apps', title: 'apps', action: 'openApps' },
+  lrpsTab,
+  appsTab,
   { crumb: 'volumes', title: 'volumes', action: 'openVolumes', from: 120 },
   { crumb: 'routes', title: 'routes', action: 'openRoutes', from: 120 },
   { crumb: 'pages', title: 'more', action: 'openPages', from: 100 },
@@ -34,11 +41,13 @@ export function shownTabs(model: AppModel): readonly Tab[] {
   const { page } = pageOf(model);
   const here = isTabPage(page) ? tabs.find(({ crumb }) => crumb === page.crumb) : undefined;
   const last = here && (here.from ? here.crumb : page.filter === '' && !isChanging(model) && 'pages');
-  return tabs.filter(({ crumb, from = 0 }) =>
-    crumb === 'apps'
-      ? model.status?.applications !== undefined || openTab(model) === crumb
-      : model.size.columns >= from || crumb === last,
+  const home = homeTab(model);
+  const others = tabs.filter(
+    ({ crumb, from = 0 }) =>
+      crumb !== home.crumb &&
+      (crumb === 'apps' ? openTab(model) === crumb : model.size.columns >= from || crumb === last),
   );
+  return [{ ...home, action: 'openHome' }, ...others];
 }
 
 /** The lists whose tab shows their worst state. */
@@ -82,9 +91,11 @@ export function pushed(model: AppModel, page: Page): AppModel {
   return { ...model, stack, forward: [], dialogs: [], nextKey: model.nextKey + 1 };
 }
 
-export function gone(model: AppModel): AppModel {
-  if (model.stack.length === 1)
-    return flashed(model, 'info', 'already on the first page', 'use Ctrl-C or ":quit" to exit');
+export const isAtHome = (model: AppModel): boolean =>
+  model.stack.length === 1 || pageOf(model).isHome === true;
+
+export function gone(model: AppModel, isFirst = model.stack.length === 1): AppModel {
+  if (isFirst) return flashed(model, 'info', 'already on the first page', 'use Ctrl-C or ":quit" to exit');
   return {
     ...model,
     stack: model.stack.slice(0, -1),

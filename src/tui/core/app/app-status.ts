@@ -21,5 +21,7 @@ function atApplications(model: AppModel, parts: AppParts): AppModel {
   const isUntouched =
     model.nextKey === 1 && model.prompt === undefined && page.crumb === 'lrps' && page.filter === '';
   const [effect] = isUntouched ? parts.runCommand('apps', model) : [];
-  return effect?.do === 'open' ? { ...model, stack: [{ key: 'p1', page: effect.page }], nextKey: 2 } : model;
+  return effect?.do === 'open'
+    ? { ...model, stack: [{ key: 'p1', page: effect.page, isHome: true }], nextKey: 2 }
+    : model;
 }

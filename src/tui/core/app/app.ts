@@ -25,12 +25,12 @@ import {
   type ShellEffect,
   topOf,
 } from './app-model.ts';
-import { clickedTab, mouseEvents, mouseInPanes } from './app-mouse.ts';
+import { clickAt, mouseEvents, mouseInPanes } from './app-mouse.ts';
 import { afterClosedPane, commandAnswer, enterPanes, openConsole, paneKey } from './app-panes.ts';
 import { type PromptTurn, promptKey, promptPaste, startPrompt } from './app-prompt.ts';
 import { newsFor, withLeftAt } from './app-return.ts';
 import { switchMouse, switchReadOnly, switchTimes, withSettings } from './app-settings.ts';
-import { atTab, forwarded, gone, pushed, type Tab, tabs } from './app-stack.ts';
+import { atTab, forwarded, gone, homeTab, isAtHome, pushed, tabs } from './app-stack.ts';
 import { withStatus } from './app-status.ts';
 import { actionOfKey, movedText, refuseAction, refuseKey } from './offers.ts';
 import { guardConsoles, lockOf, refusalOf } from './read-only.ts';
@@ -52,7 +52,7 @@ export function startApp(
     messages: [],
     ...start,
     skewMs: 0,
-    stack: [{ key: 'p0', page: home }],
+    stack: [{ key: 'p0', page: home, isHome: true }],
     forward: [],
     dialogs: [],
     workspace: { ...emptyWorkspace, prefix },
@@ -105,6 +105,8 @@ function react(model: AppModel, message: AppMessage, parts: AppParts): AppStep {
       return { model: { ...model, connection: message.connection }, effects: [] };
     case 'flash':
       return { model: flashed(model, message.level, message.text, message.hint), effects: [] };
+    case 'libraryOutput':
+      return only({ ...flashed(model, 'info', message.text), flash: model.flash });
     case 'paneGone':
       return { model: clampWorkspace(model, message.pane), effects: [] };
     case 'tick':
@@ -135,9 +137,12 @@ function pasted(model: AppModel, text: string, parts: AppParts): AppStep {
 function moused(model: AppModel, message: Extract<AppMessage, { kind: 'mouse' }>, parts: AppParts): AppStep {
   if (model.settings.mouse !== true || model.prompt !== undefined) return { model, effects: [] };
   if (model.inPanes) return mouseInPanes(model, message, parts);
-  const tab = clickedTab(model, message.mouse, parts);
-  if (tab !== undefined) return toTab(model, tab, parts);
-  const { model: next, events } = mouseEvents(model, message, contextOf(model));
+
+  const click = clickAt(model, message.mouse, parts);
+  if (click && 'key' in click) return keyPressed(model, { name: click.key, text: '', bytes: '' }, parts);
+  if (click && 'command' in click) return openPage(model, click.command, parts);
+
+  const { model: next, events } = mouseEvents(model, message, contextOf(model), click?.control);
   return inTurn(next, events, (now, event) => toEntry(now, topOf(now).key, event, parts));
 }
 
@@ -249,13 +254,14 @@ function pageAction(model: AppModel, action: ActionId, parts: AppParts): AppStep
       };
     }
     default: {
-      const tab = tabs.find((each) => each.action === action);
-      return tab && toTab(model, tab, parts);
+      const tab = action === 'openHome' ? homeTab(model) : tabs.find((each) => each.action === action);
+      return tab && openPage(model, tab.crumb, parts);
     }
   }
 }
 
-function toTab(model: AppModel, { crumb }: Tab, parts: AppParts): AppStep {
+/** Returns to a tab as it was left, or runs the command that opens the page. */
+function openPage(model: AppModel, crumb: string, parts: AppParts): AppStep {
   const { key } = pageOf(model);
   const open = atTab(model, crumb);
   return open === undefined
@@ -310,7 +316,7 @@ function runEffects(model: AppModel, key: PageKey, effects: readonly Effect[], p
   let next = model;
   for (const effect of effects) {
     // What follows `back` is meant for the page below.
-    const isLast = effect.do === 'back' && next.stack.length === 1;
+    const isLast = effect.do === 'back' && isAtHome(next);
     const step = runEffect(next, key, effect, parts);
     next = step.model;
     out.push(...step.effects);
@@ -326,7 +332,7 @@ function runEffect(model: AppModel, key: PageKey, effect: Effect, parts: AppPart
     case 'replace':
       return shown(replaced(model, key, effect.page), parts);
     case 'back':
-      return shown(gone(model), parts);
+      return shown(gone(model, isAtHome(model)), parts);
     case 'dialog': {
       const entry = { key: `p${model.nextKey}`, page: effect.dialog };
       // The last line must tell the keys of the dialog, and not what happened before it.

@@ -5,7 +5,7 @@ import { didYouMean, nearest } from '../../../base/core/words.ts';
 import { inform, warn } from '../keys.ts';
 import type { Effect, Settings } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { themeNames } from '../screen/palettes.ts';
+import { themeChoices } from '../screen/palettes.ts';
 import type { AppModel } from './app-model.ts';
 import { contextDialog } from './context-dialog.ts';
 import type { ShellLanguage } from './shell-language.ts';
@@ -37,7 +37,7 @@ export interface Command {
 
 const set = (change: Partial<Settings>): readonly Effect[] => [{ do: 'setting', change }];
 
-const themes: readonly string[] = themeNames;
+const themes: readonly string[] = themeChoices;
 const times = ['age', 'local', 'utc'] as const;
 
 function setTheme(name: string | undefined, { theme }: Settings): readonly Effect[] {

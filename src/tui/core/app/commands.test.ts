@@ -142,7 +142,7 @@ test.each([
 test('a name puts the cursor there, and one that is not there is told', () => {
   const app = run('cells host-05');
   app.press('enter');
-  expect(top(app)?.title).toBe('instances on host-05');
+  expect(top(app)?.title).toBe('host host-05');
   expect(run('cells host-99').model.flash?.text).toBe('host-99 not found in cells');
   expect(top(run('inst web/2'))?.kind).toBe('instance');
 });
@@ -173,7 +173,7 @@ describe('another context', () => {
     expect(asked(run('ctx prod'))).toEqual([]);
     expect(completions('ctx s', run('cells'))).toEqual(['ctx set', 'ctx show', 'ctx staging']);
   });
-  test('while consoles are open it asks, with Cancel focused', () => {
+  test('while consoles are open it asks first', () => {
     const app = drive();
     const command = (line: string) => {
       app.press(':');
@@ -183,9 +183,8 @@ describe('another context', () => {
     command('shell web/0');
     app.press('ctrl-]', 'q');
     command('ctx staging');
-    expect(frameText(app.draw())).toContain('[ Cancel ]');
     expect(frameText(app.draw())).toContain('Your console stays open on');
-    app.press('enter');
+    app.press('enter', 'tab', 'enter');
     expect(app.model.dialogs).toEqual([]);
     expect(asked(app)).toEqual([]);
     command('ctx staging');

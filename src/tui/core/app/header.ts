@@ -37,16 +37,17 @@ export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf
     return;
   }
   const facts = factsOf(model);
+  canvas.link(x, canvas.columns, 0, { command: 'problems' });
   const [key] = model.status && headlineOf(model.status).level !== 'ok' ? keysOf('problems') : [];
   const way = key === undefined || canvas.columns < 60 ? '' : `  press ${keyName(key)}`;
   const end = canvas.columns - widthOf(way);
   const shown = fitting(facts, end - x);
   for (const { level, text } of facts.slice(0, shown)) {
     if (level !== undefined) x = canvas.text(x, 0, `${glyphs.severity[level]} `, theme.attr(level));
-    const role = level === 'bad' || level === 'warn' ? level : 'text';
+    const role = level === 'bad' || level === 'warn' ? level : level ? 'text' : 'dim';
     x = canvas.text(x, 0, clip(text, end - x, glyphs.more), theme.attr(role)) + gap;
   }
-  if (shown < facts.length) canvas.text(x, 0, moreText(facts.length - shown), theme.attr('text'));
+  if (shown < facts.length) canvas.text(x, 0, moreText(facts.length - shown), theme.attr('dim'));
   canvas.text(end, 0, way, theme.attr('key'));
 }
 
@@ -70,7 +71,8 @@ function factsOf(model: AppModel): readonly Fact[] {
   const facts: Fact[] = [];
   if (connection.state === 'lost')
     facts.push({ level: 'bad', text: `NO SERVER since ${formatClock(connection.since, settings.times)}` });
-  if (status === undefined)
+  // Without a server, old good news must not be shown as current.
+  if (status === undefined || (facts.length > 0 && headlineOf(status).level === 'ok'))
     return facts.length > 0 ? facts : [{ text: `connecting to ${connection.server}` }];
   for (const [at, { level, text, since }] of headlineOf(status).items.entries()) {
     const age = since === undefined ? '' : ` ${roughSpan(now + skewMs - since)}`;

@@ -9,6 +9,7 @@ import type { Canvas } from '../screen/frame.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Role, Theme } from '../screen/theme.ts';
 import { changeText, isResult } from '../updates/running.ts';
+import { noticeMs } from '../waiting.ts';
 import { type AppModel, type AppParts, contextOf, pageOf } from './app-model.ts';
 import { hasSign, isChanging, isTabPage, openTab, shownTabs, tabName } from './app-stack.ts';
 import { headlineOf } from './headline.ts';
@@ -27,10 +28,12 @@ export function drawTabs(
   for (const tab of shownTabs(model)) {
     const { crumb: kind } = tab;
     const isOpen = kind === open;
-    const look = theme.attr(isOpen ? 'strong' : 'text');
+    const look = theme.attr(isOpen ? 'tab' : 'dim');
+    const from = x;
     x = canvas.text(x, 0, `${isOpen ? '[' : ' '}${tabName(tab, keysOf)}`, look);
     if (hasSign(kind)) x = drawSign(model, canvas, x, kind, theme);
     x = canvas.text(x, 0, isOpen ? ']' : ' ', look);
+    canvas.link(from, x, 0, { command: kind });
   }
   drawAside(model, canvas.within({ x: x + 1, y: 0, columns: canvas.columns - x - 1, rows: 1 }), theme);
 }
@@ -45,7 +48,7 @@ function drawSign(
 ): number {
   const { status } = model;
   const { page } = pageOf(model);
-  if (status === undefined) return x + 2;
+  if (status === undefined || model.connection.state === 'lost') return x + 2;
   // The verdict forgets a failed task once somebody has seen it, but its row stays.
   const level = page.crumb === kind && page.outline?.hasBroken ? 'bad' : headlineOf(status).lists[kind];
   return canvas.text(x + 1, 0, theme.glyphs.severity[level], theme.attr(level));
@@ -56,12 +59,15 @@ interface Aside {
   readonly role: Role;
   /** How many columns it leaves to the next text, even if it is cut for that. */
   readonly leaves?: number;
+  /** It is left out rather than cut. */
+  readonly isOptional?: boolean;
 }
 
 /** Draws from the right edge on, the most important text first. The last one that fits may be cut. */
 function drawAside(model: AppModel, canvas: Canvas, theme: Theme): void {
   let end = canvas.columns;
-  for (const { text, role, leaves = 0 } of asidesOf(model)) {
+  for (const { text, role, leaves = 0, isOptional } of asidesOf(model)) {
+    if (isOptional && widthOf(text) > end) continue;
     if (end < Math.min(leastColumns, widthOf(text))) return;
     const shown = clip(text, Math.max(leastColumns, end - leaves), theme.glyphs.more);
     canvas.text(end - widthOf(shown), 0, shown, theme.attr(role));
@@ -89,11 +95,12 @@ function asidesOf(model: AppModel): readonly Aside[] {
   return asides;
 }
 
-/** The oldest change in progress, and how many more there are. Else the newest update that nobody has seen end. */
-function changes({ status, ended = [] }: AppModel): readonly Aside[] {
+/** The oldest change in progress, and how many more there are. Otherwise an update that has just ended. */
+function changes({ status, ended = [], now, skewMs }: AppModel): readonly Aside[] {
   const [first, ...more] = (status?.changes ?? []).filter((change) => !isResult(change));
-  const shown = first ?? ended.findLast(({ isSeen }) => !isSeen);
+  const shown =
+    first ?? ended.findLast(({ isSeen, endedAt }) => !isSeen && now + skewMs - endedAt < noticeMs);
   if (shown === undefined) return [];
   const text = `${changeText(shown)}${more.length > 0 ? ` +${more.length}` : ''}`;
-  return [{ text, role: shown.problem === undefined ? 'text' : 'warn' }];
+  return [{ text, role: shown.problem === undefined ? 'text' : 'warn', isOptional: first === undefined }];
 }

@@ -4,7 +4,7 @@ import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';
 
 export const applicationActions = {
-  openApps: { hint: 'applications', help: 'Go to applications', keys: ['5'] },
+  openApps: { hint: 'applications', help: 'Go to applications', keys: [] },
   editApp: {
     hint: 'edit',
     help: 'Edit the Compose file; shows the plan first',

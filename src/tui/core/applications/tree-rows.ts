@@ -22,6 +22,7 @@ import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
 import { type PageContext, type Row, viewWant, type Want } from '../page.ts';
 import { routesWant } from '../routes/route-page.ts';
 import { routeRow } from '../routes/routes-page.ts';
+import { failingPercent } from '../routes/traffic.ts';
 import { scheduleRow, schedulesWant } from '../schedules/schedule-pages.ts';
 import { stateName } from '../subject.ts';
 import { localColumn } from '../table.ts';
@@ -65,7 +66,7 @@ function hostsText(cells: readonly string[], context: PageContext): string {
 
 function trafficText(traffic: ApplicationRow['traffic']): string {
   if (traffic === undefined) return '';
-  return `${formatCount(Math.ceil(traffic.rate))}/s${traffic.errorRate > 0 ? `, ${Math.ceil(traffic.errorRate)} failing` : ''}`;
+  return `${formatCount(Math.ceil(traffic.rate))}/s${traffic.errorRate > 0 ? `, ${failingPercent(traffic)}% failing` : ''}`;
 }
 
 type Member = ReturnType<typeof membersOf>[number];
@@ -190,7 +191,7 @@ function branch(application: ApplicationRow, parts: readonly Row[], context: Pag
     why: reason ? joined(commit.includes(' ') && commit, reason) : calm,
   };
   return [
-    { key, values, severity: (worst ?? own).severity, thing: applicationThing(application) },
+    { key, values, role: 'strong', severity: (worst ?? own).severity, thing: applicationThing(application) },
     ...sorted.map((row) => ({ ...row, parent: row.parent ?? key })),
   ];
 }

@@ -107,17 +107,14 @@ test('Enter takes a session up, a watches it, one that is here is gone to; the s
   expect(world.act('down', 'enter').effects).toEqual([{ do: 'focusConsole', session: 'cell-1.mine' }]);
 });
 
-test('ending asks, with Cancel focused, and waits for the cell', () => {
+test('ending asks first, and waits for the cell', () => {
   const world = new World().on(answer(info('cell-1.mine'))).act('delete');
   const [effect] = world.effects;
   if (effect?.do !== 'dialog') throw new Error('no dialog was opened');
   const dialog = new World();
   dialog.page = effect.dialog;
-  expect(dialog.text()).toContain('[ Cancel ]');
-  expect(dialog.key('enter').effects).toEqual([{ do: 'close' }]);
-  expect(dialog.key('right').key('enter').effects).toEqual([
-    { do: 'endConsole', id: 'end', session: 'cell-1.mine' },
-  ]);
+  expect(dialog.key('enter').effects).toEqual([]);
+  expect(dialog.key('enter').effects).toEqual([{ do: 'endConsole', id: 'end', session: 'cell-1.mine' }]);
   expect(dialog.text()).toContain('waiting for the host');
   expect(dialog.key('enter').effects).toEqual([]);
   dialog.on({ kind: 'failed', id: 'end', error: { code: 'ResourceNotFound', message: 'there is none' } });

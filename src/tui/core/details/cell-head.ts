@@ -1,4 +1,4 @@
-/** What stands above the instances of a cell: its state and facts, the drain if there is one, and charts of the host. */
+/** The top of a host's page: its problems, state, drain progress and charts. */
 
 import type { DrainView } from '../../../api/cells/cell-shapes.ts';
 import type { StatsSample } from '../../../api/cells/stats-shapes.ts';
@@ -9,71 +9,91 @@ import { roughSpan } from '../../../base/core/words.ts';
 import { outerOf } from '../../../model/address.ts';
 import { grouped } from '../columns-format.ts';
 import { type Facts, samplesOf } from '../facts.ts';
+import { drawHostCharts, historyWant } from '../hosts/host-charts.ts';
+import { hostProblemLines } from '../hosts/host-summary.ts';
 import type { DrawContext, PageContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Role, Theme } from '../screen/theme.ts';
 import type { Shared } from '../split/with-part.ts';
 import { waitingText } from '../waiting.ts';
-import { bar, chartsOf, drawCharts, sparkRows } from './chart.ts';
+import { bar } from './chart.ts';
 import { cellState } from './describe-cell.ts';
 import { progressOf, progressText } from './drain-page.ts';
-import { answerOf, problemLines } from './lines.ts';
+import { answerOf } from './lines.ts';
 
-export function cellHead(facts: Facts, { size: { columns, rows } }: PageContext): Shared {
+export function cellHead(id: string, facts: Facts, context: PageContext): Shared {
+  const { columns, rows } = context.size;
   const drain = rows < 8 ? undefined : answerOf(facts, 'drain', 'getDrain');
-  const hosts = samplesOf(facts, 'stats').flatMap(({ host }) => host ?? []);
-  const history = hosts.map((host) => ({ ...host, memoryBytes: host.memoryUsedBytes }));
-  const charts = chartsOf(history, { cpu: 100, memory: hosts.at(-1)?.memoryBytes });
-  const top = drain ? 3 : 2;
-  const room = rows - top;
-  const isLarge = rows >= 32 && columns >= 100;
-  const wanted = isLarge ? 2 * Math.min(12, Math.floor(room / 4)) : Math.min(sparkRows, room - 6);
-  const chartRows = history.length === 0 ? 0 : Math.max(0, wanted);
-  const y = top + (chartRows && chartRows + 1);
+  const problems = hostProblemLines(id, context);
+  const notes = [...problems.slice(0, Math.ceil(rows / 12)), ...noteLines(facts, context)];
+
+  const top = notes.length + (drain ? 2 : 1);
+  const chartRows = rows >= 32 ? Math.min(10, Math.floor(rows / 5)) : rows - top >= 15 ? 4 : 0;
+  const y = top + chartRows + (rows >= 32 ? 1 : 0);
+
+  function draw(canvas: Canvas, _: Facts, drawing: DrawContext): number {
+    const { theme } = drawing;
+    const from = (row: number): Canvas => canvas.within({ x: 0, y: row, columns, rows });
+    for (const [row, { text, role }] of notes.entries()) {
+      const sign = role === 'dim' ? '' : `${theme.glyphs.severity[role]} `;
+      const line = clip(`${sign}${text}`, canvas.columns, theme.glyphs.more);
+      canvas.link(0, canvas.text(0, row, line, theme.attr(role)), row, { command: 'problems' });
+    }
+
+    drawFacts(facts, problems.length > 0, from(notes.length), drawing);
+    if (drain) drawDrain(drain, from(top - 1), drawing);
+    drawHostCharts(from(y - chartRows), facts, theme);
+    return y;
+  }
+
   return {
     page: { x: 0, y, columns, rows: Math.max(0, rows - y) },
     area: { x: 1, y: 0, columns: columns - 2, rows: y },
-    part: {
-      wants: [],
-      draw(canvas, _, context) {
-        drawFacts(facts, canvas, context);
-        if (drain) drawDrain(drain, canvas, context);
-        drawCharts(canvas.within({ x: 0, y: top, columns, rows: chartRows }), charts, 2, context);
-        return y;
-      },
-    },
+    part: { wants: [historyWant(id)], draw },
   };
+}
+
+/** Why the host is not ready, and which metrics are missing. The lists report their own feeds. */
+function noteLines(facts: Facts, { now, skewMs = 0 }: PageContext) {
+  const cell = answerOf(facts, 'cell', 'getCell');
+  const notes = [
+    { text: facts.problems['cell'] || facts.problems['stats'], role: 'bad' },
+    { text: cell && reasonOf(cell, now + skewMs), role: 'warn' },
+    { text: samplesOf(facts, 'stats').at(-1)?.problem, role: 'dim' },
+  ] as const;
+  return notes.filter(({ text }) => text).slice(0, 1);
 }
 
 type Piece = readonly [text: string, role: Role];
 
 /** Leaves out the pieces that do not fit. */
-function drawPieces(pieces: readonly Piece[], canvas: Canvas, y: number, theme: Theme): void {
+function drawPieces(pieces: readonly Piece[], canvas: Canvas, theme: Theme): void {
   let x = 0;
   for (const [text, role] of pieces)
-    if (text !== '' && x + widthOf(text) <= canvas.columns) x = canvas.text(x, y, text, theme.attr(role)) + 2;
+    if (text !== '' && x + widthOf(text) <= canvas.columns) x = canvas.text(x, 0, text, theme.attr(role)) + 2;
 }
 
-function drawFacts(facts: Facts, canvas: Canvas, context: DrawContext): void {
-  const { theme, now, skewMs } = context;
+function drawFacts(facts: Facts, hasProblems: boolean, canvas: Canvas, context: DrawContext): void {
+  const { theme } = context;
   const cell = answerOf(facts, 'cell', 'getCell');
-  const stats = samplesOf(facts, 'stats').at(-1);
-  const [problem] = problemLines(facts);
-  const second = problem?.text ?? (cell ? reasonOf(cell, stats, now + skewMs) : '');
-  canvas.text(0, 1, clip(second, canvas.columns, theme.glyphs.more), theme.attr(problem ? 'bad' : 'warn'));
-  if (cell === undefined) return drawPieces([[waitingText(context, 'the host'), 'dim']], canvas, 0, theme);
+  if (cell === undefined) return drawPieces([[waitingText(context, 'the host'), 'dim']], canvas, theme);
+
   const state = cellState(cell);
   const severity = stateSeverity.cells[state] ?? 'bad';
-  const pieces = factsOf(cell, stats).map((text): Piece => [text, 'text']);
-  drawPieces([[`${theme.glyphs.severity[severity]} ${state}`, severity], ...pieces], canvas, 0, theme);
+  const first: Piece =
+    hasProblems && severity === 'ok'
+      ? ['connected', 'text']
+      : [`${theme.glyphs.severity[severity]} ${state}`, severity];
+  const rest = factsOf(cell, samplesOf(facts, 'stats').at(-1)).map((text): Piece => [text, 'dim']);
+  drawPieces([first, ...rest], canvas, theme);
 }
 
 /** The most useful facts come first. */
 function factsOf({ presence, used, instances, tasks }: CellView, stats: StatsSample | undefined): string[] {
   const load = stats?.host?.load[0];
   return [
-    `${formatMb(used.memoryMb)} of ${formatMb(presence.capacity.memoryMb)} reserved`,
+    `${formatMb(used.memoryMb)} of ${formatMb(presence.capacity.memoryMb)} memory reserved`,
     plural(instances, 'instance'),
     plural(tasks, 'task'),
     `zone ${presence.zone}`,
@@ -84,17 +104,12 @@ function factsOf({ presence, used, instances, tasks }: CellView, stats: StatsSam
   ];
 }
 
-/** Why the cell is not ready, since when, and who did it. Also what could not be measured. */
-function reasonOf(
-  { presence: { engine }, spec }: CellView,
-  stats: StatsSample | undefined,
-  now: number,
-): string {
+/** Why the cell is not ready, since when, and who did it. */
+function reasonOf({ presence: { engine }, spec }: CellView, now: number): string {
   const order = spec?.drain ?? spec?.cordon;
   const parts = [
     !engine.ok && `the container engine is not responding: ${engine.reason ?? 'unknown reason'}`,
     order && `${order.reason || 'no reason given'}, ${order.by} ${roughSpan(now - order.at)} ago`,
-    stats?.problem,
   ];
   return parts.filter(Boolean).join('; ');
 }
@@ -112,5 +127,5 @@ function drawDrain(drain: DrainView, canvas: Canvas, { theme, now, skewMs }: Dra
     [stuck === 0 ? '' : `${grouped(stuck)} stuck`, 'bad'],
     [deadlineAt === undefined ? '' : deadline, 'warn'],
   ];
-  drawPieces(pieces, canvas, 2, theme);
+  drawPieces(pieces, canvas, theme);
 }

@@ -24,6 +24,7 @@ const answer = (want: string, value: unknown) =>
 function open(id = 'host-05') {
   const driver = drivePage(cellPage(id, stubPages), { now });
   const act = (action: string) => leadsTo(driver.send({ kind: 'action', action: action as 'up' }));
+  act('paneNext');
   return { ...driver, driver, act };
 }
 
@@ -96,11 +97,7 @@ describe('its host', () => {
     const { driver } = open();
     for (let i = 0; i < 3 * samplesMax; i += 1)
       driver.send({ kind: 'data', want: 'stats', data: { kind: 'stats', sample: sampleOf(i, true) } });
-    const [line = ''] = driver
-      .screen()
-      .split('\n')
-      .filter((each) => each.includes('CPU'));
-    expect(line).toMatch(/[▁-█]/);
+    expect(driver.screen()).toMatch(/CPU.*\n.*[▁-█]/);
   });
   test('without measures there are no charts that say zero', () => {
     const { driver } = open();

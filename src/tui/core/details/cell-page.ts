@@ -1,17 +1,23 @@
-/** The page of one cell: the load of its host, its instances with what each uses, and the progress of a drain. */
+/** The page of one host: its problems and load, followed by its disks, instances and processes. */
 
 import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { type Facts, rowsOf, samplesOf } from '../facts.ts';
+import { disksContent } from '../hosts/disks-panel.ts';
+import { disksWant } from '../hosts/host-summary.ts';
+import { panelsPage } from '../hosts/panels-page.ts';
+import { processesContent, processesWant } from '../hosts/processes-panel.ts';
 import { opens } from '../keys.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import { cutRows } from '../lists/local-rows.ts';
 import { severityOf } from '../lists/view-state.ts';
+import type { Want } from '../page.ts';
 import { type Page, poll, type Row, viewWant } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import { rowsPage } from '../rows-page.ts';
+import { roleOfName } from '../screen/theme.ts';
 import { withPart } from '../split/with-part.ts';
 import { instanceNamed, subjectName } from '../subject.ts';
 import { localColumn } from '../table.ts';
@@ -30,7 +36,7 @@ const columns = [
   localColumn('cpu', 'CPU%', 2, [6, 6], 'percent'),
   localColumn('memoryUsedMb', 'MEM', 1, [6, 6], 'mb'),
   localColumn('net', 'NET', 4, [8, 8], 'count'),
-  localColumn('disk', 'DISK', 4, [8, 8], 'count'),
+  localColumn('disk', 'I/O', 4, [8, 8], 'count'),
   localColumn('pids', 'PIDS', 6, [5, 5], 'count'),
   localColumn('crashes', 'CRASHES', 5, [7, 7], 'count'),
   localColumn('reason', 'REASON', 3, [8, 80]),
@@ -38,36 +44,64 @@ const columns = [
 ];
 
 export function cellPage(id: string, pages: PageFactories): Page {
-  const list = rowsPage({
-    kind: 'cell',
-    crumb: `cell(${id})`,
-    title: `host ${id}`,
-    command: `skep host show ${id}`,
-    hintWords: { enter: 'open' },
-    others: (facts) => [
-      poll('cell', 'getCell', { params: { id: id as CellId } }, statsIntervalMs),
-      { kind: 'stats', id: 'stats', target: { cell: id } },
-      viewWant('rows', { kind: 'instances', scope: { cell: id } }),
-      ...(cellState(answerOf(facts, 'cell', 'getCell')) === 'draining' ? [drainWant(id)] : []),
-    ],
-    filtered: 'rows',
-    content: (_, context) => contentOf(id, context, pages),
+  const panel = (
+    wants: (facts: Facts) => readonly Want[],
+    content: (context: RowsContext) => Content,
+    filtered?: string,
+  ): Page =>
+    rowsPage({
+      kind: 'cell',
+      crumb: `cell(${id})`,
+      title: `host ${id}`,
+      command: `skep host show ${id}`,
+      hintWords: { enter: 'open' },
+      others: (facts) => [
+        poll('cell', 'getCell', { params: { id: id as CellId } }, statsIntervalMs),
+        ...wants(facts),
+      ],
+      ...(filtered && { filtered }),
+      content: (_, context) => ({ ...content(context), ...hostActions(id, context.facts) }),
+    });
+
+  const panels = panelsPage({
+    disks: panel(
+      () => [disksWant(id)],
+      (context) => disksContent(id, context, pages),
+    ),
+    instances: panel(
+      (facts) => instanceWants(id, facts),
+      (context) => instancesContent(id, context, pages),
+      'rows',
+    ),
+    processes: panel(() => [processesWant(id)], processesContent),
   });
-  return withPart(list, cellHead);
+  return withPart(panels, (facts, context) => cellHead(id, facts, context));
 }
 
-function contentOf(id: string, context: RowsContext, pages: PageFactories): Content {
-  const { facts } = context;
+/** Keys act on the host unless an instance is selected. */
+function hostActions(id: string, facts: Facts): Pick<Content, 'thing' | 'keys'> {
   const cell = answerOf(facts, 'cell', 'getCell');
-  const hidden = 'drain' in facts.answers ? 'reason' : 'leaving';
   const hostShell = cell ? cell.presence.hostShell === true : null;
+  return {
+    thing: thingOf({ kind: 'cell', id }, { state: cellState(cell), hostShell }),
+    keys: { enter: 'nothing to open here: press Tab for the next list', cellOf: `already viewing ${id}` },
+  };
+}
+
+const instanceWants = (id: string, facts: Facts): readonly Want[] => [
+  { kind: 'stats', id: 'stats', target: { cell: id } },
+  viewWant('rows', { kind: 'instances', scope: { cell: id } }),
+  ...(cellState(answerOf(facts, 'cell', 'getCell')) === 'draining' ? [drainWant(id)] : []),
+];
+
+function instancesContent(id: string, context: RowsContext, pages: PageFactories): Content {
+  const { facts } = context;
+  const hidden = 'drain' in facts.answers ? 'reason' : 'leaving';
   return {
     saved: () => hostLines(id, facts),
     columns: columns.filter((column) => column.id !== hidden),
     rows: [...instanceRows(facts, pages), ...cutRows(facts, 'rows', columns)],
     none: 'rows' in facts.answers ? 'no instances' : waitingText(context, 'its instances'),
-    thing: thingOf({ kind: 'cell', id }, { state: cellState(cell), hostShell }),
-    keys: { enter: 'no instance is selected', cellOf: `already viewing ${id}` },
   };
 }
 
@@ -89,6 +123,7 @@ function instanceRows(facts: Facts, pages: PageFactories): Row[] {
       values: { ...row.values, ...values, leaving: (subject && leaving.get(subjectName(subject))) ?? null },
       order,
       severity: severityOf('instances', row),
+      ...(subject && { thing: thingOf(subject, row.values), role: roleOfName(subject.guid) }),
       keys: subject ? { enter: opens(() => pages.instance(subject)) } : {},
     };
   });

@@ -26,17 +26,30 @@ export function drawArea(canvas: Canvas, { values, role, max, format }: Area, th
   if (columns < 4 || canvas.rows < 1) return;
   canvas.text(0, 0, label, theme.attr('dim'));
   canvas.text(0, canvas.rows - 1, fit('0', 8, 'end'), theme.attr('dim'));
-  const { levels, vertical } = theme.glyphs;
+  const { vertical } = theme.glyphs;
   for (let y = 0; y < canvas.rows; y += 1) canvas.text(from - 1, y, vertical, theme.attr('border'));
+  fillArea(canvas.within({ x: from, y: 0, columns, rows: canvas.rows }), values, top, role, theme);
+}
+
+/** Draws one column for each value, without a scale. */
+export function fillArea(
+  canvas: Canvas,
+  values: readonly number[],
+  top: number,
+  role: Role,
+  theme: Theme,
+): void {
+  const { columns } = canvas;
+  const { levels } = theme.glyphs;
   const shown = values.slice(-columns);
   const steps = levels.length - 1;
   for (const [at, value] of shown.entries()) {
     const part = top > 0 && Number.isFinite(value) ? Math.min(1, Math.max(0, value / top)) : 0;
     const units = value > 0 ? Math.max(1, Math.round(part * canvas.rows * steps)) : 0;
-    const x = from + columns - shown.length + at;
+    const x = columns - shown.length + at;
     for (let row = 0; row < canvas.rows; row += 1) {
       const level = Math.min(steps, Math.max(0, units - row * steps));
-      if (level > 0) canvas.text(x, canvas.rows - 1 - row, levels[level] ?? ' ', theme.attr(role));
+      if (level > 0) canvas.cell(x, canvas.rows - 1 - row, levels[level] ?? ' ', 1, theme.attr(role));
     }
   }
 }
@@ -65,7 +78,8 @@ const areaRowsMin = 4;
 
 function drawChart(canvas: Canvas, chart: Chart, context: DrawContext): void {
   if (canvas.rows < 1 || canvas.columns < 1) return;
-  if (drawLines(canvas, chart, context)) return;
+  // Only lines can show two series in one chart. A single series is easier to read when filled.
+  if (chart.series.length > 1 && drawLines(canvas, chart, context)) return;
   if (canvas.rows >= areaRowsMin * chart.series.length && canvas.columns >= lineColumnsMin)
     drawAreas(canvas, chart, context.theme);
   else drawSparklines(canvas, chart, context.theme);
@@ -148,17 +162,14 @@ export const formatRate = (bytesPerS: number): string => `${formatBytes(bytesPer
 export const formatPercent = (percent: number): string =>
   `${percent < 10 ? percent.toFixed(1) : Math.round(percent)}%`;
 
-/** One measurement of a host, or of all containers of an instance. */
-export type Measure = Pick<
+/** One measurement of all containers of an instance. */
+type Measure = Pick<
   ContainerSample,
   'cpuPercent' | 'memoryBytes' | 'rxBytesPerS' | 'txBytesPerS' | 'diskReadBytesPerS' | 'diskWriteBytesPerS'
 >;
 
-/** Charts of CPU, memory, network and disk. Without a top, the scale follows the values. */
-export function chartsOf(
-  history: readonly Measure[],
-  tops: { readonly cpu?: number | undefined; readonly memory?: number | undefined },
-): readonly Chart[] {
+/** Charts of CPU, memory, network and disk. Without a limit, the scale follows the values. */
+export function chartsOf(history: readonly Measure[], memoryLimit: number | undefined): readonly Chart[] {
   const line = (name: string, measure: keyof Measure, colour: ChartSeries['colour']): ChartSeries => ({
     name,
     values: history.map((one) => one[measure]),
@@ -166,8 +177,8 @@ export function chartsOf(
   });
   const disk = [line('read', 'diskReadBytesPerS', 3), line('write', 'diskWriteBytesPerS', 4)];
   return [
-    { title: 'CPU', max: tops.cpu, format: formatPercent, series: [line('', 'cpuPercent', 1)] },
-    { title: 'memory', max: tops.memory, format: formatBytes, series: [line('', 'memoryBytes', 2)] },
+    { title: 'CPU', format: formatPercent, series: [line('', 'cpuPercent', 1)] },
+    { title: 'memory', max: memoryLimit, format: formatBytes, series: [line('', 'memoryBytes', 2)] },
     {
       title: 'net',
       format: formatRate,
@@ -180,22 +191,12 @@ export function chartsOf(
 /** Each series of `chartsOf` needs one row as a sparkline. */
 export const sparkRows = 6;
 
-/** On a low canvas each series gets one row. Otherwise the charts share it, `across` of them in a row. */
-export function drawCharts(
-  canvas: Canvas,
-  charts: readonly Chart[],
-  across: number,
-  context: DrawContext,
-): void {
-  const columns = Math.floor((canvas.columns + 2) / across) - 2;
-  const rows = Math.floor((canvas.rows * across) / charts.length);
+/** Stacks the charts. On a low canvas, each series gets one row. */
+export function drawCharts(canvas: Canvas, charts: readonly Chart[], context: DrawContext): void {
   let y = 0;
-  for (const [at, chart] of charts.entries()) {
-    const area =
-      canvas.rows <= sparkRows
-        ? { x: 0, y, columns: canvas.columns, rows: chart.series.length }
-        : { x: (at % across) * (columns + 2), y: Math.floor(at / across) * rows, columns, rows };
-    drawChart(canvas.within(area), chart, context);
-    y += area.rows;
+  for (const chart of charts) {
+    const rows = canvas.rows <= sparkRows ? chart.series.length : Math.floor(canvas.rows / charts.length);
+    drawChart(canvas.within({ x: 0, y, columns: canvas.columns, rows }), chart, context);
+    y += rows;
   }
 }

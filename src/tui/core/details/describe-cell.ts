@@ -9,6 +9,7 @@ import { outerOf } from '../../../model/address.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
 import { grouped } from '../columns-format.ts';
+import { hostProblemLines } from '../hosts/host-summary.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 import { gap, heading, timeText } from './lines.ts';
@@ -22,13 +23,19 @@ export function cellState(cell: CellView | undefined): string {
   return spec?.cordon === undefined ? 'ready' : 'cordoned';
 }
 
-export function cellLines(cell: CellView, context: PageContext): readonly TextLine[] {
+export function cellLines(
+  cell: CellView,
+  disks: readonly TextLine[],
+  context: PageContext,
+): readonly TextLine[] {
   const { presence } = cell;
   const labels = Object.entries(cellLabels(presence, cell.spec)).map(([name, value]) => `${name}=${value}`);
   const optional = (key: string, text: string): readonly TextLine[] => (text === '' ? [] : [{ key, text }]);
   return [
+    ...hostProblemLines(presence.cellId, context),
     { key: 'state', text: cellState(cell), role: 'strong' },
     ...obstacleLines(cell, context),
+    ...disks,
     { key: 'running', text: `${grouped(cell.instances)} instances, ${grouped(cell.tasks)} tasks` },
     ...roomLines(cell),
     { key: 'zone', text: presence.zone },
@@ -50,9 +57,10 @@ export function cellLines(cell: CellView, context: PageContext): readonly TextLi
 export function cannotLandLines(
   cell: CellView,
   largest: readonly ViewRow[],
+  disks: readonly TextLine[],
   context: PageContext,
 ): readonly TextLine[] {
-  const obstacles = obstacleLines(cell, context);
+  const obstacles = [...hostProblemLines(cell.presence.cellId, context), ...obstacleLines(cell, context)];
   const tags = requiredTagsOf(cell.presence);
   const { rootless } = cell.presence;
   const takes =
@@ -62,8 +70,9 @@ export function cannotLandLines(
     ...(tags.length === 0
       ? []
       : [{ text: `Reserved for workloads with the tags ${tags.join(' ')}.`, role: 'warn' as const }]),
+    ...disks,
     gap,
-    heading('Capacity'),
+    heading('Reservations'),
     ...roomLines(cell),
     ...tagLines(cell),
     { key: 'zone', text: cell.presence.zone },

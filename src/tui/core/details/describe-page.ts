@@ -3,6 +3,7 @@
 import type { Yaml } from '../../../client/core/edit-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { type Facts, rowsOf } from '../facts.ts';
+import { diskSummaryLines, disksWant } from '../hosts/host-summary.ts';
 import type { Page, PageContext } from '../page.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
@@ -23,7 +24,10 @@ export function describeText(subject: Subject): TextSpec {
   return {
     crumb: `describe(${name})`,
     title: `${subject.kind === 'lrp' ? 'service' : subject.kind === 'cell' ? 'host' : subject.kind} ${name}`,
-    wants: [...recordWants(subject), isCell ? eventsWant(subject) : whyWant(subject)],
+    wants: [
+      ...recordWants(subject),
+      ...(isCell ? [eventsWant(subject), disksWant(name)] : [whyWant(subject)]),
+    ],
     lines: (facts, context) => [
       ...problemLines(facts),
       ...describedLines(facts, context),
@@ -40,7 +44,7 @@ function describedLines(facts: Facts, context: PageContext): readonly TextLine[]
   const lrp = answerOf(facts, 'lrp', 'getLrp');
   const instances = answerOf(facts, 'instances', 'listInstances')?.rows ?? [];
   return [
-    ...(cell === undefined ? [] : cellLines(cell, context)),
+    ...(cell === undefined ? [] : cellLines(cell, diskSummaryLines(facts), context)),
     ...(task === undefined ? [] : taskLines(task, context)),
     ...instances.flatMap((record) => [
       heading(`Instance ${instanceName(record.guid, record.index)}`),
@@ -108,8 +112,10 @@ export function whyText(subject: Subject): TextSpec {
   return {
     crumb: `why(${name})`,
     thing: (facts) => thingIn(subject, facts),
-    title: isCell ? `what cannot run on ${name}` : `why ${name}`,
-    wants: isCell ? [...recordWants(subject), largestWant, eventsWant(subject)] : [whyWant(subject)],
+    title: `why ${name}`,
+    wants: isCell
+      ? [...recordWants(subject), largestWant, eventsWant(subject), disksWant(name)]
+      : [whyWant(subject)],
     lines: (facts, context) => {
       const why = answerOf(facts, 'why', 'why');
       const cell = answerOf(facts, 'cell', 'getCell');
@@ -117,7 +123,9 @@ export function whyText(subject: Subject): TextSpec {
       return [
         ...problemLines(facts),
         ...(why === undefined ? [] : whyLines(why, context)),
-        ...(cell === undefined ? [] : cannotLandLines(cell, rowsOf(facts, largestWant.id), context)),
+        ...(cell === undefined
+          ? []
+          : cannotLandLines(cell, rowsOf(facts, largestWant.id), diskSummaryLines(facts), context)),
         ...(events.length === 0 ? [] : [gap, heading('Events'), ...events]),
       ];
     },

@@ -94,11 +94,11 @@ function withCharts(facts: Facts, { size: { columns, rows } }: PageContext): Sha
   );
   const isWide = columns >= wideColumns;
   if (history.length === 0 || (!isWide && rows < 2 * sparkRows)) return undefined;
-  const charts = chartsOf(history, { memory: history.at(-1)?.memoryLimitBytes });
+  const charts = chartsOf(history, history.at(-1)?.memoryLimitBytes);
   const part: Shared['part'] = {
     wants: [],
     draw(canvas, _, context) {
-      drawCharts(canvas, charts, 1, context);
+      drawCharts(canvas, charts, context);
       return canvas.rows;
     },
   };

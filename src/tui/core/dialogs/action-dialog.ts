@@ -28,13 +28,15 @@ import {
   type ActionSpec,
   type ActionState,
   type Field,
+  isOver,
   type Request,
   type Seen,
+  stopsOf,
   valuesOf,
   type Work,
   wantedName,
 } from './action-spec.ts';
-import { dialogBase } from './box.ts';
+import { confirmKeys, dialogBase } from './box.ts';
 
 /** How many calls run at the same time. */
 const callsMax = 8;
@@ -50,12 +52,11 @@ const routesEveryMs = 10_000;
 /** If the cluster has changed, the next plan is made this long after the last one. */
 const replanMs = 3_000;
 
-const ownKeys = [
-  ['Tab', 'choose'],
-  ['Enter', 'press'],
-  ['Esc', 'cancel'],
-  ['^O', 'copy the command'],
-] as const;
+function enterHint(spec: ActionSpec, state: ActionState): string {
+  if (isOver(state)) return 'close';
+  if (state.focus === stopsOf(spec, state).cancel) return state.hasMoved ? 'cancel' : 'continue';
+  return state.focus < spec.fields.length ? 'continue' : 'confirm';
+}
 
 export function actionDialog(spec: ActionSpec): Page {
   const editors = Object.fromEntries(spec.fields.map(({ id, initial }) => [id, lineEditor(initial)]));
@@ -63,7 +64,6 @@ export function actionDialog(spec: ActionSpec): Page {
     editors,
     fresh: spec.fields.filter(({ isKept }) => isKept !== true).map(({ id }) => id),
     typed: lineEditor(),
-    // The first field gets the focus. Without fields, Cancel gets it.
     focus: 0,
     seen: { counts: {} },
     askedFor: '',
@@ -79,7 +79,7 @@ function pageOf(spec: ActionSpec, state: ActionState): Page {
   return {
     ...dialogBase(spec.title),
     wants: state.work === undefined ? wantsOf(spec) : [],
-    ownKeys,
+    ownKeys: [...confirmKeys(enterHint(spec, state)), ['^O', 'copy the command']],
     on: (event, context) => turnOf(spec, state, event, context),
     draw: (canvas, context) => drawAction(spec, state, canvas, context),
     command: ({ status }) => spec.command(valuesOf(state), { ...state.seen, status }),
@@ -121,6 +121,7 @@ function turnOf(spec: ActionSpec, before: ActionState, event: PageEvent, context
       return answered(spec, state, event, context);
     case 'key':
     case 'paste':
+    case 'mouse':
     case 'action': {
       const key = keyInAction(spec, state, event, context);
       if (key.effects !== undefined) return { page: pageOf(spec, key.state), effects: key.effects };

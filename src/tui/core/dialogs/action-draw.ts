@@ -54,6 +54,7 @@ function drawField(
   const width = Math.max(0, ...spec.fields.map((field) => widthOf(field.label))) + 2;
   const role = state.fresh.includes(id) ? 'cursorRow' : 'input';
   const editor = state.editors[id] ?? state.typed;
+  canvas.link(textColumn, canvas.columns, y, { control: `field ${at}` });
   const columns = isKept ? keptColumns : inputColumns;
   drawInput({ label, width, columns, editor, role, isFocused: at === state.focus }, canvas, y, context);
 }
@@ -119,7 +120,7 @@ function drawFoot(
   const { unplaced = [] } = state.seen.plan ?? {};
   const verb = unplaced.length > 0 ? (spec.verbAnyway ?? spec.verb) : spec.verb;
   const buttons = isOver(state) ? ['Close'] : ['Cancel', verb];
-  const focused = isOver(state) ? 0 : state.focus - cancel;
+  const focused = isOver(state) ? 0 : state.hasMoved ? state.focus - cancel : -1;
   const end = drawButtonsAt(canvas, textColumn, y, buttons, focused, theme) + 1;
   const [x, row] = hasNote ? [textColumn, y + 1] : [end, y];
   const below = rows.length - scroll - room;

@@ -21,7 +21,7 @@ export interface KeyTurn {
   readonly effects?: readonly Effect[];
 }
 
-type Input = Extract<PageEvent, { kind: 'key' | 'paste' | 'action' }>;
+type Input = Extract<PageEvent, { kind: 'key' | 'paste' | 'action' | 'mouse' }>;
 
 /** A plan that came less than this ago is not read yet. */
 const readMs = 1_000;
@@ -37,10 +37,12 @@ export function keyInAction(
     return { state: typed(spec, before, event.text, (editor) => typeText(editor, event.text)) };
   const isRead = before.news !== undefined && context.now - before.news.at >= readMs;
   const state = isRead ? { ...before, news: undefined } : before;
+  if (event.kind === 'mouse') return clicked(spec, state, event.control);
+
   const { key } = event;
   const { cancel, last } = stopsOf(spec, state);
   const focusTo = (focus: number): KeyTurn => ({
-    state: { ...state, focus, scroll: focus < spec.fields.length ? 0 : state.scroll },
+    state: { ...state, focus, hasMoved: true, scroll: focus < spec.fields.length ? 0 : state.scroll },
   });
   switch (key.name) {
     case 'escape':
@@ -60,10 +62,21 @@ export function keyInAction(
       break;
   }
   if (state.focus >= cancel) {
+    if (key.name === 'y') return pressed(spec, state, last);
+    if (key.name === 'n') return leave(spec, state);
     const sideways = key.name === 'left' || key.name === 'right';
-    return sideways ? { state: { ...state, focus: state.focus === cancel ? last : cancel } } : { state };
+    return sideways ? focusTo(state.focus === cancel ? last : cancel) : { state };
   }
   return { state: typed(spec, state, key.text, (editor) => typeKey(editor, key)) };
+}
+
+const pressed = (spec: ActionSpec, state: ActionState, focus: number): KeyTurn =>
+  entered(spec, { ...state, focus, hasMoved: true });
+
+function clicked(spec: ActionSpec, state: ActionState, control = ''): KeyTurn {
+  const [kind, index] = control.split(' ');
+  if (kind === 'button') return pressed(spec, state, stopsOf(spec, state).cancel + Number(index));
+  return { state: kind === 'field' ? { ...state, focus: Number(index) } : state };
 }
 
 function scrolled(
@@ -79,11 +92,12 @@ function scrolled(
 
 function entered(spec: ActionSpec, state: ActionState): KeyTurn {
   const { cancel, last } = stopsOf(spec, state);
-  if (isOver(state) || state.focus === cancel) return leave(spec, state);
+  if (isOver(state) || (state.focus === cancel && state.hasMoved)) return leave(spec, state);
+  if (state.focus === cancel) return { state: { ...state, focus: last, hasMoved: true } };
   // Enter goes to the next field, and from the last field to the button. It never presses the button from a field.
   if (state.focus < spec.fields.length) {
     const next = state.focus + 1;
-    return { state: { ...state, focus: next === cancel ? last : next } };
+    return { state: { ...state, focus: next === cancel ? last : next, hasMoved: true } };
   }
   // Somebody who has typed the name has confirmed. The button needs no second Enter.
   const problem = state.news?.text ?? obstacle(spec, state);

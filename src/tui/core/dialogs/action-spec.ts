@@ -90,6 +90,8 @@ export interface ActionState {
   readonly typed: LineEditor;
   /** Index of the element with the focus: first the fields, then the typed name, then Cancel, then the button. */
   readonly focus: number;
+  /** Until the focus is moved, no button has it. */
+  readonly hasMoved?: boolean;
   readonly seen: Seen;
   /** The input of the last request for a plan; '' before the first. */
   readonly askedFor: string;

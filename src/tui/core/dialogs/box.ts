@@ -115,7 +115,16 @@ export function drawButtonsAt(
   for (const [at, label] of labels.entries()) {
     const isFocused = at === focused;
     const text = isFocused ? `[ ${label} ]` : `  ${label}  `;
+    canvas.link(x, x + widthOf(text), y, { control: `button ${at}` });
     x = canvas.text(x, y, text, theme.attr(isFocused ? 'buttonFocused' : 'button')) + 2;
   }
   return x;
 }
+
+/** Every dialog works the same way: Enter moves on to the confirm button, and then presses it. */
+export const confirmKeys = (enter: string) =>
+  [
+    ['Enter', enter],
+    ['Tab', 'choose'],
+    ['Esc', 'cancel'],
+  ] as const;

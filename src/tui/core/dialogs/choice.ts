@@ -2,7 +2,7 @@
 import type { Page, Turn } from '../page.ts';
 import { wrap } from '../screen/text.ts';
 import { isEscape, notePage } from './ask-first.ts';
-import { drawBox, drawButtons } from './box.ts';
+import { confirmKeys, drawBox, drawButtons } from './box.ts';
 
 interface Choice {
   readonly title: string;
@@ -16,20 +16,32 @@ interface Choice {
 
 const moves: readonly string[] = ['left', 'right', 'tab', 'shift-tab'];
 
-export function choiceDialog(choice: Choice, isOnVerb = false): Page {
+export function choiceDialog(choice: Choice, isOnVerb?: boolean): Page {
   const { title, text, verb, danger } = choice;
   const page: Page = {
     ...notePage(title, [{ text, role: 'text' }], (event) => {
-      const key = event.kind === 'key' ? event.key.name : '';
-      if (moves.includes(key)) return { page: choiceDialog(choice, !isOnVerb) };
-      if (key === 'enter' && isOnVerb) return choice.chosen(page);
-      return { page, effects: key === 'enter' || isEscape(event) ? [{ do: 'close' }] : [] };
+      const input =
+        event.kind === 'key' ? event.key.name : event.kind === 'mouse' ? (event.control ?? '') : '';
+      const isEnter = input === 'enter';
+      if (moves.includes(input) || (isEnter && isOnVerb === undefined))
+        return { page: choiceDialog(choice, !isOnVerb) };
+      if ((isEnter && isOnVerb) || input === 'y' || input === 'button 1') return choice.chosen(page);
+
+      const isCancel = isEnter || input === 'n' || input === 'button 0' || isEscape(event);
+      return { page, effects: isCancel ? [{ do: 'close' }] : [] };
     }),
+    ownKeys: confirmKeys(isOnVerb === undefined ? 'continue' : isOnVerb ? 'confirm' : 'cancel'),
     draw(canvas, { theme }) {
       const lines = wrap(text, Math.min(76, canvas.columns - 8));
       const inner = drawBox(canvas, theme, { title, rows: lines.length + 2, danger });
       for (const [y, line] of lines.entries()) inner.text(0, y, line, theme.attr('text'));
-      drawButtons(inner, lines.length + 1, ['Cancel', verb], isOnVerb ? 1 : 0, theme);
+      drawButtons(
+        inner,
+        lines.length + 1,
+        ['Cancel', verb],
+        isOnVerb === undefined ? -1 : Number(isOnVerb),
+        theme,
+      );
     },
     command: () => choice.command,
   };

@@ -233,13 +233,12 @@ describe('what cannot be undone', () => {
     ]);
   });
 
-  test('without anything to type, Cancel has the focus', () => {
+  test('without anything to type, the first Enter only moves to the button', () => {
     const driver = drivePage(
       deleteDialog([{ subject: { kind: 'instance', guid: 'web', index: 2 }, values: {} }]),
     );
-    expect(driver.screen()).toContain('[ Cancel ]');
-    expect(driver.press('enter')).toEqual([{ do: 'close' }]);
-    driver.press('right');
+    expect(driver.press('enter')).toEqual([]);
+    expect(driver.screen()).toContain('[ Stop ]');
     expect(driver.press('enter')).toMatchObject([
       { route: 'retireInstance', input: { params: { guid: 'web', index: 2 } } },
     ]);

@@ -59,6 +59,9 @@ function turnOf(state: State, event: PageEvent): Turn {
     case 'failed':
       // A plan that the operator did not wait for may still answer.
       return event.id === 'edit' ? editorEnded(state, event) : { page };
+    case 'mouse':
+      if (event.control === 'button 0') return openEditor(state);
+      return { page, effects: event.control === 'button 1' ? [{ do: 'close' }] : [] };
     case 'action':
     case 'key': {
       const name = event.kind === 'key' ? event.key.name : event.action;

@@ -147,11 +147,10 @@ test('an earlier definition is planned at once', () => {
   expect(driver.press('enter')).toMatchObject([{ route: 'startUpdate', input: { body: { to: 2 } } }]);
 });
 
-test('an update that goes on ends, and Cancel has the focus', () => {
+test('an update in progress is cancelled after confirmation', () => {
   const driver = drivePage(abortDialog('shop-api', rollout));
   expect(driver.screen()).toContain('Roll back to definition 3 of shop-api on test?');
-  expect(driver.press('enter')).toEqual([{ do: 'close' }]);
-  driver.press('right');
+  expect(driver.press('enter')).toEqual([]);
   expect(driver.press('enter')).toMatchObject([
     { route: 'steerUpdate', input: { params: { guid: 'shop-api', order: 'abort' } } },
   ]);

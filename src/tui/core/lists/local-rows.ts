@@ -52,7 +52,22 @@ export function arrange(
       const text = `${indent}${row.values[name]}${isFolded ? ` (+${own.length || ''})` : ''}`;
       return [{ ...row, values: { ...row.values, [name]: text } }, ...(isFolded ? [] : own)];
     });
-  return below(undefined, '', false);
+  const arranged = below(undefined, '', false);
+  return children.size > 1 ? withGuides(arranged) : arranged;
+}
+
+/** Adds tree lines to rows that are in display order. */
+function withGuides(rows: readonly Row[]): Row[] {
+  const lastChildren = new Map(rows.map((row) => [row.parent, row]));
+  const trunks = new Map<string, string>();
+
+  return rows.map((row) => {
+    if (row.parent === undefined) return row;
+    const trunk = trunks.get(row.parent) ?? '';
+    const isLast = lastChildren.get(row.parent) === row;
+    trunks.set(row.key, trunk + (isLast ? '  ' : '│ '));
+    return { ...row, guide: trunk + (isLast ? '└' : '├') };
+  });
 }
 
 /** In a tree the cursor goes to the name that a filter finds. Otherwise the next key would act on its parent. */

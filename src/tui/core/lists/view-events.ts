@@ -31,7 +31,7 @@ import {
   wentTo,
 } from './view-list.ts';
 import { markAction } from './view-marks.ts';
-import { sortAction } from './view-sort.ts';
+import { sortAction, sortedBy } from './view-sort.ts';
 import {
   allColumns,
   columnsOf,
@@ -147,12 +147,15 @@ const took = (state: ViewState, message: RowsMessage, context: PageContext): Vie
     ? { ...state, list: valuesCame(state.list, message, context.now), held: message }
     : arrived(state, message, context);
 
-/** A click puts the cursor on the row. A second click opens it. */
+/** A click puts the cursor on the row. A second click opens it. A click on a column title sorts by it. */
 function clicked(
   state: ViewState,
-  { mouse: { kind, y }, isDouble }: Extract<PageEvent, { kind: 'mouse' }>,
+  { mouse: { kind, y }, isDouble, control }: Extract<PageEvent, { kind: 'mouse' }>,
   context: PageContext,
 ): ViewStep {
+  const column = columnsOf(state, context).find(({ id }) => control === `sort ${id}`);
+  if (column && !state.spec.source?.isDrawing) return sortedBy(state, column, context);
+
   const { list } = state;
   const row = y - titleRows - state.above.length;
   if (kind !== 'press' || row < 0 || row >= rowsSeen(state, context) || list.top + row >= list.matched)

@@ -134,8 +134,8 @@ describe('filter', () => {
     expect(queryOf(app)?.filter).toBe('');
   });
   test('Escape clears the filter, then faults, then marks, then goes back', () => {
-    const app = drive('cells');
-    app.press('down', 'enter', 'ctrl-z', '/');
+    const app = drive('lrps');
+    app.press('enter', 'ctrl-z', '/');
     app.type('worker');
     app.press('enter', 'space', 'escape');
     expect([queryOf(app)?.filter, queryOf(app)?.faults]).toEqual(['', true]);
@@ -144,7 +144,7 @@ describe('filter', () => {
     app.press('escape');
     expect(place(app)).not.toContain('marked');
     app.press('escape');
-    expect(page(app)?.kind).toBe('cells');
+    expect(page(app)?.kind).toBe('lrps');
   });
 });
 
@@ -154,15 +154,15 @@ describe('going back', () => {
     app.press('down', 'down', 'space', 'enter', '[');
     expect(place(app)).toMatch(/^1 marked/);
     app.press('enter');
-    expect(page(app)?.title).toBe('instances on host-01');
+    expect(page(app)?.title).toBe('host host-01');
     app.press('[', ']');
-    expect(page(app)?.title).toBe('instances on host-01');
+    expect(page(app)?.title).toBe('host host-01');
   });
 });
 
 describe('what keys open', () => {
   test.each([
-    ['cells', 'enter', 'instances', 'instances on host-04'],
+    ['cells', 'enter', 'cell', 'host host-04'],
     ['cells', 'o', 'cell', undefined],
     ['lrps', 'enter', 'instances', 'instances of payments-worker'],
     ['lrps', 'I', 'edge', 'routes to payments-worker'],

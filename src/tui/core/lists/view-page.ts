@@ -154,13 +154,13 @@ function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void 
       skip: state.skip,
       count: list.matched,
       top: list.top,
-      at: list.at,
+      at: context.isBlurred ? -1 : list.at,
       rowAt: (place) => withoutDefinition(rowAt(list, place), context),
       isMarked: (key) => state.marks.has(key),
       severityOf(row: Row) {
         const severity = request ? severityOf(request.kind, row) : row.severity;
         // Nobody knows whether an old row is still well.
-        return old && severity === 'ok' ? undefined : severity;
+        return (old || context.connection?.state === 'lost') && severity === 'ok' ? undefined : severity;
       },
       reasonOf:
         request && ((row) => reasonOf(request.kind, row, now) || updateNote(request.kind, row, context)),

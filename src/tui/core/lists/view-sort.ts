@@ -58,7 +58,7 @@ function neighbour(state: ViewState, context: PageContext, step: number): ViewCo
  * Sorts by this column. The same column a second time turns the order round. Numbers begin with the largest, times with
  * the newest.
  */
-function sortedBy(state: ViewState, column: ViewColumn | undefined, context: PageContext): ViewStep {
+export function sortedBy(state: ViewState, column: ViewColumn | undefined, context: PageContext): ViewStep {
   if (column === undefined) return { state, effects: warn('this list has no such column') };
   const sort = sortOf(state);
   const isAgain = sort.column === column.id;

@@ -11,6 +11,8 @@ export interface LogLine {
   readonly source: string;
   readonly cell: string;
   readonly stream: 'stdout' | 'stderr' | 'note';
+  /** A note about the connection, which matters only briefly. */
+  readonly isNotice?: boolean;
   /** The text as the workload wrote it. Escape it before it reaches the terminal. */
   readonly text: string;
 }

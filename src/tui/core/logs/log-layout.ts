@@ -7,6 +7,7 @@ import { plainText } from '../../../base/core/log-text.ts';
 import type { ColourDepth } from '../consoles/panes-terminal.ts';
 import type { Attr, Canvas } from '../screen/frame.ts';
 import { type Glyph, glyphsOf, isPlain } from '../screen/text.ts';
+import type { Theme } from '../screen/theme.ts';
 import { coloured } from './log-colours.ts';
 import type { LogPattern } from './log-selection.ts';
 import { briefLine } from './structured.ts';
@@ -19,7 +20,7 @@ export interface LineLayout {
   /** Width of a row. */
   readonly columns: number;
   readonly wraps: boolean;
-  /** Lines in JSON or logfmt show only their level and message. */
+  /** Lines in JSON or logfmt are reformatted for reading. */
   readonly isBrief?: boolean;
 }
 
@@ -68,7 +69,7 @@ function rowsOf(glyphs: readonly Glyph[], columns: number): readonly (readonly [
 
 export interface LineStyle {
   readonly base: Attr;
-  readonly match: Attr;
+  readonly theme: Theme;
   readonly depth: ColourDepth;
   readonly pattern: LogPattern | undefined;
 }
@@ -108,9 +109,9 @@ function* cellsOf(text: string, style: LineStyle): Generator<Cell> {
   const ranges = style.pattern?.ranges(plainText(text)) ?? [];
   let range = 0;
   let at = 0;
-  for (const part of coloured(text, style.base, style.depth)) {
+  for (const part of coloured(text, style.base, style.depth, style.theme)) {
     for (const piece of piecesOf(part.text, at, ranges, range)) {
-      const attr = piece.found ? style.match : part.attr;
+      const attr = piece.found ? style.theme.attr('match') : part.attr;
       if (isPlain(piece.text)) for (const character of piece.text) yield { character, width: 1, attr };
       else for (const glyph of glyphsOf(piece.text)) yield { ...glyph, attr };
     }

@@ -8,6 +8,7 @@ import { type CompileLinear, expressionOf } from '../../../base/core/expression.
 import { plainText } from '../../../base/core/log-text.ts';
 import type { LogLine } from './log-buffer.ts';
 import { chunkIndex, firstLine, type LogBuffer, type LogChunk } from './log-buffer.ts';
+import { fieldExpression } from './structured.ts';
 
 /** Only this much of a line is searched. A line of megabytes must not block the screen. */
 const searchMaxLength = 16_384;
@@ -26,7 +27,7 @@ export interface LogPattern {
 /** Reads a pattern as expression.ts does. With `!` in front, it finds the lines that do not match. */
 export function patternOf(text: string, linear?: CompileLinear): LogPattern | undefined {
   const isInverse = text.startsWith('!');
-  const source = isInverse ? text.slice(1) : text;
+  const source = fieldExpression(isInverse ? text.slice(1) : text);
   if (source === '') return undefined;
   const expression = expressionOf(source, linear);
   return {

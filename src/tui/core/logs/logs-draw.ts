@@ -2,9 +2,10 @@
 
 import type { ColourDepth } from '../consoles/panes-terminal.ts';
 import type { DrawContext, Settings } from '../page.ts';
-import type { Attr, Canvas } from '../screen/frame.ts';
+import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';
-import type { Role, Theme } from '../screen/theme.ts';
+import type { Theme } from '../screen/theme.ts';
+import { roleOfName } from '../screen/theme.ts';
 import type { LogLine } from './log-buffer.ts';
 import { lineAt } from './log-buffer.ts';
 import { drawLogLine, heightOf } from './log-layout.ts';
@@ -63,7 +64,7 @@ function drawEntry(
     window.layout,
     from,
     isNote ? 0 : state.left,
-    { base, match: theme.attr('match'), depth: isNote ? 0 : colourDepthOf(theme), pattern: state.pattern },
+    { base, theme, depth: isNote ? 0 : colourDepthOf(theme), pattern: state.pattern },
   );
 }
 
@@ -79,22 +80,15 @@ function drawGutter(
     canvas.text(0, 0, timeText(entry.at, settings), theme.attr('dim'));
   if (width === 0 || entry.source === '') return;
   const x = gutterOf(state, canvas.columns) - width;
-  canvas.text(
-    x,
-    0,
-    clip(prefixText(entry.source, entry.cell), width - 3, theme.glyphs.more),
-    sourceAttr(entry.source, theme),
-  );
+  drawSource(canvas, x, clip(prefixText(entry.source, entry.cell), width - 3, theme.glyphs.more), theme);
   canvas.text(x + width - 2, 0, theme.glyphs.vertical, theme.attr('border'));
 }
 
-const sourceRoles: readonly Role[] = ['chart2', 'chart3'];
-
-/** An instance always has the same colour. */
-export function sourceAttr(source: string, theme: Theme): Attr {
-  let hash = 0;
-  for (let at = 0; at < source.length; at += 1) hash = (hash * 31 + source.charCodeAt(at)) >>> 0;
-  return theme.attr(sourceRoles[hash % sourceRoles.length] ?? 'text');
+/** Draws `web/0 h1` with the service in its colour. A label without a service, such as `/0`, gets its own colour. */
+export function drawSource(canvas: Canvas, x: number, label: string, theme: Theme): void {
+  const name = label.split('/')[0] || label;
+  const end = canvas.text(x, 0, name, theme.attr(roleOfName(name)));
+  canvas.text(end, 0, label.slice(name.length), theme.attr('dim'));
 }
 
 /** The time to the millisecond, in UTC or by this host's clock. */

@@ -254,7 +254,7 @@ test('marks and notes stay whatever is filtered; what is saved is whole and as i
 test('control characters are seen, colours are shown, tabs are spaces', () => {
   const world = new World().come([line(0, 'a\x1b[31mred\x1b[0m\x1b]52;c;x\x07\tend\x9b1m')]);
   expect(world.texts()[0]).toBe('ared^[]52;c;x^G        end·1m');
-  expect(world.frame().attrs[29]).toBe(attrOf({ fg: 1 }));
+  expect(world.frame().attrs[29]).toBe(attrOf(palettes.dark.bad));
   expect(world.filter('ared').texts()).toHaveLength(1);
 });
 

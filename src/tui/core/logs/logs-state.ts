@@ -126,8 +126,7 @@ export const gutterOf = (state: LogsState, columns: number): number =>
 
 export function windowOf(state: LogsState, { columns, rows }: Size): LogWindow {
   const { buffer, selection, wraps } = state;
-  // A filter also finds the other fields, so it shows them.
-  const isBrief = state.showsFields !== true && state.pattern === undefined;
+  const isBrief = state.showsFields !== true;
   return {
     buffer,
     selection,

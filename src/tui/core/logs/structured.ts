@@ -1,4 +1,4 @@
-/** Makes lines in JSON or logfmt readable: their level, their message, and their error. */
+/** Makes lines in JSON or logfmt readable: their level, message and error, followed by the other fields. */
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -43,19 +43,49 @@ function levelText(value: unknown): string {
   return `\x1b[${colour}m${word.padEnd(5)}\x1b[0m `;
 }
 
-/** `ERROR cannot pay: timeout (+3)`, where 3 fields are hidden. The time stands before each line anyway. */
+const faint = '\x1b[2m';
+
+const fieldText = (value: unknown): string =>
+  typeof value === 'string' && /^[^\s"\p{C}]+$/u.test(value) ? value : JSON.stringify(value);
+
+/** `ERROR cannot pay: timeout order=97`, with the other fields dimmed. Omits the time, which precedes every line. */
 export function briefLine(text: string): string {
   if (text.length > lineMaxLength) return text;
   const fields = text.startsWith('{') ? (parsed(text) as Fields | undefined) : logfmtFields(text);
   if (fields === undefined) return text;
-  const shown = Object.values(names).map((all) =>
-    all
-      .map((name) => fields[name])
-      .find((value): value is string | number => typeof value === 'string' || typeof value === 'number'),
+
+  const used = Object.values(names).map((all): string | undefined =>
+    all.find((name) => typeof fields[name] === 'string' || typeof fields[name] === 'number'),
   );
-  const [message, level, error] = shown;
+  const [message, level, error] = used.map((name) => name && (fields[name] as string | number));
   if (!message) return text;
-  const hidden = Object.keys(fields).length - shown.filter((value) => value !== undefined).length;
+
   const said = `${message}${error ? `: ${error}` : ''}`.trimEnd().replaceAll('\n', ' ');
-  return `${level === undefined ? '' : levelText(level)}${said}${hidden > 0 ? ` (+${hidden})` : ''}`;
+  const others = Object.keys(fields).filter((name) => !used.includes(name));
+  try {
+    const rest = others.map((name) => ` ${name}=${fieldText(fields[name])}`).join('');
+    return `${level === undefined ? '' : levelText(level)}${said}${rest && faint + rest}`;
+  } catch {
+    // JSON.stringify overflows the stack on deeply nested values.
+    return text;
+  }
+}
+
+/** The level and message of a structured line. Other lines are returned unchanged. */
+export function withoutFields(text: string): string {
+  const brief = briefLine(text);
+  return brief === text ? text : (brief.split(faint)[0] ?? '');
+}
+
+/**
+ * Extends a `key=value` or `key:value` filter to match that field in JSON and logfmt. The result is a regular
+ * expression, so hosts can also run it on stored logs.
+ */
+export function fieldExpression(filter: string): string {
+  const [, key, value = ''] = /^([a-z_@][\w.@-]{0,30})[:=]([\w./@-]{1,50})$/i.exec(filter) ?? [];
+  if (key === undefined) return filter;
+
+  const number =
+    key === 'level' ? Object.keys(numbered).find((level) => numbered[level] === value) : undefined;
+  return `${filter}|"${key}": ?"?${value}|\\b${key}="?${value}${number ? `|"level":${number}` : ''}`;
 }

@@ -98,6 +98,8 @@ function turnOf(state: State, event: PageEvent): Turn {
     if (event.action === 'escape') return { page: pageOf(state), effects: [{ do: 'back' }] };
     return { page: pageOf(after(state, event.action)) };
   }
+  const span = event.kind === 'mouse' ? spans.findIndex(({ name }) => name === event.control) : -1;
+  if (span >= 0 && span !== state.span) return { page: pageOf(withSpan(state, span)) };
   if (event.kind !== 'data' || event.want !== spanIn(state).name) return { page: pageOf(state) };
   const { data } = event;
   if (data.kind === 'broken') return { page: pageOf({ ...state, error: data.error }) };
@@ -109,10 +111,18 @@ function turnOf(state: State, event: PageEvent): Turn {
   };
 }
 
+const withSpan = ({ subject, columns, moment }: State, span: number): State => ({
+  subject,
+  columns,
+  moment,
+  at: moment,
+  span,
+  charts: [],
+});
+
 function after(state: State, action: ActionId): State {
-  const { subject, span, columns, history, moment } = state;
-  if (action === 'metricSpan')
-    return { subject, columns, moment, at: moment, span: (span + 1) % spans.length, charts: [] };
+  const { span, history, moment } = state;
+  if (action === 'metricSpan') return withSpan(state, (span + 1) % spans.length);
   if (action === 'bottom' || history === undefined) return { ...state, at: moment };
   const moves: Partial<Record<ActionId, number>> = {
     left: -1,
@@ -167,7 +177,8 @@ function draw(state: State, canvas: Canvas, context: DrawContext): void {
   let x = 1;
   for (const [span, { name }] of spans.entries()) {
     const isShown = span === state.span;
-    x = canvas.text(x, 0, isShown ? `[${name}]` : ` ${name} `, theme.attr(isShown ? 'strong' : 'dim'));
+    canvas.link(x, x + name.length + 2, 0, { control: name });
+    x = canvas.text(x, 0, isShown ? `[${name}]` : ` ${name} `, theme.attr(isShown ? 'tab' : 'dim'));
   }
   const body = canvas.within({ x: 1, y: 1, columns: canvas.columns - 1, rows: canvas.rows - 1 });
   if (history === undefined || charts.length === 0) {

@@ -1,5 +1,6 @@
 /** The problems by cause: each with what it broke, and a row for each way out. */
 
+import { fixCost } from '../../../api/status/fix-costs.ts';
 import { kindOfCode } from '../../../api/status/problem-codes.ts';
 import {
   groupsOfHost,
@@ -19,9 +20,10 @@ import { withLocalTimes } from '../details/lines.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { commandQuestion } from '../dialogs/question.ts';
 import { rowsOf } from '../facts.ts';
-import { asks, copies, opens } from '../keys.ts';
+import { asks, copies } from '../keys.ts';
 import { reasonOf } from '../lists/view-state.ts';
 import { type Keys, type Page, type PageContext, poll, type Row, viewWant } from '../page.ts';
+import type { PageFactories } from '../pages.ts';
 import { rowsPage } from '../rows-page.ts';
 import { problemText, type Subject } from '../subject.ts';
 import { localColumn } from '../table.ts';
@@ -31,7 +33,7 @@ import { waitingText } from '../waiting.ts';
 
 const columns = [
   localColumn('what', 'PROBLEMS AND FIXES', 1, [44, 200]),
-  localColumn('loses', 'LOSES', 1, [7, 60]),
+  localColumn('cost', 'COST', 1, [7, 60]),
 ];
 
 /** The ways out must stay in sight. The pane of the next row has the other effects. */
@@ -48,11 +50,11 @@ function subjectOf({ code, subject, count }: Problem): Subject | undefined {
 function problemRow(problem: Problem, parent: string | undefined, context: PageContext): Row {
   const { code, subject: name, short, text, hint, since, severity } = problem;
   const subject = subjectOf(problem);
-  const age = since === undefined || parent ? '' : `, for ${roughSpan(context.now - since)}`;
+  const age = since === undefined || parent ? '' : ` (${roughSpan(context.now - since)} ago)`;
   return {
     key: `${parent ?? ''}${problemKey(problem)}`,
     parent,
-    values: { what: short + age, loses: '' },
+    values: { what: short + age, cost: '' },
     severity: severity === 'error' ? 'bad' : 'warn',
     thing: subject && thingOf(subject, code === 'cell.lost' ? { state: 'lost' } : {}),
     details: () => [
@@ -70,27 +72,29 @@ function problemRow(problem: Problem, parent: string | undefined, context: PageC
 }
 
 /** A command that the server names runs only after the operator has seen it. */
-function planOf({ text, loses }: Way, command: readonly string[]): Page {
-  const [noun, verb, name = ''] = command;
+function planOf(way: Way, command: readonly string[], pages: PageFactories): Page {
+  const [noun, verb = '', name = ''] = command;
   if (noun === 'volume' && verb === 'takeover' && command.length === 3)
     return takeoverDialog(volumeIdOf(name));
+  if (noun === 'rollback' && /^\d+$/.test(name) && command.length === 3)
+    return pages.rollbackDialog(verb, Number(name));
+
+  const cost = { text: `Cost: ${fixCost(way) ?? 'unknown'}`, role: way.loses ? 'bad' : 'text' } as const;
   return commandQuestion(command, {
     title: 'Apply this fix',
     verb: 'Apply',
-    ...(loses !== undefined && { danger: true }),
-    parts: {
-      changes: [...say(text), { text: `You lose ${loses ?? 'nothing'}`, role: loses ? 'bad' : 'text' }],
-    },
+    ...(way.loses !== undefined && { danger: true }),
+    parts: { changes: [...say(way.text), cost] },
   });
 }
 
-function wayKeys(way: Way): Keys {
+function wayKeys(way: Way, pages: PageFactories): Keys {
   const { command, onlyReads } = way;
   if (command === undefined) return { enter: 'manual step: see below' };
   const line = commandText(command);
-  if (onlyReads && command[0] === 'why')
+  if (onlyReads && /^skep (why|host show) /.test(line))
     return { enter: () => [{ do: 'command', line }], copy: copies(line) };
-  const plan = asks(() => planOf(way, command));
+  const plan = asks(() => planOf(way, command, pages));
   return {
     enter: onlyReads ? plan : () => [{ do: 'action', action: 'takeWay' }],
     takeWay: plan,
@@ -98,32 +102,35 @@ function wayKeys(way: Way): Keys {
   };
 }
 
-function groupRows({ cause, effects, severity, ways }: ProblemGroup, context: PageContext): Row[] {
-  const head = problemRow({ ...cause, severity }, undefined, context);
+function groupRows(
+  { cause, title, effects, severity, ways }: ProblemGroup,
+  context: PageContext,
+  pages: PageFactories,
+): Row[] {
+  const head = problemRow({ ...cause, severity, short: title }, undefined, context);
   const parent = head.key;
   const rest = effects.slice(effectsShown);
   const more: Row = {
     key: `${parent} more`,
     parent,
-    values: { what: `and ${rest.length} more`, loses: '' },
+    values: { what: `and ${rest.length} more`, cost: '' },
     details: () => [{ text: rest.map(({ short }) => short).join('; ') }],
   };
   const wayRows = ways.map((given, at): Row => {
     const way = { ...given, text: withLocalTimes(given.text, context) };
     const command = way.command && commandText(way.command);
-    const loses = way.loses ?? 'nothing';
+    const cost = fixCost(way);
     return {
       // The text may have an age, and the cursor must not slip to another way.
       key: `${parent} ${command ?? at}`,
       parent,
-      // Nobody knows what a mere hint loses.
       values: {
         what: `${at === 0 ? 'try' : ' or'}: ${way.text}`,
-        loses: (cause.ways ?? command) ? loses : null,
+        cost: cost ?? (command ? 'unknown' : 'manual step'),
         command: command ?? null,
       },
-      details: () => say(way.text, way.loses ? `You lose ${loses}.` : '', command ?? ''),
-      keys: wayKeys(way),
+      details: () => say(way.text, cost ? `Cost: ${cost}` : '', command ?? ''),
+      keys: wayKeys(way, pages),
     };
   });
   return [
@@ -156,7 +163,7 @@ const groupsOf = ({ problemList, problems }: Status): ProblemGroup[] =>
 
 const statusWant = poll('status', 'status', {}, 2_000);
 
-export const problemsPage = (): Page =>
+export const problemsPage = (pages: PageFactories): Page =>
   rowsPage<Status>({
     ...common,
     crumb: 'problems',
@@ -164,7 +171,7 @@ export const problemsPage = (): Page =>
     want: statusWant,
     content: (status, context) => ({
       columns,
-      rows: groupsOf(status).flatMap((group) => groupRows(group, context)),
+      rows: groupsOf(status).flatMap((group) => groupRows(group, context, pages)),
       none: 'No problems detected.',
     }),
   });
@@ -173,11 +180,11 @@ export const problemsCommand: Command = {
   names: ['problems'],
   takes: '',
   help: actions.problems.help,
-  run: opens(problemsPage),
+  run: ({ pages }) => [{ do: 'open', page: problemsPage(pages) }],
 };
 
 /** @param refusal what the server said when it was asked for the cell */
-const awayPage = (id: string, refusal: string): Page =>
+const awayPage = (id: string, refusal: string, pages: PageFactories): Page =>
   rowsPage<Status>({
     ...common,
     crumb: `cell(${id})`,
@@ -192,7 +199,7 @@ const awayPage = (id: string, refusal: string): Page =>
       return {
         above: state ? [{ text: state, role: 'strong' }] : [],
         columns,
-        rows: groupsOfHost(groupsOf(status), id).flatMap((group) => groupRows(group, context)),
+        rows: groupsOfHost(groupsOf(status), id).flatMap((group) => groupRows(group, context, pages)),
         none: row
           ? 'This resource is not causing any problems.'
           : 'row' in context.facts.answers
@@ -204,7 +211,7 @@ const awayPage = (id: string, refusal: string): Page =>
   });
 
 /** A host that is away answers no questions. While it is, a page about it shows what it broke and the ways out. */
-export function orAway(subject: Subject, present: Page, away?: Page): Page {
+export function orAway(pages: PageFactories, subject: Subject, present: Page, away?: Page): Page {
   if (subject.kind !== 'cell') return present;
   const own = present.wants.filter(({ id }) => id === 'cell');
   return {
@@ -212,10 +219,12 @@ export function orAway(subject: Subject, present: Page, away?: Page): Page {
     on(event, context) {
       const data = event.kind === 'data' && event.want === 'cell' ? event.data : undefined;
       if (data?.kind === 'broken' && (away || data.error.code === 'ResourceNotFound'))
-        return { page: orAway(subject, present, away ?? awayPage(subject.id, problemText(data.error))) };
+        return {
+          page: orAway(pages, subject, present, away ?? awayPage(subject.id, problemText(data.error), pages)),
+        };
       const isAway = away !== undefined && data === undefined;
       const { page, effects } = (isAway ? away : present).on(event, context);
-      return { page: isAway ? orAway(subject, present, page) : orAway(subject, page), effects };
+      return { page: isAway ? orAway(pages, subject, present, page) : orAway(pages, subject, page), effects };
     },
   };
 }

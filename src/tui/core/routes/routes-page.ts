@@ -17,6 +17,7 @@ import { localColumn } from '../table.ts';
 import { routeThing } from '../things/thing.ts';
 import { addRouteDialog } from './route-dialogs.ts';
 import { routesWant } from './route-page.ts';
+import { trafficSeverity } from './traffic.ts';
 
 const figure = (id: string, title: string, priority: number): ViewColumn => ({
   ...localColumn(id, title, priority, [5, 6], 'count'),
@@ -64,7 +65,7 @@ export function routeRow(route: RouteView): Row {
   const { name, traffic, certificate } = route;
   const whole = (value: number | undefined): number | null => (value === undefined ? null : Math.ceil(value));
   const problem = routeProblemText(route);
-  const needsLook = Boolean(traffic?.errorRate) || certificate?.state === 'expiring';
+  const needsLook = certificate?.state === 'expiring';
   const values = {
     route: name,
     to: targetsText(route),
@@ -75,6 +76,7 @@ export function routeRow(route: RouteView): Row {
     open: whole(traffic?.open),
     why: problem ?? certificateCell(route),
   };
-  const severity = problem === undefined ? (needsLook ? 'warn' : undefined) : 'bad';
+  const severity =
+    problem === undefined ? (trafficSeverity(traffic) ?? (needsLook ? 'warn' : undefined)) : 'bad';
   return { key: name, values, severity, thing: routeThing(route) };
 }

@@ -103,3 +103,15 @@ export function linear(value: number): number {
   const part = value / 255;
   return part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4;
 }
+
+export type Background = 'dark' | 'light';
+
+const backgroundOf = (colour: Rgb): Background =>
+  contrastOf(colour, [0, 0, 0]) > contrastOf(colour, [255, 255, 255]) ? 'light' : 'dark';
+
+/** Parses a terminal's reply to OSC 11, such as `11;rgb:ffff/ffff/dddd`. */
+export function reportedBackground(reply: string): Background | undefined {
+  const [, red, green, blue] = /^11;rgba?:([\da-f]{1,4})\/([\da-f]{1,4})\/([\da-f]{1,4})/i.exec(reply) ?? [];
+  const scale = (hex: string): number => (255 * Number.parseInt(hex, 16)) / (16 ** hex.length - 1);
+  return red && green && blue ? backgroundOf([scale(red), scale(green), scale(blue)]) : undefined;
+}

@@ -38,12 +38,24 @@ export interface Rect {
   readonly rows: number;
 }
 
+/** What a click does: press a key, run a `:` command, or tell the page which of its controls was hit. */
+export type Click = { readonly key: string } | { readonly command: string } | { readonly control: string };
+
+interface Link {
+  readonly from: number;
+  readonly to: number;
+  readonly y: number;
+  readonly click: Click;
+}
+
 export interface Frame {
   readonly columns: number;
   readonly rows: number;
   /** One entry for each cell, row by row. The second cell of a wide character has ''. */
   readonly characters: string[];
   readonly attrs: Int32Array;
+  /** The clickable spans. Later ones cover earlier ones. */
+  readonly links: Link[];
   /** Where to show the terminal's cursor. Absent: it is hidden. */
   cursor?: { readonly x: number; readonly y: number };
 }
@@ -62,6 +74,7 @@ export function createFrame(columns: number, rows: number): Frame {
     rows,
     characters: blanks(columns * rows),
     attrs: new Int32Array(columns * rows).fill(plainAttr),
+    links: [],
   };
 }
 
@@ -78,6 +91,8 @@ export interface Canvas {
   restyle(rect: Rect, change: (attr: Attr) => Attr): void;
   /** A canvas for a part of this one. What is outside of this canvas is cut off. */
   within(rect: Rect): Canvas;
+  /** Makes the cells from `from` up to, but not including, `to` clickable. */
+  link(from: number, to: number, y: number, click: Click): void;
   /** Puts the terminal's cursor there. */
   cursor(x: number, y: number): void;
 }
@@ -144,6 +159,10 @@ function clippedCanvas(frame: Frame, area: Rect): Canvas {
         columns: Math.max(0, Math.min(rect.columns, columns - x)),
         rows: Math.max(0, Math.min(rect.rows, rows - y)),
       });
+    },
+    link(from, to, y, click) {
+      if (inside(from, y))
+        frame.links.push({ from: area.x + from, to: area.x + Math.min(to, columns), y: area.y + y, click });
     },
     cursor(x, y) {
       if (inside(x, y)) frame.cursor = { x: area.x + x, y: area.y + y };

@@ -37,19 +37,25 @@ const pasteEnd = '\x1b[201~';
 
 type State = 'ground' | 'escape' | 'csi' | 'ss3' | 'linux' | 'mouse' | 'string' | 'stringEscape' | 'paste';
 
-/** @param onCursor gets the column when the terminal reports the position of its cursor */
-export const createInputParser = (onCursor: (column: number) => void = () => undefined): InputParser =>
-  new Parser(onCursor);
+/**
+ * @param onCursor gets the column when the terminal reports the position of its cursor
+ * @param onReply gets the start of any string that the terminal replies with
+ */
+export const createInputParser = (
+  onCursor: (column: number) => void = () => undefined,
+  onReply?: (text: string) => void,
+): InputParser => new Parser(onCursor, onReply);
 
 class Parser implements InputParser {
   readonly #onCursor: (column: number) => void;
+  readonly #onReply: ((text: string) => void) | undefined;
   #state: State = 'ground';
   /** The characters since ESC. For a string, only its first two. */
   #sequence = '';
   /** rxvt sends Alt with an arrow key as ESC followed by the sequence of the arrow. */
   #alt = false;
   #toSkip = 0;
-  #swallowed = 0;
+  #reply = '';
   #paste = '';
   #events: InputEvent[] = [];
   readonly #steps: Readonly<Record<Exclude<State, 'paste'>, (character: string) => void>> = {
@@ -70,8 +76,9 @@ class Parser implements InputParser {
     },
   };
 
-  constructor(onCursor: (column: number) => void) {
+  constructor(onCursor: (column: number) => void, onReply?: (text: string) => void) {
     this.#onCursor = onCursor;
+    this.#onReply = onReply;
   }
 
   push(text: string): readonly InputEvent[] {
@@ -96,7 +103,7 @@ class Parser implements InputParser {
       if (this.#alt) this.#emitEscape();
       this.#emitEscape();
       this.#ground();
-    } else if (this.#sequence.length === 2 && this.#swallowed === 0 && this.#state !== 'mouse') {
+    } else if (this.#sequence.length === 2 && this.#reply === '' && this.#state !== 'mouse') {
       this.#emitIntroducer();
     } else {
       this.#drop();
@@ -130,7 +137,7 @@ class Parser implements InputParser {
       if (next === 'string' && this.#alt) this.#emitEscape();
       this.#state = next;
       this.#sequence += character;
-      this.#swallowed = 0;
+      this.#reply = '';
       return;
     }
     this.#emitAlt(character);
@@ -190,13 +197,14 @@ class Parser implements InputParser {
   }
 
   #inString(character: string): void {
-    if (this.#swallowed === 0 && !(replyStarts[this.#sequence[1] ?? ''] ?? '').includes(character)) {
+    if (this.#reply === '' && !(replyStarts[this.#sequence[1] ?? ''] ?? '').includes(character)) {
       // No reply begins like this. Somebody typed Escape and two letters. Otherwise, all that is typed next would be
       // dropped as a reply.
       this.#emitIntroducer();
       return this.#inGround(character);
     }
-    this.#swallowed += 1;
+    if (this.#reply.length < sequenceMaxLength) this.#reply += character;
+    if (character === '\x1b' || character === '\x07') this.#onReply?.(this.#reply);
     if (character === '\x1b') this.#state = 'stringEscape';
     else if (character === '\x07' || character === '\x18' || character === '\x1a') this.#ground();
   }

@@ -61,3 +61,11 @@ export function controlByteOf(key: string): number | undefined {
 
 /** The form for text and documentation: `Ctrl-D`. */
 export const keyTitle = (key: string): string => keyName(key).replace(/^\^(.)$/, 'Ctrl-$1');
+
+/** The reverse of `keyName`. For a pair such as `Left/Right`, returns the first key. */
+export function keyFromLabel(label: string): string {
+  if (label.length === 1) return label;
+  const [, modifier = '', rest = ''] = /^(\^|\w+-)?(.[^/ ]*)/.exec(label) ?? [];
+  const key = Object.keys(names).find((name) => names[name] === rest) ?? rest;
+  return `${modifier === '^' ? 'ctrl-' : modifier}${key}`.toLowerCase();
+}

@@ -37,13 +37,13 @@ describe('on a list', () => {
     click(app, 5, lineWith(app, 'host-04'));
     expect(row(app)).toBe('host-04');
     click(app, 5, lineWith(app, 'host-04'));
-    expect(app.model.stack.at(-1)?.page.title).toBe('instances on host-04');
+    expect(app.model.stack.at(-1)?.page.title).toBe('host host-04');
   });
 
   test('a click on nothing does nothing', () => {
     const app = open();
     const first = row(app);
-    for (const y of [1, 2, 3, 36]) click(app, 90, y);
+    for (const y of [2, 3, 30]) click(app, 90, y);
     expect([row(app), app.model.stack.length, app.model.dialogs.length]).toEqual([first, 1, 0]);
   });
 

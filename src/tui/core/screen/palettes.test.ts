@@ -126,3 +126,22 @@ test('colours are reduced to what looks most like them', () => {
   expect([203, 114, 75, 231, 16].map((colour) => nearestColour(colour, 16))).toEqual([9, 2, 12, 15, 0]);
   expect(nearestColour(12, 8)).toBe(4);
 });
+
+test('the automatic theme follows the background', () => {
+  for (const colours of [16, 256] as const)
+    for (const background of ['dark', 'light'] as const)
+      expect(paletteOf('auto', colours, background)).toBe(paletteOf(background, colours));
+  expect(paletteOf('dark', 256, 'light')).toBe(paletteOf('dark', 256));
+});
+
+// No colour reaches 4.5 on both: the best possible is 4.08.
+test.each(['dark', 'light'] as const)(
+  'on an undetected %s background, text has a contrast of at least 3.5',
+  (name) => {
+    const poor = textRoles.filter((role) => {
+      const { text, ground } = seen(paletteOf('auto', 256)[role], name);
+      return contrastOf(text, ground) < 3.5;
+    });
+    expect(poor).toEqual([]);
+  },
+);

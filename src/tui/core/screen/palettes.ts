@@ -1,18 +1,23 @@
 /**
- * The themes, as palette numbers, because blessed matches hexadecimal colours badly. Red is broken, and yellow needs a
- * look. Nearly everything else has the terminal's own colours, because blue and grey text is unreadable on many
- * terminals. Each theme exists for 256 colours and for 8; `mono` needs none.
+ * The themes, as palette numbers, because blessed matches hexadecimal colours badly. Red and yellow are reserved for
+ * errors and warnings. Each theme exists for 256 colours and for 8; `mono` needs none.
  */
 
+import type { Background } from './colour.ts';
 import type { Style } from './frame.ts';
 import type { Palette, Role } from './theme.ts';
 
 export const themeNames = ['dark', 'light', 'high-contrast', 'deuteranopia', 'tritanopia', 'mono'] as const;
 export type ThemeName = (typeof themeNames)[number];
 
+/** The values of `--theme` and `:theme`. `auto` follows the terminal's background. */
+export const themeChoices = ['auto', ...themeNames] as const;
+
 /** Chooses the theme. Without colours it is `mono`, and for an unknown name it is `dark`. */
-export function paletteOf(name: string, colours: 0 | 8 | 16 | 256): Palette {
-  const theme = themeNames.find((each) => each === name) ?? 'dark';
+export function paletteOf(name: string, colours: 0 | 8 | 16 | 256, background?: Background): Palette {
+  if (name === 'auto' && background === undefined && colours === 256) return neutral;
+
+  const theme = themeNames.find((each) => each === (name === 'auto' ? background : name)) ?? 'dark';
   if (colours === 0 || theme === 'mono') return mono;
   return (colours === 256 ? rich : poor)[theme];
 }
@@ -32,10 +37,16 @@ interface Accents {
   readonly danger: Style;
 }
 
+/** Repeats the styles if there are fewer than roles. */
+function nameStyles(styles: readonly Style[]) {
+  const at = (index: number): Style => styles[index % styles.length] ?? {};
+  return { name1: at(0), name2: at(1), name3: at(2), name4: at(3), name5: at(4), name6: at(5), name7: at(6) };
+}
+
 const bold: Style = { bold: true };
 const reversed: Style = { inverse: true };
 
-/** Styles that are the same in every theme. */
+/** Styles that need no colour. */
 const plain = {
   text: {},
   dim: {},
@@ -56,6 +67,8 @@ const plain = {
   badge: { inverse: true, bold: true },
   chart1: {},
   chart4: bold,
+  tab: bold,
+  ...nameStyles([]),
 } as const satisfies Partial<Record<Role, Style>>;
 
 const paletteWith = ({ ok, warn, bad, key, marked, one, other, danger }: Accents): Palette => ({
@@ -71,6 +84,7 @@ const paletteWith = ({ ok, warn, bad, key, marked, one, other, danger }: Accents
   badgeDanger: danger,
   chart2: one,
   chart3: other,
+  ...nameStyles([one, other]),
 });
 
 /** @param colours for: works, needs a look, is broken, one thing, another thing, and the ground of `danger` */
@@ -90,15 +104,62 @@ const accents = (
 
 type Coloured = Exclude<ThemeName, 'mono'>;
 
+/** The greys and extra hues that 256 colours allow. */
+interface Shades {
+  readonly dim: number;
+  readonly border: number;
+  readonly selection: Style;
+  readonly charts: readonly [number, number];
+  readonly names: readonly number[];
+}
+
+const onDark: Shades = {
+  dim: 246,
+  border: 240,
+  selection: { fg: 231, bg: 24 },
+  charts: [75, 147],
+  names: [75, 213, 79, 141, 180, 117, 150],
+};
+const onLight: Shades = {
+  dim: 242,
+  border: 249,
+  selection: { fg: 16, bg: 153 },
+  charts: [26, 61],
+  names: [26, 126, 23, 92, 95, 24, 58],
+};
+
+const shaded = (base: Accents, { dim, border, selection, charts, names }: Shades): Palette => ({
+  ...paletteWith(base),
+  ...nameStyles(names.map((fg) => ({ fg }))),
+  dim: { fg: dim },
+  hint: { fg: dim },
+  header: { fg: dim, bold: true },
+  border: { fg: border },
+  cursorRow: { ...selection, bold: true },
+  buttonFocused: { ...selection, bold: true },
+  tab: base.key,
+  chart1: { fg: charts[0] },
+  chart4: { fg: charts[1] },
+});
+
 const rich: Readonly<Record<Coloured, Palette>> = {
-  dark: paletteWith(accents([114, 221, 203, 116, 213, 124], 231)),
-  light: paletteWith(accents([28, 94, 124, 23, 90, 124], 231)),
+  dark: shaded(accents([114, 221, 203, 116, 176, 124], 231), onDark),
+  light: shaded(accents([28, 130, 160, 23, 90, 124], 231), onLight),
   'high-contrast': paletteWith(accents([46, 226, 210, 51, 219, 88], 231)),
   // For people who cannot tell red from green: blue is good and orange is bad, in the colours of Okabe and Ito.
-  deuteranopia: paletteWith(accents([75, 228, 208, 117, 219, 124], 231)),
+  deuteranopia: shaded(accents([75, 228, 208, 117, 219, 124], 231), onDark),
   // For people who cannot tell blue from green, or yellow from white: cyan is good, and yellow is dark.
-  tritanopia: paletteWith(accents([44, 178, 203, 80, 211, 124], 231)),
+  tritanopia: shaded(accents([44, 178, 203, 80, 211, 124], 231), onDark),
 };
+
+/** Mid-tones for a terminal that does not report its background. They are legible on both dark and light. */
+const neutral = shaded(accents([29, 166, 196, 31, 133, 124], 231), {
+  dim: 244,
+  border: 244,
+  selection: onDark.selection,
+  charts: [32, 99],
+  names: [32, 133, 30, 99, 132, 67, 64],
+});
 
 const poor: Readonly<Record<Coloured, Palette>> = {
   dark: paletteWith(accents([2, 3, 1, 6, 5, 1], 7)),

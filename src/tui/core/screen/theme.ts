@@ -5,6 +5,8 @@
 import type { Severity } from '../../../api/views/view-columns.ts';
 import { type Attr, attrOf, type Style } from './frame.ts';
 
+const nameRoles = ['name1', 'name2', 'name3', 'name4', 'name5', 'name6', 'name7'] as const;
+
 export const roles = [
   'text',
   'dim',
@@ -43,8 +45,20 @@ export const roles = [
   'chart2',
   'chart3',
   'chart4',
+  /** The open tab, or the panel that has the focus. */
+  'tab',
+  ...nameRoles,
 ] as const;
 export type Role = (typeof roles)[number];
+
+/** Gives a name the same colour on every page and in every session. */
+export function roleOfName(name: string): Role {
+  let hash = 0;
+  // The application prefix is skipped, so that `web` and `shop_web` match.
+  for (let at = name.lastIndexOf('_') + 1; at < name.length; at += 1)
+    hash = (hash * 40 + name.charCodeAt(at)) % 65_521;
+  return nameRoles[hash % nameRoles.length] ?? 'text';
+}
 
 export type Palette = Readonly<Record<Role, Style>>;
 
@@ -67,6 +81,8 @@ export interface Glyphs {
   readonly levels: readonly string[];
   readonly full: string;
   readonly empty: string;
+  /** A full, a half-full and an empty cell of a meter. */
+  readonly meter: readonly [string, string, string];
   readonly severity: Readonly<Record<Severity, string>>;
 }
 
@@ -93,6 +109,7 @@ export const unicodeGlyphs: Glyphs = {
   levels: [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'],
   full: '█',
   empty: '░',
+  meter: ['━', '╸', '─'],
   severity: { ok: '✓', warn: '!', bad: '✗', idle: '-' },
 };
 
@@ -112,6 +129,7 @@ export const asciiGlyphs: Glyphs = {
   levels: [' ', '.', ':', '-', '=', '+', '*', '#', '@'],
   full: '#',
   empty: '.',
+  meter: ['|', ':', '.'],
   severity: { ok: '+', warn: '!', bad: 'x', idle: '-' },
 };
 

@@ -2,7 +2,7 @@
 import { type ActionId, actions } from '../actions.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
-import { keyName } from '../screen/key.ts';
+import { keyFromLabel, keyName } from '../screen/key.ts';
 import { clip, widthOf } from '../screen/text.ts';
 
 interface Bar {
@@ -12,15 +12,16 @@ interface Bar {
   /** The column where the line between left and right crosses this one. */
   readonly wall: number | undefined;
   readonly context: DrawContext;
+  readonly hints?: typeof paneHints;
 }
 
-const hints: readonly (readonly [ActionId, string])[] = [
+const paneHints: readonly (readonly [ActionId, string])[] = [
   ['paneNext', 'next'],
   ['setTime', 'time'],
   ['paneHide', 'hide'],
 ];
 
-export function drawBar(canvas: Canvas, { name, views, view, wall, context }: Bar): void {
+export function drawBar(canvas: Canvas, { name, views, view, wall, context, hints }: Bar): void {
   const { theme, keysOf = (action) => actions[action].keys } = context;
   const { horizontal, more, unicode } = theme.glyphs;
   canvas.fill({ x: 0, y: 0, columns: canvas.columns, rows: 1 }, horizontal, theme.attr('border'));
@@ -33,12 +34,14 @@ export function drawBar(canvas: Canvas, { name, views, view, wall, context }: Ba
   for (const [at, each] of views.entries()) {
     if (at > 0) x = canvas.text(x, 0, '  ', theme.attr('text'));
     const isOpen = each === view;
-    x = canvas.text(x, 0, isOpen ? `[${each}]` : each, theme.attr(isOpen ? 'strong' : 'text'));
+    const label = isOpen ? `[${each}]` : each;
+    canvas.link(x, x + label.length, 0, { control: `tab ${each}` });
+    x = canvas.text(x, 0, label, theme.attr(isOpen ? 'tab' : 'dim'));
   }
   x = canvas.text(x, 0, ' ', theme.attr('text'));
-  const shown = hints.flatMap(([action, does]) => {
+  const shown = (hints ?? paneHints).flatMap(([action, does]) => {
     const [key] = keysOf(action);
-    return key === undefined || (views.length < 2 && action !== 'paneHide')
+    return key === undefined || (!hints && views.length < 2 && action !== 'paneHide')
       ? []
       : [{ key: keyName(key), does }];
   });
@@ -48,6 +51,7 @@ export function drawBar(canvas: Canvas, { name, views, view, wall, context }: Ba
   let from = canvas.columns - width() - 2;
   for (const { key, does } of shown) {
     from = canvas.text(from, 0, ' ', theme.attr('text'));
+    canvas.link(from, from + widthOf(key) + 1 + does.length, 0, { key: keyFromLabel(key) });
     from = canvas.text(from, 0, key, theme.attr('key'));
     from = canvas.text(from, 0, ` ${does} `, theme.attr('hint'));
   }

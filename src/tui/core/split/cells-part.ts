@@ -4,18 +4,14 @@ import { rowsOf } from '../facts.ts';
 import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
 import { type DrawContext, viewWant } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
+import { drawMeter } from '../screen/meter.ts';
 import { clip, fit, widthOf } from '../screen/text.ts';
-import type { Role } from '../screen/theme.ts';
-import { barText } from '../table.ts';
 import type { Part } from './part.ts';
 
 /** More than fit on the largest screen. */
 const count = 40;
 const nameMax = 20;
 const barMax = 10;
-/** From this percentage on, a disk is too full. */
-const diskWarn = 85;
-const diskBad = 95;
 
 export const cellsPart: Part = {
   wants: [viewWant('cells', { kind: 'cells', sort: byHealth }, count)],
@@ -30,27 +26,29 @@ const bars = [
 
 interface Widths {
   readonly name: number;
+  /** Includes the gap after it. 0 if all hosts are in one zone. */
   readonly zone: number;
   readonly bar: number;
 }
 
-/** The fixed columns: ` ✓ `, `] 98%  ` behind each bar, and the number at the end. */
+/** The fixed columns: ` ✓ `, `  98%  ` behind each bar, and the number at the end. */
 const signColumns = 3;
-const percentColumns = 8;
+const percentColumns = 7;
 const runsColumns = 5;
 
 function widthsOf(columns: number, rows: readonly ViewRow[]): Widths {
   const widest = (id: string): number =>
     Math.min(nameMax, Math.max(4, ...rows.map(({ values }) => widthOf(String(values[id] ?? '')))));
-  const [name, zone] = [widest('cell'), widest('zone')];
-  const rest = columns - signColumns - name - 2 - zone - 2 - bars.length * percentColumns - runsColumns;
+  const name = widest('cell');
+  const zone = new Set(rows.map(({ values }) => values['zone'])).size > 1 ? widest('zone') + 2 : 0;
+  const rest = columns - signColumns - name - 2 - zone - bars.length * percentColumns - runsColumns;
   return { name, zone, bar: Math.max(0, Math.min(barMax, Math.floor(rest / bars.length))) };
 }
 
 function drawCells(canvas: Canvas, rows: readonly ViewRow[], context: DrawContext): number {
   const { theme } = context;
   const widths = widthsOf(canvas.columns, rows);
-  const titles = [fit('CELL', widths.name), fit('ZONE', widths.zone)];
+  const titles = [fit('CELL', widths.name), ...(widths.zone > 0 ? [fit('ZONE', widths.zone - 2)] : [])];
   const barTitles = bars.map(([title]) => fit(title, widths.bar + percentColumns - 2));
   canvas.text(signColumns, 0, [...titles, ...barTitles].join('  '), theme.attr('header'));
   canvas.text(canvas.columns - runsColumns, 0, 'RUNS', theme.attr('header'));
@@ -68,16 +66,18 @@ function drawCell(canvas: Canvas, row: ViewRow, widths: Widths, context: DrawCon
   const { values } = row;
   const severity = severityOf('cells', row) ?? 'idle';
   const { more } = theme.glyphs;
-  canvas.text(1, 0, theme.glyphs.severity[severity], theme.attr(severity));
+  if (severity !== 'ok' || context.connection?.state !== 'lost')
+    canvas.text(1, 0, theme.glyphs.severity[severity], theme.attr(severity));
+  canvas.link(0, canvas.columns, 0, { command: `host show ${row.key}` });
   const name = fit(String(values['cell'] ?? ''), widths.name, 'start', more);
   canvas.text(signColumns, 0, name, theme.attr(severity === 'ok' ? 'text' : severity));
   canvas.text(
     signColumns + widths.name + 2,
     0,
-    fit(String(values['zone'] ?? ''), widths.zone),
-    theme.attr('text'),
+    fit(String(values['zone'] ?? ''), Math.max(0, widths.zone - 2)),
+    theme.attr('dim'),
   );
-  let x = signColumns + widths.name + 2 + widths.zone + 2;
+  let x = signColumns + widths.name + 2 + widths.zone;
   if (isAway(values)) {
     const reason = reasonOf('cells', row, context.now + context.skewMs);
     canvas.text(x, 0, clip(reason, canvas.columns - x - 1, more), theme.attr('text'));
@@ -85,13 +85,9 @@ function drawCell(canvas: Canvas, row: ViewRow, widths: Widths, context: DrawCon
   }
   for (const [, id] of bars) {
     const value = values[id];
-    const role: Role = id === 'hostDiskPercent' ? diskRole(value) : 'text';
-    canvas.text(
-      x,
-      0,
-      fit(barText(value, widths.bar + percentColumns - 2), widths.bar + percentColumns - 2, 'end'),
-      theme.attr(role),
-    );
+    const columns = widths.bar + percentColumns - 2;
+    if (typeof value === 'number') drawMeter(canvas, { x, columns, percent: value }, theme);
+    else canvas.text(x + columns - 1, 0, '-', theme.attr('dim'));
     x += widths.bar + percentColumns;
   }
   const runs = Number(values['instances'] ?? 0) + Number(values['tasks'] ?? 0);
@@ -100,6 +96,3 @@ function drawCell(canvas: Canvas, row: ViewRow, widths: Widths, context: DrawCon
 
 /** The metrics of this cell are old or missing. */
 const isAway = ({ state }: ViewRow['values']): boolean => state === 'lost' || state === 'engine down';
-
-const diskRole = (value: unknown): Role =>
-  typeof value !== 'number' || value < diskWarn ? 'text' : value < diskBad ? 'warn' : 'bad';

@@ -8,7 +8,7 @@ import { rowsOf } from '../facts.ts';
 import { secondText } from '../logs/logs-draw.ts';
 import { type DrawContext, type Settings, viewWant } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
-import { clip, fit } from '../screen/text.ts';
+import { clip, wrap } from '../screen/text.ts';
 import type { Part } from './part.ts';
 
 /** Enough to fill a screen after equal events are joined. */
@@ -78,19 +78,21 @@ function sentence(event: ClusterEvent): string {
 function drawLatest(canvas: Canvas, lines: readonly LatestLine[], context: DrawContext): number {
   const { theme, settings } = context;
   const now = context.now + context.skewMs;
-  const shown = lines.slice(0, canvas.rows - 1);
-  for (const [at, line] of shown.entries()) {
-    const room = canvas.columns - 4 - whenColumns - 2 - line.times.length;
-    const text = clip(line.text, room, theme.glyphs.more) + line.times;
-    const role = line.isTrouble ? 'warn' : 'text';
-    canvas.text(
-      3,
-      at + 1,
-      `${fit(whenText(line.at, now, settings), whenColumns)}  ${text}`,
-      theme.attr(role),
-    );
+  const x = 3 + whenColumns + 2;
+  const room = Math.max(1, canvas.columns - x - 1);
+  let y = 1;
+
+  for (const { at, text, times, isTrouble } of lines) {
+    if (y >= canvas.rows) break;
+    // An event's point is often at its end, so it gets a second row.
+    const [first = '', ...rest] = y + 1 < canvas.rows ? wrap(text, Math.max(1, room - times.length)) : [text];
+    const last = clip(rest.join(' ') || first, room - times.length, theme.glyphs.more) + times;
+
+    canvas.text(3, y, whenText(at, now, settings), theme.attr('dim'));
+    for (const row of rest.length > 0 ? [first, last] : [last])
+      canvas.text(x, y++, row, theme.attr(isTrouble ? 'warn' : 'text'));
   }
-  return shown.length;
+  return y - 1;
 }
 
 /** `22:10`; after a day `6d`. */

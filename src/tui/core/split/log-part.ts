@@ -5,13 +5,15 @@ import { logLines } from '../facts.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import { drawLogLine, heightOf, type LineLayout } from '../logs/log-layout.ts';
-import { colourDepthOf, secondText, sourceAttr } from '../logs/logs-draw.ts';
+import { colourDepthOf, drawSource, secondText } from '../logs/logs-draw.ts';
 import { searchOf } from '../logs/logs-past.ts';
 import type { StoredAnswer } from '../logs/stored-part.ts';
+import { withoutFields } from '../logs/structured.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { widthOf } from '../screen/text.ts';
 import { logRequestOf, lrpsOf, type Thing } from '../things/thing.ts';
+import { noticeMs } from '../waiting.ts';
 import type { Part } from './part.ts';
 import { textPart } from './text-part.ts';
 
@@ -47,7 +49,13 @@ export function logPart(thing: Thing, { definition, at }: Which): Part {
     return {
       wants: [{ kind: 'logs', id: 'logs', request }],
       draw: (canvas, facts, context) =>
-        drawLines(canvas, logLines(facts, 'logs'), label, 'waiting for output', context),
+        drawLines(
+          canvas,
+          withLatestNotice(logLines(facts, 'logs'), context.now),
+          label,
+          'waiting for output',
+          context,
+        ),
     };
   const query = { ...searchOf(request), until: at, tail };
   return {
@@ -62,6 +70,13 @@ export function logPart(thing: Thing, { definition, at }: Which): Part {
       return drawLines(canvas, [...(answer?.lines ?? []), ...notes], label, none, context);
     },
   };
+}
+
+/** Keeps only the latest connection notice, until it expires or for as long as there is nothing else to show. */
+function withLatestNotice(lines: readonly LogLine[], now: number): readonly LogLine[] {
+  const latest = lines.findLast(({ isNotice }) => isNotice);
+  const kept = lines.filter((line) => !line.isNotice || (line === latest && now - line.at < noticeMs));
+  return kept.length > 0 ? kept : lines.slice(-1);
 }
 
 /** What tells the sources apart: `/0` within a service, `web/0` within an application. */
@@ -99,7 +114,8 @@ function drawLines(
   let used = 0;
   for (let at = lines.length - 1; at >= 0; at -= 1) {
     const line = lines[at] as LogLine;
-    const rows = Math.min(most, heightOf(textOf(line), layout));
+    // Fields only fill the rest of the message's last row.
+    const rows = line.isNotice ? 1 : Math.min(most, heightOf(withoutFields(textOf(line)), layout));
     if (used + rows > canvas.rows) break;
     shown.unshift({ line, rows });
     used += rows;
@@ -108,7 +124,7 @@ function drawLines(
   for (const { line, rows } of shown) {
     const row = canvas.within({ x: 0, y, columns: canvas.columns, rows });
     row.text(1, 0, secondText(line.at, context.settings), context.theme.attr('dim'));
-    if (widest > 0) row.text(timeColumns, 0, label(line.source), sourceAttr(line.source, context.theme));
+    if (widest > 0) drawSource(row, timeColumns, label(line.source), context.theme);
     drawText(row.within({ x: gutter, y: 0, columns: layout.columns, rows }), line, layout, context);
     y += rows;
   }
@@ -119,7 +135,7 @@ function drawText(canvas: Canvas, line: LogLine, layout: LineLayout, { theme }: 
   const isNote = line.stream === 'note';
   drawLogLine(canvas, textOf(line), layout, 0, 0, {
     base: theme.attr(isNote ? 'warn' : 'text'),
-    match: theme.attr('match'),
+    theme,
     depth: isNote ? 0 : colourDepthOf(theme),
     pattern: undefined,
   });

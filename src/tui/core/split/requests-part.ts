@@ -4,6 +4,7 @@ import type { RouteView } from '../../../api/routes/edge-routes.ts';
 import { formatCount } from '../columns-format.ts';
 import { answerOf, gap, tableLines } from '../details/lines.ts';
 import { routesWant } from '../routes/route-page.ts';
+import { trafficSeverity } from '../routes/traffic.ts';
 import type { Part } from './part.ts';
 import { textPart } from './text-part.ts';
 
@@ -29,6 +30,6 @@ export const requestsPart: Part = textPart({
     const busiest = rows.toSorted((a, b) => (b.traffic?.rate ?? 0) - (a.traffic?.rate ?? 0));
     return rows.length === 0
       ? [gap]
-      : tableLines(columns, busiest, ({ traffic }) => (traffic?.errorRate ? 'warn' : 'text'));
+      : tableLines(columns, busiest, ({ traffic }) => trafficSeverity(traffic) ?? 'text');
   },
 });

@@ -125,6 +125,8 @@ function stepOf(state: SplitState, event: PageEvent, context: PageContext): Step
   }
   if (event.kind === 'answer' && event.id.startsWith('rest '))
     return only(event.id === `rest ${state.moves}` ? rested(state) : state);
+  const view = event.kind === 'mouse' && viewsIn(state).find((name) => event.control === `tab ${name}`);
+  if (view) return only({ ...state, view });
   if (event.kind === 'mouse' && (state.isDragged === true || isOutside(state, event.mouse)))
     return dragged(state, event.mouse, context);
   const own = event.kind === 'action' ? paneAction(state, event.action, context) : undefined;

@@ -50,7 +50,7 @@ function drawText(
   const isCut = lines.length > canvas.rows;
   const shown = isCut ? lines.slice(0, canvas.rows - 1) : lines;
   for (const [y, { text, key, role }] of shown.entries()) {
-    if (key !== undefined) canvas.text(indent, y, fit(key, keyColumns), theme.attr('key'));
+    if (key !== undefined) canvas.text(indent, y, fit(key, keyColumns), theme.attr('dim'));
     const x = indent + (key === undefined ? 0 : keyColumns);
     canvas.text(x, y, clip(text, canvas.columns - x - 1, theme.glyphs.more), theme.attr(role ?? 'text'));
   }

@@ -150,27 +150,22 @@ function drawRow(
   const severity = (percent ?? 0) >= memoryWarn ? 'warn' : 'ok';
   const chart = (values: readonly (number | null)[], width: number, top: number): string =>
     width === 0 ? '' : `  ${sparkline(historyOf({ ...row, values }, width, scale), width, theme, top)}`;
-  canvas.text(1, 0, glyphs.severity[severity], theme.attr(severity));
-  const text = [
-    `${fit(name, columns.name, 'start', glyphs.more)}  ${fit(row.cell, columns.cell, 'start', glyphs.more)}`,
-    `  ${fit(cpu === undefined ? '-' : String(Math.round(cpu)), 4, 'end')}`,
-    chart(row.cpuPercent, columns.cpuChart, scale.cpu),
-    `  ${fit(memory === undefined ? '-' : formatMb(memory), 5, 'end')}`,
-  ].join('');
-  const x = canvas.text(3, 0, text, theme.attr('text'));
-  const role = severity === 'ok' ? 'text' : severity;
-  const after = canvas.text(
-    x,
-    0,
-    `  ${fit(percent === undefined ? '-' : String(percent), 4, 'end')}`,
-    theme.attr(role),
-  );
-  canvas.text(
-    after,
-    0,
-    chart(row.memoryMb, columns.memoryChart, limit ?? scale.memoryMb),
-    theme.attr('text'),
-  );
+  if (severity !== 'ok' || context.connection?.state !== 'lost')
+    canvas.text(1, 0, glyphs.severity[severity], theme.attr(severity));
+  const number = (value: number | undefined) =>
+    `  ${fit(value === undefined ? '-' : String(Math.round(value)), 4, 'end')}`;
+  const pieces = [
+    [fit(name, columns.name, 'start', glyphs.more), 'text'],
+    [`  ${fit(row.cell, columns.cell, 'start', glyphs.more)}`, 'dim'],
+    [number(cpu), 'text'],
+    [chart(row.cpuPercent, columns.cpuChart, scale.cpu), 'chart1'],
+    [`  ${fit(memory === undefined ? '-' : formatMb(memory), 5, 'end')}`, 'text'],
+    [number(percent), severity === 'ok' ? 'text' : severity],
+    [chart(row.memoryMb, columns.memoryChart, limit ?? scale.memoryMb), 'chart2'],
+  ] as const;
+
+  let x = 3;
+  for (const [text, role] of pieces) x = canvas.text(x, 0, text, theme.attr(role));
 }
 
 /** One value for each column. All charts end at the same moment. Without a measurement, the value is 0. */

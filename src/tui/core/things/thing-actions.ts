@@ -21,6 +21,7 @@ import type { Does, Page } from '../page.ts';
 import { removeRouteDialog, targetsDialog } from '../routes/route-dialogs.ts';
 import { runsPage, scheduleDialog } from '../schedules/schedule-pages.ts';
 import { problemText, type Target } from '../subject.ts';
+import { applicationRollbackDialog, serviceRollbackDialog } from '../updates/quick-rollback.ts';
 import {
   backUpDialog,
   cancelDialog,
@@ -101,6 +102,7 @@ const application: Entries<Application> = {
   history: page(({ name }, pages) => revisionsPage(name, pages)),
   why: reasons,
   enter: page(({ name }, pages) => pages.application(name)),
+  rollback: whileUp(dialog(({ name }, pages) => applicationRollbackDialog(name, pages))),
   drawApp: page(({ name }) => drawingPage(name)),
   stop: whileUp(dialog((one) => wholeDialog('stop', one.application))),
   start: whileUp(dialog((one) => wholeDialog('start', one.application))),
@@ -123,6 +125,7 @@ const service: Entries<Things['service']> = {
   restart: plan('restartDialog'),
   why: text('why'),
   enter: page(({ name }, pages) => pages.list({ kind: 'instances', scope: { guid: name } })),
+  rollback: dialog(({ name }, pages) => serviceRollbackDialog(name, pages)),
   edit: dialog((one, pages) => pages.editDialog(one)),
   setImage: dialog((one, pages) => pages.imageDialog(one)),
   stop: plan('stopDialog'),
@@ -209,8 +212,7 @@ const hostLogs: ThingEntry<Host> = ({ name }, { context: { settings } }) =>
   );
 
 const host: Entries<Host> = {
-  enter: page(({ name }, pages) => pages.list({ kind: 'instances', scope: { cell: name } })),
-  cellOf,
+  enter: page(({ name }, pages) => pages.cell(name)),
   why: text('why'),
   drain: plan('drainDialog'),
   cordon: plan('cordonDialog'),
@@ -224,6 +226,7 @@ const host: Entries<Host> = {
   hostShell: hostShell(consoles(inPane)),
   logs: hostLogs,
   delete: ({ name }) => prompts(`host rm ${name}`),
+  cellOf,
   copyCell: copy,
 };
 
@@ -319,7 +322,7 @@ export const thingActions: { readonly [K in ThingKind]: Entries<Things[K]> } = {
 
 /** Hints that say more on one kind. */
 export const thingHints: { readonly [K in ThingKind]?: Page['hintWords'] } = {
-  host: { cellOf: 'inspect', enter: 'instances', shellFull: 'host shell' },
+  host: { enter: 'inspect', shellFull: 'host shell' },
   volume: { owner: 'services' },
   schedule: { enter: 'runs' },
 };

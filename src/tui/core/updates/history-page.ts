@@ -13,6 +13,7 @@ import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
 import { undoDialog } from '../volumes/volume-dialogs.ts';
+import { serviceRollbackDialog } from './quick-rollback.ts';
 import { differenceLines, sidesOf, titleLine } from './side-by-side.ts';
 import { definitionsWant } from './update-facts.ts';
 
@@ -54,7 +55,7 @@ export const historyPage = (guid: string, pages: PageFactories): Page =>
               : changesOf(before, one, size.columns),
           keys: {
             rollback: isWanted
-              ? `${guid} is already on definition ${number}: select another one`
+              ? asks(() => serviceRollbackDialog(guid, pages))
               : asks(() => pages.rollbackDialog(guid, number)),
             undoData: hasData ? asks(() => undoDialog(guid, number)) : `${guid} has no volumes`,
             enter: opens(() => pages.definition(guid, one, before)),
@@ -80,7 +81,7 @@ function rowOf({ number, at, by, image, message, failed, isWanted, instances }: 
 /** Absent: nothing is to be said about it. */
 function severityOf({ values }: ViewRow): Severity | undefined {
   const { state } = values;
-  return state === 'runs' ? 'ok' : state === 'failed' ? 'bad' : state === '' ? undefined : 'warn';
+  return state === 'running' ? 'ok' : state === 'failed' ? 'bad' : state === '' ? undefined : 'warn';
 }
 
 function changesOf(

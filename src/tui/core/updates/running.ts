@@ -5,6 +5,8 @@ import type { RunningChange, Status } from '../../../api/status/status-shapes.ts
 export interface EndedUpdate extends RunningChange {
   /** The operator has opened its page since then. */
   readonly isSeen: boolean;
+  /** When the UI saw it end, by the cluster's clock. */
+  readonly endedAt: number;
 }
 
 /** Nobody looks through more results than this. */
@@ -39,7 +41,10 @@ export function endedAfter(
   const fresh = [...over, ...gone].filter((change) => !has(ended, change));
   const kept = ended.filter(({ name }) => !going.some((change) => change.name === name));
   if (fresh.length === 0 && kept.length === ended.length) return ended;
-  return [...kept, ...fresh.map((change) => ({ ...change, phase: 'ended', isSeen: false }))].slice(-endedMax);
+  return [
+    ...kept,
+    ...fresh.map((change) => ({ ...change, phase: 'ended', isSeen: false, endedAt: now.now })),
+  ].slice(-endedMax);
 }
 
 const has = (changes: readonly RunningChange[], { name, at }: RunningChange): boolean =>

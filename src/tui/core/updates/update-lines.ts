@@ -39,8 +39,10 @@ function headLines(guid: string, { rollout, after }: UpdateFacts, context: PageC
   ];
 }
 
-const countText = ({ done, of, phase }: RolloutView): string =>
-  phase === 'returning' ? `${done} of ${of} rolled back` : `${done} of ${of} updated`;
+function countText({ done, of, phase, kind, problem, to }: RolloutView): string {
+  const wasUndone = phase === 'ended' && problem !== undefined && to !== undefined;
+  return `${done} of ${of} ${phase === 'returning' || wasUndone || kind === 'rollback' ? 'rolled back' : 'updated'}`;
+}
 
 /** The server forgets an update some minutes after its end. The UI still knows the result if it saw the end. */
 function lastResult(guid: string, failed: string | undefined, context: PageContext): readonly TextLine[] {

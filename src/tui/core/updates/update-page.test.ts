@@ -127,7 +127,7 @@ describe('the update', () => {
 
   test('is still told after the server has forgotten it', () => {
     const [change] = updatingStatus({ done: 6, phase: 'ended' }).changes ?? [];
-    const ended = change === undefined ? [] : [{ ...change, isSeen: false }];
+    const ended = change === undefined ? [] : [{ ...change, isSeen: false, endedAt: 0 }];
     const { driver, screen } = open({}, { ended });
     const { rollout: _gone, ...view } = lrpView();
     driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: view } });
@@ -151,11 +151,9 @@ describe('the history', () => {
     );
   });
 
-  test('leads back to the selected one, and not to the one that runs', () => {
+  test('leads back to the selected one, or from the current one to the last that worked', () => {
     const { act } = history();
-    expect(act('rollback')).toMatchObject([
-      { do: 'flash', text: 'shop-api is already on definition 4: select another one' },
-    ]);
+    expect(act('rollback')).toMatchObject([{ do: 'dialog', dialog: { title: 'Roll back shop-api' } }]);
     act('down');
     act('down');
     expect(leadsTo(act('rollback'))).toEqual(['rollbackDialog ["shop-api",2]']);

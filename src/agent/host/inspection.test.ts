@@ -1,0 +1,51 @@
+/** Measures this machine's real disk and processes, with a fake container engine. */
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
+import { DiskScanner } from './disk-scanner.ts';
+import { busiestCount, processSampler } from './process-sampler.ts';
+import { volumeDirectories } from './volume-directories.ts';
+
+const { signal } = new AbortController();
+const containerNames = async () => new Map<string, string>();
+
+test('scans only on request, shares the scan between requests, and works while the engine is down', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'skep-scan-'));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  mkdirSync(join(dataDir, 'logs'));
+  writeFileSync(join(dataDir, 'logs/0'), randomBytes(2 ** 20));
+
+  const fail = () => Promise.reject(new Error('the engine is down'));
+  const engine = { containerNames, directories: fail, consumers: vi.fn(fail) };
+  const clock = virtualClock();
+  const scanner = new DiskScanner({
+    dataDir,
+    volumes: volumeDirectories({ dataDir, clock }),
+    engine,
+    clock,
+    signal,
+  });
+  await clock.advance(3_600_000);
+  expect(engine.consumers).not.toHaveBeenCalled();
+
+  const [{ fileSystems, warnings }] = await Promise.all([scanner.read(1_000), scanner.read(1_000)]);
+  const logs = fileSystems
+    .flatMap(({ consumers }) => consumers)
+    .find(({ name }) => name === 'stored container logs');
+  expect(logs?.bytes).toBeGreaterThanOrEqual(2 ** 20);
+  expect(warnings).toContain('containers and images were not measured: the engine is down');
+  expect(engine.consumers).toHaveBeenCalledOnce();
+}, 120_000);
+
+test('lists a bounded number of processes, with command lines only on request', async () => {
+  const list = processSampler({ containerNames }, systemClock, signal);
+  const [full, limited] = await Promise.all([list(true), list(false)]);
+
+  expect(full.length).toBeLessThanOrEqual(2 * busiestCount);
+  expect(full.some(({ command, memoryBytes }) => command && memoryBytes > 0)).toBe(true);
+  expect(limited).toEqual(full.map((row) => ({ ...row, command: undefined })));
+});

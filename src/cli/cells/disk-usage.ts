@@ -1,0 +1,46 @@
+/** The file systems in `skep host show`. */
+
+import type { HostDisks } from '../../api/cells/host-inspection.ts';
+import { fileSystemText } from '../../api/cells/host-inspection.ts';
+import type { CellView } from '../../api/lrps/row-shapes.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { formatBytes } from '../../base/core/text.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import type { Cli } from '../cli-parts.ts';
+
+/** Each request waits a second for the host's scan. */
+const attemptsMax = 25;
+const consumersShown = 6;
+
+/** Never fails the command, since the rest of its output matters most when a host is in trouble. */
+export async function fetchDisks(cli: Cli, { presence }: CellView): Promise<HostDisks | undefined> {
+  if (!cellKnows(presence, capabilities.hostInspection)) return undefined;
+
+  try {
+    for (let attempt = 1; ; attempt += 1) {
+      const disks = await cli.client.call('getHostDisks', { params: { id: presence.cellId } }, cli);
+      if (!disks.isScanning || attempt === attemptsMax) return disks;
+      if (attempt === 2) cli.note('Measuring disk usage...');
+    }
+  } catch (error) {
+    cli.signal.throwIfAborted();
+    return {
+      fileSystems: [],
+      isScanning: false,
+      warnings: [`cannot measure disk usage: ${messageOf(error)}`],
+    };
+  }
+}
+
+export const diskLines = ({ fileSystems, isScanning, warnings }: HostDisks): string[] => [
+  '',
+  'File systems',
+  ...fileSystems.flatMap((disk) => [
+    `  ${fileSystemText(disk)}`,
+    ...disk.consumers
+      .slice(0, consumersShown)
+      .map(({ kind, name, bytes }) => `  ${formatBytes(bytes).padStart(7)}  ${kind.padEnd(12)}  ${name}`),
+  ]),
+  ...warnings.map((text) => `  ${text}`),
+  ...(isScanning ? ['  The scan is still running. Run this command again for its result.'] : []),
+];

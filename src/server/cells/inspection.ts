@@ -1,0 +1,76 @@
+/** Asks a host for its disk usage and its busiest processes. */
+
+import { may } from '../../api/access.ts';
+import type { HostDisks } from '../../api/cells/host-inspection.ts';
+import { diskSummary, diskWarnPercent, usedPercent } from '../../api/cells/host-inspection.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { Asking } from '../ask-cell.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext, Handler } from '../context.ts';
+import { currentState } from '../context.ts';
+import { noSuchCell } from '../lookup.ts';
+import { summarizeConsumers } from './core/disk-consumers.ts';
+
+const answerDeadlineMs = 7_000;
+/** How long the host waits for a scan. Clients poll for the result, but an alert is sent only once. */
+const scanWaitMs = { client: 1_000, alert: 22_000 };
+
+function requireInspectable(state: ClusterState, id: CellId): void {
+  const cell = state.cells.get(id)?.value;
+  if (cell === undefined) throw noSuchCell(state, id);
+  if (!cellKnows(cell, capabilities.hostInspection))
+    throw new SkepError('InvalidRequest', `the Skep version on ${id} cannot list disk usage or processes`, {
+      hint: 'to upgrade it: skep upgrade',
+    });
+}
+
+async function readDisks(
+  asking: Asking,
+  state: ClusterState,
+  id: CellId,
+  waitMs: number,
+  signal: AbortSignal,
+): Promise<HostDisks> {
+  requireInspectable(state, id);
+  const answer = await askCell(asking, id, 'disks', { waitMs }, signal, waitMs + answerDeadlineMs);
+
+  const volumes = [...state.volumes.all.values()].map(({ value }) => value);
+  const fileSystems = answer.fileSystems.map((disk) => ({
+    ...disk,
+    consumers: summarizeConsumers(disk, volumes),
+  }));
+  return { ...answer, fileSystems };
+}
+
+const getHostDisks: Handler<'getHostDisks'> = async (context, { params }, { signal }) =>
+  await readDisks(context, await currentState(context, signal), params.id, scanWaitMs.client, signal);
+
+const listHostProcesses: Handler<'listHostProcesses'> = async (context, { params }, { caller, signal }) => {
+  requireInspectable(await currentState(context, signal), params.id);
+
+  // Command lines can contain secret values, which otherwise only a shell reveals.
+  const withCommands = caller !== undefined && may(caller, 'change') && may(caller, 'console');
+  return await askCell(context, params.id, 'processes', { withCommands }, signal, answerDeadlineMs);
+};
+
+export const inspectionHandlers = { getHostDisks, listHostProcesses };
+
+/** Sentences for a disk alert that name the largest consumers. Empty for other alerts, or if the host does not respond. */
+export async function diskAlertDetails(
+  context: Asking & Pick<ApiContext, 'replica'>,
+  { code, subject = '' }: { readonly code: string; readonly subject?: string | undefined },
+  signal: AbortSignal,
+): Promise<string[]> {
+  if (!['disk.usage', 'disk.filling', 'disk.full'].includes(code)) return [];
+  const id = subject.split(':')[0] as CellId;
+  const disks = await readDisks(context, context.replica.state, id, scanWaitMs.alert, signal).catch(
+    () => undefined,
+  );
+
+  return (disks?.fileSystems ?? [])
+    .filter((disk, rank) => rank === 0 || (rank < 3 && usedPercent(disk) >= diskWarnPercent))
+    .map(diskSummary);
+}

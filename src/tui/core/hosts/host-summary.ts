@@ -1,0 +1,26 @@
+/** A host's problems and free disk space, which come first on every page about it. */
+
+import { diskSummary, usedPercent } from '../../../api/cells/host-inspection.ts';
+import { groupsOfHost, problemGroups, withOutages } from '../../../api/status/problem-groups.ts';
+import type { CellId } from '../../../model/ids.ts';
+import { answerOf, withLocalTimes } from '../details/lines.ts';
+import type { Facts } from '../facts.ts';
+import type { PageContext, Want } from '../page.ts';
+import { poll } from '../page.ts';
+import { levelRole } from '../screen/meter.ts';
+import type { TextLine } from '../text-line.ts';
+
+export const hostProblemLines = (id: string, context: PageContext): (TextLine & { role: 'bad' | 'warn' })[] =>
+  groupsOfHost(problemGroups(context.status?.problemList ?? []), id).map(({ cause, effects, severity }) => ({
+    text: withLocalTimes(withOutages(cause.text, effects), context),
+    role: severity === 'error' ? 'bad' : 'warn',
+  }));
+
+export const disksWant = (id: string): Want =>
+  poll('disks', 'getHostDisks', { params: { id: id as CellId } }, 3_000);
+
+export const diskSummaryLines = (facts: Facts): TextLine[] =>
+  (answerOf(facts, 'disks', 'getHostDisks')?.fileSystems ?? []).map((disk) => {
+    const level = levelRole(usedPercent(disk));
+    return { key: 'file system', text: diskSummary(disk), role: level === 'ok' ? 'text' : level };
+  });
