@@ -15,6 +15,7 @@ import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
 import { serverRoutes } from './auth/server-routes.ts';
+import { appRestoreRoutes } from './backups/app-restore-routes.ts';
 import { clusterBackupRoutes, passphraseSchema } from './backups/cluster-backup-routes.ts';
 import {
   cellReasonSchema,
@@ -27,6 +28,7 @@ import {
 } from './cells/cell-shapes.ts';
 import { hostDisksSchema, hostProcessesSchema } from './cells/host-inspection.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
+import { checkableRoutes } from './checkable-routes.ts';
 import { failoverRoutes } from './failover/routes.ts';
 import { followRoutes } from './follow/follow-routes.ts';
 import { peerRoutes } from './hosts/peer-routes.ts';
@@ -360,6 +362,22 @@ export const routes = {
   ...edgeRoutes,
   ...backupRoutes,
   ...clusterBackupRoutes,
+  ...appRestoreRoutes,
+  /** Validates a request that deletes or replaces data, without applying it. Fails as the request itself would. */
+  checkRequest: {
+    ...paths.checkRequest,
+    body: z.strictObject({
+      /** The endpoint's name. */
+      route: z.enum(checkableRoutes),
+      /** Its path parameters. */
+      params: z.unknown().optional(),
+      /** Its query parameters. */
+      query: z.unknown().optional(),
+      /** Its body. */
+      body: z.unknown().optional(),
+    }),
+    response: z.object({}),
+  },
   ...scheduleRoutes,
   ...secretRoutes,
   ...applicationRoutes,

@@ -55,6 +55,27 @@ export const paths = {
   coverVolume: { method: 'PUT', path: '/v1/volumes/:domain/:name/cover', right: 'change', limit: 'checked' },
   startVolumeBackup: { method: 'POST', path: '/v1/volumes/:domain/:name/backups', right: 'change' },
   listVolumeBackups: { method: 'POST', path: '/v1/volumes/:domain/:name/backups/list', right: 'change' },
+  planVolumeRestore: { method: 'POST', path: '/v1/volumes/:domain/:name/restore-plan', right: 'change' },
+  planAppRestore: {
+    method: 'POST',
+    path: '/v1/applications/:name/restore-plan',
+    right: 'admin',
+    isInternal: true,
+  },
+  restoreAppData: {
+    method: 'POST',
+    path: '/v1/applications/:name/restore-data',
+    right: 'admin',
+    isInternal: true,
+  },
+  deployRestoredApp: {
+    method: 'POST',
+    path: '/v1/applications/:name/restore-deploy',
+    right: 'admin',
+    isInternal: true,
+  },
+  // The handler also checks the permission of the request.
+  checkRequest: { method: 'POST', path: '/v1/check-request', right: 'change', isInternal: true },
   listVolumeFiles: { method: 'POST', path: '/v1/volumes/:domain/:name/files', right: 'console' },
   restoreVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/restore', right: 'change' },
   listApplications: { method: 'GET', path: '/v1/applications', right: 'read', limit: 'narrowed' },

@@ -1,6 +1,8 @@
 /** The port to a restic repository whose snapshots hold a few files: `TARGET/store` and `TARGET/images`. */
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { type Owner, ownerIn, ownerTags, type Tagged } from '../model/backup-manifest.ts';
-import type { Repository, Retention } from '../model/volume-backup.ts';
+import type { Repository } from '../model/volume-backup.ts';
 import { SkepError } from './core/errors.ts';
 
 /** A call throws `ResourceNotFound` when there is no repository, and `ResourceExists` when the password is wrong. */
@@ -15,8 +17,7 @@ export interface FileRepository {
   write(files: Readonly<Record<string, Uint8Array>>, tags: readonly string[]): Promise<string>;
   /** The same for one large file. The snapshot gets its tags only when it has the whole input. */
   writeStream(file: string, input: AsyncIterable<Uint8Array>, tags: readonly string[]): Promise<void>;
-  /** The snapshots with this tag that the rule does not keep. */
-  expired(tag: string, keep: Retention): Promise<string[]>;
+
   forget(ids: readonly string[]): Promise<void>;
   /** Deletes data that no snapshot needs. */
   prune(): Promise<void>;
@@ -59,4 +60,27 @@ export async function claimTarget(
   await store.write({ 'owner.json': Buffer.from(`${JSON.stringify(owner)}\n`) }, ownerTags(owner));
   if (ownerIn(await store.snapshots())?.id !== who.id)
     throw new SkepError('ResourceConflict', 'another cluster claimed the backup target at the same time');
+}
+
+/** Gives `use` a function that starts streaming the file. */
+export async function withFileStream(
+  repository: FileRepository,
+  id: string,
+  file: string,
+  use: (open: () => AsyncIterable<Uint8Array>) => Promise<void>,
+): Promise<void> {
+  const done = new AbortController();
+  const open = (): PassThrough => {
+    const stream = new PassThrough().on('error', () => undefined);
+    repository
+      .read(id, file, async (chunk) => {
+        if (!stream.write(chunk)) await once(stream, 'drain', { signal: done.signal });
+      })
+      .then(
+        () => stream.end(),
+        (error: Error) => stream.destroy(error),
+      );
+    return stream;
+  };
+  await use(open).finally(() => done.abort());
 }

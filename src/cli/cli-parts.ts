@@ -31,7 +31,7 @@ export interface Cli extends Pick<Host, 'project'> {
   /** Like `note`, but also with -q. */
   warn(line: Line): void;
   /** Only with `--plan`: ends the command in place of this question. */
-  readonly endAtQuestion?: (question: string) => never;
+  readonly endAtQuestion?: (question: string) => void;
 }
 
 /** The body of a command. Returning undefined means success. */

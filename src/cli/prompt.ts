@@ -40,7 +40,7 @@ export async function printPlan(cli: Cli, plan: Plan): Promise<void> {
  */
 export async function confirm(cli: Cli, lines: string | readonly string[]): Promise<void> {
   const question = [lines].flat().map(escapeText).join('\n');
-  cli.endAtQuestion?.(question);
+  if (cli.endAtQuestion) return cli.endAtQuestion(question);
   if (cli.flags.yes === true) return;
   if (!mayAsk(cli)) throw nobodyAnswers(question, '--yes', 'add --yes to confirm');
   const answer = await ask(cli, `${question} [y/N] `);
@@ -64,7 +64,7 @@ export async function confirmSurprise(
  */
 export async function confirmName(cli: Cli, name: string, { flag }: { flag: string }): Promise<void> {
   const question = `To continue, type the name ${escapeText(name)}:`;
-  cli.endAtQuestion?.(question);
+  if (cli.endAtQuestion) return cli.endAtQuestion(question);
   const hint = `to confirm without a prompt, add ${flag} --yes`;
   if (!mayAsk(cli)) throw nobodyAnswers(question, flag, hint);
   const answer = await ask(cli, `${question} `);

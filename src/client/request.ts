@@ -81,9 +81,15 @@ export async function requestJson(
   );
 }
 
+/** The server runs a release without this route. */
+export const isUnknownRoute = (error: unknown): boolean =>
+  error instanceof SkepError &&
+  error.code === 'ResourceNotFound' &&
+  error.message.startsWith('there is nothing at ');
+
 /** This client asks only for routes that its own release has. */
 function explained(error: SkepError, { address }: Endpoint): SkepError {
-  if (error.code !== 'ResourceNotFound' || !error.message.startsWith('there is nothing at ')) return error;
+  if (!isUnknownRoute(error)) return error;
   return new SkepError(error.code, error.message, {
     hint: `${address} is probably running an older Skep version than this client. Upgrade the cluster first: skep upgrade`,
   });

@@ -60,6 +60,8 @@ export const applySchema = z.object({
   forget: z.boolean().optional(),
   /** `true`: its updates keep no snapshots of the volumes. It is removed at the end. */
   noSnapshot: z.boolean().optional(),
+  /** One-shot services that had completed in the backup being restored, and must not run again. */
+  completed: z.array(z.object({ guid: processGuidSchema, at: z.number() })).optional(),
   /** Absent: it is in progress. */
   endedAt: z.number().optional(),
 });

@@ -133,6 +133,10 @@ export interface Tagged {
 export const tagValue = ({ tags }: Tagged, name: string): string | undefined =>
   tags.find((tag) => tag.startsWith(`${name}=`))?.slice(name.length + 1);
 
+/** Backups sort by this number. It follows the clock, so that those of older releases fit in, but never goes back. */
+export const orderOf = (snapshot: Tagged): number => Number(tagValue(snapshot, 'order')) || snapshot.at;
+export const nextOrder = (now: number, latest = 0): number => Math.max(now, latest + 1);
+
 export const clusterTag = 'skep-cluster';
 export const imageTag = 'skep-image';
 const ownerTag = 'skep-owner';
@@ -142,7 +146,7 @@ export const backupsIn = (snapshots: readonly Tagged[]): Tagged[] =>
   snapshots
     .filter(({ tags }) => tags.includes(clusterTag))
     .map((one) => ({ ...one, at: Number(tagValue(one, 'at')) || one.at }))
-    .sort((a, b) => b.at - a.at);
+    .sort((a, b) => orderOf(b) - orderOf(a));
 
 /** Who may write to a target. A restored cluster has the id of the old one, so `id` is drawn for each owner. */
 export interface Owner {

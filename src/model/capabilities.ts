@@ -210,7 +210,41 @@ export const capabilities = {
     servers: 'skipped-backups',
     what: 'retaining backups that were skipped during a restore',
     format: 5,
-    fields: { volume: ['skippedBackups'] },
+    fields: { volume: ['skippedBackups', 'skippedUntil'] },
+  },
+  backupExcludes: {
+    servers: 'backup-excludes',
+    cells: 'backup-excludes',
+    what: 'excluding paths from backups',
+    format: 5,
+    fields: { volume: ['backup.exclude', 'suspendedBackup.exclude'] },
+  },
+  // The target or the next backup provides these again.
+  backupStatus: {
+    what: 'tracking damaged and partial backups',
+    format: 1,
+    fields: {
+      clusterBackup: ['faults', 'deletedVolumes', 'last.parts'],
+      volume: [
+        'backup.setBy',
+        'backup.warnings',
+        ...['backup.last', 'backup.forCluster', 'job.backup', 'restored.backup'].flatMap((backup) =>
+          ['group', 'exclude', 'isPartial'].map((field) => `${backup}.${field}`),
+        ),
+      ],
+    },
+  },
+  // As the leader, an older server would restore only the first volume of a group.
+  smallRestores: {
+    servers: 'small-restores',
+    cells: 'small-restores',
+    what: 'restoring applications, volume groups and copies',
+    format: 5,
+    fields: {
+      volume: ['job.stops', 'job.copy'],
+      application: ['apply.completed'],
+      rehearsal: ['purpose=restore'],
+    },
   },
   volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
   // The record of the recovery keeps older releases away.

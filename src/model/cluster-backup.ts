@@ -1,6 +1,8 @@
 /** Where and when the whole cluster is backed up, and how that went. backup-manifest.ts has the layout of the target. */
+
 import { z } from 'zod';
 import { gapSchema, targetLoginSchema } from './backup-manifest.ts';
+import { backupFaultSchema, faultsAffecting } from './restorable.ts';
 import { backupSettingsSchema } from './volume-backup.ts';
 
 export const clusterBackupSettingsSchema = backupSettingsSchema.pick({
@@ -56,12 +58,26 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
       images: z.number().int(),
       bytes: z.number(),
       gaps: z.array(gapSchema),
+      /** The repositories that it uses. */
+      parts: z.array(z.string()).optional(),
     })
     .optional(),
+  /** Known damage and missing data, as recorded in the target. */
+  faults: z.array(backupFaultSchema).optional(),
+  /** The most recently deleted volumes that have backups. */
+  deletedVolumes: z.array(z.string()).optional(),
   /** The last check of the newest backup. It has passed if it has no faults. */
   checked: z.object({ at: z.number(), faults: z.array(z.string()) }).optional(),
 });
 export type ClusterBackup = Readonly<z.infer<typeof clusterBackupSchema>>;
+
+/** Why the latest backup cannot be fully restored. */
+export const currentFaults = ({ checked, faults, last }: ClusterBackup): string[] => [
+  ...new Set([
+    ...(last ? faultsAffecting(faults, last) : []).map(({ text }) => text),
+    ...(checked?.faults ?? []),
+  ]),
+];
 
 /** What the vault keeps for the target. The passphrase is not among it. */
 export const clusterBackupKeysSchema = z.object({

@@ -69,9 +69,9 @@ export const rehearsalSchema = z.object({
   id: drawnIdSchema,
   /** The domain of the real services. */
   application: domainNameSchema,
-  /** `up`: somebody asked. `drill`: it tries a backup. `watch`, `follow`: an automatic update waits for it. */
-  purpose: z.enum(['up', 'drill', 'watch', 'follow']),
-  /** What it is about, such as a commit. A drill has the id of its volume here. */
+  /** `up`: somebody asked. `drill`: it tries a backup. `restore`: it runs one until it is removed. `watch`, `follow`: an automatic update waits for it. */
+  purpose: z.enum(['up', 'drill', 'watch', 'follow', 'restore']),
+  /** What it is about, such as a commit. A drill has the id of its volume here, and a restore that of its backup. */
   key: z.string().max(512).optional(),
   by: z.string(),
   at: z.number(),
@@ -97,10 +97,13 @@ export const rehearsalSchema = z.object({
 export type Rehearsal = Readonly<z.infer<typeof rehearsalSchema>>;
 export type RehearsalResult = NonNullable<Rehearsal['result']>;
 
+export const keptMsOf = ({ purpose, keepMs = 0 }: Rehearsal): number =>
+  purpose === 'restore' ? Infinity : keepMs;
+
 /** The rehearsal with its result. The copy stays if somebody has asked for that, and its services were started. */
 export function withResult(rehearsal: Rehearsal, result: RehearsalResult, mayKeep = true): Rehearsal {
   const hasStarted = rehearsal.phase === 'starting' || rehearsal.phase === 'watching';
-  const isKept = mayKeep && hasStarted && rehearsal.keepMs !== undefined;
+  const isKept = mayKeep && hasStarted && keptMsOf(rehearsal) > 0;
   const services = rehearsal.services.map((one) =>
     one.state === 'waiting' || one.state === 'going' ? { ...one, state: 'skipped' as const } : one,
   );

@@ -55,6 +55,13 @@ export const backupSettingsSchema = z.object({
   after: commandSchema.optional(),
   /** Service to run the commands in, if several mount the volume. */
   runIn: processGuidSchema.optional(),
+  /** Paths to leave out, from the root of the volume. `*` and `**` are wildcards. */
+  exclude: z
+    .array(
+      volumePathSchema.max(256).refine((path) => /[^/*]/.test(path), 'must not exclude the whole volume'),
+    )
+    .max(32)
+    .optional(),
 });
 export type BackupSettings = Readonly<z.infer<typeof backupSettingsSchema>>;
 
@@ -78,15 +85,25 @@ export const backupSchema = z.object({
   writers: z.array(writerSchema),
   /** Hostnames of the instances that wrote the data. */
   hostnames: hostnamesSchema.optional(),
+  /** Shared by the backups that several volumes made in one pause. */
+  group: z.string().max(64).optional(),
+  /** The paths that were excluded. */
+  exclude: z.array(z.string()).optional(),
+  /** It has the files, but the pipeline in its `before` command failed. */
+  isPartial: z.boolean().optional(),
 });
 export type Backup = Readonly<z.infer<typeof backupSchema>>;
 
 export const volumeBackupSchema = backupSettingsSchema.extend({
   /** When the settings were changed. */
   since: z.number(),
+  /** Differs from the cluster's current mark if the settings come from a restored cluster state. */
+  setBy: z.string().optional(),
   /** `true`: the first backup creates the repository. Later a missing one is an error, because its disk may be away. */
   isNew: z.boolean().optional(),
   last: backupSchema.extend({ addedBytes: z.number(), pauseMs: z.number() }).optional(),
+  /** What the last backup could not check or preserve. */
+  warnings: z.array(z.string()).optional(),
   /** When a verification last passed. Absent: the next one reads all data. */
   verifiedAt: z.number().optional(),
   /** The cell that found the target on its own host. It may no longer be the home. */

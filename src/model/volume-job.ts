@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { hostnamesSchema } from './hostname.ts';
 import { cellIdSchema, processGuidSchema } from './ids.ts';
 import { backupSchema } from './volume-backup.ts';
 
@@ -48,6 +49,8 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     /** The set that holds all of the backup. Absent: it is not fetched yet. */
     set: z.string().optional(),
     allowMissing,
+    /** Present if several volumes or an application are restored: services to stop, which must not see the older data. */
+    stops: z.array(processGuidSchema).optional(),
   }),
   /** It begins when the set holds all of the archive. With `ifNew` it replaces no data. */
   z.object({
@@ -56,6 +59,16 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     to: cellIdSchema,
     set: z.string(),
     ifNew: z.boolean(),
+    /** The job first fills the set from this standby copy, snapshot or old copy. */
+    copy: z
+      .object({
+        id: z.string(),
+        volumeId: z.string(),
+        cellId: cellIdSchema,
+        at: z.number(),
+        hostnames: hostnamesSchema.optional(),
+      })
+      .optional(),
     allowMissing,
   }),
   /** Returns an LRP from one definition to another, and this volume to its snapshot, if it has one. */

@@ -139,8 +139,9 @@ export const volumeSchema = z.object({
   suspendedBackup: suspendedBackupSchema.optional(),
   /** `true`: the backups of the cluster leave it out. */
   noBackup: z.boolean().optional(),
-  /** Backups that a cluster restore skipped in favour of an older one. Retention never deletes them. */
+  /** Backups that a cluster restore skipped in favour of an older one. Retention keeps them until `skippedUntil`. */
   skippedBackups: z.array(z.string()).optional(),
+  skippedUntil: z.number().optional(),
   /** When drills of its backups begin by themselves. `since`: when somebody set that. */
   drill: z.object({ schedule: z.string(), timeZone: z.string(), since: z.number() }).optional(),
   /** `rehearsal` has the report. Absent: the drill could not begin. */

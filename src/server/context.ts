@@ -234,6 +234,8 @@ export interface Call {
   readonly caller?: Caller | undefined;
   /** `write` changes nothing when one of these records has changed. */
   readonly guards?: readonly Comparison[];
+  /** The call ends before its first change. See `endDryRun`. */
+  readonly isDryRun?: boolean;
   /** Of a leader loop. `write` throws `Fenced` when the term is over. */
   readonly fence?: Fence;
   readonly signal: AbortSignal;

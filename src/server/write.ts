@@ -57,12 +57,20 @@ export async function write<T>(
   return written;
 }
 
+export class DryRunPassed extends Error {}
+
+/** `write` calls this. A handler that first changes something outside the store must call it too. */
+export function endDryRun({ isDryRun }: Call): void {
+  if (isDryRun) throw new DryRunPassed();
+}
+
 async function tryWrite<T>(
   context: ApiContext,
   wanted: readonly (string | Unique)[],
   decide: (records: readonly (StoredRecord | undefined)[]) => Decision<T>,
-  { signal, guards = [], fence }: Call,
+  call: Call,
 ): Promise<Written<T>> {
+  const { signal, guards = [], fence } = call;
   const own = wanted.filter((key) => typeof key === 'string');
   const turns = [...new Set(wanted.flatMap((key) => (typeof key === 'string' ? [] : turnKey(key.unique))))];
   const keys = [...own, ...turns, ...(fence === undefined ? [] : [fence.key])];
@@ -75,6 +83,7 @@ async function tryWrite<T>(
     const lastTurn = Math.max(0, ...taken.map((record) => record?.revision ?? 0));
     if (lastTurn > 0) await catchUp(context, lastTurn, signal);
     const { puts = [], deletes = [], result } = decide(records.slice(0, own.length));
+    endDryRun(call);
     if (puts.length === 0 && deletes.length === 0) return { revision, result };
     const compare = keys.map((key, i) => ({ key, revision: records[i]?.revision ?? 0 }));
     const mutation: Mutation = {

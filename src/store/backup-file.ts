@@ -224,3 +224,19 @@ export async function verifyBackup(path: string, signal: AbortSignal): Promise<V
   }
   return { ...file, corrupt };
 }
+
+/** The records of a backup that restic has already authenticated. It contains keys, so it stays off the disk. */
+export async function* recordsInMemory(bytes: Buffer, name: string): AsyncGenerator<BackupRecord> {
+  const { bodyFrom } = headOf(bytes, name);
+  const { bodyBytes } = trailerOf(lastLine(bytes, name).toString('utf8'), name);
+  const input = createZstdDecompress()
+    .end(bytes.subarray(bodyFrom, bodyFrom + bodyBytes))
+    .setEncoding('utf8');
+
+  let rest = '';
+  for await (const text of input) {
+    const lines = `${rest}${text}`.split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) yield recordOf(line, name);
+  }
+}

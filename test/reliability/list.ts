@@ -12,6 +12,7 @@ import { isolationRow } from './isolation/rows.ts';
 import { longRunRow } from './long-run.ts';
 import { drillByHand } from './lost/drill-by-hand.ts';
 import { lostWithS3, thingsAreLost } from './lost/rows.ts';
+import { smallRestores, smallRestoresFromRelease } from './lost/small-restores.ts';
 import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
 import { drillRow } from './rehearsals/drill.ts';
@@ -140,6 +141,8 @@ export const rows: readonly ListedRow[] = [
     thingsAreLost,
     lostWithS3,
     drillByHand,
+    smallRestores,
+    smallRestoresFromRelease,
     upgradeFromRelease,
     securityUpdates,
     ...failoverRows,

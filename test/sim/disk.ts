@@ -73,6 +73,7 @@ export class SimDisk {
       pack: lacking,
       unpack: lacking,
       tree: lacking,
+      oddLinks: async () => [],
       shiftOwners: lacking,
     };
     const backupTools = { files, repositories: this.#world.target.volumes };

@@ -1,4 +1,5 @@
 /** Saves and loads images through the container engine. */
+
 import type { ImageCopies } from '../../api/images/image-copies.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ImageContent } from '../../model/image-content.ts';
@@ -10,6 +11,7 @@ import { connectEngine, type Engine, findEngine } from './engine.ts';
 import { askInfo, hasContainerdStore, syncImages } from './engine-info.ts';
 import { loadImage, packImage, tagImage } from './image-loading.ts';
 import { readWhole } from './image-reading.ts';
+import { restoreImage } from './image-restoring.ts';
 import { findImage, idOf } from './image-store.ts';
 
 /** The engine names the layers of one image at a time, so only the newest images are compared. */
@@ -21,6 +23,7 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
   return {
     copies: (images, signal) => copiesOf(engine, images, signal),
     save: (image, signal) => readWhole(engine, { image, folder, signal }),
+    unpack: (image, tar, signal) => restoreImage(engine, image, tar, signal),
     async pack(image, names, use, signal) {
       const archive = await readWhole(engine, { image, folder, signal });
       try {

@@ -5,7 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { FileRepositories, FileRepository } from '../../base/file-repository.ts';
 import { inLines, type ProgramOptions } from '../../base/run-program.ts';
-import { expiredIn, keepFlags, passLine, taggedIn, unfinishedTag } from '../volumes/core/restic-text.ts';
+import { passLine, taggedIn, unfinishedTag } from '../volumes/core/restic-text.ts';
 import { type Restic, type ResticOptions, removeLeftKeys, withRestic } from './restic-program.ts';
 
 const keysSchema = z.array(z.object({ id: z.string(), current: z.boolean() }));
@@ -32,10 +32,6 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
       const id = await backUp(restic, [unfinishedTag], ['--stdin', `--stdin-filename=${file}`], { input });
       await restic.run(['tag', `--set=${tags.join(',')}`, id]);
     },
-    expired: async (tag, keep) =>
-      expiredIn(
-        await restic.list(['forget', '--dry-run', '--group-by=', `--tag=${tag}`, ...keepFlags(keep)]),
-      ),
     forget: async (ids) => (ids.length === 0 ? undefined : await restic.run(['forget', ...ids])),
     prune: () => restic.run(['prune']),
     check: (percent) =>

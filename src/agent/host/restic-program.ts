@@ -1,4 +1,5 @@
 /** Runs restic on one repository: with its keys, and with a deadline for a target that is silent. */
+
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
@@ -21,6 +22,8 @@ import {
   sshConfig,
 } from '../volumes/core/restic-text.ts';
 import { secretDirectory } from './secret-directory.ts';
+import type { SshConnection, SshFiles } from './ssh-connection.ts';
+import { sshConnectionTo } from './ssh-connection.ts';
 
 export interface ResticOptions {
   /** Targets that are directories must lie below one of these. */
@@ -71,9 +74,8 @@ export async function withRestic<T>(
   const target = typed.kind === 'folder' ? await allowedFolder(options, typed.path, signal) : typed;
   const owner = randomName(rng);
   try {
-    const flags = target.kind === 'sftp' ? sshFlags(keyDirectory, owner, target, repository.keys) : [];
-    const sshStderr = (): string => `${keyDirectory.read(owner, 'log') ?? ''}`;
-    return await use(new Restic(options, repository, target, { flags, sshStderr }, signal));
+    const ssh = target.kind === 'sftp' ? prepareSsh(keyDirectory, owner, target, repository.keys) : undefined;
+    return await use(new Restic(options, repository, target, ssh, signal));
   } finally {
     keyDirectory.remove(owner);
   }
@@ -110,12 +112,16 @@ async function allowedFolder(
   });
 }
 
-function sshFlags(
+interface Ssh extends SshFiles {
+  readonly connection: SshConnection;
+}
+
+function prepareSsh(
   directory: SecretDirectory,
   owner: string,
   target: Extract<BackupTarget, { kind: 'sftp' }>,
   { ssh }: BackupKeys,
-): string[] {
+): Ssh {
   if (ssh === undefined)
     throw new SkepError('InvalidRequest', 'an SFTP target requires an SSH key and a host key');
   const write = (name: string, text: string): string => {
@@ -127,7 +133,8 @@ function sshFlags(
   const knownHosts = write('known_hosts', ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''));
   const config = write('config', sshConfig(target, { key, knownHosts }));
   // restic often ends before it has passed on why ssh has failed.
-  return [`--option=sftp.command=ssh -F '${config}' -E '${write('log', '')}' ${sshAlias} -s sftp`];
+  const readLog = (): string => `${directory.read(owner, 'log') ?? ''}`;
+  return { config, log: write('log', ''), readLog, connection: sshConnectionTo(directory, target, ssh) };
 }
 
 type Running = Partial<Pick<ProgramOptions, 'cwd' | 'input' | 'onOutput' | 'signal'>> & {
@@ -139,21 +146,27 @@ export class Restic {
   readonly #repository: Repository;
   readonly #target: BackupTarget;
   readonly #flags: readonly string[];
-  readonly #sshStderr: () => string;
+  readonly #ssh: Ssh | undefined;
+
   readonly #signal: AbortSignal;
 
   constructor(
     options: ResticOptions,
     repository: Repository,
     target: BackupTarget,
-    { flags, sshStderr }: { readonly flags: string[]; readonly sshStderr: () => string },
+    ssh: Ssh | undefined,
     signal: AbortSignal,
   ) {
     this.#options = options;
     this.#repository = repository;
     this.#target = target;
+    const flags = ssh
+      ? [
+          `--option=sftp.command=ssh -F '${ssh.config}' -E '${ssh.log}' -S '${ssh.connection.socket}' ${sshAlias} -s sftp`,
+        ]
+      : [];
     this.#flags = [...flags, `--cache-dir=${options.cacheFolder}`, '--cleanup-cache'];
-    this.#sshStderr = sshStderr;
+    this.#ssh = ssh;
     this.#signal = signal;
   }
 
@@ -203,7 +216,15 @@ export class Restic {
     }
   }
 
-  async #once(
+  #once(args: readonly string[], running: Running): Promise<void> {
+    const options = { clock: this.#options.clock, signal: running.signal ?? this.#signal };
+    const spawn = () => this.#spawn(args, running);
+    return this.#ssh
+      ? this.#ssh.connection.session(this.#repository.target, this.#ssh, options, spawn)
+      : spawn();
+  }
+
+  async #spawn(
     args: readonly string[],
     { alsoGood, signal = this.#signal, ...running }: Running,
   ): Promise<void> {
@@ -213,10 +234,12 @@ export class Restic {
       'Timeout',
       `no data was transferred to or from ${target} for ${silenceMs / 1_000} s`,
     );
+    const logged = this.#ssh?.readLog().length;
+    const sshStderr = (): string => this.#ssh?.readLog().slice(logged) ?? '';
     let last = '';
     const onStderr = inLines((line) => {
       if (line.includes('returned error')) last = line;
-      const failure = lastingFailure(target, line, this.#sshStderr);
+      const failure = lastingFailure(target, line, sshStderr);
       if (failure !== undefined) throw failure;
     });
     const { status, stderr } = await runProgram(program, [...this.#flags, ...args], {
@@ -234,6 +257,6 @@ export class Restic {
       if (error !== silent || last === '') throw error;
       throw new SkepError('Timeout', `${silent.message}. Last output from restic: ${last.slice(0, 500)}`);
     });
-    if (status !== 0 && status !== alsoGood) throw resticFailure(target, stderr, this.#sshStderr());
+    if (status !== 0 && status !== alsoGood) throw resticFailure(target, stderr, sshStderr());
   }
 }

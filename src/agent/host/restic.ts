@@ -2,23 +2,20 @@
 
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { allEnded } from '../../base/all-ended.ts';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { renameDurably } from '../../base/durable.ts';
 import { inLines, runProgram } from '../../base/run-program.ts';
-import type { Retention } from '../../model/volume-backup.ts';
 import type { FileTree, OpenRepository, Pass, PassOptions, Repositories } from '../volumes/backups/ports.ts';
 import { Contents, restoredFormat } from '../volumes/core/backup-contents.ts';
 import {
   backupTag,
   bytesTag,
-  expiredIn,
-  keepFlags,
   passLine,
   snapshotsIn,
   tagsOf,
   unfinishedTag,
-  volumeTag,
 } from '../volumes/core/restic-text.ts';
 import { type Restic, type ResticOptions, removeLeftKeys, withRestic } from './restic-program.ts';
 import { resticTree } from './restic-tree.ts';
@@ -26,14 +23,13 @@ import { resticTree } from './restic-tree.ts';
 /** restic ends with this when it could not read some files. */
 const incomplete = 3;
 /**
- * For `find`, because restic 0.14 fills the holes of sparse files. To dig them changes the time of a file, and takes
- * the capabilities from a program. A file stays whole where its file system has no holes.
+ * restic 0.14 fills the holes of sparse files. To dig them changes the time of a file, and takes the capabilities from a
+ * program. A file stays whole where its file system has no holes. Each file waits for the disk, so several run at once,
+ * but only one for each inode.
  */
-const digHoles = [
-  ...'-type f -size +64k ! -perm /111 -exec sh -c'.split(' '),
-  'for f; do t=$(stat -c %.9Y "$f") && { fallocate --dig-holes "$f"; touch -m -d "@$t" "$f"; }; done',
-  ...'sh {} +'.split(' '),
-];
+const digHoles = `find "$1" -type f -size +64k ! -perm /111 -printf '%i %p\\0' | sort -zu -t ' ' -k 1,1 | cut -z -d ' ' -f 2- |
+xargs -0r -n 8 -P 4 sh -c '
+for f; do t=$(stat -c %.9Y "$f") && { fallocate --dig-holes "$f"; touch -m -d "@$t" "$f"; }; done' sh`;
 
 export function resticRepositories(options: ResticOptions): Repositories {
   removeLeftKeys(options);
@@ -79,6 +75,7 @@ class VolumeRepository implements OpenRepository {
       '--host=skep',
       parent === undefined ? '--force' : `--parent=${parent}`,
       ...(typeof of === 'string' ? [] : ['--ignore-inode', '--ignore-ctime', `--time=${time(of.copy)}`]),
+      ...(notes.exclude ?? []).map((pattern) => `--exclude=${folder.replace(/[*?[\\]/g, '\\$&')}${pattern}`),
       ...tagsOf(notes).map((tag) => `--tag=${tag}`),
       '--',
       // A relative path is the same in every set and on every cell.
@@ -115,21 +112,16 @@ class VolumeRepository implements OpenRepository {
     ]);
   }
 
-  async thin(
-    volume: string,
-    keep: Retention,
-    unfinished: readonly string[],
-    spared: readonly string[],
-  ): Promise<void> {
-    const rule = ['--group-by=', `--tag=${backupTag},${volumeTag(volume)}`, ...keepFlags(keep)];
-    const expired = expiredIn(await this.#restic.list(['forget', '--dry-run', ...rule]));
-    const ids = [...unfinished, ...expired.filter((id) => !spared.includes(id))];
+  async forget(ids: readonly string[]): Promise<void> {
     if (ids.length > 0) await this.#restic.run(['forget', ...ids]);
   }
 
-  async verify(percent: number): Promise<void> {
-    await this.#restic.run(['prune']);
-    await this.#restic.run(['check', `--read-data-subset=${percent}%`]);
+  prune(): Promise<void> {
+    return this.#restic.run(['prune']);
+  }
+
+  check(percent: number): Promise<void> {
+    return this.#restic.run(['check', `--read-data-subset=${percent}%`]);
   }
 
   /** It takes no lock, so neither the lock of a dead host nor a target that is read-only holds it up. */
@@ -137,15 +129,18 @@ class VolumeRepository implements OpenRepository {
     // The cache would keep a damaged pack, also after somebody has repaired the target.
     const fromTarget = ['--no-lock', '--no-cache'];
     const [held, restored] = [new Contents(), new Contents()];
-    await this.#restic.run(['ls', '--json', ...fromTarget, id], {
-      onOutput: inLines((line) => held.addListed(line)),
-    });
-    held.requireOneDirectory(id);
+
     const sparse = (await this.#restic.output(['restore', '--help'])).includes('--sparse')
       ? ['--sparse']
       : [];
-    // Inside the directory, no name in the backup can hit what lies beside it.
-    await this.#restic.run(['restore', ...fromTarget, '--verify', ...sparse, `--target=${folder}`, id]);
+    const listing = this.#restic.run(['ls', '--json', ...fromTarget, id], {
+      onOutput: inLines((line) => held.addListed(line)),
+    });
+    await allEnded([
+      listing.then(() => held.requireOneDirectory(id)),
+      // Inside the directory, no name in the backup can hit what lies beside it.
+      this.#restic.run(['restore', ...fromTarget, '--verify', ...sparse, `--target=${folder}`, id]),
+    ]);
     const [top] = await readdir(folder, { withFileTypes: true });
     if (top?.isDirectory() !== true)
       throw new SkepError('ResourceConflict', `restic did not restore a directory from backup ${id}`);
@@ -154,7 +149,7 @@ class VolumeRepository implements OpenRepository {
     const onOutput = inLines((entry) => restored.addRestored(entry), '\0');
     const call = { clock: this.#clock, signal: this.#signal, onOutput };
     if (sparse.length === 0)
-      await runProgram('find', [folder, ...digHoles], { ...call, onOutput: undefined });
+      await runProgram('sh', ['-c', digHoles, 'sh', folder], { ...call, onOutput: undefined });
     await runProgram('find', [folder, '-printf', restoredFormat], call);
     held.requireSame(id, restored);
   }

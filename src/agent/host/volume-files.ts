@@ -1,4 +1,5 @@
 /** Reads and writes the files of a set for backups, exports and imports, with GNU tar and find. */
+import { isUtf8 } from 'node:buffer';
 
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -41,6 +42,21 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       const stderr = end.stderr.replace(/^.*No such file or directory\n/gm, '');
       if (end.status !== 0 && (stderr !== '' || end.status !== 1))
         throw programFailure('find', { ...end, stderr });
+    },
+    async oddLinks(folder, signal) {
+      const links: string[] = [];
+      let path: Buffer | undefined;
+      const onOutput = inLines((text) => {
+        const bytes = Buffer.from(text, 'latin1');
+        if (path !== undefined && !isUtf8(bytes) && links.length < 3) links.push(`/${path}`);
+        path = path === undefined ? bytes : undefined;
+      }, '\0');
+      await runProgram('find', [`${folder}/`, '-type', 'l', '-printf', '%P\\0%l\\0'], {
+        clock,
+        signal,
+        onOutput,
+      });
+      return links;
     },
     count: async (folder, signal) =>
       totalsOf((await listDirectory(clock, folder, { isLive: true }, signal)).listing),

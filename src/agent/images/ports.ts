@@ -32,6 +32,12 @@ export interface ImageEngine {
     use: (content: ImageContent, tar: AsyncIterable<Uint8Array>) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void>;
+  /** Loads what `pack` has written, unless the engine has the image, and tags it. */
+  unpack(
+    image: { readonly id: string; readonly names: readonly string[] },
+    tar: () => AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<void>;
   baseOf(content: ImageContent, signal: AbortSignal): Promise<BaseImage | undefined>;
   /** If the engine has the image, this names it and returns the engine's id. */
   name(content: ImageContent, names: ImageNames, signal: AbortSignal): Promise<string | undefined>;

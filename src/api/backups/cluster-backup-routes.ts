@@ -24,7 +24,14 @@ const planSchema = z.object({
   holds: z.enum(['empty', 'known', 'locked']),
   /** The cluster has a passphrase already. */
   hasPassphrase: z.boolean(),
-  volumes: z.array(z.object({ name: z.string(), ownTarget: z.string().optional() })),
+  volumes: z.array(
+    z.object({
+      name: z.string(),
+      ownTarget: z.string().optional(),
+      /** Commands that would add a database dump to its backups. */
+      proposal: z.object({ before: z.string(), after: z.string().optional() }).optional(),
+    }),
+  ),
   images: z.array(z.string()),
   gaps: z.array(gapSchema),
   warnings: z.array(z.string()),
@@ -55,6 +62,8 @@ const rowSchema = z.object({
   bytes: z.number(),
   /** How many volumes and images it should hold, and lacks or has from an earlier time. */
   failures: z.number().int(),
+  /** Known damage and missing data. Each also counts as a failure. */
+  faults: z.array(z.string()).optional(),
 });
 export type ClusterBackupRow = z.infer<typeof rowSchema>;
 

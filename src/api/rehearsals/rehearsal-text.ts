@@ -3,7 +3,7 @@
 import type { Rehearsal } from '../../model/rehearsal.ts';
 
 export const rehearsalLabel = ({ purpose }: Pick<Rehearsal, 'purpose'>): string =>
-  purpose === 'drill' ? 'drill' : 'rehearsal';
+  purpose === 'drill' ? 'drill' : purpose === 'restore' ? 'restored copy' : 'rehearsal';
 
 export const outcomeWords = {
   passed: 'passed',

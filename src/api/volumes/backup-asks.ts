@@ -30,6 +30,7 @@ const partSchema = z.object({
   volume,
   repository,
   mayCreate: z.boolean(),
+  ...backupSchema.pick({ group: true, exclude: true }).shape,
   writers: z.array(writerSchema),
   hostnames: hostnamesSchema.optional(),
   commands: z
@@ -84,7 +85,15 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     spared: z.array(backupIdSchema).optional(),
   }),
   /** Fills the set, and leaves it incomplete. So the cell deletes it by itself if the job never resumes. */
-  z.object({ action: z.literal('fetchBackup'), set, repository, backupId: backupIdSchema, joined }),
+  z.object({
+    action: z.literal('fetchBackup'),
+    set,
+    repository,
+    backupId: backupIdSchema,
+    joined,
+    /** Its size, which saves the host a listing. */
+    bytes: z.number().optional(),
+  }),
   /** The same from the frames of `stdin`, which end with `endInput`. */
   z.object({ action: z.literal('import'), set, hostPath: z.string().optional() }),
   /** Marks the set as complete, if no container here uses the volume. With `mustBeWhole`, only if it lacks nothing. */
@@ -96,6 +105,16 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     action: z.literal('copyVolumes'),
     copies: z.array(z.object({ volume, set })),
     pauseLimitMs: z.number(),
+  }),
+  /** Answers a tar of an inactive copy, with all metadata. */
+  z.object({ action: z.literal('exportCopy'), source: copySource }),
+  /** Loads an image from `TARGET/images` into the engine. */
+  z.object({
+    action: z.literal('restoreImage'),
+    repository,
+    snapshot: backupIdSchema,
+    id: z.string(),
+    names: z.array(z.string()),
   }),
   /** Answers a tar. */
   z.object({ action: z.literal('export'), volume, pauseLimitMs: z.number() }),
@@ -118,6 +137,9 @@ export const madeSchema = z.object({
   isLocal: z.boolean(),
   /** Why the command after the backup failed. */
   afterFailure: z.string().optional(),
+  /** Why the backup is partial. */
+  dumpFailure: z.string().optional(),
+  warnings: z.array(z.string()).optional(),
 });
 export type Made = z.infer<typeof madeSchema>;
 

@@ -9,6 +9,7 @@ import {
   backupSchema,
   backupSettingsSchema,
   repositorySchema,
+  retentionSchema,
   volumeBackupSchema,
   volumePathSchema,
   writerSchema,
@@ -25,6 +26,28 @@ const source = {
 };
 
 const begun = z.object({ jobId: z.string() });
+
+const restoreRequestSchema = z.strictObject({
+  ...source,
+  ...pointChoiceSchema.shape,
+  /** Default: the newest. */
+  backup: backupIdSchema.optional(),
+  /** Restores into a new volume with this name, and leaves the original unchanged. */
+  as: volumeParams.optional(),
+  /** Also restores the volumes that are mounted together with it, from the same moment and with one stop. */
+  group: z.boolean().optional(),
+  /** Proceeds even if the backup has no data for a nested `VOLUME` path. */
+  allowMissing: z.boolean().optional(),
+});
+
+const volumeRestorePlanSchema = z.object({
+  /** The source volumes, starting with the requested one. */
+  volumes: z.array(volumeParams.extend({ point: restorePointSchema })),
+  /** The host that receives the data. */
+  cell: z.string(),
+  warnings: z.array(z.string()),
+});
+export type VolumeRestorePlan = z.infer<typeof volumeRestorePlanSchema>;
 
 export const backupRoutes = {
   /**
@@ -62,10 +85,18 @@ export const backupRoutes = {
   listVolumeBackups: {
     ...paths.listVolumeBackups,
     params: volumeParams,
-    body: z.strictObject(source),
+    body: z.strictObject({
+      ...source,
+      /** A retention policy to preview. */
+      keep: retentionSchema.optional(),
+    }),
     response: z.object({
+      /** With `keep`: the backups that the next backup would delete. */
+      expired: z.array(z.string()).optional(),
       cell: z.string(),
       rows: z.array(backupSchema),
+      /** The volumes that are mounted together with it. */
+      mountedWith: z.array(z.string()).optional(),
       /** The LRPs that mount the volume now. */
       writers: z.array(writerSchema),
     }),
@@ -87,14 +118,15 @@ export const backupRoutes = {
   restoreVolume: {
     ...paths.restoreVolume,
     params: volumeParams,
-    body: z.strictObject({
-      ...source,
-      /** Default: the newest. */
-      backup: backupIdSchema.optional(),
-      /** Proceeds even if the backup has no data for a nested `VOLUME` path. */
-      allowMissing: z.boolean().optional(),
-    }),
+    body: restoreRequestSchema,
     response: begun,
+  },
+  /** Previews `restoreVolume`, with the same validation. */
+  planVolumeRestore: {
+    ...paths.planVolumeRestore,
+    params: volumeParams,
+    body: restoreRequestSchema,
+    response: volumeRestorePlanSchema,
   },
 } as const;
 

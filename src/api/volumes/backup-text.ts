@@ -43,6 +43,8 @@ export function backupLine({ backup, noBackup, drill, lastDrill }: Volume, now: 
       : [schedule === 'never' ? 'no schedule' : `${schedule} (${timeZone})`, `retention ${keepText(keep)}`]),
     ...(before ? [`before: ${before}`] : []),
     ...(after ? [`after: ${after}`] : []),
+    ...(backup.exclude ? [`excludes ${backup.exclude.join(', ')}`] : []),
+    ...(backup.warnings ?? []).map((text) => `warning: ${text}`),
     ...(drill ? [`restore drills ${drill.schedule} (${drill.timeZone})`] : []),
     ...(lastDrill
       ? [`last drill ${lastDrill.hasPassed ? 'passed' : 'failed'} ${roughSpan(now - lastDrill.at)} ago`]
@@ -114,6 +116,14 @@ function otherImages(then: readonly Writer[], now: readonly Writer[]) {
 const imagesText = ({ guid, old, image }: ReturnType<typeof otherImages>[number]): string =>
   `The data in this backup was written by ${old.image} (definition ${old.definition} of ${old.guid}), but ${guid} is running ${image}.`;
 
+/** What a restore of this backup will not bring back. */
+export const backupCaveats = ({ id, volume, exclude, isPartial }: Backup): string[] => [
+  ...(exclude ? [`backup ${id} of ${volume} excludes these paths: ${exclude.join(', ')}`] : []),
+  ...(isPartial
+    ? [`backup ${id} of ${volume} is partial: it has the volume's files, but its dump command failed`]
+    : []),
+];
+
 export const imageWarnings = (backup: Backup, now: readonly Writer[]): string[] =>
   otherImages(backup.writers, now).map(
     (other) => `${imagesText(other)} Databases often cannot read data from a different version.`,
@@ -125,7 +135,7 @@ export const imageWarnings = (backup: Backup, now: readonly Writer[]): string[] 
  */
 export function oldCopyText(
   volume: (Volume & { homeState?: string | undefined }) | undefined,
-  backup?: Backup,
+  backup?: Pick<Backup, 'at'>,
 ): string {
   if (volume?.home === undefined || volume.isNew === true) return 'The volume has no data yet.';
   const what = backup === undefined ? 'The current data is' : `All writes ${sinceText(backup.at)} are`;
@@ -196,3 +206,16 @@ export function refuseOlderCell(
     hint: "upgrade that host first with 'skep upgrade', or choose another host with --host HOST",
   });
 }
+
+export const proposalCommand = (
+  volume: string,
+  { before, after }: { before: string; after?: string | undefined },
+): string =>
+  `skep volume backup ${volume} --before '${before}'${after === undefined ? '' : ` --after '${after}'`}`;
+
+export const groupWarnings = (volume: string, leftOut: readonly string[]): string[] =>
+  leftOut.length === 0
+    ? []
+    : [
+        `${volume} is mounted together with ${leftOut.join(', ')}, so restoring it alone may leave them inconsistent. To restore them together: skep volume restore ${volume} --group`,
+      ];

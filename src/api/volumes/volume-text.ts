@@ -117,7 +117,7 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
     volume.backup &&
       (volume.backup.ofCluster === undefined
         ? `The volume's backups remain in ${volume.backup.target}, but Skep deletes its copy of the repository password.`
-        : `The volume's backups remain in ${volume.backup.target}. The repository password is retained only in existing cluster backups.`),
+        : `The volume's backups remain in ${volume.backup.target}. While a cluster backup includes the volume, you can restore it: skep volume restore ${text}`),
     volume.backup?.last && isLost && `To restore a backup instead: skep volume restore ${text} --host HOST`,
     older > 0 && `This also deletes ${older} old ${older === 1 ? 'copy' : 'copies'} of the volume.`,
     isLost &&

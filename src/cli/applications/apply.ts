@@ -118,7 +118,7 @@ function formatPlan(
   return [`${plan.name} is up to date.`, ...warningLines(plan, paint).map(painted), ...lines];
 }
 
-const waitOptions = (cli: Cli, flags: ApplyFlags) => ({
+export const waitOptions = (cli: Cli, flags: ApplyFlags) => ({
   detach: flags.detach === true,
   timeout: flags.timeout ?? applyTimeoutMs,
   // --take-over waits out the monitoring period, because it restarts the old services after a failure.
@@ -126,7 +126,7 @@ const waitOptions = (cli: Cli, flags: ApplyFlags) => ({
 });
 
 /** Even with nothing to change, the command only succeeds if the application is healthy. */
-async function waitForCurrentRevision(
+export async function waitForCurrentRevision(
   cli: Cli,
   name: string,
   request: ApplyRequest,
@@ -171,13 +171,13 @@ export async function askAboutPlan(
   cli: Cli,
   plan: ApplicationPlan,
   { deleteData }: ApplyFlags,
+  question = planQuestion(plan),
 ): Promise<void> {
   const losing = plan.services.filter(({ deletes }) => deletes.length > 0);
   const missing = plan.services.flatMap(({ name, startsWithout }) =>
     startsWithout ? startsWithoutText(name, startsWithout) : [],
   );
-  if (losing.length + missing.length === 0 || deleteData === true)
-    return await confirm(cli, planQuestion(plan));
+  if (losing.length + missing.length === 0 || deleteData === true) return await confirm(cli, question);
   for (const text of missing) cli.warn(text);
   for (const { name, deletes } of losing)
     cli.warn(

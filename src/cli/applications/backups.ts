@@ -1,4 +1,5 @@
 /** Gives volumes the backup settings of the file. The client does this, because the password is shown only once. */
+
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { BackupExtension } from '../../compose/translate/extension.ts';
@@ -6,7 +7,7 @@ import { targetKey } from '../../model/backup-target.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { setUp } from '../volumes/backup.ts';
+import { retentionPreview, setUp } from '../volumes/backup.ts';
 import { findVolume } from '../volumes/find.ts';
 import { volumeIfAny } from '../volumes/new-data.ts';
 
@@ -14,6 +15,7 @@ interface DueBackup {
   readonly volume: string;
   /** Only what differs from the settings that the volume has. */
   readonly settings: Partial<BackupExtension>;
+  readonly warnings: readonly string[];
 }
 
 const textOf = (value: unknown): string =>
@@ -31,13 +33,15 @@ export async function dueBackups(
 ): Promise<DueBackup[]> {
   const due: DueBackup[] = [];
   for (const { volume, settings: wished } of options) {
-    const { backup } = (await volumeIfAny(cli, { domain, name: volume })) ?? {};
+    const view = await volumeIfAny(cli, { domain, name: volume });
+    const backup = view?.backup;
     const differing = Object.entries(wished).filter(([field, value]) => {
       if (value === undefined || backup === undefined) return value !== undefined;
       if (field === 'target') return targetKey(wished.target) !== targetKey(backup.target);
       return textOf(value) !== textOf(backup[field as keyof BackupExtension] ?? '');
     });
-    if (differing.length > 0) due.push({ volume, settings: Object.fromEntries(differing) });
+    const warnings = view && wished.keep ? await retentionPreview(cli, view, wished.keep) : [];
+    if (differing.length > 0) due.push({ volume, warnings, settings: Object.fromEntries(differing) });
   }
   return due;
 }
@@ -54,7 +58,12 @@ export function withBackups(plan: ApplicationPlan, due: readonly DueBackup[]): A
     if (known === undefined) volumes.push({ name, action: 'update', differences: more });
     else volumes[place] = { ...known, differences: [...known.differences, ...more] };
   }
-  return { ...plan, volumes, hasChanges: plan.hasChanges || due.length > 0 };
+  return {
+    ...plan,
+    volumes,
+    warnings: [...plan.warnings, ...due.flatMap(({ warnings }) => warnings)],
+    hasChanges: plan.hasChanges || due.length > 0,
+  };
 }
 
 /** The home tries each new target, so the volume must be in use by now. Returns the exit status. */

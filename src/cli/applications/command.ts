@@ -1,10 +1,12 @@
 /** `skep app`: lists, shows and removes applications, and has the commands about git. */
-import { type Command } from '../command.ts';
+
+import type { Command } from '../command.ts';
 import { appCommand } from '../git/command.ts';
 import type { Host } from '../io.ts';
 import { asShow } from '../usage.ts';
 import { appsCommand } from './apps.ts';
 import { downCommand } from './down.ts';
+import { appRestoreCommand } from './restore.ts';
 
 export const applicationCommand = (host: Host): Command =>
   appCommand(host)
@@ -13,4 +15,5 @@ export const applicationCommand = (host: Host): Command =>
     )
     .addCommand(appsCommand(host).name('ls').alias('list'))
     .addCommand(asShow(appsCommand(host), 'an application and its services').example('shop'))
+    .addCommand(appRestoreCommand(host))
     .addCommand(downCommand(host).name('rm').aliases(['remove', 'delete']));

@@ -9,6 +9,7 @@ import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
+import { checkRequest } from '../grammar/check-request.ts';
 import { edgeInForce } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { listTasks } from '../lookup.ts';
@@ -83,7 +84,10 @@ async function takeDown(cli: Cli, name: string, flags: Flags): Promise<number> {
     cli.note(
       `This pauses Git deployments for ${name}. To disable them permanently: skep app unfollow ${name}`,
     );
-  if (plan === true) return await printPlan(cli, view, forget);
+  if (plan === true) {
+    await checkRequest(cli, 'removeApplication', { params: { name }, query: {} });
+    return await printPlan(cli, view, forget);
+  }
   if (state !== 'down')
     await confirm(cli, `Take down ${name} (${runs})${forget ? ' and delete its history and secrets' : ''}?`);
   else if (forget) await confirm(cli, `Delete the history and secrets for ${name}?`);

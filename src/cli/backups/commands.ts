@@ -1,12 +1,14 @@
 /** `skep backup now`, `show` and `off`: the backups of the whole cluster. */
 
 import type { ClusterBackupRow, ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
+import { remediesFor } from '../../api/backups/damage.ts';
 import { keepText } from '../../api/volumes/backup-text.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { isFailure } from '../../model/backup-manifest.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
+import { currentFaults } from '../../model/cluster-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -86,11 +88,20 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
     (backup) => !backup || (backup.run?.id !== runId && !isAsBefore(backup)),
   );
   if (isData(cli)) await printData(cli, after);
+  await printVolumeWarnings(cli);
   if (after.backup?.ended?.id === runId) return tellEnd(cli, after.backup);
   throw new SkepError('Cancelled', 'the backup was cancelled because the target changed');
 }
 
-function tellEnd(cli: Cli, { ended, last, checked }: ClusterBackup): number {
+/** They belong to each volume's own result, which a cluster backup does not show. */
+async function printVolumeWarnings({ client, signal, warn }: Cli): Promise<void> {
+  const { rows } = await client.call('listVolumes', { query: {} }, { signal });
+  for (const { text, backup } of rows)
+    for (const warning of backup?.warnings ?? []) warn(`Warning: volume ${text}: ${warning}.`);
+}
+
+function tellEnd(cli: Cli, backup: ClusterBackup): number {
+  const { ended, last, checked } = backup;
   const fail = (text: string): void => cli.warn(`skep: ${text}`);
   if (ended?.failure !== undefined || last === undefined) {
     fail(`the backup failed: ${ended?.failure}`);
@@ -100,11 +111,11 @@ function tellEnd(cli: Cli, { ended, last, checked }: ClusterBackup): number {
   cli.note(
     `Backup ${id} contains the cluster state, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)}).`,
   );
-  const isChecked = checked !== undefined && checked.at >= last.at;
-  if (isChecked && checked.faults.length === 0)
+  const faults = [...gaps.filter(isFailure).map(({ text }) => text), ...currentFaults(backup)];
+  if (faults.length === 0 && checked !== undefined && checked.at >= last.at)
     cli.note('Check passed: the backup can be opened for a restore, and nothing is missing.');
-  const faults = [...gaps.filter(isFailure).map(({ text }) => text), ...(isChecked ? checked.faults : [])];
   for (const text of faults) fail(text);
+  for (const remedy of remediesFor(backup)) cli.warn(`  hint: ${remedy}`);
   return faults.length === 0 ? exitCodes.done : exitCodes.partial;
 }
 
@@ -146,7 +157,8 @@ function factLines(cli: Cli, seen: ClusterBackupView): string[] {
   const cost = `At risk    if all hosts failed, you would lose ${loss}`;
   if (backup === undefined) return ['Target     none. To set one: skep backup to TARGET', cost];
   const { target, schedule, timeZone, keep, ended, checked, last } = backup;
-  const result = checked?.faults.join('; ') || 'nothing was missing';
+  const faults = currentFaults(backup);
+  const result = last?.gaps.some(isFailure) ? 'no damage was found' : 'nothing was missing';
   return [
     `Target     ${target}`,
     `Schedule   ${schedule} (${timeZone}). ${nextText(cli, seen)}`,
@@ -154,7 +166,11 @@ function factLines(cli: Cli, seen: ClusterBackupView): string[] {
     cost,
     ...(doing === undefined ? [] : [`Status     ${doing}`]),
     ...(ended?.failure === undefined ? [] : [`Failed     ${timeText(cli, ended.at)}: ${ended.failure}`]),
-    ...(checked === undefined ? [] : [`Checked    ${timeText(cli, checked.at)}: ${result}`]),
+    ...faults.map((text) => `Damaged    ${text}`),
+    ...remediesFor(backup).map((text) => `Fix        ${text}`),
+    ...(checked === undefined || faults.length > 0
+      ? []
+      : [`Checked    ${timeText(cli, checked.at)}: ${result}`]),
     ...(last?.gaps ?? []).map(({ text }) => `Excluded   ${text}`),
   ];
 }
@@ -172,7 +188,8 @@ async function printRows(cli: Cli, rows: ClusterBackupRow[], isText: boolean): P
       { title: 'SIZE', cell: ({ bytes }) => sizeText(bytes), align: 'right' },
       {
         title: 'STATE',
-        cell: ({ failures }) => (failures === 0 ? 'complete' : `${plural(failures, 'part')} failed`),
+        cell: ({ failures, faults }) =>
+          faults ? 'damaged' : failures === 0 ? 'complete' : `${plural(failures, 'part')} failed`,
       },
     ],
     rows,
@@ -187,6 +204,7 @@ export function offCommand(host: Host): Command {
     .description(
       'Disables cluster backups. The stored credentials for the target are deleted, but existing backups are kept.',
     )
+    .plannable()
     .action(() => runCli(host, command, turnOff));
   return withGlobals(command);
 }

@@ -1,7 +1,7 @@
 /** What the commands about the backups of the cluster print. All of it is escaped by the caller. */
 
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
-import { keepText } from '../../api/volumes/backup-text.ts';
+import { keepText, proposalCommand } from '../../api/volumes/backup-text.ts';
 import { plural, shellWord, someLines, someOf } from '../../base/core/text.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 
@@ -39,6 +39,13 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
           "Warning: the cluster that currently uses this target will no longer be backed up, and this cluster's retention policy will eventually delete that cluster's backups.",
         ]
       : []),
+    ...volumes
+      .flatMap(({ name, proposal }) =>
+        proposal
+          ? `To include a database dump in the backups of ${name}: ${proposalCommand(name, proposal)}`
+          : [],
+      )
+      .slice(0, namedMax),
     ...warnings.map((text) => `Warning: ${text}.`),
   ];
 }

@@ -1,4 +1,7 @@
 /** What every `plannable` command gets without code of its own: a plan, and JSON on request. */
+
+import type { CheckableRoute } from '../../api/checkable-routes.ts';
+import { isCheckable } from '../../api/checkable-routes.ts';
 import type { RouteName } from '../../api/endpoints.ts';
 import { paths } from '../../api/paths.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -7,6 +10,7 @@ import { requestLine } from '../../client/urls.ts';
 import { type Cli, isData, printData, type Work } from '../cli-parts.ts';
 import { escapeLines, type Line, shownText, verbatim } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { checkRequest } from './check-request.ts';
 
 /** They have a body, and change nothing. */
 const readingPosts: readonly RouteName[] = [
@@ -17,6 +21,8 @@ const readingPosts: readonly RouteName[] = [
   'planStandby',
   'planFailover',
   'listVolumeBackups',
+  'planVolumeRestore',
+  'checkRequest',
 ];
 
 /** Undefined: the call only reads. The text leaves out the body, which may hold a password. */
@@ -49,17 +55,34 @@ export async function withReceipt(cli: Cli, work: Work): ReturnType<Work> {
 type End = { readonly question: string } | { readonly request: string };
 
 /**
- * For `--plan`: the real command runs, with its checks and warnings, and ends before its first question or change. Its
- * client can only read.
+ * For `--plan`: the real command runs, with its checks and warnings, and its output ends at its first question or change.
+ * Its client can only read. Requests that delete or replace data go to the server for validation.
  */
 export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   const ended = new AbortController();
-  const seen: { end?: End; readonly lines: string[] } = { lines: [] };
+  const seen: { end?: End; checked?: RouteName; rejection?: Error; readonly lines: string[] } = { lines: [] };
   const endAt = (end: End): never => {
     seen.end ??= end;
     ended.abort(new SkepError('Cancelled', 'this is a dry run'));
     throw ended.signal.reason;
   };
+  const call: Client['call'] = async (name, input, limits) => {
+    const request = changeText(name, input);
+    if (request === undefined && seen.checked === undefined)
+      return await cli.client.call(name, input, limits);
+
+    // A command with several arguments repeats its request, and each one is checked.
+    const end = { request: request ?? name };
+    if (!isCheckable(name) || (seen.checked ?? name) !== name) return endAt(end);
+    const isAccepted = await checkRequest<CheckableRoute>(cli, name, input as never).catch((error: Error) => {
+      seen.rejection = error;
+    });
+    if (!isAccepted) return endAt(end);
+    seen.end ??= end;
+    seen.checked = name;
+    return {} as never;
+  };
+
   // A command may catch the end, and report it as a failure.
   const untilEnd = (say: (line: Line) => void) => (line: Line) => {
     if (seen.end !== undefined) return;
@@ -68,35 +91,39 @@ export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   };
   const code = await work({
     ...cli,
-    client: readingClient(cli.client, (request) => endAt({ request })),
+    client: readingClient(cli.client, call, (request) => endAt({ request })),
     signal: AbortSignal.any([cli.signal, ended.signal]),
     print: untilEnd(cli.print),
     note: untilEnd(cli.note),
     warn: untilEnd(cli.warn),
-    endAtQuestion: (question) => endAt({ question }),
+    endAtQuestion: (question) => {
+      seen.end ??= { question };
+    },
   }).catch((error: unknown) => {
     if (seen.end === undefined) throw error;
     return undefined;
   });
+  if (seen.rejection !== undefined) throw seen.rejection;
   if (seen.end === undefined) return code;
   if (isData(cli)) await printData(cli, { lines: seen.lines, ...seen.end });
   else cli.print(verbatim(escapeLines(endText(seen.end))));
-  cli.note('Nothing was changed. The server may still reject the command when you run it without --plan.');
+  cli.note(
+    seen.checked
+      ? 'Nothing was changed. The server would accept this command.'
+      : 'Nothing was changed. The server may still reject the command when you run it without --plan.',
+  );
   return exitCodes.done;
 }
 
 const endText = (end: End): string =>
   'question' in end ? `Skep would ask: ${end.question}` : `Skep would first send the request ${end.request}`;
 
-function readingClient(client: Client, endAt: (request: string) => never): Client {
+function readingClient(client: Client, call: Client['call'], endAt: (request: string) => never): Client {
   return {
     get address() {
       return client.address;
     },
-    async call(name, input, limits) {
-      const request = changeText(name, input);
-      return request === undefined ? await client.call(name, input, limits) : endAt(request);
-    },
+    call,
     watch: client.watch,
     events: client.events,
     view: client.view,

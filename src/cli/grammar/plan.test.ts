@@ -52,6 +52,11 @@ test.each([
   ['rm web idle', 0, /web and its 2 instances would be removed.*web\/1 +c-1.*idle and .* would be removed/s],
   ['rm wbe', 3, /did you mean "web"/],
   ['volume rm data', 0, /^Skep would ask: .*data.*This cannot be undone/s],
+  ['volume rm data data@nonesuch', 3, /has no old copy/],
+  ['volume rename data data', 2, /already has that name/],
+  ['volume rename data other', 0, /The server would accept/],
+  ['backup off', 3, /has no backup target/],
+  ['schedule rm dump', 0, /The server would accept/],
   ['route rm a.test', 0, /^Skep would ask: Remove a.test/],
   [
     'host cordon c-1',
@@ -94,7 +99,7 @@ test('a change without data of its own lists its requests as JSON', async () => 
 
 /** They work on this machine or in a container, or they only test. */
 const withoutPlan =
-  /^(ui|completion|agent|dev|exec|attach|cp|forward|(ctx|import|backup|console) .*|.*\b(shell|test|status|import|export|get|push|load|recover))$/;
+  /^(ui|completion|agent|build|unfence|dev|exec|attach|cp|forward|(ctx|import|backup|console) .*|.*\b(shell|test|status|import|export|get|push|load|recover))$/;
 
 test('every other change takes --plan', async () => {
   const leaves = allShown(await wholeProgram()).filter(({ commands }) => commands.length === 0);

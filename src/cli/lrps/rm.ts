@@ -14,6 +14,7 @@ import { Command } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import { follow, polled, whenChanged } from '../follow.ts';
+import { checkRequest } from '../grammar/check-request.ts';
 import type { Host } from '../io.ts';
 import { findLrp, placesOf, requireWholeName, type Stray, straysOf } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
@@ -70,6 +71,8 @@ async function remove(cli: Cli, names: readonly string[], flags: WaitFlags & Pla
   const guids = all.map(({ guid }) => guid);
   for (const guid of guids) await tellImageData(cli, { guid }, { container: leavesText });
   await tellLostLogins(cli, guids);
+  if (flags.plan === true)
+    for (const guid of guids) await checkRequest(cli, 'removeLrp', { params: { guid } });
   if (flags.plan === true)
     return await printPlans(cli, all, ({ guid, instances: count }) =>
       planEnd(

@@ -104,7 +104,7 @@ export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void>
   const { guid = 'SERVICE' } =
     services.find(({ state, goal }) => state === 'done' && goal !== 'completed') ?? {};
   cli.note(
-    `The test copy is kept until ${timeText(cli, since + keepMs)}. Cluster operators can inspect it with:`,
+    `The test copy is kept until ${rehearsal.purpose === 'restore' ? 'you remove it' : timeText(cli, since + keepMs)}. Cluster operators can inspect it with:`,
   );
   for (const command of [`exec -it ${guid} sh`, `forward ${guid} PORT`, `logs --app ${name}`])
     cli.note(`  skep ${command}`);

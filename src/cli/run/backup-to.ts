@@ -14,6 +14,7 @@ import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
+import { checkRequest } from '../grammar/check-request.ts';
 import type { Host } from '../io.ts';
 import { type PassphraseFlags, readPassphrase } from '../passphrase.ts';
 import { confirm } from '../prompt.ts';
@@ -71,7 +72,15 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
     for (const line of lines) (isData(cli) ? cli.warn : cli.print)(line);
   };
   tell(planLines(target, plan, takeOver === true));
-  if (flags.plan) return isData(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
+  if (flags.plan) {
+    await checkPlan(
+      cli,
+      { ...place, schedule, timeZone: flags.timeZone, keep, pauseLimitMs, takeOver, passphrase: entered },
+      plan,
+      flags,
+    );
+    return isData(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
+  }
   await confirm(cli, `Back up the cluster to ${target}?`);
   const passphrase = entered ?? (await passphraseFor(cli, plan, flags));
   const timeZone =
@@ -86,6 +95,18 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   if (view.backup?.last === undefined) return await backUpNow(cli, flags);
   if (isData(cli)) await printData(cli, view);
   return undefined;
+}
+
+/** Has the server validate the passphrase and the target's owner. A new passphrase needs no check. */
+async function checkPlan(
+  cli: Cli,
+  body: RouteInput<'setClusterBackup'>['body'],
+  plan: BackupPlan,
+  flags: Flags,
+): Promise<void> {
+  if (plan.holds === 'empty' && !plan.hasPassphrase && flags.passphraseFile === undefined) return;
+  const passphrase = body.passphrase ?? (await passphraseFor(cli, plan, flags));
+  await checkRequest(cli, 'setClusterBackup', { body: { ...body, passphrase } });
 }
 
 /** The plan request does not include the schedule, so the server cannot validate it. */

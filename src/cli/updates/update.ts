@@ -4,6 +4,7 @@ import type { RouteInput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
+import { hasPipeline } from '../../model/pipeline.ts';
 import { lrpOfSidecar } from '../../model/sidecar-definition.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
@@ -224,6 +225,10 @@ function requestOf(
   const change = sidecar ? sidecarChange(desired, sidecar, own) : own;
   refuseHidden(desired.guid, change);
   if (sidecar && before !== undefined) throw beforeOfSidecar(desired.guid, sidecar.name);
+  if (before !== undefined && hasPipeline(before) && !before.includes('pipefail'))
+    cli.warn(
+      "Warning: Skep sees only the exit status of the last command in the --before pipeline. If the image's shell supports it, start with 'set -o pipefail;'.",
+    );
   const autoscale = autoscaleOf(flags, desired.autoscale);
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
   const watchImage = watchImageOf(flags, desired.watchImage);

@@ -1,12 +1,14 @@
 /** `skep volume backup` and `skep volume backups`. */
 
-import type { RouteOutput } from '../../api/endpoints.ts';
+import type { RouteInput, RouteOutput } from '../../api/endpoints.ts';
+import { keepText, proposalCommand } from '../../api/volumes/backup-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { isWithin } from '../../model/host-mounts.ts';
-import type { Backup } from '../../model/volume-backup.ts';
+import type { Backup, Retention } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -38,6 +40,7 @@ interface BackupFlags extends KeyFlags, RoutineFlags {
   readonly before?: string | undefined;
   readonly after?: string | undefined;
   readonly in?: string | undefined;
+  readonly exclude?: string[] | undefined;
   readonly verify?: boolean;
   readonly off?: boolean;
   readonly on?: boolean;
@@ -84,6 +87,11 @@ export function volumeBackupCommand(host: Host): Command {
       '--in <service>',
       'service to run the --before and --after commands in, if several services write to the volume',
     )
+    .option(
+      '--exclude <path>',
+      "path in the volume to leave out of backups, such as /cache (repeatable; '' to unset)",
+      (path, paths: string[] | undefined) => [...(paths ?? []), path],
+    )
     .option('--verify', 'back up, then verify the entire repository')
     .option(
       '--drill',
@@ -103,7 +111,18 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   const params = parseVolume(text);
   const { to, schedule, timeZone, keep, before, after, pauseLimit, passwordStdin, sshKey, hostKey } = flags;
   const isGiven = (...all: unknown[]): boolean => all.some((one) => one !== undefined);
-  const hasOthers = isGiven(to, keep, before, after, flags.in, pauseLimit, passwordStdin, sshKey, hostKey);
+  const hasOthers = isGiven(
+    to,
+    keep,
+    flags.exclude,
+    before,
+    after,
+    flags.in,
+    pauseLimit,
+    passwordStdin,
+    sshKey,
+    hostKey,
+  );
   if (flags.drill)
     return await drill(cli, text, flags, hasOthers || isGiven(flags.off, flags.on, flags.verify));
   const isSetting = hasOthers || isGiven(schedule, timeZone);
@@ -115,6 +134,8 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   const volume = await findVolume(cli, text);
   if (flags.off) return await turnOff(cli, volume);
   if (flags.on) return await cover(cli, volume, true);
+  if (keep !== undefined && to === undefined)
+    for (const warning of await retentionPreview(cli, volume, keep)) cli.warn(`Warning: ${warning}.`);
   const set = isSetting ? await setUp(cli, volume, flags) : undefined;
   for (const one of (set ? await findVolume(cli, text) : volume).problems)
     if (one.isPartial === true) cli.warn(`Warning: ${one.text}; ${one.hint}`);
@@ -129,9 +150,30 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
     cli.note(`Backup started. To check its progress: skep volume show ${volume.text}`);
     return;
   }
-  if (!(await isDone(cli, params, jobId, 'backup'))) return exitCodes.failed;
+  if (!(await isDone(cli, params, jobId, 'backup'))) {
+    const last = (await findVolume(cli, text)).backup?.last;
+    return last?.isPartial && last.id !== volume.backup?.last?.id ? exitCodes.partial : exitCodes.failed;
+  }
   if (isData(cli) && set === undefined) await printData(cli, (await findVolume(cli, text)).backup?.last);
   return undefined;
+}
+
+/** Which backups a new retention policy would delete. */
+export async function retentionPreview(
+  cli: Cli,
+  { text, backup }: VolumeView,
+  keep: Retention,
+): Promise<string[]> {
+  if (backup?.last === undefined || keepText(keep) === keepText(backup.keep)) return [];
+  const { rows, expired } = await listBackups(cli, text, { keep }).catch(() => ({
+    rows: [],
+    expired: undefined,
+  }));
+  const policy = `with retention ${keepText(keep)}, the next backup of ${text}`;
+  if (expired === undefined) return [`${policy} may delete existing backups. Skep could not list them`];
+  return expired.length === 0
+    ? []
+    : [`${policy} deletes at least ${expired.length} of its ${rows.length} backups: ${someOf(expired, 5)}`];
 }
 
 async function turnOff(cli: Cli, volume: VolumeView): Promise<undefined> {
@@ -167,7 +209,7 @@ async function cover(cli: Cli, { domain, name, text }: VolumeView, isCovered: bo
 }
 
 /** Returns undefined if the settings cannot be read, for example by a user who is limited to one application. */
-const fetchClusterBackup = ({ client, signal }: Cli) =>
+export const fetchClusterBackup = ({ client, signal }: Cli) =>
   client.call('getClusterBackup', {}, { signal }).catch(() => undefined);
 
 /** A volume in the cluster's target follows the cluster's schedule as well as its own. */
@@ -201,6 +243,7 @@ export async function setUp(
     before,
     after,
     runIn: flags.in,
+    exclude: flags.exclude?.filter(Boolean),
     pauseLimitMs: flags.pauseLimit,
     timeZone: flags.timeZone ?? ownZone,
     ...keysOf(cli, target ?? '', flags, isOther),
@@ -213,7 +256,7 @@ export async function setUp(
       { signal, deadlineMs: repositoryDeadlineMs },
     ),
   );
-  await tellSettings(cli, volume.text, set, isOther);
+  await tellSettings(cli, volume.text, set, isOther || schedule !== undefined);
   for (const when of ['before', 'after'] as const)
     if (flags[when] !== undefined)
       cli.note(
@@ -224,7 +267,12 @@ export async function setUp(
   return set;
 }
 
-async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeBackup'>, isOther: boolean) {
+async function tellSettings(
+  cli: Cli,
+  text: string,
+  set: RouteOutput<'setVolumeBackup'>,
+  mayPropose: boolean,
+) {
   const { backup, password, warnings, proposal } = set;
   const next = await describeNextBackup(cli, set);
   cli.note(`${text} will be backed up to ${backup.target}. ${next}.`);
@@ -236,10 +284,10 @@ async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeB
     );
   }
   for (const warning of warnings) cli.warn(`Warning: ${warning}.`);
-  if (proposal === undefined || !isOther) return;
-  const after = proposal.after === undefined ? '' : ` --after '${proposal.after}'`;
+  if (backup.exclude) cli.note(`Excluded paths: ${backup.exclude.join(', ')}`);
+  if (proposal === undefined || !mayPropose) return;
   cli.note('This volume is used by a database. To include a dump in each backup:');
-  cli.note(`  skep volume backup ${text} --before '${proposal.before}'${after}`);
+  cli.note(`  ${proposalCommand(text, proposal)}`);
 }
 
 export function volumeBackupsCommand(host: Host): Command {
@@ -257,7 +305,7 @@ export function volumeBackupsCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-export const listBackups = (cli: Cli, text: string, body: Awaited<ReturnType<typeof sourceOf>>) =>
+export const listBackups = (cli: Cli, text: string, body: RouteInput<'listVolumeBackups'>['body']) =>
   whileAnswering(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call(
       'listVolumeBackups',
@@ -275,7 +323,7 @@ async function list(cli: Cli, text: string, flags: SourceFlags): Promise<undefin
       { title: 'MADE', cell: (row) => timeText(cli, row.at) },
       { title: 'AGE', cell: (row) => formatAge(row.at, now), align: 'right' },
       { title: 'SIZE', cell: (row) => sizeText(row.bytes), align: 'right' },
-      { title: 'VOLUME', cell: (row) => row.volume },
+      { title: 'VOLUME', cell: (row) => `${row.volume}${row.isPartial ? ' (partial)' : ''}` },
       {
         title: 'WRITTEN BY',
         cell: (row) => row.writers.map(({ guid, image }) => `${guid} (${image})`).join(', '),

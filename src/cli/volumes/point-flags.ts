@@ -1,5 +1,6 @@
 /** How commands select a restore point. */
 
+import { backupCaveats } from '../../api/volumes/backup-text.ts';
 import type { PointChoice, RestorePoint } from '../../api/volumes/restore-points.ts';
 import { pointText } from '../../api/volumes/restore-points.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
@@ -43,4 +44,5 @@ export function parsePoint(
 
 export function printPoint(cli: Cli, id: VolumeId, point: RestorePoint): void {
   cli.note(withLocalTimes(cli, `Using ${pointText(volumeText(id), point)}.`));
+  for (const text of point.backup ? backupCaveats(point.backup) : []) cli.warn(`Warning: ${text}.`);
 }

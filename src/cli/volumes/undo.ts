@@ -1,4 +1,5 @@
 /** `skep rollback --data`: returns an LRP to an earlier definition, and its volumes to the data of that time. */
+
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
 import { undoLines } from '../../api/volumes/undo-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -7,6 +8,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { checkRequest } from '../grammar/check-request.ts';
 import { findLrp } from '../lookup.ts';
 import { awaitEveryCell } from '../lrps/await-every-cell.ts';
 import { awaitLrp } from '../lrps/await-lrp.ts';
@@ -35,6 +37,11 @@ export async function rollBackWithData(
   const plan = await cli.client.call('planUndo', { params: { guid }, query }, { signal: cli.signal });
   const lines = undoLines(plan, cli.io.clock.now());
   if (flags.plan === true) {
+    const snapshots = plan.volumes.flatMap(({ snapshot }) => snapshot?.id ?? []);
+    await checkRequest(cli, 'startUndo', {
+      params: { guid },
+      body: { from: plan.from, to: plan.to, snapshots },
+    });
     if (isData(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
     return exitCodes.done;

@@ -235,7 +235,7 @@ async function finishDeployment(context: ApiContext, application: Application, c
 
   const key = applicationKey(name);
   // Older releases can read the record again without the waiver.
-  const { noSnapshot: _used, ...ended } = apply;
+  const { noSnapshot: _used, completed: _restored, ...ended } = apply;
   await write(context, call, [], () => ({
     puts: [
       ...(forgets ? [] : [put(key, { ...application, secrets, apply: ended })]),

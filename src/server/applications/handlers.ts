@@ -26,8 +26,9 @@ import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
 import { afterApply, afterDown } from './next-record.ts';
 import { planAnswer } from './plan.ts';
-import { type Prepared } from './prepare.ts';
+import type { Prepared } from './prepare.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
+import type { PlanRequest } from './resolve-request.ts';
 import { specOf } from './resolve-request.ts';
 import { withLiveSchedules } from './schedules.ts';
 import { storeSecrets } from './secrets.ts';
@@ -127,7 +128,7 @@ export const applyApplication: Handler<'applyApplication'> = (context, { params,
 export async function applyCommit(
   context: ApiContext,
   name: string,
-  body: HandlerInput<'applyApplication'>['body'],
+  body: HandlerInput<'applyApplication'>['body'] & PlanRequest,
   call: Call,
   commit: string | undefined,
 ) {
@@ -152,7 +153,11 @@ export async function applyCommit(
     call,
     withoutKeptVolumes(withVolumeFailover(prepared.state, target), prepared.kept),
   );
-  const author = { ...authorOf(context, call), ...(body.noSnapshot === true && { noSnapshot: true }) };
+  const author = {
+    ...authorOf(context, call),
+    ...(body.noSnapshot === true && { noSnapshot: true }),
+    completed: body.restored?.completed,
+  };
   const { revision } = await write(
     context,
     call,

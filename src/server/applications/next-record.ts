@@ -55,7 +55,7 @@ function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
 
 export function afterApply(
   prepared: Prepared,
-  author: Author & Pick<Apply, 'noSnapshot'>,
+  author: Author & Pick<Apply, 'noSnapshot' | 'completed'>,
   { message, from, commit }: Pick<RevisionFacts, 'message' | 'from' | 'commit'>,
 ): Application {
   const { application, target, services, routes, secrets } = prepared;

@@ -7,11 +7,13 @@ import { routeName } from '../../model/route.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { applicationKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { restorableWarnings } from '../backups/core/deleted-volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
 import { admissionOf, admitRoute } from '../routes/handlers.ts';
 import { refuseSameServerName } from '../routes/save.ts';
 import { applyPasswordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
+import { newVolumesOf } from '../volumes/known.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { refuseHiddenHostData } from '../volumes/replaced-binds.ts';
 import { catchUp, readBeforeWrite } from '../write.ts';
@@ -148,6 +150,14 @@ async function computeChanges(
 
   const warnings = [
     ...emptied.map(emptyWarning),
+    ...restorableWarnings(
+      state,
+      newVolumesOf(
+        state,
+        name,
+        target.services.map(({ lrp }) => lrp),
+      ).filter((id) => !adoptions.some((one) => one.name === id.name)),
+    ),
     ...applyPasswordWarnings(state, current, services),
     ...dataWarnings,
     ...hostWarnings,

@@ -2,7 +2,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, inDependencyOrder } from '../../model/application.ts';
-import type { Application, Revision } from '../../model/application-record.ts';
+import type { Application, Apply, Revision } from '../../model/application-record.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { isExact } from '../../model/image-name.ts';
@@ -24,7 +24,10 @@ import { asHostsKnowIt } from './rights.ts';
 import { type ComparedSecret, compareSecrets, withVersions } from './secrets.ts';
 import { withWholeSidecars } from './sidecars.ts';
 
-export type PlanRequest = HandlerInput<'planApplication'>['body'];
+export type PlanRequest = HandlerInput<'planApplication'>['body'] & {
+  /** Set by a restore: the images and the completed one-shot services in the backup. */
+  readonly restored?: Pick<Revision, 'digests'> & Pick<Apply, 'completed'>;
+};
 
 /** An application as it is now. Before its first deployment, it has no record and no revision. */
 export interface Deployed {
@@ -78,7 +81,8 @@ export async function resolveRequest(
   // Pin the images. A rollback reuses the digests of its revision.
   const running = new Map(lrps.map((lrp) => [lrp.guid, lrp]));
   const images = { last: lastImages(current, running, updated), kept, pull: request.pull };
-  const digests = earlier?.digests ?? (await resolveDigests(context, spec, images, signal));
+  const digests =
+    (earlier ?? request.restored)?.digests ?? (await resolveDigests(context, spec, images, signal));
   const supported = asHostsKnowIt(state, await withWholeSidecars(context, spec, images, signal), running);
 
   const restarts = withSupportedRestarts(state, supported.spec);
@@ -101,9 +105,11 @@ export async function resolveRequest(
 async function readRequestedSpec(
   context: ApiContext,
   name: string,
-  { spec, to }: PlanRequest,
+  { spec, to, restored }: PlanRequest,
   signal: AbortSignal,
 ): Promise<{ spec: ApplicationSpec; earlier?: Revision; updated?: KeptImages }> {
+  if (spec && restored) return { spec };
+
   const updated = spec && to === undefined && keptImages(context.replica.state, spec);
   if (updated) return { spec: updated.spec, updated };
   if (spec !== undefined || to === undefined)

@@ -1,5 +1,7 @@
 /** Backups of the whole cluster, from the request to what a restore finds in the target. */
+
 import { describe, expect, test } from 'vitest';
+import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
 import {
   backedUp,
@@ -17,7 +19,7 @@ import {
   shop,
   store,
 } from '../../../test/kit/volumes/backed-up-shop.ts';
-import { BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
+import { type BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
 import { nfs } from '../../../test/kit/volumes/volume-play.ts';
 import { parseManifest } from '../../api/backups/parse-manifest.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -26,7 +28,14 @@ import type { CellId } from '../../model/ids.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { scheduleSpecSchema } from '../../model/schedule.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
-import { actualKey, clusterBackupKey, definitionKey, recoveryKey, root } from '../../store/core/keys.ts';
+import {
+  actualKey,
+  clusterBackupKey,
+  definitionKey,
+  presenceKey,
+  recoveryKey,
+  root,
+} from '../../store/core/keys.ts';
 import { restoredValue } from '../../store/core/restored-orders.ts';
 import { scheduleKey } from '../schedules/records.ts';
 import { lossChecks } from './core/problems.ts';
@@ -75,7 +84,7 @@ describe('a backup', () => {
     await world.addVolume('later', 'b');
     await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: false } });
     expect(loss(world)).toBe(
-      'up to 1 min of changes to the cluster state and 2 volumes; not backed up since backups were last enabled: later; backups are disabled for queue',
+      'up to 1 min of changes to the cluster state and 2 volumes; not in the latest cluster backup: later; backups are disabled for queue',
     );
     await world.clock.advance(24 * hour);
     const [newest, ...older] = await world.manifests();
@@ -85,7 +94,7 @@ describe('a backup', () => {
     expect(newest?.gaps).toMatchObject([{ kind: 'off', name: 'queue' }]);
     expect(codes(world)).toEqual([]);
     await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: true } });
-    expect(loss(world)).toContain('3 volumes; not backed up since backups were last enabled: queue');
+    expect(loss(world)).toContain('3 volumes; not in the latest cluster backup: queue');
     await world.backUpNow();
     expect(world.record?.last?.volumes).toBe(4);
     await expectWhole(world);
@@ -115,6 +124,7 @@ describe('a backup', () => {
     expect((await world.manifests())[0]?.images.map(({ names }) => names)).toEqual([[first], ['by-hand:1']]);
     expect(world.asks.filter(({ action }) => action === 'backUpImage')).toHaveLength(2);
     await runLrp(world, { guid: 'web', image: await push(world, 'app:2', 'd') });
+    await world.put(presenceKey('a' as CellId), knowingCell('a'));
     const counts = [];
     for (let run = 0; run < 2; run++) {
       await world.backUpNow();
@@ -322,7 +332,11 @@ describe('a problem', () => {
   });
 
   test.each<[string, (world: BackupWorld) => void, string]>([
-    ['a damaged repository', () => undefined, 'volume queue: pack 4f2a is missing'],
+    [
+      'a damaged repository',
+      () => undefined,
+      'volume queue: the repository is damaged: pack 4f2a is missing',
+    ],
     [
       'a lost key of the passphrase',
       (world) => world.target.all.get(store)?.passwords.shift(),

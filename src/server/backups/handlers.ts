@@ -3,7 +3,6 @@
 import type { ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { backupsIn, storePath } from '../../model/backup-manifest.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { clipReason } from '../../model/workload.ts';
 import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
@@ -11,19 +10,19 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { decodeRecord, putEvent, write } from '../write.ts';
+import { backupRows } from './check.ts';
 import { realVolumes, refuseLosingSettings } from './core/coverage.ts';
-import { rowOf } from './core/manifest.ts';
 import { lossOf } from './core/problems.ts';
 import { activityText, dueRun } from './core/run.ts';
 import { coverVolumes } from './cover.ts';
 import { setBackupPassphrase } from './passphrase.ts';
 import { planClusterBackup, setTarget } from './set-target.ts';
-import { changeClusterBackup, noTarget, repositoryIn, snapshotsAt, storedTarget } from './target.ts';
+import { changeClusterBackup, noTarget, openTarget } from './target.ts';
 
 function viewOf(state: ClusterState, now: number): ClusterBackupView {
   const backup = state.clusterBackup?.value;
   const doing = backup?.run && activityText(state, backup.run, now);
-  return { backup, nextAt: backup && dueRun(backup)?.at, doing, loss: lossOf(state, now).text };
+  return { backup, nextAt: backup && dueRun(backup, now)?.at, doing, loss: lossOf(state, now).text };
 }
 
 const getClusterBackup: Handler<'getClusterBackup'> = async (context, _input, { signal }) =>
@@ -65,8 +64,8 @@ const startClusterBackup: Handler<'startClusterBackup'> = async (context, { body
 
 const listClusterBackups: Handler<'listClusterBackups'> = async (context, _input, { signal }) => {
   await currentState(context, signal);
-  const store = repositoryIn(await storedTarget(context, signal), storePath);
-  return { rows: backupsIn(await snapshotsAt(context, store, signal)).map(rowOf) };
+  const { target, snapshots } = await openTarget(context, signal);
+  return { rows: await backupRows(context, target, snapshots, signal) };
 };
 
 const coverVolume: Handler<'coverVolume'> = async (context, { params, body: { isCovered } }, call) => {

@@ -18,6 +18,7 @@ import { historyOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { readRevision } from '../applications/records.ts';
 import { askCell } from '../ask-cell.ts';
+import { awayCells } from '../away-cells.ts';
 import type { ApiContext } from '../context.ts';
 import { askForCopies } from '../images/holders.ts';
 import { scheduledPushes } from '../images/named.ts';
@@ -94,7 +95,10 @@ export async function ownImages(
       const pushed = pushes[place];
       const found = pushed ? { id: pushed.id, holders } : await madeOnCell(context, name, holders, signal);
       const earlier = before.find((one) => one.names.includes(name));
-      if (found === 'unknown' && (earlier || holders.length > 0 || isBuiltName(name)))
+      // Only a digest proves that an image on an unreachable host came from a registry.
+      const mayBeOnLostHost =
+        !isExact(name) && (answers.length < cells.length || awayCells(context.replica.state).length > 0);
+      if (found === 'unknown' && (earlier || mayBeOnLostHost || holders.length > 0 || isBuiltName(name)))
         own.push({ name, id: earlier?.id, holders: [] });
       else if (typeof found === 'object') own.push({ name, ...found });
     }

@@ -12,10 +12,13 @@ import { clipReason } from '../../model/workload.ts';
 import { isRecovering } from '../../store/core/recovery.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type LeaderLoop, leaderLoop } from '../leader-loop.ts';
+import { checkBackups } from './check.ts';
 import { awaitedVolumes, awaitsRestore, dueRun, isCheckDue } from './core/run.ts';
+import { refreshStatus } from './faults.ts';
 import { syncSettings } from './settings.ts';
 import { changeClusterBackup, checkOwner, ForeignTarget, storedTarget } from './target.ts';
-import { checkNewest, removeOld } from './tidy.ts';
+import { removeOld } from './tidy.ts';
+import { adoptVolumeSettings } from './volume-settings.ts';
 import { writeBackup } from './write-backup.ts';
 
 export const clusterBackups: LeaderLoop = leaderLoop({
@@ -50,7 +53,10 @@ function ownerLook(context: ApiContext, call: Call): (backup: ClusterBackup) => 
     // The restore is about to take the target.
     if (owner === noOwner) return;
     try {
-      await checkOwner(context, call, await storedTarget(context, call.signal));
+      const target = await storedTarget(context, call.signal);
+      const snapshots = await checkOwner(context, call, target);
+      await refreshStatus(context, call, target, snapshots);
+      await adoptVolumeSettings(context, call, snapshots);
     } catch (error) {
       if (error instanceof ForeignTarget || call.signal.aborted) return;
       log.warn('backup.owner_unknown', { reason: messageOf(error) });
@@ -65,7 +71,8 @@ async function beginIfDue(
   call: Call,
   backup: ClusterBackup,
 ): Promise<number | undefined> {
-  const [due, since] = [dueRun(backup), context.clock.now()];
+  const since = context.clock.now();
+  const due = dueRun(backup, since);
   if (due === undefined || due.at > since) return due?.at;
   if (isRecovering(context.replica.state)) return undefined;
   const run = { id: randomName(context.rng), since, repeats: due.repeats, step: 'open' } as const;
@@ -129,9 +136,11 @@ async function step(
       return { next: 'tidy', facts: await writeBackup(context, call, target, run) };
     case 'tidy': {
       const mustCheck = isCheckDue(backup, clock.now());
-      const faults = mustCheck ? await checkNewest(context, call, target) : undefined;
-      // The older backups may be the only whole ones.
-      if (!faults?.length) await removeOld(context, call, target, backup.keep, mustCheck);
+      const faults = mustCheck ? await checkBackups(context, call, target) : undefined;
+      // After a failure that is not tied to a repository, the older backups may be the only usable ones.
+      const known = replica.state.clusterBackup?.value.faults?.map(({ text }) => text) ?? [];
+      if ((faults ?? []).every((text) => known.includes(text)))
+        await removeOld(context, call, target, backup.keep, mustCheck);
       return { facts: faults === undefined ? {} : { checked: { at: clock.now(), faults } } };
     }
   }

@@ -20,6 +20,7 @@ import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { ClusterBackup, ClusterBackupKeys } from '../../model/cluster-backup.ts';
 import { noOwner } from '../../model/recovery.ts';
+import { faultsNote } from '../../model/restorable.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
@@ -29,11 +30,14 @@ import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
 import { readKeyring } from '../secrets/keyring.ts';
+import { proposalOf } from '../volumes/backups/handlers.ts';
 import { listing, refuseWrongKeys } from '../volumes/backups/repository.ts';
-import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
-import { coveredVolumes, lastingGaps } from './core/coverage.ts';
+import { decodeRecord, endDryRun, latestState, put, putEvent, write } from '../write.ts';
+import { coveredVolumes, customSettings, lastingGaps } from './core/coverage.ts';
 import { hostsOf } from './core/manifest.ts';
+import { knownFaults } from './faults.ts';
 import { neededImages, ownImages, shortName } from './images.ts';
+import { noteIn } from './notes.ts';
 import { lockToSet, passphraseLine, recordLock } from './passphrase.ts';
 import { inheritedSettings, ownerFor, recordSettings, retentionWarnings } from './settings.ts';
 import {
@@ -134,7 +138,7 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
 
 /** The retention that the target would get, and what it would delete. */
 async function planRetention(context: ApiContext, call: Call, found: Found, options: Options) {
-  const { target, login, holds, opened } = found;
+  const { holds, opened } = found;
   const password = options.passphrase ?? opened?.keys.password;
   if (holds === 'locked' && password === undefined) {
     const warning =
@@ -145,15 +149,7 @@ async function planRetention(context: ApiContext, call: Call, found: Found, opti
   const snapshots = password === undefined ? [] : await openStore(context, call, found, options);
   const inherited = inheritedSettings(context, snapshots);
   const { keep } = settingsOf(inherited, options);
-  const warnings =
-    password === undefined
-      ? []
-      : await withRepository(
-          context,
-          repositoryAt(target, storePath, login, password),
-          call.signal,
-          (store) => retentionWarnings(store, keep, snapshots),
-        );
+  const warnings = retentionWarnings(keep, snapshots, context.clock.now());
   return { retention: { keep }, timeZone: inherited?.timeZone, warnings };
 }
 
@@ -171,6 +167,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
     hasPassphrase: (await readKeyring(context, call)).passphrase !== undefined,
     volumes: coveredVolumes(state).map((volume) => ({
       name: volumeText(volume),
+      proposal: customSettings(volume).before ? undefined : proposalOf(state, volume),
       ownTarget: volume.backup?.ofCluster === undefined ? volume.backup?.target : undefined,
     })),
     images: images.map(({ name }) => shortName(name)),
@@ -278,6 +275,8 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   const lock = await lockToSet(context, call, options.passphrase, found.holds !== 'empty');
   const { localTo } = await tryFromCells(context, call, found);
 
+  endDryRun(call);
+
   const keys = await makeKeys(context, call, found, options.passphrase);
   const target = { ...keys, target: options.target };
   await withRepository(context, repositoryIn(target, storePath), signal, async (store) => {
@@ -304,6 +303,8 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
       ...(isBehind(context.replica.state, now, snapshots) && {
         run: { id: runId, since, step: 'open' as const },
       }),
+      faults:
+        now?.repository === repository ? knownFaults(context, snapshots) : noteIn(faultsNote, snapshots),
       ...settings,
       since,
       owner,
@@ -334,6 +335,11 @@ function pastOf(
   next: Pick<ClusterBackup, 'repository' | 'owner' | 'target'>,
 ) {
   if (old?.repository !== next.repository) return {};
-  const { last, checked, run, ended } = old;
-  return { last, checked, ...(old.owner === next.owner && old.target === next.target && { run, ended }) };
+  const { last, checked, deletedVolumes, run, ended } = old;
+  return {
+    last,
+    checked,
+    deletedVolumes,
+    ...(old.owner === next.owner && old.target === next.target && { run, ended }),
+  };
 }

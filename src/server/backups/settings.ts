@@ -1,11 +1,14 @@
 /** The target remembers its settings, so neither `skep backup off` nor a store restore changes its retention. */
+
 import { z } from 'zod';
 import { keepText } from '../../api/volumes/backup-text.ts';
 import type { FileRepository } from '../../base/file-repository.ts';
-import { backupsIn, clusterTag, storePath, type Tagged } from '../../model/backup-manifest.ts';
+import { backupsIn, storePath, type Tagged } from '../../model/backup-manifest.ts';
 import { clusterBackupSchema } from '../../model/cluster-backup.ts';
+import { expiredByNextBackup } from '../../model/retention.ts';
 import type { Retention } from '../../model/volume-backup.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { refreshStatus } from './faults.ts';
 import { noteIn, writeNote } from './notes.ts';
 import { changeClusterBackup, checkOwner, repositoryIn, type Target, withRepository } from './target.ts';
 
@@ -21,7 +24,7 @@ type Settings = z.infer<typeof notedSchema>;
 const settingsNote = { tag: 'skep-settings', schema: notedSchema.extend({ writer: z.string() }) };
 
 /** Identifies this copy of the cluster. A restored one has the same cluster ID, but another restore time. */
-const writerOf = ({ clusterId, replica }: ApiContext): string =>
+export const writerOf = ({ clusterId, replica }: ApiContext): string =>
   `${clusterId}-${replica.state.restored?.value.at ?? 0}`;
 
 /** The owner under which this cluster uses a target, unless it takes the target over. */
@@ -48,6 +51,7 @@ export const recordSettings = (
 export async function syncSettings(context: ApiContext, call: Call, target: Target): Promise<void> {
   const stored = context.replica.state.clusterBackup?.value;
   const snapshots = await checkOwner(context, call, target);
+  await refreshStatus(context, call, target, snapshots);
   const settings = inheritedSettings(context, snapshots);
   if (stored === undefined || settings === undefined) return;
 
@@ -63,17 +67,11 @@ export async function syncSettings(context: ApiContext, call: Call, target: Targ
 }
 
 /** Warns about the backups that a new retention deletes. The count is a lower bound, because it depends on when the next backup runs. */
-export async function retentionWarnings(
-  store: FileRepository,
-  keep: Retention,
-  snapshots: readonly Tagged[],
-): Promise<string[]> {
+export function retentionWarnings(keep: Retention, snapshots: readonly Tagged[], now: number): string[] {
   const total = backupsIn(snapshots).length;
   if (total === 0 || keepText(keep) === keepText(noteIn(settingsNote, snapshots)?.keep ?? {})) return [];
 
-  // The next backup takes one slot of `last`.
-  const remaining = { ...keep, last: Math.max(0, (keep.last ?? 0) - 1) };
-  const count = keepText(remaining) === '' ? total : (await store.expired(clusterTag, remaining)).length;
+  const count = expiredByNextBackup(keep, backupsIn(snapshots), now).length;
   if (count === 0) return [];
   return [
     `with the retention policy ${keepText(keep)}, the next backup run deletes at least ${count} of the ${total} existing backups. To keep more, set --keep`,

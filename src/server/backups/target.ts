@@ -161,20 +161,6 @@ export async function allManifests(...args: Parameters<typeof manifestsOf>): Pro
   return all;
 }
 
-/** Lists the snapshots of volumes and images that these backups name. They must stay as long as the backups do. */
-export async function namedSnapshots(
-  context: ApiContext,
-  target: Target,
-  snapshots: readonly Tagged[],
-  signal: AbortSignal,
-) {
-  const all = await allManifests(context, target, snapshots, signal);
-  return {
-    volumes: all.flatMap(({ volumes }) => volumes.map(({ id, backup }) => ({ volumeId: id, id: backup.id }))),
-    images: all.flatMap(({ images }) => images.map(({ snapshot }) => snapshot)),
-  };
-}
-
 export async function openTarget(context: ApiContext, signal: AbortSignal) {
   const target = await storedTarget(context, signal);
   return { target, snapshots: await snapshotsAt(context, repositoryIn(target, storePath), signal) };

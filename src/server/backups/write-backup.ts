@@ -9,11 +9,14 @@ import {
   type ManifestVolume,
   manifestFile,
   manifestText,
+  nextOrder,
+  orderOf,
   storeFile,
   storePath,
   volumePath,
 } from '../../model/backup-manifest.ts';
 import type { BackupRun } from '../../model/cluster-backup.ts';
+import { isDamaged } from '../../model/restorable.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
@@ -22,9 +25,17 @@ import { storedRepository } from '../volumes/backups/repository.ts';
 import { latestState } from '../write.ts';
 import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { type Contents, hostsOf, summaryOf, tagsOf, volumePart } from './core/manifest.ts';
+import { knownFaults } from './faults.ts';
 import { backUpImages, neededImages, ownImages } from './images.ts';
 import { syncLock, unconfirmedLock } from './passphrase.ts';
-import { checkOwner, readManifest, repositoryIn, type Target, withRepository } from './target.ts';
+import {
+  checkOwner,
+  ensureRepository,
+  readManifest,
+  repositoryIn,
+  type Target,
+  withRepository,
+} from './target.ts';
 
 export async function writeBackup(context: ApiContext, call: Call, target: Target, run: BackupRun) {
   const { signal } = call;
@@ -42,6 +53,9 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   // A damaged backup must not keep the next one from being made.
   const before = newest && (await readManifest(context, target, newest.id, signal).catch(() => undefined));
   const own = await ownImages(context, needed, before?.images ?? [], signal);
+  // The user may have moved a damaged repository away.
+  if (isDamaged(knownFaults(context, snapshots), imagesPath))
+    await ensureRepository(context, repositoryIn(target, imagesPath), signal);
   const images = await backUpImages(context, target, own, needed, signal);
   const contents: Contents = {
     release: context.version,
@@ -58,7 +72,7 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   if (own.length > 0) await checkOwner(context, call, target);
   const files = { [storeFile]: store, [manifestFile]: Buffer.from(manifestText(contents)) };
   const id = await withRepository(context, repositoryIn(target, storePath), signal, (open) =>
-    open.write(files, tagsOf(contents)),
+    open.write(files, [...tagsOf(contents), `order=${nextOrder(at, newest && orderOf(newest))}`]),
   );
   // A fault makes the check due, which then reports it and keeps the old backups.
   return {

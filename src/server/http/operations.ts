@@ -11,6 +11,7 @@ import { revokeHandlers } from '../auth/revoke.ts';
 import { rotationHandlers } from '../auth/rotation.ts';
 import { tokenHandlers } from '../auth/tokens.ts';
 import { userHandlers } from '../auth/users.ts';
+import { appRestoreHandlers } from '../backups/app-restore/handlers.ts';
 import { clusterBackupHandlers } from '../backups/handlers.ts';
 import { brainHandlers } from '../cells/brain.ts';
 import { cellHandlers } from '../cells/cells.ts';
@@ -64,6 +65,7 @@ import { keptDataHandlers } from '../volumes/kept-data.ts';
 import { renameHandlers } from '../volumes/rename-handlers.ts';
 import { takeoverHandlers } from '../volumes/takeover.ts';
 import { undoHandlers } from '../volumes/undo-handlers.ts';
+import { requestChecker } from './check-request.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...alertHandlers,
@@ -128,4 +130,6 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...renameHandlers,
   ...takeoverHandlers,
   ...undoHandlers,
+  ...appRestoreHandlers,
+  checkRequest: requestChecker((name) => operations[name]),
 };

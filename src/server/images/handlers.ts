@@ -1,6 +1,6 @@
 /** Lists the images of the cells, and removes one that nothing needs. */
 
-import { type ImageList, type ImageRow } from '../../api/images/image-list-routes.ts';
+import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts';
 import { imageTitle, isImageMeant } from '../../api/images/image-rows.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
@@ -9,7 +9,6 @@ import { type Capability, capabilities, cellKnows } from '../../model/capabiliti
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import { historyOf, lrpOf } from '../../store/core/definitions.ts';
-import { neededImages } from '../../store/core/needed-images.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCells, toEach } from '../ask-cell.ts';
@@ -18,6 +17,7 @@ import { noSuchCell } from '../lookup.ts';
 import { putEvent, write } from '../write.ts';
 import { gonePushes } from './census.ts';
 import { isOnCells } from './holders.ts';
+import { namedImages } from './named.ts';
 import { forgetPushes, listPushes, readPushed } from './pushed.ts';
 import { listWatchedImages } from './watch/view.ts';
 
@@ -169,7 +169,13 @@ async function refuseNeeded(
 ): Promise<void> {
   const refusal = (why: string, hint: string) =>
     new SkepError('InvalidStateTransition', `cannot remove image ${image}: ${why}`, { hint });
-  const { needed, older } = await inSlices(neededImages(replica.state, names), clock, signal);
+  const named = await namedImages({ replica, bbs, clock }, names, signal);
+  if (named === undefined)
+    throw refusal(
+      'the cluster state is out of date or was restored recently, so Skep cannot tell whether it is needed',
+      'try again later. After a restore, images are protected for 24 hours',
+    );
+  const { needed, older } = named;
   const schedules = [...replica.state.schedules.values()].flatMap(({ value: { name, job } }) =>
     job.kind === 'image' && needed.map(fullImageName).includes(fullImageName(job.task.image))
       ? `schedule ${name}`
@@ -180,7 +186,7 @@ async function refuseNeeded(
     .join(', ');
   if (needed.length > 0)
     throw refusal(
-      `it is required by ${who}`,
+      `it is required by ${who || 'a schedule'}`,
       "Skep keeps images that are in use or belong to a service's two latest definitions",
     );
   const used = rows.find(({ isUsed }) => isUsed);
@@ -194,7 +200,7 @@ async function refuseNeeded(
   const isPinned = older.every((name) => name.includes('@'));
   if (!isPinned || (await readPushed(bbs, older, signal)).some(Boolean))
     throw refusal(
-      `an earlier definition of ${who} uses it, and it may not be available from a registry`,
+      `${who ? `an earlier definition of ${who}` : 'an application revision'} uses it, and it may not be available from a registry`,
       'a rollback would need this image. To list earlier definitions: skep history NAME',
     );
 }

@@ -16,3 +16,15 @@ test('an application that is down keeps its images for a rollback', async () => 
   const named = await namedImages(world.server, [`db@${digest}`, 'db:0'], new AbortController().signal);
   expect(named).toEqual({ needed: [], older: [`db@${digest}`] });
 });
+
+test('a hand-built image of an application that is down cannot be removed', async () => {
+  const world = await ApplicationWorld.begin();
+  world.storedImages.push({ id: `sha256:${'a'.repeat(64)}`, names: ['db:1'], bytes: 1, isUsed: false });
+  await world.up(buildShop([buildService('db', { image: 'db:1' })]));
+  await world.call('removeApplication', { params: { name: 'shop' } });
+  await world.ended();
+
+  await expect(world.call('removeImage', { body: { image: 'db:1' } })).rejects.toThrow(
+    'an application revision uses it',
+  );
+});

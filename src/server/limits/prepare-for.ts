@@ -9,8 +9,9 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Prepared, prepare } from '../applications/prepare.ts';
 import { existingApplication, readRevision } from '../applications/records.ts';
+import type { PlanRequest } from '../applications/resolve-request.ts';
 import { specOf } from '../applications/resolve-request.ts';
-import type { ApiContext, Call, HandlerInput } from '../context.ts';
+import type { ApiContext, Call } from '../context.ts';
 import { authorizeJob } from '../schedules/handlers.ts';
 import { latestState } from '../write.ts';
 import { isGranted, type Need, refuseUngranted } from './core/granted.ts';
@@ -19,7 +20,18 @@ import { isOwnLrp, leadsOnlyTo, ownSecrets } from './core/owners.ts';
 import { needsOfImages } from './images.ts';
 import { narrowed } from './narrow.ts';
 
-type PlanRequest = HandlerInput<'planApplication'>['body'];
+export async function requireGrants(
+  context: ApiContext,
+  spec: ApplicationSpec,
+  digests: Readonly<Record<string, string>>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { state } = context.replica;
+  refuseUngranted(spec.name, state.grants.get(spec.name)?.value, [
+    ...needsIn(state, spec),
+    ...(await needsOfImages(context, spec, digests, signal)),
+  ]);
+}
 
 export async function prepareFor(
   context: ApiContext,
@@ -47,13 +59,10 @@ export async function prepareFor(
   // A grant that was taken back a moment ago must not count.
   const state = await latestState(context, signal);
   const grants = state.grants.get(name)?.value;
-  const admit = async (spec: ApplicationSpec, digests: Readonly<Record<string, string>>): Promise<void> =>
-    refuseUngranted(name, grants, [
-      ...needsIn(state, spec),
-      ...(await needsOfImages(context, spec, digests, signal)),
-    ]);
+  const admit = (spec: ApplicationSpec, digests: Readonly<Record<string, string>>) =>
+    requireGrants(context, spec, digests, signal);
   // Before anything is compared: a comparison would tell whether a guess about others is right.
-  if (request.spec !== undefined) await admit(request.spec, {});
+  if (request.spec !== undefined) await admit(request.spec, request.restored?.digests ?? {});
   else if (request.to !== undefined) {
     const application = existingApplication(narrowed(context, name).replica.state, name);
     const earlier = await readRevision(context, application, request.to, signal);

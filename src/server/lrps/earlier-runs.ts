@@ -88,6 +88,11 @@ function isAskedFor(state: ClusterState, { guid, domain }: DesiredLrp, restoredR
 export function runOrderFor(state: ClusterState, lrp: DesiredLrp, actual: ActualLrp): RunOrder | undefined {
   if (lrp.completes === undefined || lrp.rehearsal !== undefined) return undefined;
   const hash = hashOf(lrp);
+  // An application restore brings back the data that this run left.
+  const { apply } = state.applications.get(lrp.domain)?.value ?? {};
+  const inBackup = apply?.completed?.find(({ guid }) => guid === lrp.guid);
+  if (inBackup !== undefined && apply?.endedAt === undefined) return { hash, completedAt: inBackup.at };
+
   const { restored } = state;
   if (restored === undefined) return { hash };
   const rollout = state.rollouts.get(lrp.guid)?.value;

@@ -6,6 +6,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Backups, StoredBackup } from '../../store/backup-keeper.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { readKeyring } from '../secrets/keyring.ts';
+import { endDryRun } from '../write.ts';
 
 const doctor: Handler<'doctor'> = async (context, _input, { signal }) => {
   if (context.doctor !== undefined) return await context.doctor({ signal });
@@ -26,7 +27,12 @@ const saveBackup: Handler<'saveBackup'> = async (context, _input, { signal }) =>
   return { ...viewOf(saved), needsServerKey: passphrase === undefined };
 };
 
-const removeBackup: Handler<'removeBackup'> = async (context, { params }) => {
+const removeBackup: Handler<'removeBackup'> = async (context, { params }, call) => {
+  if (call.isDryRun && !(await backupsOf(context).list()).some(({ name }) => name === params.name))
+    throw new SkepError('ResourceNotFound', `backup "${params.name}" not found`, {
+      hint: 'to list the backups: skep backup ls',
+    });
+  endDryRun(call);
   await backupsOf(context).remove(params.name);
   return {};
 };

@@ -10,6 +10,7 @@ import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { isHeldBack } from '../../model/refusal-cause.ts';
 import { rehearsalLimits } from '../../model/rehearsal.ts';
+import { skippedKeptDays } from '../../model/retention.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { backupKeysKey, recoveryKey } from '../../store/core/keys.ts';
@@ -89,6 +90,7 @@ async function protectSkipped(context: ApiContext, order: VolumeOrder, call: Cal
     change: (volume) => ({
       ...volume,
       skippedBackups: [...new Set([...(volume.skippedBackups ?? []), ...skipped])],
+      skippedUntil: context.clock.now() + skippedKeptDays * 86_400_000,
     }),
   });
 }
@@ -109,9 +111,12 @@ async function orderRestore(context: ApiContext, order: VolumeOrder, call: Call)
     isForeign: true,
   } as const;
   const keys = JSON.stringify(order.from);
-  await beginNewData(context, call, volume, job, [
-    await sealedPut(context, backupKeysKey('restore', volume), keys, call.signal),
-  ]);
+  await beginNewData(
+    context,
+    call,
+    [{ seen: volume, job }],
+    [await sealedPut(context, backupKeysKey('restore', volume), keys, call.signal)],
+  );
 }
 
 const continueRecovery: Handler<'continueRecovery'> = async (context, { body }, call) => {

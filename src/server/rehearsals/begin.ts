@@ -9,7 +9,7 @@ import { encode } from '../../store/core/codec.ts';
 import { applicationKey, secretKey, volumeKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { storeSecret } from '../secrets/handlers.ts';
-import { put, putEvent, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { type Planned, refuseMore } from './plan.ts';
 import { actorOf, changeRehearsal, conclude, copyRevisionKey, rehearsalKey } from './records.ts';
 
@@ -43,8 +43,9 @@ export async function beginRehearsal(
   const fresh = [key, applicationKey(name), ...volumes.map(({ record }) => volumeKey(record))];
   const keys = [...fresh, ...draft.secrets.map(secretKey), { unique: 'rehearsals' }];
   const hold = { text: 'its data is being copied', since: now };
-  const { revision } = await write(context, call, keys, (records) => {
-    if (records.some(Boolean))
+  const { revision } = await write(context, call, keys, ([report, ...records]) => {
+    // A restored copy may reuse the name of one that was removed.
+    if ((decodeRecord('rehearsal', report)?.phase ?? 'over') !== 'over' || records.some(Boolean))
       throw new SkepError('Busy', `the name ${name} is already in use`, { hint: 'try again' });
     refuseMore(replica.state, plan.application);
     refusePastLimit('volume', replica.state.volumes.all.size, volumes.length);

@@ -19,6 +19,8 @@ import { ownCopy } from './run.ts';
 /** After this the data is given up anyway. A cell deletes it when its containers have ended. */
 const stopDeadlineMs = 10 * 60_000;
 export const reportMs = 30 * 86_400_000;
+/** The user chose the name of a restored copy, and may want it for an application. */
+const restoredReportMs = 60_000;
 
 /** Does the next step. The last one ends the rehearsal. */
 export async function removeCopy(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<void> {
@@ -125,7 +127,12 @@ async function removeVolumes(
 function oldReports(state: ClusterState, now: number): Rehearsal[] {
   const over = rehearsalsOf(state).filter(({ phase }) => phase === 'over');
   return [...Map.groupBy(over, ({ application, purpose }) => `${application} ${purpose}`).values()].flatMap(
-    (own) => own.filter(({ since }, place) => place >= rehearsalLimits.reports || now - since > reportMs),
+    (own) =>
+      own.filter(
+        ({ since, purpose }, place) =>
+          place >= rehearsalLimits.reports ||
+          now - since > (purpose === 'restore' ? restoredReportMs : reportMs),
+      ),
   );
 }
 

@@ -151,7 +151,7 @@ function foldersOutside({ state }: Subject, { guid }: DesiredLrpSpec): string[] 
 
 /** An LRP with an instance on every cell gets the volumes of one cell. */
 function volumesFor(
-  { state, application: domain, drilled }: Subject,
+  { state, application: domain, drilled, restored }: Subject,
   real: DesiredLrpSpec,
   copy: DesiredLrpSpec,
 ) {
@@ -159,7 +159,10 @@ function volumesFor(
   return Array.from({ length: copy.instances }, (_, index) => index).flatMap((index) =>
     volumesOf(copy, { index }).map(({ name, mount }) => {
       const source = volumeOf(state, { domain, name: real.everyCell ? `${mount.volume}.${cellId}` : name });
-      return [name, source?.isNew === true ? undefined : source] as const;
+      return [
+        name,
+        source?.isNew === true || restored?.backups.has(source?.id ?? '') === false ? undefined : source,
+      ] as const;
     }),
   );
 }

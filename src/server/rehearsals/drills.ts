@@ -3,6 +3,7 @@
 import { nextRun } from '../../api/schedules/calendar.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
+import { isFuture, latestPast } from '../../model/stored-time.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -21,22 +22,27 @@ export const patienceMs = 3_600_000;
 const known = new WeakMap<Volume, number | undefined>();
 
 /** A time that was missed is made up for once. */
-function dueAt(volume: Volume): number | undefined {
+function dueAt(volume: Volume, now: number): number | undefined {
   const { drill, lastDrill, backup } = volume;
   if (drill === undefined || backup === undefined) return undefined;
+  if (isFuture(Math.max(drill.since, lastDrill?.at ?? 0), now))
+    return nextRun(drill, latestPast(now, drill.since, lastDrill?.at));
   if (!known.has(volume)) known.set(volume, nextRun(drill, Math.max(drill.since, lastDrill?.at ?? 0)));
   return known.get(volume);
 }
 
 /** The volume whose drill comes next. One drill runs at a time, because each takes room and a line. */
-export function nextDrill(state: ClusterState): { readonly volume: Volume; readonly at: number } | undefined {
+export function nextDrill(
+  state: ClusterState,
+  now: number,
+): { readonly volume: Volume; readonly at: number } | undefined {
   const drills = rehearsalsOf(state).filter(({ purpose }) => purpose === 'drill');
   if (drills.some(({ phase }) => phase !== 'over')) return undefined;
   const all = [...state.volumes.all.values()].flatMap(({ value: volume }) => {
-    const due = dueAt(volume);
+    const due = dueAt(volume, now);
     if (due === undefined || volume.drill === undefined) return [];
     // A drill that somebody has cancelled leaves no result in the volume.
-    const begunAt = drills.find(({ key }) => key === volume.id)?.at ?? 0;
+    const begunAt = drills.find(({ key, at }) => key === volume.id && !isFuture(at, now))?.at ?? 0;
     return { volume, at: begunAt < due ? due : (nextRun(volume.drill, begunAt) ?? Infinity) };
   });
   return all.sort((a, b) => a.at - b.at)[0];

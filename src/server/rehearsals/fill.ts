@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { copiedSchema } from '../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { repositoryOfVolume } from '../../model/backup-manifest.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { CopiedVolume, DataSource, Rehearsal } from '../../model/rehearsal.ts';
 import { switchData, type Volume } from '../../model/volume.ts';
@@ -11,6 +12,8 @@ import { volumeText } from '../../model/volume-use.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
 import type { Put } from '../../store/core/records.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { recordReadFailure } from '../backups/faults.ts';
+import { readManifest, storedTarget } from '../backups/target.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { askAboutBackups, storedRepository } from '../volumes/backups/repository.ts';
 import { joinedDirectories } from '../volumes/image-data.ts';
@@ -26,7 +29,7 @@ const lacksSchema = z.object({ lacks: z.array(z.string()).default([]) });
 
 type Open = CopiedVolume & { readonly from: DataSource };
 /** With the set of this try. */
-type Filling = Open & { readonly set: string };
+type Filling = Open & { readonly set: string } & Pick<Volume, 'hostnames'>;
 
 interface Work {
   readonly context: ApiContext;
@@ -94,17 +97,16 @@ async function fill(
     (stored, records) => ({
       next: replaced(
         stored,
-        filled.map(({ set: _set, ...one }) => ({ ...one, isFilled: true })),
+        filled.map(({ set: _set, hostnames: _hostnames, ...one }) => ({ ...one, isFilled: true })),
       ),
-      puts: filled.map(({ id, name, set, from }, place) => {
+      puts: filled.map(({ id, name, set, hostnames }, place) => {
         const own = decodeRecord('volume', records[place]);
         if (own?.id !== id || own.isNew !== true)
           throw new SkepError(
             'ResourceConflict',
             `the test copy of volume ${name} was modified concurrently`,
           );
-        const real = realVolume(work, from);
-        const hostnames = (from.backup && real.backup?.last?.hostnames) ?? real.hostnames;
+
         const { hold: _hold, ...next } = switchData(own, { id: set, cellId, hostnames }, clock.now());
         return put(volumeKey(own), next);
       }),
@@ -148,8 +150,34 @@ async function copy(work: Work, cellId: CellId, some: readonly Filling[]): Promi
   return some.map((one) => ({
     ...one,
     pauseMs,
+    hostnames: realVolume(work, one.from).hostnames,
     from: { ...one.from, how: snapshots.includes(one.set) ? 'snapshot' : 'copy' },
   }));
+}
+
+async function latestSource(work: Work, from: DataSource) {
+  const { context, call } = work;
+  const real = realVolume(work, from);
+  const { last } = real.backup ?? {};
+  if (last === undefined) throw new SkepError('ResourceNotFound', `volume ${volumeText(real)} has no backup`);
+  const repository = await storedRepository(context, 'backup', real, call.signal);
+  return {
+    last: { hostnames: real.hostnames, ...last },
+    repository,
+    joined: joinedDirectories(context.replica.state, real),
+  };
+}
+
+/** The real volume may be deleted, so the cluster backup leads to the repository. */
+async function chosenSource({ context, call, rehearsal }: Work, from: DataSource) {
+  const target = await storedTarget(context, call.signal);
+  const entry = (await readManifest(context, target, rehearsal.key ?? '', call.signal)).volumes.find(
+    ({ id }) => id === from.id,
+  );
+  if (entry === undefined)
+    throw new SkepError('ResourceNotFound', `backup ${rehearsal.key} does not include volume ${from.name}`);
+  const last = { ...entry.backup, ...from.backup, bytes: from.bytes };
+  return { last, repository: repositoryOfVolume(target.target, target.login, entry), joined: [] as string[] };
 }
 
 /** The cell compares each name, size and content with the backup. */
@@ -157,12 +185,9 @@ async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]
   const { context, call, rehearsal } = work;
   const fetched: Filling[] = [];
   for (const one of some) {
-    const real = realVolume(work, one.from);
-    const { last } = real.backup ?? {};
-    if (last === undefined)
-      throw new SkepError('ResourceNotFound', `volume ${volumeText(real)} has no backup`);
-    const repository = await storedRepository(context, 'backup', real, call.signal);
-    const joined = joinedDirectories(context.replica.state, real);
+    const { last, repository, joined } = await (rehearsal.purpose === 'restore'
+      ? chosenSource
+      : latestSource)(work, one.from);
     const ask = {
       action: 'fetchBackup',
       set: setOf(rehearsal, one),
@@ -171,8 +196,9 @@ async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]
       joined,
     } as const;
     const { lacks } = await askAboutBackups({ context, signal: call.signal }, cellId, ask, lacksSchema).catch(
-      (cause: unknown) => {
+      async (cause: unknown) => {
         if (!(cause instanceof SkepError) || call.signal.aborted) throw cause;
+        await recordReadFailure(context, call, repository, last.volume, cause);
         throw new SkepError(cause.code, `backup ${last.id} cannot be restored: ${cause.message}`, { cause });
       },
     );
@@ -181,7 +207,11 @@ async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]
         'InvalidStateTransition',
         `backup ${last.id} has no data for the image VOLUME ${lacks.join(', ')}`,
       );
-    fetched.push({ ...one, from: { ...one.from, bytes: last.bytes, backup: { id: last.id, at: last.at } } });
+    fetched.push({
+      ...one,
+      hostnames: last.hostnames,
+      from: { ...one.from, bytes: last.bytes, backup: { id: last.id, at: last.at } },
+    });
   }
   return fetched;
 }

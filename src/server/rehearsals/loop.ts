@@ -7,6 +7,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
+import { keptMsOf } from '../../model/rehearsal.ts';
 import { decode } from '../../store/core/codec.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
@@ -75,8 +76,12 @@ class Driver {
     const outcomes = await Promise.allSettled(open.map((record) => this.#advance(record)));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
     await forgetOldReports(this.#context, this.#term.call);
-    const times = open.map(({ value: { phase, since, keepMs = 0 } }) =>
-      phase === 'kept' ? since + keepMs : phase === 'copying' ? Infinity : clock.now() + tickMs,
+    const times = open.map(({ value }) =>
+      value.phase === 'kept'
+        ? value.since + keptMsOf(value)
+        : value.phase === 'copying'
+          ? Infinity
+          : clock.now() + tickMs,
     );
     return Math.min(drillAt, ...times);
   }
@@ -95,7 +100,7 @@ class Driver {
 
   async #step(record: Versioned<Rehearsal>): Promise<unknown> {
     const [context, { call }, { value: rehearsal }] = [this.#context, this.#term, record];
-    const { phase, since, keepMs = 0 } = rehearsal;
+    const { phase, since } = rehearsal;
     const now = context.clock.now();
     if (phase === 'removing' || phase === 'over') return await removeCopy(context, call, rehearsal);
     const full = fullCell(context.replica.state, rehearsal);
@@ -104,7 +109,7 @@ class Driver {
     if (full !== undefined)
       return await giveUp(`the disk on ${full} is almost full, and the live services need the space`);
     if (phase === 'kept') {
-      if (now < since + keepMs) return undefined;
+      if (now < since + keptMsOf(rehearsal)) return undefined;
       return await changeRehearsal(context, call, rehearsal, (stored) => ({
         next: { ...stored, phase: 'removing', since: now },
       }));
@@ -157,7 +162,7 @@ class Driver {
   /** Returns when to look again. */
   #beginDrill(): number {
     const { replica, clock } = this.#context;
-    const next = nextDrill(replica.state);
+    const next = nextDrill(replica.state, clock.now());
     const at = Math.max(next?.at ?? Infinity, this.#noDrillBefore);
     if (next === undefined || at > clock.now()) return at;
     this.#noDrillBefore = Infinity;

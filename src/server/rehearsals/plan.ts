@@ -72,7 +72,7 @@ export async function planFor(
   const { application } = subject;
   refuseOlderHosts(replica.state, capabilities.rehearsals);
   refuseMore(replica.state, application);
-  const draft = draftOf(subject, drawnName(context, application));
+  const draft = draftOf(subject, subject.restored?.name ?? drawnName(context, application));
   if (draft.services.length === 0 && subject.drilled === undefined)
     throw new SkepError(
       'InvalidRequest',
@@ -121,12 +121,12 @@ export async function planFor(
 /** A drill takes each volume from its backups if it has some, as a real restore would. */
 async function measure(
   context: ApiContext,
-  { drilled }: Subject,
+  { drilled, restored }: Subject,
   cellId: CellId,
   volumes: readonly Volume[],
   signal: AbortSignal,
 ) {
-  const backupOf = (volume: Volume) => drilled && volume.backup?.last;
+  const backupOf = (volume: Volume) => restored?.backups.get(volume.id) ?? (drilled && volume.backup?.last);
   const live = volumes.filter((one) => backupOf(one) === undefined);
   const late = () =>
     new SkepError(

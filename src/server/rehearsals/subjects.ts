@@ -6,6 +6,7 @@ import { defaultDomain } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
+import type { Backup } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
@@ -29,6 +30,8 @@ export interface Subject {
   readonly state: ClusterState;
   /** The volume whose backup is tried. */
   readonly drilled?: Volume;
+  /** For a restored copy: its name, and the backups by volume ID. No live data is copied. */
+  readonly restored?: { readonly name: string; readonly backups: ReadonlyMap<string, Backup | undefined> };
   readonly notes: readonly string[];
 }
 

@@ -41,8 +41,19 @@ export async function readValue(
   const key = secretValueKey(id, version);
   const [record] = (await store.bbs.read([key], { signal })).records;
   if (record === undefined) throw noSuchVersion(id, version);
-  if (id.kind === 'file') return Buffer.from(record.value, 'base64');
-  return Buffer.from(await vaultOf(store).open(key, record.value, { signal }));
+  return await openValue(store, id, key, record.value, signal);
+}
+
+export async function openValue(
+  store: Store,
+  { kind }: SecretId,
+  key: string,
+  stored: string,
+  signal: AbortSignal,
+): Promise<Buffer> {
+  return kind === 'file'
+    ? Buffer.from(stored, 'base64')
+    : Buffer.from(await vaultOf(store).open(key, stored, { signal }));
 }
 
 export async function putValue(

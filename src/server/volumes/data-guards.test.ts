@@ -153,7 +153,7 @@ const operations: Record<string, Operation> = {
     outcomes: outsideVolumes,
   },
   'a commit that changes the memory': {
-    covers: 'applyApplication applications follow setFollow approveFollow steerFollow',
+    covers: 'applyApplication deployRestoredApp applications follow setFollow approveFollow steerFollow',
     first: sticky,
     run: (data) => commit(data, { lrp: { memoryMb: 64 } }),
     outcomes: onlyImage,
@@ -192,7 +192,7 @@ const operations: Record<string, Operation> = {
     inSidecar: never,
   },
   'a new home of another volume': {
-    covers: 'moveVolume takeOverVolume restoreVolume useVolumeSet volume-jobs',
+    covers: 'moveVolume takeOverVolume restoreVolume restoreAppData useVolumeSet volume-jobs',
     first: withConf,
     run: moveVolume,
     outcomes: outsideVolumes,
@@ -241,7 +241,8 @@ describe.each(Object.entries(operations))('%s', (_name, operation) => {
 const harmless = `
   desireLrp stopRestart plan stopRebalance desireTask cancelTask deleteTask callbacks upsertDomain updateSettings
   setVolumeBackup removeVolumeBackup startVolumeBackup listVolumeBackups createVolume cancelVolumeJob
-  listVolumeFiles setStandby removeStandby removeFailover setLrpStandby recoverKeptData removeKeptData
+  listVolumeFiles planVolumeRestore planAppRestore checkRequest
+  setStandby removeStandby removeFailover setLrpStandby recoverKeptData removeKeptData
   planApplication planStandby planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow
   cordonCell labelCell uncordonCell undrainCell removeImage pruneImages preparations setRegistry logoutRegistry

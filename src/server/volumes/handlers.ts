@@ -5,11 +5,13 @@ import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
+import { partOfVolume } from '../../model/restorable.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { backupKeysKey, discardKey, volumeKey } from '../../store/core/keys.ts';
+import { backupKeysKey, clusterBackupKey, discardKey, volumeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { withDeletedVolumes } from '../backups/core/deleted-volumes.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
@@ -83,7 +85,7 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
   const state = await latestState(context, call.signal);
   const key = volumeKey(params);
   const subject = volumeText(params);
-  const { revision } = await write(context, call, [key], ([record]) => {
+  const { revision } = await write(context, call, [key, clusterBackupKey], ([record, target]) => {
     const volume = decodeRecord('volume', record);
     if (volume !== undefined && (query.ifId ?? volume.id) !== volume.id) {
       const message = `volume ${subject} was recreated during the operation: nothing was changed`;
@@ -99,9 +101,13 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
     if (removal === undefined) throw noSuchVolume(state, params);
 
     const { next, sets, message } = removal;
+    const backups =
+      next === undefined && volume !== undefined ? decodeRecord('clusterBackup', target) : undefined;
+    const isBackedUp = volume !== undefined && backups?.last?.parts?.includes(partOfVolume(volume)) === true;
     const at = context.clock.now();
     return {
       puts: [
+        ...(backups && isBackedUp ? [put(clusterBackupKey, withDeletedVolumes(backups, [params]))] : []),
         ...(next === undefined ? [] : [put(key, next)]),
         ...sets.map((set) => put(discardKey(set.cellId, set.id), { v: 1, ...set, at })),
         putEvent(context, call, { type: 'volume.removed', subject, message }),

@@ -1,6 +1,6 @@
 /** Lists, recovers and deletes the data that containers have left in a `VOLUME` of their image. Only cells know it. */
 
-import { type KeptAsk, type KeptData } from '../../api/volumes/kept-data.ts';
+import type { KeptAsk, KeptData } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -10,20 +10,16 @@ import { askCell, askCells } from '../ask-cell.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { latestState, putEvent, write } from '../write.ts';
+import { endDryRun, latestState, putEvent, write } from '../write.ts';
 import { keepsImageData } from './image-data.ts';
 
 const deadlineMs = 15_000;
 
-async function ask(
-  context: ApiContext,
-  cellId: CellId,
-  kept: KeptAsk,
-  { signal }: Call,
-): Promise<KeptData[]> {
+async function ask(context: ApiContext, cellId: CellId, kept: KeptAsk, call: Call): Promise<KeptData[]> {
   const { state } = context.replica;
   if (!state.cells.has(cellId)) throw noSuchCell(state, cellId);
-  const all = await askCell(context, cellId, 'keptData', kept, signal, deadlineMs);
+  endDryRun(call);
+  const all = await askCell(context, cellId, 'keptData', kept, call.signal, deadlineMs);
   return all.map((one) => ({ ...one, cellId }));
 }
 

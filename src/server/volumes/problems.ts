@@ -133,7 +133,7 @@ const backupLateMs = { waiting: 3_600_000, begun: 6 * 3_600_000 };
 
 function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
   const { backup, job } = volume;
-  const dueAt = hasFailedBackup(volume) ? undefined : backupDueAt(volume);
+  const dueAt = hasFailedBackup(volume) ? undefined : backupDueAt(volume, now);
   if (dueAt === undefined || now - dueAt < backupLateMs[job?.kind === 'backup' ? 'begun' : 'waiting'])
     return [];
   const last =

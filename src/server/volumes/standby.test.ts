@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { buildState } from '../../../test/kit/builders.ts';
 import { buildVolume, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import { wordsOf } from '../../model/capabilities.ts';
 import { standbySchema } from '../../model/volume-standby.ts';
-import { standbyProblems } from './standby.ts';
+import { standbyKind, standbyProblems } from './standby.ts';
 
 test('a standby copy that userns-remap prevents says so', () => {
   const volume = buildVolume('data', 'a', { standby: standbySchema.parse({ everyMs: 300_000, since: 0 }) });
@@ -33,4 +34,16 @@ test('a copy that a long pause delays is a problem, until the user accepts that 
     [expect.stringContaining('--every 59m')],
     [],
   ]);
+});
+
+test('a sync that is dated in the future does not delay the next one', () => {
+  const [now, at] = [1_000_000, 365 * 86_400_000];
+  const standby = standbySchema.parse({ everyMs: 60_000, since: 0 });
+  const sets = [{ id: 'copy', kind: 'standby', cellId: volumeCell('b').cellId, epoch: 1, at } as const];
+  const volume = buildVolume('data', 'a', { standby, sets });
+  const cells = ['a', 'b'].map((id) =>
+    volumeCell(id, { knows: wordsOf('cells'), volumeDisk: { folder: '/v', canSnapshot: false } }),
+  );
+  const state = buildState({ cells, raw: volumeTexts(volume) });
+  expect(standbyKind.due?.(state, volume, now)?.at).toBeLessThanOrEqual(now);
 });

@@ -17,8 +17,9 @@ import { advice, type Way } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { calmSpan, spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
+import { isFuture } from '../../model/stored-time.ts';
 import type { Volume } from '../../model/volume.ts';
-import { type Standby } from '../../model/volume-standby.ts';
+import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -46,11 +47,16 @@ class PauseDeclined extends SkepError {
 
 export const standbyKind: JobKind<'copy'> = {
   atOnce: 4,
-  due(state, volume) {
+  due(state, volume, now) {
     if (!volume.standby) return undefined;
     const volumes = copiedTogether(state, volume);
     const at = dueAt(state, volume, leadOf(volumes)?.standby.cell);
-    return at === undefined ? undefined : { at, job: { kind: 'copy' }, volumes };
+    if (at === undefined) return undefined;
+    // The leader's clock was ahead during the last sync. A home whose clock is ahead delays the next by one interval at most.
+    const endedAt = volume.ended?.['copy']?.at ?? 0;
+    const isMisdated = isFuture(Math.max(standbyCopyOf(volume)?.at ?? 0, volume.standby.pause?.at ?? 0), now);
+    const latest = isFuture(endedAt, now) ? now : isMisdated ? endedAt + volume.standby.everyMs : Infinity;
+    return { at: Math.min(at, latest), job: { kind: 'copy' }, volumes };
   },
   note: (state, volume, now) =>
     inheritSetting(state, volume, now) ?? offerTakeover(state, volume) ?? announceOldHome(state, volume),

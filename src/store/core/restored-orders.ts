@@ -91,7 +91,10 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   // The cell then keeps what containers have written to, and reports it.
   discard: (discard) => ({ ...discard, isCopy: true }),
   // Each backup holds the run that has made it. The next one waits for its time, so that the volumes can return first.
-  clusterBackup: ({ run: _run, ended: _ended, ...settings }, now) => ({ ...settings, since: now }),
+  clusterBackup: ({ run: _run, ended: _ended, checked: _checked, ...settings }, now) => ({
+    ...settings,
+    since: now,
+  }),
   // Their own code looks at the restore: it pauses a follow, skips slots, and holds one-shot instances.
   follow: 'stays',
   schedule: 'stays',

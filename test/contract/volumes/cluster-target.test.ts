@@ -54,15 +54,13 @@ test('on S3, a second password opens the same files and gives the same seed, unt
   });
 }, 300_000);
 
-test('the last claim counts, and a rule of retention removes no owner', () =>
+test('the last claim counts, and pruning removes no owner', () =>
   inFolder(async (store) => {
-    expect(await store.expired('x', { last: 1 })).toEqual([]);
     for (const id of ['old', 'new', 'new']) await claimTarget(store, { id, clusterId: 'c' });
     const ids = [
       await store.write({ a: Buffer.from('1') }, ['x']),
       await store.write({ b: Buffer.from('2') }, ['x']),
     ];
-    expect(await store.expired('x', { last: 1 })).toEqual([ids[0]]);
     await store.forget(ids);
     await store.prune();
     expect(ownerIn(await store.snapshots())).toMatchObject({ id: 'new', generation: 2 });

@@ -92,9 +92,9 @@ test('a volume gets its newest consistent backup, and newer ones are listed as s
   const entries = Object.entries({ ledger: [], db: ['wal'], wal: ['db'] }).map(([name, mountedWith]) => {
     const { id, domain } = buildVolume(name, 'a');
     const path = `volumes/${id}`;
-    const hours = { ledger: [1, 2, 3], db: [1, 2] }[name] ?? [1];
+    const hours = { ledger: [1, 2, 3], db: [1, 2, 3] }[name] ?? [1, 2];
     const [first = ''] = hours.map((at) =>
-      writeSnapshot(path, hour(at), [`--tag=skep-backup,volume=${name}`, 'data']),
+      writeSnapshot(path, hour(at), [`--tag=skep-backup,volume=${name},group=${at}`, 'data']),
     );
     const backup = { id: first, at: hour(1), volume: name, bytes: 0, writers: [] };
     return {
@@ -119,7 +119,7 @@ test('a volume gets its newest consistent backup, and newer ones are listed as s
         : `${name} ${hourOf(data.backup)} [${(data.skipped ?? []).map(hourOf).join()}]`,
     );
 
-  expect(await choices(undefined)).toEqual(['db 1 [2]', 'ledger 3 []', 'wal 1 []']);
+  expect(await choices(undefined)).toEqual(['db 2 [3]', 'ledger 3 []', 'wal 2 []']);
   expect(await choices({ until: hour(2) })).toContain('ledger 2 [3]');
   expect(await choices({ id })).toContain('ledger 1 [3,2]');
   expect(await choices({ id, isResumed: true })).toContain('ledger 3 []');

@@ -60,4 +60,27 @@ test('files come back from a backup, a standby copy and an old copy', async () =
 
   await skep('volume restore up --yes');
   expect(await skep('volume files up --changed -o name')).toContain('later');
+
+  await inWeb('mkdir /up/cache; touch /up/cache/x; ln -s "$(printf \'caf\\351\')" /up/odd');
+  await skep('volume standby up --now');
+  await skep('volume restore up@1 --as rescue --yes');
+  expect(await skep(`task run ${testImage} -v rescue:/r`, { script: 'ls /r' })).toContain('later');
+  await inWeb('rm /up/cache/x');
+  await skep('volume restore up@standby --yes');
+  await inWeb('test -e /up/cache/x');
+
+  await skep('volume backup up --exclude /cache --before pg_dumpall|gzip>/up/dump.gz');
+  expect(await skep('volume backup up', { code: 9 })).toMatch(/is partial .*pg_dumpall: not found/);
+  expect(await skep('volume files up -o name')).toMatch(
+    /^2026\ndump.gz\nodd\n.*excludes these paths: \/cache.*is partial/s,
+  );
+  expect(await skep('volume show up')).toContain('not valid UTF-8, such as /odd');
+  expect(await skep('volume backup up --keep last=1 --plan')).toContain(
+    'deletes at least 2 of its 2 backups',
+  );
+
+  execFileSync('find', [join(nas.directory, 'data'), '-type', 'f', '-exec', 'shred', '-xn1', '{}', '+']);
+  expect(await skep('volume backup up --verify --before true', { code: 1 })).toContain(
+    'repository is damaged',
+  );
 }, 1_500_000);

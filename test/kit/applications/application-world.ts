@@ -103,6 +103,8 @@ export class ApplicationWorld {
   readonly imagePorts = new Map<string, number[]>();
   /** What a registry says about an image. All other images are only on the hosts. */
   readonly registry = new Map<string, ImageNews>();
+  /** The images that each host lists. */
+  readonly storedImages: object[] = [];
   /** The image of each question for a newer one. */
   readonly newsQuestions: string[] = [];
   /** Why no cell can pull the image of an update. */
@@ -182,6 +184,7 @@ export class ApplicationWorld {
     if (request.kind === 'image' && request.inRegistry)
       return { ...this.registry.get(request.image), platforms: [] };
     if (request.kind === 'prepare') return { failure: this.pullFailure };
+    if (request.kind === 'images') return this.storedImages;
     if (request.kind !== 'imageNews') return undefined;
     this.newsQuestions.push(request.image);
     return this.registry.get(request.image) ?? { failure: 'manifest unknown' };

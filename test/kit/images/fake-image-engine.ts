@@ -11,6 +11,7 @@ import { digestOf, type MadeImage, oldLayout, tarOf } from './image-files.ts';
 
 export class FakeImageEngine implements ImageEngine {
   readonly pack = () => Promise.reject(new Error('this engine writes no tar'));
+  readonly unpack = () => Promise.reject(new Error('this engine reads no tar'));
   /** By full name. */
   readonly held = new Map<string, MadeImage>();
   /** As the containerd store does on a pulled base. */

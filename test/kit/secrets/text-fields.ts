@@ -37,7 +37,7 @@ export const hiddenFields = words({
 export const shownFields = words({
   rebootHost: 'hostBoot',
   continueRecovery:
-    'volumes.skipped volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image volumes.backup.hostnames.service volumes.backup.hostnames.name',
+    'volumes.skipped volumes.backup.exclude volumes.backup.group volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image volumes.backup.hostnames.service volumes.backup.hostnames.name',
   changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
   work: `anonymousVolumes checks.host checks.statuses readinessChecks.host readinessChecks.statuses
     image action.dir action.user env.name secrets.path secrets.mode
@@ -78,7 +78,12 @@ export const shownFields = words({
   listVolumeFiles: 'path',
   'socket:volumeDownload': 'path',
   setEdge: 'proxyFrom',
-  backup: 'target schedule timeZone s3.region ssh.hostKeys backup',
+  backup: 'target schedule timeZone s3.region ssh.hostKeys backup exclude',
+  planAppRestore: 'as backup',
+  restoreAppData: 'as backup volumes',
+  deployRestoredApp: 'backup',
+  // A check stores nothing.
+  checkRequest: 'params query body',
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by
     spec.services.schedules.cron spec.services.schedules.timeZone
     spec.services.schedules.user spec.services.schedules.sidecar spec.externalNetworks basis message only keep`,
@@ -123,7 +128,7 @@ const groups: readonly (readonly [RegExp, string])[] = [
   [/^createVolume:|^\w+:spec\.volumes\./, 'volume:'],
   [/^(add|change)Route:|^\w+:spec\.routes\./, 'route:'],
   [
-    /^(setVolumeBackup|setDrill|(plan|set)ClusterBackup):|^setBackupPassphrase:(?=passphrase)|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?|^continueRecovery:volumes\.from\.(keys\.)?/,
+    /^(setVolumeBackup|setDrill|(plan|set)ClusterBackup):|^setBackupPassphrase:(?=passphrase)|^(listVolumeBackups|restoreVolume|planVolumeRestore):(from\.(keys\.)?)?|^continueRecovery:volumes\.from\.(keys\.)?/,
     'backup:',
   ],
   [/^((plan|apply)Application|(plan|start)Rehearsal):/, 'application:'],

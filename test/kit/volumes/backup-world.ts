@@ -2,6 +2,7 @@
 
 import { onTestFinished } from 'vitest';
 import { sendControl, sendData } from '../../../src/agent/links/send.ts';
+import { tidyRepository } from '../../../src/agent/volumes/backups/tidy.ts';
 import { backupsAmong } from '../../../src/agent/volumes/core/restic-text.ts';
 import { parseManifest } from '../../../src/api/backups/parse-manifest.ts';
 import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
@@ -16,6 +17,7 @@ import {
   imageTag,
   type Manifest,
   manifestFile,
+  nextOrder,
   repositoryAt,
   storePath,
 } from '../../../src/model/backup-manifest.ts';
@@ -28,6 +30,7 @@ import type { ApiContext, Call } from '../../../src/server/context.ts';
 import { operations } from '../../../src/server/http/operations.ts';
 import { CellImageLookup } from '../../../src/server/images/images.ts';
 import { backupJob } from '../../../src/server/volumes/backups/backup-job.ts';
+import { restoreJob } from '../../../src/server/volumes/backups/restore-job.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
 import { put } from '../../../src/server/write.ts';
 import { keyringKey, leaderKey, presenceKey, volumeKey } from '../../../src/store/core/keys.ts';
@@ -89,7 +92,7 @@ export class BackupWorld {
     await this.server.begin();
     for (const name of cells) await this.put(presenceKey(name as CellId), knowingCell(name));
     await this.elect();
-    for (const loop of [clusterBackups, volumeJobs({ backup: backupJob })])
+    for (const loop of [clusterBackups, volumeJobs({ backup: backupJob, restore: restoreJob })])
       void loop.run(this.context, this.server.life.signal);
     return this;
   }
@@ -185,6 +188,7 @@ export class BackupWorld {
 
   async #answer(cellId: string, request: StreamRequest): Promise<unknown> {
     const held = (image: string) => this.images.get(`${cellId} ${image}`);
+    if (request.kind === 'prepare') return {};
     if (request.kind === 'imageCopy')
       return {
         store: cellId,
@@ -215,17 +219,20 @@ export class BackupWorld {
         .open(ask.repository)
         .write({}, [imageTag, `image=${ask.id}`, 'platform=linux/x64', 'bytes=5']));
     if (ask.action === 'tidyBackups')
-      return await this.target.openVolume(ask.repository).thin('', ask.keep, [], ask.spared ?? []);
+      return await tidyRepository({ report: () => undefined }, this.target.openVolume(ask.repository), ask);
+    if (['fetchBackup', 'completeSet'].includes(ask.action)) return {};
+    if (ask.action === 'listFiles') return { rows: [], isTruncated: false };
     if (ask.action !== 'listBackups') throw new SkepError('InvalidRequest', `no answer to ${ask.action}`);
     const exists = this.target.all.has(ask.repository.target);
     const backups = exists ? backupsAmong(await this.target.openVolume(ask.repository).snapshots()) : [];
     return { exists, isLocal: false, backups };
   }
 
-  async #backUp({ repository, volume, writers, mayCreate }: BackupPart) {
+  async #backUp({ repository, volume, writers, mayCreate, group, exclude }: BackupPart) {
     const open = this.target.openVolume(repository);
-    if (mayCreate) await open.create();
-    const notes = { volume: volumeText(volume), writers, source: '', syncedAt: 0 };
+    if (mayCreate && !this.target.all.has(repository.target)) await open.create();
+    const order = nextOrder(this.clock.now(), (await open.snapshots())[0]?.order);
+    const notes = { volume: volumeText(volume), writers, source: '', syncedAt: 0, order, group, exclude };
     const { signal } = this.server.life;
     await open.finish(
       await open.pass('', { notes, parent: undefined, of: 'paused', onProgress: () => undefined, signal }),

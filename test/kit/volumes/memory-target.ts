@@ -1,4 +1,4 @@
-/** Restic repositories in memory, for servers and cells on a virtual clock. Of a rule it knows only `last`. */
+/** Restic repositories in memory, for servers and cells on a virtual clock.  */
 import type { OpenRepository, Repositories } from '../../../src/agent/volumes/backups/ports.ts';
 import {
   backupTag,
@@ -11,7 +11,7 @@ import type { Clock } from '../../../src/base/clock.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import type { FileRepositories, FileRepository } from '../../../src/base/file-repository.ts';
 import type { Tagged } from '../../../src/model/backup-manifest.ts';
-import type { Repository, Retention } from '../../../src/model/volume-backup.ts';
+import type { Repository } from '../../../src/model/volume-backup.ts';
 import type { ApiContext } from '../../../src/server/context.ts';
 import { backupMagic } from '../../../src/store/core/backup-format.ts';
 
@@ -22,6 +22,8 @@ interface Snapshot extends Tagged {
 interface Stored {
   readonly seed: string;
   passwords: string[];
+  /** A check finds it if it reads at least this percentage. After that, only a full read finds it again. */
+  damage?: { readonly foundFrom: number; readonly isRead?: true } | undefined;
   /** The oldest first. */
   snapshots: Snapshot[];
 }
@@ -97,12 +99,18 @@ export class MemoryTarget {
       },
       write,
       writeStream: async (_file, _input, tags) => void (await write({}, tags)),
-      expired: async (tag, keep) => expired(use(), tag, keep),
+
       async forget(ids) {
         if (ids.length > 0) use('forget').snapshots = use().snapshots.filter(({ id }) => !ids.includes(id));
       },
       prune: async () => void use('prune'),
-      check: async () => this.trouble(`check ${target}`),
+      check: async (percent) => {
+        this.trouble(`check ${target}`);
+        const stored = use();
+        if (percent < (stored.damage?.foundFrom ?? Infinity)) return;
+        stored.damage = { foundFrom: 100, isRead: true };
+        throw new SkepError('Unavailable', 'pack 4f2a does not match its hash');
+      },
       seed: async () => use().seed,
       addPassword: async (password) => void use('key').passwords.push(password),
       otherKeys: async () => use().passwords.filter((one) => one !== keys.password),
@@ -133,12 +141,9 @@ export class MemoryTarget {
           one.id === id ? { ...one, tags: finished(one.tags) } : one,
         );
       },
-      thin: async (_volume, keep, unfinished, spared) =>
-        await open.forget([
-          ...unfinished,
-          ...(await open.expired(backupTag, keep)).filter((id) => !spared.includes(id)),
-        ]),
-      verify: open.prune,
+      forget: open.forget,
+      prune: open.prune,
+      check: open.check,
       tree() {
         throw new Error('a repository in memory holds no files');
       },
@@ -146,6 +151,3 @@ export class MemoryTarget {
     };
   }
 }
-
-const expired = ({ snapshots }: Stored, tag: string, { last = 1 }: Retention): string[] =>
-  snapshots.flatMap(({ id, tags }) => (tags.includes(tag) ? id : [])).slice(0, -last);

@@ -27,7 +27,7 @@ const named = {
 const page = readFileSync(new URL('../../../docs/guides/disaster-recovery.md', import.meta.url), 'utf8');
 
 /** The commands below a heading of the page, each with the machine of its prompt. */
-function commandsOf(heading: string): { readonly host: string; readonly command: string }[] {
+export function commandsOf(heading: string): { readonly host: string; readonly command: string }[] {
   const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const inRig = section.replace(
     /\b(host-[a-d]|new-[ab]|spare)\b/g,
@@ -101,7 +101,7 @@ export const thingsAreLost: Playable = {
   },
 };
 
-async function backUpOverSftp(notes: Notes, nas: string): Promise<void> {
+export async function backUpOverSftp(notes: Notes, nas: string): Promise<void> {
   await must(laptop, `echo ${passphrase} >passphrase; ssh-keygen -q -t ed25519 -N '' -f backup-key`);
   await must(nas, 'useradd -m -d /srv/backups -p "*" bak && install -d -o bak /srv/backups/.ssh');
   await must(

@@ -1,7 +1,8 @@
-/** Writes an image of this cell into the target of the cluster. */
+/** Writes an image of this cell into the target of the cluster, and loads it from there. */
 
 import type { AskOf } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { withFileStream } from '../../../base/file-repository.ts';
 import { imageFile, imageTag } from '../../../model/backup-manifest.ts';
 import { bytesOf, distinctLayers } from '../../../model/image-content.ts';
 import type { Work } from './work.ts';
@@ -23,5 +24,12 @@ export async function backUpImage(work: Work, { repository, image, id, names }: 
       return images.repositories.open(repository, signal, (open) => open.writeStream(imageFile, tar, tags));
     },
     signal,
+  );
+}
+
+export async function loadBackedUpImage({ images, signal }: Work, ask: AskOf<'restoreImage'>): Promise<void> {
+  if (images === undefined) throw new SkepError('InvalidConfig', 'this host does not support image backups');
+  await images.repositories.open(ask.repository, signal, (open) =>
+    withFileStream(open, ask.snapshot, imageFile, (tar) => images.engine.unpack(ask, tar, signal)),
   );
 }

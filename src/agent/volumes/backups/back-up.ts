@@ -32,16 +32,10 @@ export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitM
   const readers: VolumeReader[] = [];
   for (const part of parts) readers.push(await openReader(work, part));
 
-  const afterFailures = new Map<Ask, string | undefined>();
   const pausedMs = await inAll(
-    parts,
-    ({ ask }, next) =>
-      betweenCommands(
-        work,
-        ask,
-        () => work.cell.volumes.using(ask.volume.data, next),
-        (failure) => afterFailures.set(ask, failure),
-      ),
+    readers,
+    ({ ask, commandResults }, next) =>
+      betweenCommands(work, ask, () => work.cell.volumes.using(ask.volume.data, next), commandResults),
     () => readTogether(work, readers, pauseLimitMs),
   );
 
@@ -51,9 +45,18 @@ export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitM
   for (const reader of readers) {
     const backup = await reader.finish();
     const isLocal = await reader.repository.isLocal();
-    made.push({ backup: { ...backup, pauseMs }, isLocal, afterFailure: afterFailures.get(reader.ask) });
+    const warnings = [...reader.commandResults.warnings, ...(await linkWarnings(work, reader.ask))];
+    made.push({ backup: { ...backup, pauseMs }, isLocal, ...reader.commandResults, warnings });
   }
   return made;
+}
+
+async function linkWarnings({ cell, files, signal }: Work, { volume }: Ask): Promise<string[]> {
+  const links = await files.oddLinks(cell.volumes.folders.pathOf(volume.data), signal);
+  if (links.length === 0) return [];
+  return [
+    `restic before 0.16 corrupts symbolic links whose target is not valid UTF-8, such as ${links.join(', ')}`,
+  ];
 }
 
 /** Checks that the data is here, and reads the repository. It creates one only if the server allows that. */

@@ -1,26 +1,35 @@
 /** Runs the user's commands `--before` and `--after` around a backup. */
 
-import type { BackupPart as Ask } from '../../../api/volumes/backup-asks.ts';
+import type { BackupPart as Ask, Made } from '../../../api/volumes/backup-asks.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { hasPipeline, hidesFailures, noPipefailMark } from '../../../model/pipeline.ts';
 import { commandHider } from '../../core/hide-options.ts';
 import { runBackupCommand } from './command.ts';
 import type { BackupCell, Work } from './work.ts';
 
+/** Filled in as the commands run. */
+export interface CommandResults extends Pick<Made, 'afterFailure' | 'dumpFailure'> {
+  readonly warnings: string[];
+}
+
 /**
  * Reads between the two commands. The second one runs after every failure too, because it may have to undo the first.
  *
- * @param onAfter learns why the command after a good backup has failed
+ * If a pipeline fails before the backup, the files are still read, and the backup is partial.
  */
 export async function betweenCommands<T>(
   work: Work,
   ask: Ask,
   read: () => Promise<T>,
-  onAfter: (failure: string | undefined) => void,
+  results: CommandResults,
 ): Promise<T> {
   const { cell, signal } = work;
   const run = (when: 'before' | 'after', until: AbortSignal): Promise<string | undefined> =>
     runCommand(work, ask, when, until).then(
-      () => undefined,
+      (warning) => {
+        if (warning !== undefined) results.warnings.push(warning);
+        return undefined;
+      },
       (error: unknown) => `the --${when} backup command failed: ${messageOf(error)}`,
     );
   const disarm = await armAfter(work, ask);
@@ -30,28 +39,36 @@ export async function betweenCommands<T>(
   let result: T;
   try {
     const failure = await run('before', signal);
-    if (failure !== undefined) throw new SkepError('Unavailable', failure);
+    if (failure !== undefined && !hasPipeline(ask.commands?.before ?? ''))
+      throw new SkepError('Unavailable', failure);
+    results.dumpFailure = failure;
     result = await read();
   } catch (error) {
     const failure = await runAfter();
     throw failure === undefined ? error : new SkepError('Unavailable', `${messageOf(error)}; ${failure}`);
   }
 
-  onAfter(await runAfter());
+  results.afterFailure = await runAfter();
   return result;
 }
 
+/** Returns a warning if the command's success proves little. */
 async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal: AbortSignal) {
   const { cell } = work;
   const { volume, commands } = ask;
   const command = commands?.[when];
-  if (commands === undefined || !command) return;
+  if (commands === undefined || !command) return undefined;
 
   work.report(`running the --${when} command`);
   const id = await findContainer(cell, ask, signal);
   if (id === undefined) throw new SkepError('NotRunning', 'the instance is no longer running');
   const { status, output } = await runBackupCommand(cell, id, { command, volumeId: volume.id }, signal);
-  if (status === 0) return;
+  if (status === 0 && output.includes(noPipefailMark))
+    return `the container's shell does not support pipefail, so Skep cannot detect a failure inside the --${when} pipeline. Avoid the pipe, or add bash to the image`;
+  if (status === 0)
+    return hidesFailures(command)
+      ? `Skep sees only the last exit status of the --${when} command. Join its steps with &&, and set pipefail in nested shells`
+      : undefined;
 
   const withoutSecrets = commandHider(command)(cell.secrets.hider(commands.instanceGuid)(output));
   const lastLines = withoutSecrets.trim().split('\n').slice(-2).join(' ').slice(-300);

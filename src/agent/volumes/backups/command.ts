@@ -1,6 +1,8 @@
 /** Runs the command before or after a backup in a container. */
+
 import { type Clock, withDeadline } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { strictShellArgs } from '../../../model/pipeline.ts';
 import type { Runtime } from '../../runtime.ts';
 
 /** The command has the id of its volume in this variable. So the watchdog finds one that an agent has left. */
@@ -18,7 +20,7 @@ export function runBackupCommand(
   const late = () => new SkepError('Timeout', 'timed out after 1 hour');
   return withDeadline(clock, deadlineMs, signal, late, async (within) => {
     const process = await runtime.exec(containerId, {
-      args: ['sh', '-c', command],
+      args: ['sh', ...strictShellArgs(command)],
       env: [{ name: backupVariable, value: volumeId }],
       tty: false,
       stdin: false,

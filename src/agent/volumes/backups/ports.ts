@@ -1,7 +1,7 @@
 /** The programs that a cell runs for backups, exports and imports. The adapters are in `host/`. */
 import type { DownloadHeader, FileList } from '../../../api/volumes/restore-points.ts';
 import type { FileRepositories } from '../../../base/file-repository.ts';
-import type { Repository, Retention } from '../../../model/volume-backup.ts';
+import type { Repository } from '../../../model/volume-backup.ts';
 import type { Owner } from '../../core/isolation.ts';
 import type { ImageEngine } from '../../images/ports.ts';
 import type { Totals } from '../core/listing.ts';
@@ -44,15 +44,11 @@ export interface OpenRepository {
   pass(folder: string, options: PassOptions): Promise<Pass>;
   /** Makes a backup of it. Its id changes. */
   finish(pass: Pass): Promise<void>;
-  /** Removes these snapshots, and the backups of the volume that neither the rule keeps nor `spared` names. */
-  thin(
-    volume: string,
-    keep: Retention,
-    unfinished: readonly string[],
-    spared: readonly string[],
-  ): Promise<void>;
-  /** Deletes data that no snapshot needs. Then it checks the structure, and reads a part of the data. */
-  verify(percent: number): Promise<void>;
+  forget(ids: readonly string[]): Promise<void>;
+  /** Deletes data that no snapshot needs. */
+  prune(): Promise<void>;
+  /** Checks the structure, and reads a part of the data. */
+  check(percent: number): Promise<void>;
   /** Fills an empty directory, and reads it again. Throws unless it then holds what the backup does. */
   restore(id: string, folder: string): Promise<void>;
   tree(id: string): FileTree;
@@ -72,6 +68,8 @@ export interface VolumeFiles {
   flush(folder: string, signal: AbortSignal): Promise<number>;
   /** Renews the change time of the files that were written since then, so that restic reads them. */
   markWritten(folder: string, since: number, signal: AbortSignal): Promise<void>;
+  /** Some of the symbolic links whose targets are not valid UTF-8. */
+  oddLinks(folder: string, signal: AbortSignal): Promise<string[]>;
   /** Programs may write meanwhile. */
   count(folder: string, signal: AbortSignal): Promise<Pick<Totals, 'entries' | 'diskBytes'>>;
   tree(folder: string, signal: AbortSignal): FileTree;
@@ -90,5 +88,8 @@ export interface BackupTools {
   readonly repositories: Repositories;
   readonly files: VolumeFiles;
   /** Absent: this cell backs no images up. */
-  readonly images?: { readonly engine: Pick<ImageEngine, 'pack'>; readonly repositories: FileRepositories };
+  readonly images?: {
+    readonly engine: Pick<ImageEngine, 'pack' | 'unpack'>;
+    readonly repositories: FileRepositories;
+  };
 }

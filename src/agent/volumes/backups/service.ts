@@ -9,12 +9,12 @@ import {
   type Listing,
   type Made,
 } from '../../../api/volumes/backup-asks.ts';
+import { allEnded } from '../../../base/all-ended.ts';
 import { pause } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Socket } from '../../../base/socket.ts';
 import { targetKey } from '../../../model/backup-target.ts';
 import type { Repository } from '../../../model/volume-backup.ts';
-import { volumeText } from '../../../model/volume-use.ts';
 import { type Limit, limit } from '../../limit.ts';
 import { drain, sendControl, sendData } from '../../links/send.ts';
 import type { StreamService } from '../../links/streams.ts';
@@ -23,18 +23,19 @@ import type { ImageFiles } from '../image-files.ts';
 import { inAll } from '../nesting.ts';
 import { clientWriter, exportVolume, importVolume } from './archives.ts';
 import { backUp, type OpenPart, snapshotsIfAny } from './back-up.ts';
-import { backUpImage } from './back-up-image.ts';
-import { listFiles, sendFiles } from './browse.ts';
+import { backUpImage, loadBackedUpImage } from './back-up-image.ts';
+import { listFiles, sendFiles, withCopy } from './browse.ts';
 import { copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { requireRoom } from './room.ts';
+import { tidyRepository } from './tidy.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
 
 /** Why the files in a directory may have wrong owners on this host. */
 type DoubtOwners = (path: string) => Promise<string | undefined>;
 
 /** These send their data themselves, instead of a JSON answer. */
-const streamingActions: readonly BackupAsk['action'][] = ['export', 'download'];
+const streamingActions: readonly BackupAsk['action'][] = ['export', 'exportCopy', 'download'];
 
 export class BackupService implements StreamService<BackupAsk> {
   readonly #cell: BackupCell;
@@ -103,7 +104,7 @@ export class BackupService implements StreamService<BackupAsk> {
       case 'backUpImage':
         return backUpImage(work, ask);
       case 'tidyBackups':
-        return this.#inTurn(work, ask.repository, (open) => tidy(work, open, ask));
+        return this.#inTurn(work, ask.repository, (open) => tidyRepository(work, open, ask));
       case 'fetchBackup':
         return this.#inTurn(work, ask.repository, async (open) => {
           await fetchBackup(work, open, ask);
@@ -121,6 +122,12 @@ export class BackupService implements StreamService<BackupAsk> {
         return this.#listings.run(() => listFiles(work, ask), signal);
       case 'download':
         return this.#downloads.run(() => sendFiles(work, clientWriter(work, socket), ask), signal);
+      case 'exportCopy':
+        return withCopy(work, ask.source, (folder) =>
+          work.files.pack(folder, clientWriter(work, socket), signal),
+        );
+      case 'restoreImage':
+        return loadBackedUpImage(work, ask);
       case 'export':
         return exportVolume(work, socket, ask);
     }
@@ -179,30 +186,29 @@ async function list(repository: OpenRepository): Promise<Listing> {
   };
 }
 
-async function tidy(work: Work, repository: OpenRepository, ask: AskOf<'tidyBackups'>): Promise<void> {
-  work.report('removing old backups');
-  const text = volumeText(ask.volume);
-  const unfinished = (await repository.snapshots()).filter(
-    ({ isBackup, volume }) => !isBackup && volume === text,
-  );
-  await repository.thin(
-    text,
-    ask.keep,
-    unfinished.map(({ id }) => id),
-    ask.spared ?? [],
-  );
-  if (ask.verifyPercent === undefined) return;
-  work.report('verifying the repository');
-  await repository.verify(ask.verifyPercent);
-}
-
-async function fetchBackup(work: Work, repository: OpenRepository, { set, backupId }: AskOf<'fetchBackup'>) {
+async function fetchBackup(
+  work: Work,
+  repository: OpenRepository,
+  { set, backupId, bytes }: AskOf<'fetchBackup'>,
+) {
   work.report('downloading the backup');
-  const backup = backupsAmong(await repository.snapshots()).find(({ id }) => id === backupId);
+  const backup =
+    bytes !== undefined
+      ? { bytes }
+      : backupsAmong(await repository.snapshots()).find(({ id }) => id === backupId);
   if (backup === undefined) throw new SkepError('ResourceNotFound', `backup ${backupId} no longer exists`);
   await requireRoom(work, backup.bytes);
   await fillSet(work, set, async (folder) => {
-    await repository.restore(backupId, folder);
+    const restored = new AbortController();
+    await allEnded([
+      repository.restore(backupId, folder).finally(() => restored.abort()),
+      flushUntil(work, restored.signal),
+    ]);
     await work.files.flush(folder, work.signal);
   });
+}
+
+/** Keeps the disk busy while restic downloads and verifies, so that little is left for the final flush. */
+async function flushUntil({ cell, files, signal }: Work, until: AbortSignal): Promise<void> {
+  while (await pause(cell.clock, 1_000, until)) await files.flush(cell.volumes.folders.root, signal);
 }

@@ -2,18 +2,21 @@
 
 import type { BackupPart } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { nextOrder } from '../../../model/backup-manifest.ts';
 import type { Backup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { hidesChanges, newestMtimeIn } from '../core/changes.ts';
 import { coarseTickMs, type Listing } from '../core/listing.ts';
 import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
 import { eachDirectory } from '../each-directory.ts';
+import type { CommandResults } from './between-commands.ts';
 import type { OpenRepository, Pass, PassOptions } from './ports.ts';
 import type { Work } from './work.ts';
 
 export class VolumeReader {
   readonly repository: OpenRepository;
   readonly ask: BackupPart;
+  readonly commandResults: CommandResults = { warnings: [] };
   readonly #work: Work;
   readonly #known: readonly Snapshot[];
   readonly #folder: string;
@@ -36,6 +39,8 @@ export class VolumeReader {
     this.#folder = work.cell.volumes.folders.pathOf(data);
     this.#ofCopy = known.find(({ source }) => source === `${data}:copy`);
     this.#parent = known.find(({ source }) => source === data);
+    // After the clock was set back, ctimes no longer show what was written since.
+    if ((this.#parent?.syncedAt ?? 0) > work.cell.clock.now()) this.#parent = undefined;
   }
 
   /**
@@ -108,6 +113,10 @@ export class VolumeReader {
       source,
       syncedAt: this.#syncedAt,
       newestMtime,
+      order: nextOrder(this.#work.cell.clock.now(), this.#known[0]?.order),
+      group: this.ask.group,
+      exclude: this.ask.exclude,
+      isPartial: this.commandResults.dumpFailure !== undefined,
     };
     const onProgress = (percent: number): void => {
       if (options.of !== 'paused') this.#work.report(`${percent}% read`);

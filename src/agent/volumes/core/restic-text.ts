@@ -3,9 +3,10 @@
 import { z } from 'zod';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
+import { orderOf } from '../../../model/backup-manifest.ts';
 import type { BackupTarget } from '../../../model/backup-target.ts';
 import { recordedHostnameSchema } from '../../../model/hostname.ts';
-import type { Backup, BackupKeys, Retention, Writer } from '../../../model/volume-backup.ts';
+import type { Backup, BackupKeys, Writer } from '../../../model/volume-backup.ts';
 import { readOnlyPlaces } from './volume-doctor.ts';
 
 /**
@@ -14,9 +15,12 @@ import { readOnlyPlaces } from './volume-doctor.ts';
  */
 export const backupTag = 'skep-backup';
 export const unfinishedTag = 'skep-unfinished';
+const partialTag = 'skep-partial';
 
 /** What Skep notes in the tags of a snapshot. */
-export interface Notes {
+export interface Notes extends Pick<Backup, 'group' | 'exclude' | 'isPartial'> {
+  /** See `orderOf`. */
+  readonly order: number;
   readonly volume: string;
   readonly writers: readonly Writer[];
   readonly hostnames?: Backup['hostnames'];
@@ -35,7 +39,7 @@ export interface Snapshot extends Backup, Omit<Notes, keyof Backup> {
 // A comma separates tags.
 const tag = (name: string, value: string | number): string => `${name}=${`${value}`.replaceAll(',', '')}`;
 
-export const volumeTag = (volume: string): string => tag('volume', volume);
+const volumeTag = (volume: string): string => tag('volume', volume);
 export const bytesTag = (bytes: number): string => tag('bytes', bytes);
 
 export const tagsOf = ({
@@ -45,8 +49,16 @@ export const tagsOf = ({
   source,
   syncedAt,
   newestMtime,
+  order,
+  group,
+  exclude = [],
+  isPartial,
 }: Notes): string[] => [
   unfinishedTag,
+  tag('order', order),
+  ...(group === undefined ? [] : [tag('group', group)]),
+  ...exclude.map((path) => tag('exclude', encodeURIComponent(path))),
+  ...(isPartial ? [partialTag] : []),
   volumeTag(volume),
   tag('source', source),
   tag('synced', syncedAt),
@@ -63,14 +75,6 @@ export const taggedIn = (json: string): Tagged[] =>
   listSchema
     .parse(JSON.parse(json) ?? [])
     .map(({ id, time, tags }) => ({ id: id.slice(0, 8), at: Date.parse(time), tags: tags ?? [] }));
-
-const groupsSchema = z.array(z.object({ remove: listSchema.nullish() }));
-
-/** The ids that `restic forget --dry-run --json` would remove. It prints nothing when no snapshot has the tags. */
-export const expiredIn = (json: string): string[] =>
-  groupsSchema
-    .parse(JSON.parse(json || 'null') ?? [])
-    .flatMap(({ remove }) => (remove ?? []).map(({ id }) => id.slice(0, 8)));
 
 /** Those that Skep made, the newest first. */
 export function snapshotsIn(json: string): Snapshot[] {
@@ -91,6 +95,10 @@ export function snapshotsIn(json: string): Snapshot[] {
         id,
         at,
         isBackup: tags.includes(backupTag),
+        order: orderOf({ id, at, tags }),
+        ...(values('group').length > 0 && { group: values('group')[0] }),
+        ...(values('exclude').length > 0 && { exclude: values('exclude').map(decodeURIComponent) }),
+        ...(tags.includes(partialTag) && { isPartial: true }),
         volume: values('volume')[0] ?? '',
         source: values('source')[0] ?? '',
         syncedAt: Number(values('synced')[0]) || 0,
@@ -101,12 +109,13 @@ export function snapshotsIn(json: string): Snapshot[] {
       },
     ];
   });
-  return all.sort((a, b) => b.at - a.at);
+  return all.sort((a, b) => b.order - a.order);
 }
 
 export const backupsAmong = (snapshots: readonly Snapshot[]): Backup[] =>
-  snapshots.flatMap(({ isBackup, id, at, volume, bytes, writers, hostnames }) =>
-    isBackup ? [{ id, at, volume, bytes, writers, ...(hostnames && { hostnames }) }] : [],
+  snapshots.flatMap(
+    ({ isBackup, order: _order, source: _source, syncedAt: _synced, newestMtime: _mtime, ...backup }) =>
+      isBackup ? [backup] : [],
   );
 
 const passLineSchema = z.object({
@@ -124,9 +133,6 @@ export function passLine(line: string): z.infer<typeof passLineSchema> | undefin
     return undefined;
   }
 }
-
-export const keepFlags = (keep: Retention): string[] =>
-  Object.entries(keep).flatMap(([unit, count]) => (count ? [`--keep-${unit}=${count}`] : []));
 
 /** The name that `sshConfig` gives to the server. */
 export const sshAlias = 'skep-backup';

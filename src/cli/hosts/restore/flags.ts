@@ -18,6 +18,7 @@ export interface RestoreFlags extends KeyFlags, PassphraseFlags {
   readonly map?: readonly string[];
   readonly oldPassphraseFile?: string;
   readonly withoutSecrets?: boolean;
+  readonly oldHostsGone?: boolean;
 }
 
 export const withRestoreFlags = (command: Command): Command =>
@@ -42,6 +43,7 @@ export const withRestoreFlags = (command: Command): Command =>
         '--old-passphrase-file <file>',
         'read a previous passphrase from this file, to decrypt secrets in older backups',
       )
+      .option('--old-hosts-gone', "restore even if an old server's address responds to SSH or HTTPS")
       .option('--without-secrets', 'restore even if the secrets cannot be decrypted'),
   );
 
@@ -51,18 +53,26 @@ export function refuseWithoutRestore({
   map,
   passphraseFile,
   oldPassphraseFile,
+  oldHostsGone,
   withoutSecrets,
   sshKey,
   hostKey,
 }: RestoreFlags): void {
   if (
-    (drill ?? at ?? map ?? passphraseFile ?? oldPassphraseFile ?? withoutSecrets ?? sshKey ?? hostKey) ===
-    undefined
+    (drill ??
+      at ??
+      map ??
+      passphraseFile ??
+      oldPassphraseFile ??
+      oldHostsGone ??
+      withoutSecrets ??
+      sshKey ??
+      hostKey) === undefined
   )
     return;
   throw new SkepError(
     'InvalidRequest',
-    '--drill, --at, --map, --passphrase-file, --old-passphrase-file, --without-secrets, --ssh-key and --host-key require --restore',
+    '--drill, --at, --map, --passphrase-file, --old-passphrase-file, --old-hosts-gone, --without-secrets, --ssh-key and --host-key require --restore',
   );
 }
 
@@ -103,6 +113,7 @@ export function restoreOptionsOf(
     isDrill: flags.drill === true,
     moment: flags.at === undefined ? undefined : momentOf(cli, flags.at),
     maps: (flags.map ?? []).map(mapOf),
+    oldHostsGone: flags.oldHostsGone,
     withoutSecrets,
     oldPassphrase:
       flags.oldPassphraseFile && readPassphraseFile(cli, '--old-passphrase-file', flags.oldPassphraseFile),

@@ -43,4 +43,6 @@ export interface Backups {
   open(reading: Reading): Promise<OpenedBackup>;
   /** Those of the addresses at which a server of this cluster answers. */
   answering(clusterId: string, addresses: readonly string[]): Promise<string[]>;
+  /** Those of the addresses that accept a TCP connection. */
+  listening(addresses: readonly string[]): Promise<string[]>;
 }

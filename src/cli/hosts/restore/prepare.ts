@@ -1,4 +1,5 @@
 /** The first half of `skep host add --restore`: reads the backup, looks at the hosts, and makes the plan. It changes nothing. */
+
 import { X509Certificate } from 'node:crypto';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { allEnded } from '../../../base/all-ended.ts';
@@ -18,6 +19,7 @@ import type { Moment, Saved, Source } from './core/saved.ts';
 import { roomScript, setsScript } from './core/scripts.ts';
 import { refuseLiving, refuseOtherPurpose } from './core/steps.ts';
 import { awaitAgent, probeFrom, viewOn } from './host-steps.ts';
+import { refuseRunningHosts } from './old-hosts.ts';
 import type { OldCluster, OpenedBackup } from './ports.ts';
 
 const purgeCommand = 'sh /opt/skep/current/install.sh --uninstall --purge';
@@ -26,6 +28,7 @@ export interface RestoreOptions extends AddOptions, Pick<PlanInput, 'maps' | 'is
   readonly source: Source;
   readonly moment: Moment | undefined;
   readonly withoutSecrets: boolean;
+  readonly oldHostsGone?: boolean | undefined;
   readonly oldPassphrase?: string | undefined;
   /** It asks only once. */
   passphrase(): Promise<string | undefined>;
@@ -70,6 +73,7 @@ export async function prepare(
       isOff = allEnded([
         backups.answering(old.clusterId, oldServersOf(cli, old)).then(refuseLiving),
         ...installed,
+        options.oldHostsGone ? undefined : refuseRunningHosts(backups, old.servers, hosts),
       ]);
       isOff.catch(() => undefined);
     },

@@ -1,4 +1,5 @@
 /** Finds out whether servers of a cluster are alive. It shows no certificate, and sends no request. */
+import { createConnection } from 'node:net';
 import { connect } from 'node:tls';
 import { splitPort } from '../../../model/address.ts';
 import { identityOfNames } from '../../../model/identity.ts';
@@ -35,4 +36,20 @@ function clusterAt(address: string): Promise<string | undefined> {
 export async function answering(clusterId: string, addresses: readonly string[]): Promise<string[]> {
   const found = await Promise.all(addresses.map(clusterAt));
   return addresses.filter((_, place) => found[place] === clusterId);
+}
+
+/** Those of the addresses that accept a TCP connection. */
+export async function listening(addresses: readonly string[]): Promise<string[]> {
+  const accepts = (address: string) =>
+    new Promise<string[]>((resolve) => {
+      const place = splitPort(address);
+      if (place === undefined) return resolve([]);
+      const socket = createConnection({ ...place, timeout: connectDeadlineMs }, () => {
+        resolve([address]);
+        socket.destroy();
+      });
+      socket.on('timeout', () => setImmediate(() => socket.destroy()));
+      socket.on('error', () => undefined).on('close', () => resolve([]));
+    });
+  return (await Promise.all(addresses.map(accepts))).flat();
 }

@@ -1,10 +1,10 @@
 /** The step of a restore that gives the engine of this host an image. */
-import { once } from 'node:events';
-import { PassThrough } from 'node:stream';
+
 import { connectEngine, findEngine } from '../../../agent/docker/engine.ts';
 import { restoreImage } from '../../../agent/docker/image-restoring.ts';
 import { resticFileRepositories } from '../../../agent/host/restic-files.ts';
 import { resticOptions } from '../../../agent/host/restic-program.ts';
+import { withFileStream } from '../../../base/file-repository.ts';
 import { silentLog } from '../../../base/log.ts';
 import { systemRng } from '../../../base/node/system-rng.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
@@ -27,20 +27,7 @@ export async function loadImage(
   const repositories = resticFileRepositories(
     resticOptions({ config, clock, rng: systemRng }, 'restic-recovery'),
   );
-  await repositories.open(step.from, signal, async (repository) => {
-    const done = new AbortController();
-    const tar = (): PassThrough => {
-      const stream = new PassThrough().on('error', () => undefined);
-      repository
-        .read(step.snapshot, imageFile, async (chunk) => {
-          if (!stream.write(chunk)) await once(stream, 'drain', { signal: done.signal });
-        })
-        .then(
-          () => stream.end(),
-          (error: Error) => stream.destroy(error),
-        );
-      return stream;
-    };
-    await restoreImage(engine, step, tar, signal).finally(() => done.abort());
-  });
+  await repositories.open(step.from, signal, (repository) =>
+    withFileStream(repository, step.snapshot, imageFile, (tar) => restoreImage(engine, step, tar, signal)),
+  );
 }

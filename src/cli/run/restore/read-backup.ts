@@ -2,6 +2,7 @@
 
 import { createWriteStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { limit } from '../../../agent/limit.ts';
 import { backupsAmong, snapshotsIn, taggedIn } from '../../../agent/volumes/core/restic-text.ts';
 import { parseManifest } from '../../../api/backups/parse-manifest.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
@@ -23,15 +24,18 @@ import {
   type Tagged,
 } from '../../../model/backup-manifest.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
+import type { BackupFault } from '../../../model/restorable.ts';
+import { faultsNote, partOfEntry, restorableFrom } from '../../../model/restorable.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type Backup, type Repository, repositorySchema } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { noteIn } from '../../../server/backups/notes.ts';
 import { inspectBackup } from '../../../store/backup-file.ts';
 import { backupKeysKey } from '../../../store/core/keys.ts';
 import { momentText } from '../../hosts/restore/core/prose.ts';
 import type { Moment, Saved, SavedVolume, Source } from '../../hosts/restore/core/saved.ts';
 import type { Backups, OpenedBackup, Reading } from '../../hosts/restore/ports.ts';
-import { answering } from './answering.ts';
+import { answering, listening } from './answering.ts';
 import { type RemoteRestic, withRemoteRestic } from './remote-restic.ts';
 import { factsIn, lostImagesOf, SavedRecords, serversIn, volumesIn } from './saved-records.ts';
 
@@ -49,41 +53,38 @@ interface Contents {
   readonly keys: Keys;
   readonly snapshot: string | undefined;
   readonly newer: number;
-  images(): Promise<Saved['images']>;
-  /** Where the backups of a volume are, and which of them counts. A text says why it has none. */
-  placeOf(volume: Volume): { from: Repository; choose(all: readonly Backup[]): Backup | undefined } | string;
+  /** Lists the repositories. */
+  find(): Promise<Pick<Saved, 'images' | 'damage'> & { dataOf(volume: Volume): SavedVolume['data'] }>;
 }
 
 export const backups: Backups = {
   answering,
+  listening,
   open: (reading) =>
     withRemoteRestic(reading.host, async (restic) => {
       const { source } = reading;
       const contents = await ('file' in source
-        ? ofFile(source.file, reading)
+        ? ofFile(source.file, reading, restic)
         : ofTarget(source, reading, restic));
-      return await opened(contents, restic, reading.signal);
+      return await opened(contents, reading.signal);
     }),
 };
 
-async function opened(contents: Contents, restic: RemoteRestic, signal: AbortSignal): Promise<OpenedBackup> {
+async function opened(contents: Contents, signal: AbortSignal): Promise<OpenedBackup> {
   const { records, keys, snapshot, newer } = contents;
   const facts = factsIn(records, systemClock.now());
-  const volumes: SavedVolume[] = [];
-  const waiting = volumesIn(records).values();
-  const work = async (): Promise<void> => {
-    for (const volume of waiting) {
-      const { domain, name, home, isOfHost } = volume;
-      volumes.push({ domain, name, home, isOfHost, data: await dataOf(contents.placeOf(volume), restic) });
-      signal.throwIfAborted();
-    }
-  };
-  const [images] = await Promise.all([contents.images(), ...Array.from({ length: listingsAtOnce }, work)]);
+  const { images, damage, dataOf } = await contents.find();
+  signal.throwIfAborted();
+  const volumes = volumesIn(records).map((volume) => {
+    const { domain, name, home, isOfHost } = volume;
+    return { domain, name, home, isOfHost, data: dataOf(volume) };
+  });
   const saved: Saved = {
     ...facts,
     snapshot,
     newer,
     images,
+    damage,
     volumes: volumes.sort((a, b) => (volumeText(a) < volumeText(b) ? -1 : 1)),
     lostImages: lostImagesOf(records, facts.work, images),
     closedSecrets: closedNames((await secretsIn(records.file))?.values ?? [], keys),
@@ -99,26 +100,32 @@ async function readStore(path: string, { onStore, signal }: Reading): Promise<Sa
 
 const isOutside = (target: string): boolean => target.startsWith('/') && !isWithin(target, backupFolder);
 
-async function dataOf(
-  place: ReturnType<Contents['placeOf']>,
+/** By the same keys: the backups in each repository, or why they cannot be listed. */
+async function listAll(
+  repositories: readonly (readonly [string, Repository])[],
   restic: RemoteRestic,
-): Promise<SavedVolume['data']> {
-  if (typeof place === 'string') return { lack: place };
-  const { from, choose } = place;
-  if (isOutside(from.target))
-    return { lack: `its backups are in ${from.target}, which is outside ${backupFolder}` };
-  try {
-    const all = backupsAmong(snapshotsIn(await restic.snapshots(from)));
-    const backup = choose(all);
-    if (backup === undefined) return { lack: `its backup is not in ${from.target}` };
-
-    const skipped = all.filter(({ volume, at }) => volume === backup.volume && at > backup.at);
-    return { from, backup, ...(skipped.length > 0 && { skipped }) };
-  } catch (error) {
-    const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';
-    return { lack: isGone ? `${from.target} does not contain a repository` : messageOf(error) };
-  }
+  signal: AbortSignal,
+) {
+  const turns = limit(listingsAtOnce);
+  const list = async (from: Repository): Promise<Backup[] | string> => {
+    if (isOutside(from.target)) return `its backups are in ${from.target}, which is outside ${backupFolder}`;
+    try {
+      return backupsAmong(snapshotsIn(await turns.run(() => restic.snapshots(from), signal)));
+    } catch (error) {
+      const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';
+      return isGone ? `${from.target} does not contain a repository` : messageOf(error);
+    }
+  };
+  return new Map(
+    await Promise.all(repositories.map(async ([key, from]) => [key, await list(from)] as const)),
+  );
 }
+
+const dataIn = (from: Repository, backup: Backup, skipped: readonly Backup[]): SavedVolume['data'] => ({
+  from,
+  backup,
+  ...(skipped.length > 0 && { skipped }),
+});
 
 /** @throws SkepError when the backup has another passphrase */
 function keysIn(secrets: BackupSecrets | undefined, passphrase: string | undefined): Keys {
@@ -128,11 +135,21 @@ function keysIn(secrets: BackupSecrets | undefined, passphrase: string | undefin
   return new Map(keys.map((key) => [idOfKey(key), key]));
 }
 
-/** @param all the newest first */
-const newestOf = (volume: Volume, all: readonly Backup[], until = Infinity): Backup | undefined =>
-  all.find((one) => one.at <= until && one.volume === volumeText(volume.backedUpAs ?? volume));
+/** A text says why the volume has none. */
+function ownRepository(records: SavedRecords, keys: Keys, volume: Volume): Repository | string {
+  if (volume.backup === undefined) return 'it has no backup';
+  const key = backupKeysKey('backup', volume);
+  const sealed = records.sealed(key);
+  if (sealed === undefined)
+    return 'it is included in the cluster backups: restore from the backup target instead of this file';
+  const opener = keys.get(keyIdIn(sealed) ?? '');
+  return (
+    (opener && readJson(repositorySchema, `${openValue(opener, key, sealed)}`)) ||
+    'its backup password cannot be decrypted'
+  );
+}
 
-async function ofFile(path: string, reading: Reading): Promise<Contents> {
+async function ofFile(path: string, reading: Reading, restic: RemoteRestic): Promise<Contents> {
   const { moment, passphrase } = reading;
   if (moment !== undefined && 'id' in moment)
     throw new SkepError(
@@ -147,26 +164,33 @@ async function ofFile(path: string, reading: Reading): Promise<Contents> {
     keys,
     snapshot: undefined,
     newer: 0,
-    images: () => Promise.resolve([]),
-    placeOf(volume) {
-      if (volume.backup === undefined) return 'it has no backup';
-      const key = backupKeysKey('backup', volume);
-      const sealed = records.sealed(key);
-      if (sealed === undefined)
-        return 'it is included in the cluster backups: restore from the backup target instead of this file';
-      const opener = keys.get(keyIdIn(sealed) ?? '');
-      const from = opener && readJson(repositorySchema, `${openValue(opener, key, sealed)}`);
-      if (!from) return 'its backup password cannot be decrypted';
-      return { from, choose: (all) => newestOf(volume, all, moment?.until) };
+    async find() {
+      const places = volumesIn(records).flatMap((volume) => {
+        const from = ownRepository(records, keys, volume);
+        return typeof from === 'string' ? [] : [[volume.id, from] as const];
+      });
+      const listed = await listAll(places, restic, reading.signal);
+
+      const dataOf = (volume: Volume): SavedVolume['data'] => {
+        const [from, all = []] = [ownRepository(records, keys, volume), listed.get(volume.id)];
+        if (typeof from === 'string') return { lack: from };
+        if (typeof all === 'string') return { lack: all };
+        const own = all.filter((one) => one.volume === volumeText(volume.backedUpAs ?? volume));
+        const backup = own.find(({ at }) => at <= (moment?.until ?? Infinity));
+        return backup
+          ? dataIn(from, backup, own.slice(0, own.indexOf(backup)))
+          : { lack: `its backup is not in ${from.target}` };
+      };
+      return { images: [], dataOf };
     },
   };
 }
 
 async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic): Promise<Contents> {
-  const { target, login } = source;
+  const { target } = source;
   const { moment, scratch, signal } = reading;
   const store = await storeOf(source, reading);
-  const all = await backupsAt(target, store, restic);
+  const { all, faults } = await backupsAt(target, store, restic);
   const { id: snapshot } = chosen(all, moment);
   const fetch = async (id: string, file: string): Promise<string> => {
     const path = join(scratch, `${id}-${file}`);
@@ -180,6 +204,10 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
   };
   const [manifestPath, path] = await Promise.all([fetch(snapshot, manifestFile), fetch(snapshot, storeFile)]);
   const manifest = parseManifest(readFileSync(manifestPath, 'utf8'));
+  // The host lists the repositories while this machine reads the store and derives its keys.
+  const until = cutoffOf(moment, snapshot === all[0]?.id);
+  const found = findInTarget(source, manifest, restic, { faults, until, signal });
+  found.catch(() => undefined);
   const records = await readStore(path, reading);
   if (records.file.header.clusterId !== manifest.clusterId)
     throw new SkepError('InvalidRequest', `backup ${snapshot} contains parts from different clusters`, {
@@ -196,32 +224,52 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
     keys,
     snapshot,
     newer: all.findIndex(({ id }) => id === snapshot),
-    images: () => imagesAt(source, manifest, restic),
-    placeOf(volume) {
-      const entry = manifest.volumes.find(({ id }) => id === volume.id);
+    find: () => found,
+  };
+}
+
+async function findInTarget(
+  { target, login }: Target,
+  manifest: Manifest,
+  restic: RemoteRestic,
+  { faults, until, signal }: { faults: BackupFault[]; until: number; signal: AbortSignal },
+): ReturnType<Contents['find']> {
+  const from = repositoryAt(target, imagesPath, login, manifest.imagesPassword);
+  const [volumes, images] = await Promise.all([
+    listAll(
+      manifest.volumes.map((entry) => [partOfEntry(entry), repositoryOfVolume(target, login, entry)]),
+      restic,
+      signal,
+    ),
+    manifest.images.length === 0 ? 'null' : restic.snapshots(from).catch(() => 'null'),
+  ]);
+  const restorable = restorableFrom(
+    manifest,
+    { volumes, images: taggedIn(images).map(({ id }) => id), faults },
+    until,
+  );
+
+  return {
+    images: restorable.images.map((image) => ({ ...image, from })),
+    damage: restorable.damaged.map(({ text }) => text),
+    dataOf(volume) {
+      const own = restorable.volumes.find(({ entry }) => entry.id === volume.id);
       const gap = manifest.gaps.find(({ name }) => name === volumeText(volume));
-      if (entry === undefined) return gap?.kind === 'off' ? 'its backups were disabled' : 'it has no backup';
-      const from = repositoryOfVolume(target, login, entry);
-      // Only the manifest's backups are consistent across volumes that are mounted together.
-      const isFree = !manifest.volumes.some(
-        ({ domain, name }) => domain === entry.domain && entry.mountedWith.includes(name),
-      );
-      const until = Math.max(entry.backup.at, cutoffOf(moment, manifest, snapshot === newest));
-      const named = (one: Backup): boolean => one.id === entry.backup.id;
-      return {
-        from,
-        choose: (found) => (isFree ? newestOf(volume, found, until) : undefined) ?? found.find(named),
-      };
+      if (own === undefined)
+        return { lack: gap?.kind === 'off' ? 'its backups were disabled' : 'it has no backup' };
+      return 'lack' in own
+        ? { lack: own.lack }
+        : dataIn(repositoryOfVolume(target, login, own.entry), own.backup, own.skipped);
     },
   };
 }
 
 /** The time of the newest volume backup that the restore may use. */
-function cutoffOf(moment: Moment | undefined, manifest: Manifest, isNewest: boolean): number {
+function cutoffOf(moment: Moment | undefined, isNewest: boolean): number {
   if (moment === undefined) return Infinity;
   // --at has whole seconds.
   if ('until' in moment) return moment.until + 999;
-  return moment.isResumed === true && isNewest ? Infinity : manifest.at;
+  return moment.isResumed === true && isNewest ? Infinity : -Infinity;
 }
 
 /** The passphrase has opened the target, so a keyring with another one is no reason to stop. */
@@ -251,7 +299,7 @@ async function storeOf({ target, login }: Target, reading: Reading): Promise<Rep
 }
 
 /** The newest first. */
-async function backupsAt(target: string, store: Repository, restic: RemoteRestic): Promise<Tagged[]> {
+async function backupsAt(target: string, store: Repository, restic: RemoteRestic) {
   const listed = await restic.snapshots(store).catch((error: unknown) => {
     const code = error instanceof SkepError ? error.code : undefined;
     if (code === 'ResourceExists')
@@ -262,7 +310,7 @@ async function backupsAt(target: string, store: Repository, restic: RemoteRestic
     });
   });
   const all = backupsIn(taggedIn(listed));
-  if (all.length > 0) return all;
+  if (all.length > 0) return { all, faults: noteIn(faultsNote, taggedIn(listed)) ?? [] };
   throw new SkepError(
     'ResourceNotFound',
     `${target} has no complete backup because the first backup did not finish`,
@@ -288,18 +336,4 @@ function chosen(all: readonly Tagged[], moment: Moment | undefined): Tagged {
     field: '--at',
     hint: choices(all),
   });
-}
-
-/** Those that are there. The plan names the others as lost. */
-async function imagesAt(
-  { target, login }: Target,
-  manifest: Manifest,
-  restic: RemoteRestic,
-): Promise<Saved['images']> {
-  if (manifest.images.length === 0) return [];
-  const from = repositoryAt(target, imagesPath, login, manifest.imagesPassword);
-  const there = taggedIn(await restic.snapshots(from).catch(() => 'null'));
-  return manifest.images
-    .filter(({ snapshot }) => there.some(({ id }) => snapshot.startsWith(id)))
-    .map((image) => ({ ...image, from }));
 }

@@ -1,4 +1,5 @@
 /** Reads repositories with restic on a host that may be bare. The keys go through the input, and lie only in memory. */
+import { hash, randomUUID } from 'node:crypto';
 import type { Writable } from 'node:stream';
 import {
   lastingFailure,
@@ -18,6 +19,7 @@ const fetchDeadlineMs = 10 * 60_000;
 const listSeconds = 90;
 const dumpSeconds = 3_600;
 const statusOfTimeout = 124;
+const socketSalt = randomUUID();
 const sshMark = 'ssh said:';
 
 /** Prints the path of restic. Without one, it unpacks that of the distribution, and leaves apt's own files alone. */
@@ -108,8 +110,14 @@ async function runRestic(
   { program, repository, words, seconds, output }: Call,
 ): Promise<string> {
   const { target } = repository;
+  // One connection serves all calls with these credentials, because the server may limit logins.
+  const socket = hash(
+    'sha256',
+    JSON.stringify([socketSalt, { ...parseTarget(target), path: '' }, repository.keys.ssh]),
+  ).slice(0, 24);
+  const sharing = `-S ../skep-ssh-${socket} -oControlMaster=auto -oControlPersist=8`;
   const sftp = target.startsWith('sftp:')
-    ? [`--option=sftp.command=ssh -F config -E log ${sshAlias} -s sftp`]
+    ? [`--option=sftp.command=ssh -F config -E log ${sharing} ${sshAlias} -s sftp`]
     : [];
   const command = [program, '--no-lock', '--no-cache', ...sftp, ...words].map(shellWord).join(' ');
   const script = `umask 077; keys=$(mktemp -d -p /run 2>/dev/null || mktemp -d) || exit

@@ -93,7 +93,7 @@ export function customSettings({ backup, suspendedBackup }: Volume): Partial<Bac
   const settings = backup ?? suspendedBackup;
   if (settings === undefined) return {};
 
-  const { schedule, timeZone, keep, pauseLimitMs, before, after, runIn, ofCluster } = settings;
+  const { schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude, ofCluster } = settings;
   const defaults = ofCluster === undefined ? backupDefaults : clusterDefaults;
   return {
     ...(schedule !== defaults.schedule && { schedule, timeZone }),
@@ -102,6 +102,7 @@ export function customSettings({ backup, suspendedBackup }: Volume): Partial<Bac
     ...(before && { before }),
     ...(after && { after }),
     ...(runIn && { runIn }),
+    ...(exclude && { exclude }),
   };
 }
 

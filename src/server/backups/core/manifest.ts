@@ -13,6 +13,7 @@ import {
 import type { BackupRun, ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { platformText } from '../../../model/image-content.ts';
+import { partsIn } from '../../../model/restorable.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
@@ -46,7 +47,12 @@ export function volumePart(
   const [text, failure] = [volumeText(volume), failureOf(state, run, volume)];
   const backup = volume.backup?.forCluster ?? volume.backup?.last;
   const mountedWith = linkedVolumes(state, [volume]).flatMap((one) => (one.name === name ? [] : one.name));
-  const lack = backup === undefined ? 'has no backup' : 'has only an earlier backup';
+  const lack =
+    backup === undefined
+      ? 'has no backup'
+      : backup.isPartial
+        ? 'has a partial backup'
+        : 'has only an earlier backup';
   return {
     ...(backup && { entry: { id, domain, name, home, backup, mountedWith, failure } }),
     ...(failure !== undefined && {
@@ -92,5 +98,14 @@ export function summaryOf(id: string, contents: Contents): NonNullable<ClusterBa
     .slice(0, gapsMax)
     .map((gap) => ({ ...gap, text: clipReason(gap.text) }));
   const oldestAt = Math.min(at, ...volumes.map(({ backup }) => backup.at));
-  return { id, at, oldestAt, volumes: volumes.length, images: images.length, bytes: bytesIn(contents), gaps };
+  return {
+    id,
+    at,
+    oldestAt,
+    volumes: volumes.length,
+    images: images.length,
+    bytes: bytesIn(contents),
+    gaps,
+    parts: partsIn(contents),
+  };
 }

@@ -1,12 +1,16 @@
 /** What is wrong with the backups of the cluster, and what a loss of all hosts would cost. */
 
+import { remediesFor } from '../../../api/backups/damage.ts';
 import { type Check, check } from '../../../api/status/doctor-shapes.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
 import { advice, lookAt } from '../../../base/core/advice.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
 import { calmSpan } from '../../../base/core/words.ts';
-import { isFailure } from '../../../model/backup-manifest.ts';
+import { imagesPath, isFailure, storePath } from '../../../model/backup-manifest.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
+import { currentFaults } from '../../../model/cluster-backup.ts';
+import { faultsAffecting, partOfVolume } from '../../../model/restorable.ts';
+import { isFuture } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -49,13 +53,15 @@ function failedProblem({ ended }: ClusterBackup): FoundProblem | undefined {
   });
 }
 
-function damagedProblem({ checked }: ClusterBackup): FoundProblem | undefined {
-  if (!checked?.faults.length) return undefined;
+function damagedProblem(backup: ClusterBackup): FoundProblem | undefined {
+  const faults = currentFaults(backup);
+  if (faults.length === 0) return undefined;
+  const [remedy] = remediesFor(backup);
   return problem('backup.damaged', {
-    since: checked.at,
+    since: backup.checked?.at,
     short: 'cluster backup is damaged',
-    text: `the latest backup cannot be fully restored: ${someOf(checked.faults, 3, ';')}`,
-    ...again,
+    text: `the latest backup cannot be fully restored: ${someOf(faults, 3, ';')}`,
+    ...(remedy === undefined ? again : advice({ text: remedy })),
   });
 }
 
@@ -71,7 +77,7 @@ const dueTimes = new WeakMap<ClusterBackup, number | undefined>();
 
 function lateProblem(backup: ClusterBackup, now: number): FoundProblem | undefined {
   const { run, last } = backup;
-  if (!dueTimes.has(backup)) dueTimes.set(backup, run?.since ?? dueRun(backup)?.at);
+  if (!dueTimes.has(backup)) dueTimes.set(backup, run?.since ?? dueRun(backup, now)?.at);
   const dueAt = dueTimes.get(backup);
   if (dueAt === undefined || now - dueAt < lateMs[run === undefined ? 'waiting' : 'begun']) return undefined;
   const before =
@@ -107,20 +113,23 @@ const withoutBackup = (volumes: readonly Volume[]): string[] =>
     ? []
     : [`${someOf(volumes.map(volumeText), 3)} ${volumes.length === 1 ? 'has' : 'have'} no backup`];
 
-/** Disabling a volume's backups clears its record of the last one, but the repository may still have older backups. */
-function describeMissing(volumes: readonly Volume[], lastAt: number): string[] {
+/** The repository may have older backups of a volume that the latest cluster backup does not include. */
+function describeMissing(volumes: readonly Volume[], broken: ReadonlySet<string>, lastAt: number): string[] {
   const {
     disabled,
+    damaged,
     pending,
     added = [],
-  } = Object.groupBy(volumes, ({ noBackup, createdAt }) => {
-    if (noBackup === true) return 'disabled';
-    return createdAt > lastAt ? 'added' : 'pending';
+  } = Object.groupBy(volumes, (volume) => {
+    if (volume.noBackup === true) return 'disabled';
+    if (broken.has(partOfVolume(volume))) return 'damaged';
+    return volume.createdAt > lastAt && volume.backup?.last === undefined ? 'added' : 'pending';
   });
   const names = (some: readonly Volume[]) => someOf(some.map(volumeText), 3);
   return [
     ...withoutBackup(added),
-    ...(pending ? [`not backed up since backups were last enabled: ${names(pending)}`] : []),
+    ...(damaged ? [`the backup is damaged for ${names(damaged)}`] : []),
+    ...(pending ? [`not in the latest cluster backup: ${names(pending)}`] : []),
     ...(disabled ? [`backups are disabled for ${names(disabled)}`] : []),
   ];
 }
@@ -134,21 +143,31 @@ interface Loss {
 /** Such as `up to 9 h of the store and 3 volumes; shop/queue has no backup`. */
 export function lossOf(state: ClusterState, now: number): Loss {
   const withData = realVolumes(state).filter((one) => one.driver === undefined && !isEmpty(one));
-  const { last, localTo, foreignSince } = state.clusterBackup?.value ?? {};
+  const { last, localTo, foreignSince, faults } = state.clusterBackup?.value ?? {};
   if (last === undefined || localTo !== undefined || foreignSince !== undefined)
     return lossWithoutCluster(state, withData, now);
+  const broken = new Set(faultsAffecting(faults, last).map(({ part }) => part));
+  if (broken.has(storePath))
+    return { text: 'possibly everything, because the backup of the cluster state is damaged', isOpen: true };
+
+  const isIncluded = (volume: Volume): boolean =>
+    last.parts?.includes(partOfVolume(volume)) ??
+    (volume.createdAt <= last.at && volume.backup?.forCluster !== undefined);
   const missing = withData.filter(
-    ({ backup, createdAt, noBackup }) =>
-      noBackup === true || createdAt > last.at || !(backup?.forCluster ?? backup?.last),
+    (volume) => volume.noBackup === true || !isIncluded(volume) || broken.has(partOfVolume(volume)),
   );
   const others = last.gaps.filter(({ kind }) => kind !== 'off' && kind !== 'volume').map(({ name }) => name);
   const kept = withData.length - missing.length;
   const parts = [
-    `${upTo(now - last.oldestAt)} of changes to the cluster state${kept === 0 ? '' : ` and ${plural(kept, 'volume')}`}`,
-    ...describeMissing(missing, last.at),
+    `${isFuture(last.at, now) ? 'an unknown period' : upTo(now - last.oldestAt)} of changes to the cluster state${kept === 0 ? '' : ` and ${plural(kept, 'volume')}`}`,
+    ...describeMissing(missing, broken, last.at),
+    ...(broken.has(imagesPath) ? ['the image backups are damaged'] : []),
     ...(others.length === 0 ? [] : [`not backed up: ${someOf(others, 3)}`]),
   ];
-  return { text: parts.join('; '), isOpen: missing.some((one) => gapOfVolume(one) === undefined) };
+  return {
+    text: parts.join('; '),
+    isOpen: broken.size > 0 || missing.some((one) => gapOfVolume(one) === undefined),
+  };
 }
 
 function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now: number): Loss {

@@ -4,6 +4,7 @@ import { nextRun } from '../../../api/schedules/calendar.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { isFailure } from '../../../model/backup-manifest.ts';
 import type { BackupRun, ClusterBackup } from '../../../model/cluster-backup.ts';
+import { isFuture, latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { jobLabels } from '../../../model/volume-job.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -18,10 +19,12 @@ const busyMs = 3_600_000;
 const checkEveryMs = 7 * 86_400_000;
 
 /** The next run. A time that was missed is made up for once. What has failed is tried again after an hour. */
-export function dueRun(backup: ClusterBackup): { at: number; repeats?: number } | undefined {
+export function dueRun(backup: ClusterBackup, now: number): { at: number; repeats?: number } | undefined {
   const { since, ended, last } = backup;
-  const at = nextRun(backup, Math.max(since, ended?.since ?? 0, ended?.at ?? 0));
+  const at = nextRun(backup, latestPast(now, since, ended?.since, ended?.at));
   if (at === undefined) return undefined;
+  if (isFuture(ended?.at ?? since, now)) return { at: now };
+
   const hasFailed = ended?.failure !== undefined || last?.gaps.some(isFailure) === true;
   return ended && hasFailed && ended.at + retryMs < at
     ? { at: ended.at + retryMs, repeats: ended.since }
@@ -33,8 +36,11 @@ export const awaitsRestore = (state: ClusterState, { step, by }: BackupRun): boo
   step === 'open' && by === undefined && isRecovering(state);
 
 /** A nightly run does not end at the same minute each time, so a few hours less than a week are enough. */
-export const isCheckDue = ({ checked, run }: ClusterBackup, now: number): boolean =>
-  run?.mustCheck === true || checked?.faults.length !== 0 || now - checked.at > checkEveryMs - 12 * 3_600_000;
+export const isCheckDue = ({ checked, run, faults }: ClusterBackup, now: number): boolean =>
+  Boolean(faults?.length) ||
+  run?.mustCheck === true ||
+  checked?.faults.length !== 0 ||
+  now - latestPast(now, checked.at) > checkEveryMs - 12 * 3_600_000;
 
 /** The volume and those that are mounted together with it. They get one pause. */
 export const groupOf = (state: ClusterState, volume: Volume): Volume[] =>
@@ -83,7 +89,7 @@ export function awaitedVolumes(state: ClusterState, run: BackupRun, now: number)
   return coveredVolumes(state).filter((volume) => {
     if (volume.job?.kind === 'backup' && volume.job.run === run.id) return true;
     if (hasHadItsTurn(run, volume) || lackOfData(state, volume) !== undefined) return false;
-    return now - run.since < busyMs || obstacleOf(state, run, volume) === undefined;
+    return now - latestPast(now, run.since) < busyMs || obstacleOf(state, run, volume) === undefined;
   });
 }
 

@@ -118,7 +118,7 @@ export async function prepareImport(
       ifNew,
       allowMissing: query.allowMissing,
     } as const;
-    await beginNewData(context, { actor, requestId, signal }, volume, job);
+    await beginNewData(context, { actor, requestId, signal }, [{ seen: volume, job }]);
     await client.send(packFrame('stdout', Buffer.from(JSON.stringify({ jobId: job.id }))));
     await client.send(packFrame('control', Buffer.from(JSON.stringify({ kind: 'exit' }))));
   });

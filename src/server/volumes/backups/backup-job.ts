@@ -1,26 +1,39 @@
 /** The leader's part of a backup: it asks the home, notes the result, and has the repository tidied. */
 
 import { z } from 'zod';
+import { reportsDamage } from '../../../api/backups/damage.ts';
 import { type BackupPart, LostStream, type Made, madeSchema } from '../../../api/volumes/backup-asks.ts';
+import { keepText } from '../../../api/volumes/backup-text.ts';
+import { jobEnded } from '../../../api/volumes/volume-jobs.ts';
 import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { randomName } from '../../../base/core/rng.ts';
+import { someOf } from '../../../base/core/text.ts';
+import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { isDamaged, partOfVolume } from '../../../model/restorable.ts';
+import { latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type BackupSettings, backupSchema, type VolumeBackup } from '../../../model/volume-backup.ts';
+import type { JobEnd } from '../../../model/volume-job.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { containersMounting, mountersOf, usersOf } from '../../../store/core/volumes.ts';
+import { containersMounting, mountersOf, usersOf, volumeOf } from '../../../store/core/volumes.ts';
+import { recordMissing } from '../../backups/check.ts';
 import { pauseLimitOf, withClusterTarget } from '../../backups/core/coverage.ts';
 import { dueGroup } from '../../backups/core/run.ts';
-import { ensureRepository } from '../../backups/target.ts';
+import { recordDamage } from '../../backups/faults.ts';
+import { changeClusterBackup, ensureRepository } from '../../backups/target.ts';
+import { isUnconfirmed } from '../../backups/volume-settings.ts';
+import type { ApiContext } from '../../context.ts';
 import { sidecarService } from '../../lookup.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
-import { requireOwnership, sparedBackups } from './ownership.ts';
+import { sparedBackups, syncWithTarget } from './ownership.ts';
 import { askAboutBackups, homeWithData, storedRepository, writersOf } from './repository.ts';
-import { backupDueAt } from './schedule.ts';
+import { backupDueAt, backupGroup } from './schedule.ts';
 
 const verifyEveryMs = 7 * 86_400_000;
 const verifiedPercent = 10;
@@ -28,12 +41,18 @@ const restartDeadlineMs = 120_000;
 
 export const backupJob: JobKind<'backup'> = {
   atOnce: 4,
-  due(state, volume) {
+  due(state, volume, now) {
     const group = dueGroup(state, volume);
     if (group !== undefined)
-      return { at: group.run.since, job: { kind: 'backup', run: group.run.id }, volumes: group.volumes };
-    const at = backupDueAt(volume);
-    return at === undefined ? undefined : { at, job: { kind: 'backup' } };
+      return {
+        at: Math.min(now, group.run.since),
+        job: { kind: 'backup', run: group.run.id },
+        volumes: group.volumes,
+      };
+    const at = backupDueAt(volume, now);
+    return at === undefined
+      ? undefined
+      : { at, job: { kind: 'backup' }, volumes: backupGroup(state, volume) };
   },
   note(state, volume, now) {
     const next = withClusterTarget(state, volume, now);
@@ -130,25 +149,41 @@ interface Part {
   readonly volume: Volume;
   readonly settings: VolumeBackup;
   readonly ask: BackupPart;
+  /** How much of the repository to verify afterwards. Undefined: none. */
+  readonly verifyPercent: number | undefined;
   /** What the event adds. */
   readonly note: string;
 }
 
-async function partOf({ context, signal }: Job, volume: Volume): Promise<Part> {
+const hasDamage = ({ replica }: ApiContext, volume: Volume): boolean =>
+  isDamaged(replica.state.clusterBackup?.value.faults, partOfVolume(volume));
+
+function percentToVerify(context: ApiContext, volume: Volume): number | undefined {
+  const [verifiedAt, now] = [volume.backup?.verifiedAt, context.clock.now()];
+  if (verifiedAt === undefined || hasDamage(context, volume)) return 100;
+  return now - latestPast(now, verifiedAt) >= verifyEveryMs ? verifiedPercent : undefined;
+}
+
+async function partOf({ context, signal }: Job, volume: Volume, group: string | undefined): Promise<Part> {
   const { backup: settings, id, data, epoch } = volume;
   if (settings === undefined) throw new SkepError('InvalidRequest', 'it has no backup target');
   const repository = await storedRepository(context, 'backup', volume, signal);
   const isOfCluster = settings.ofCluster !== undefined;
-  if (isOfCluster && settings.isNew === true) await ensureRepository(context, repository, signal);
+  // The user may have moved a damaged repository away.
+  const mayBeMissing = settings.isNew === true || hasDamage(context, volume);
+  if (isOfCluster && mayBeMissing) await ensureRepository(context, repository, signal);
   const { note, ...who } = whoRuns(context.replica.state, volume, settings);
   // The rule of retention counts the backups of one name, so they keep theirs after a rename.
   const { domain, name } = volume.backedUpAs ?? volume;
-  const mayCreate = settings.isNew === true && !isOfCluster;
+  const mayCreate = mayBeMissing && !isOfCluster;
   return {
     volume,
     settings,
     note,
+    verifyPercent: percentToVerify(context, volume),
     ask: {
+      group,
+      exclude: settings.exclude,
       volume: { id, data, domain, name, epoch },
       repository,
       hostnames: volume.hostnames,
@@ -168,34 +203,72 @@ async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<M
   return await askAboutBackups(job, home, ask, z.array(madeSchema).length(parts.length));
 }
 
-const isVerificationDue = ({ verifiedAt }: VolumeBackup, now: number): boolean =>
-  verifiedAt === undefined || now - verifiedAt >= verifyEveryMs;
+async function backUpInOnePause(job: Job, home: CellId, volumes: Job['volumes']): Promise<(Part & Made)[]> {
+  const { context, call, signal } = job;
+  await syncWithTarget({ context, call, signal, volumes });
+
+  return await overRestart(job, home, async () => {
+    const group = volumes.length > 1 ? randomName(context.rng) : undefined;
+    const parts: Part[] = [];
+    for (const volume of volumes)
+      parts.push(await partOf(job, volumeOf(context.replica.state, volume) ?? volume, group));
+    const answers = await backUp(job, home, parts);
+    return parts.flatMap((part, place) => (answers[place] ? { ...part, ...answers[place] } : []));
+  });
+}
 
 /** Backs up the volumes of the job, records their backups, and then removes old ones. */
 async function run(job: Job): Promise<void> {
-  const { context } = job;
-  const home = homeWithData(context.replica.state, job.volumes[0]);
-  await requireOwnership(job);
+  const { context, volumes } = job;
+  const home = homeWithData(context.replica.state, volumes[0]);
+  const ends = new Map<string, End>();
 
-  const parts: Part[] = [];
-  for (const volume of job.volumes) parts.push(await partOf(job, volume));
-  const answers = await overRestart(job, home, () => backUp(job, home, parts));
-  const made = parts.flatMap((part, place) => (answers[place] ? { ...part, ...answers[place] } : []));
+  const made = await backUpInOnePause(job, home, volumes).catch(async (error: unknown) => {
+    // With separate targets, one that is down must not leave the other volumes without a backup.
+    const hasSeveralTargets =
+      volumes.length > 1 && volumes.some(({ backup }) => backup?.ofCluster === undefined);
+    if (!hasSeveralTargets || job.job.run !== undefined || job.signal.aborted) throw error;
+    const alone: (Part & Made)[] = [];
+    for (const volume of volumes)
+      await backUpInOnePause(job, home, [volume]).then(
+        (own) => alone.push(...own),
+        (cause: unknown) => ends.set(volume.id, { outcome: 'failed', text: messageOf(cause) }),
+      );
+    return alone;
+  });
+  await recordBackups(job, home, made);
+  if (job.job.run === undefined) await coverFirstBackups(job, made);
 
-  const now = context.clock.now();
-  await recordBackups(job, home, made, now);
+  // A damaged repository is no failure of the other volumes in the group.
+  for (const one of made) ends.set(one.volume.id, await tidy(job, home, one));
+  const endOf = ({ id }: Volume) => ends.get(id) as End;
+  await job.save(
+    (volume) => jobEnded(volume, { ...endOf(volume), at: context.clock.now() }),
+    (volume) => ({
+      type: endOf(volume).outcome === 'done' ? 'volume.backup' : 'volume.failed',
+      message: endOf(volume).text,
+    }),
+  );
+}
 
-  const ends = [];
-  for (const one of made) ends.push({ name: one.volume.name, ...(await tidy(job, home, one, now)) });
-  const failures = ends.flatMap(({ failure }) => failure ?? []);
-  if (failures.length > 0) throw new SkepError('Unavailable', failures.join('; '));
+type End = Pick<JobEnd, 'outcome' | 'text'>;
 
-  const texts = ends.map(({ name, text }) => (ends.length > 1 ? `${name}: ${text}` : text));
-  await job.finish((one) => one, texts.join('. '), 'volume.backup');
+/** A restore finds only the repositories that a cluster backup lists, so a volume's first backup starts one. */
+async function coverFirstBackups({ context, call }: Job, made: readonly Part[]): Promise<void> {
+  const isDue = (backup: ClusterBackup | undefined): boolean =>
+    backup?.run === undefined &&
+    made.some(
+      ({ volume, settings }) =>
+        settings.last === undefined && backup?.last?.parts?.includes(partOfVolume(volume)) === false,
+    );
+  if (!isDue(context.replica.state.clusterBackup?.value)) return;
+
+  const run = { id: randomName(context.rng), since: context.clock.now(), step: 'open' } as const;
+  await changeClusterBackup(context, call, (backup) => (isDue(backup) ? { ...backup, run } : backup));
 }
 
 /** Stores each new backup as the last one of its volume. */
-function recordBackups(job: Job, home: CellId, made: readonly (Part & Made)[], now: number): Promise<void> {
+function recordBackups(job: Job, home: CellId, made: readonly (Part & Made)[]): Promise<void> {
   const { run: runId } = job.job;
   return job.save((volume) => {
     const one = made.find((part) => part.volume.id === volume.id);
@@ -203,43 +276,78 @@ function recordBackups(job: Job, home: CellId, made: readonly (Part & Made)[], n
     return noting(volume, {
       last: one.backup,
       isNew: undefined,
+      warnings: one.warnings?.length ? one.warnings.map(clipReason) : undefined,
       localTo: one.isLocal ? home : undefined,
       // So a verification that fails is followed by one that reads everything.
-      ...(isVerificationDue(one.settings, now) && { verifiedAt: undefined }),
-      ...(runId !== undefined && { forCluster: backupSchema.parse(one.backup), inRun: { id: runId } }),
+      ...(one.verifyPercent !== undefined && { verifiedAt: undefined }),
+      ...(runId !== undefined && {
+        forCluster: backupSchema.parse(one.backup),
+        inRun: { id: runId, failure: one.dumpFailure },
+      }),
     });
   });
 }
 
-/** Removes old backups of one volume, and verifies its repository if that is due. Returns how its backup has ended. */
-async function tidy(job: Job, home: CellId, made: Part & Made, now: number) {
-  const { volume, settings, ask, backup, afterFailure } = made;
-  const percent = settings.verifiedAt === undefined ? 100 : verifiedPercent;
-  const verifyPercent = isVerificationDue(settings, now) ? percent : undefined;
+/** Verifies the repository if that is due, and removes old backups. Returns a note for the result. */
+async function applyRetention(
+  job: Job,
+  home: CellId,
+  { volume, settings, ask, verifyPercent }: Part,
+): Promise<string> {
+  const { context, call } = job;
+  const spared = await sparedBackups(job, volume);
+  if (spared === undefined)
+    return "; old backups were kept because the cluster's backup target is not responding";
 
-  let note = '';
-  let tidyFailure: string | undefined;
-  try {
-    const spared = await sparedBackups(job, volume);
-    if (spared === undefined)
-      note = "; old backups were kept because the cluster's backup target is not responding";
-    else {
-      const { repository } = ask;
-      const order = { volume: ask.volume, repository, keep: settings.keep, verifyPercent, spared };
-      await askAboutBackups(job, home, { action: 'tidyBackups', ...order }, z.unknown());
-      if (verifyPercent !== undefined) {
-        await job.save((one) => (one.id === volume.id ? noting(one, { verifiedAt: now }) : one));
-        note = `; verified ${verifyPercent}% of the repository`;
-      }
-    }
-  } catch (error) {
-    tidyFailure = `${verifyPercent ? 'verification' : 'removing old backups'} failed: ${messageOf(error)}`;
-  }
-
-  const failure = [tidyFailure, afterFailure].filter(Boolean).join(', and ');
-  const pause = backup.pauseMs === 0 ? 'no pause' : `a pause of ${(backup.pauseMs / 1_000).toFixed(1)} s`;
-  return {
-    failure: failure === '' ? undefined : `backup ${backup.id} was created, but ${failure}`,
-    text: `created backup ${backup.id} of ${sizeText(backup.bytes)} (${sizeText(backup.addedBytes)} new) with ${pause}${note}${made.note}`,
+  const keepsAll = isUnconfirmed(context, settings);
+  const order = {
+    volume: ask.volume,
+    repository: ask.repository,
+    keep: keepsAll ? { last: 10_000 } : settings.keep,
+    verifyPercent,
+    spared,
   };
+  await askAboutBackups(job, home, { action: 'tidyBackups', ...order }, z.unknown());
+  const kept = keepsAll
+    ? `; old backups were kept because the cluster state was restored. Check the volume's backup settings, then confirm them: skep volume backup ${volumeText(volume)} --keep ${keepText(settings.keep)}`
+    : '';
+  if (verifyPercent === undefined) return kept;
+
+  if (verifyPercent === 100 && hasDamage(context, volume))
+    await recordMissing(context, call, [partOfVolume(volume)]);
+  await job.save((one) => (one.id === volume.id ? noting(one, { verifiedAt: context.clock.now() }) : one));
+  return `; verified ${verifyPercent}% of the repository${kept}`;
+}
+
+/** Returns how the backup of one volume has ended. */
+async function tidy(job: Job, home: CellId, made: Part & Made): Promise<End> {
+  const { volume, backup, verifyPercent, dumpFailure, afterFailure, warnings = [] } = made;
+  const failures = [dumpFailure && `it is partial because ${dumpFailure}`, afterFailure];
+
+  const note = await applyRetention(job, home, made).catch(async (error: unknown) => {
+    job.signal.throwIfAborted();
+    if (!reportsDamage(error))
+      return void failures.push(
+        `${verifyPercent ? 'verification' : 'removing old backups'} failed: ${messageOf(error)}`,
+      );
+    failures.push(`${messageOf(error)}. Repair it with restic, or choose a new backup target`);
+    await recordDamage(
+      job.context,
+      job.call,
+      partOfVolume(volume),
+      `volume ${volumeText(volume)}: ${messageOf(error)}`,
+    );
+  });
+
+  const failure = failures.filter(Boolean).join(', and ');
+  if (failure !== '') return { outcome: 'failed', text: `backup ${backup.id} was created, but ${failure}` };
+
+  const pause = backup.pauseMs === 0 ? 'no pause' : `a pause of ${(backup.pauseMs / 1_000).toFixed(1)} s`;
+  const others = job.volumes.filter(({ id }) => id !== volume.id).map(volumeText);
+  const together =
+    others.length === 0
+      ? ''
+      : `, ${made.ask.group ? 'together with' : 'but not at the same moment as'} ${someOf(others, 3)}`;
+  const text = `created backup ${backup.id} of ${sizeText(backup.bytes)} (${sizeText(backup.addedBytes)} new) with ${pause}${together}${note}${made.note}`;
+  return { outcome: 'done', text: [text, ...warnings].join('. Warning: ') };
 }

@@ -94,7 +94,7 @@ test.each<[string, Volume, string | undefined]>([
   ['never without a schedule', volumeWith({ schedule: 'never' }, ended('failed', '03-05T03:01')), undefined],
   ['never without data', volumeWith({}, { isNew: true }), undefined],
 ])('a backup is due %s', (_, volume, time) => {
-  expect(backupDueAt(volume)).toBe(time && at(time));
+  expect(backupDueAt(volume, Infinity)).toBe(time && at(time));
 });
 
 test.each<[string, Volume, string | undefined]>([

@@ -3,30 +3,30 @@
 import { authorize } from '../../../api/access.ts';
 import { calendarToStore, nextRun } from '../../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../../api/schedules/time-zone.ts';
-import {
-  chosenBackup,
-  proposalFor,
-  refuseOlderCell,
-  targetWarning,
-} from '../../../api/volumes/backup-text.ts';
+import { proposalFor, targetWarning } from '../../../api/volumes/backup-text.ts';
 import { withJob, withoutJob } from '../../../api/volumes/volume-jobs.ts';
-import { SkepError } from '../../../base/core/errors.ts';
+import { withDeadline } from '../../../base/clock.ts';
+import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { targetKey } from '../../../model/backup-target.ts';
+import { capabilities } from '../../../model/capabilities.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type BackupKeys, backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
+import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
+import { containersMounting, usersOf, volumeOf } from '../../../store/core/volumes.ts';
 import {
   customSettings,
   refuseLosingSettings,
   withBackups,
   withoutBackups,
 } from '../../backups/core/coverage.ts';
+import { writerOf } from '../../backups/settings.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../../context.ts';
 import { type Need, refuseUngranted } from '../../limits/core/granted.ts';
 import { narrowed } from '../../limits/narrow.ts';
@@ -36,26 +36,22 @@ import { changeVolumes } from '../change.ts';
 import { existingVolume, noSuchVolume } from '../lookup.ts';
 import { commandsLrp } from './backup-job.ts';
 import { listVolumeFiles } from './files.ts';
+import { listVolumeBackups } from './list.ts';
+import { syncWithTarget } from './ownership.ts';
 import {
   homeWithData,
   listing,
   refuseDriver,
   refuseWrongKeys,
+  settingsOf,
   storedRepository,
-  writersOf,
 } from './repository.ts';
-import { beginNewData, receivingCell, refuseApart, refuseLimits, volumeOrNew } from './restore-job.ts';
+import { planVolumeRestore, restoreVolume } from './restore.ts';
+import { receivingCell } from './restore-job.ts';
+import { backupGroup } from './schedule.ts';
 
 /** 165 bits. */
 const passwordChars = 32;
-
-function settingsOf(volume: Volume): VolumeBackup {
-  if (volume.backup !== undefined) return volume.backup;
-  const text = volumeText(volume);
-  throw new SkepError('ResourceNotFound', `volume ${text} has no backup target`, {
-    hint: `set a backup target: skep volume backup ${text} --to TARGET`,
-  });
-}
 
 function refuseSharedTarget(state: ClusterState, volume: Volume, target: string): void {
   for (const { value: other } of state.volumes.all.values()) {
@@ -164,6 +160,16 @@ function askForPassword(volume: Volume, error: unknown): never {
   throw new SkepError(error.code, error.message, { field: 'password', hint });
 }
 
+const insideClusterTarget = (target: string): SkepError =>
+  new SkepError(
+    'InvalidRequest',
+    `${target} is inside the cluster's backup target and uses its credentials`,
+    {
+      field: 'target',
+      hint: 'specify another target, or change the credentials with skep backup to',
+    },
+  );
+
 type Commands = Pick<VolumeBackup, 'before' | 'after' | 'runIn'>;
 
 /** The commands run in the live container, so adding, changing or removing one requires a grant. */
@@ -187,6 +193,8 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     authorize(call.caller, 'console');
 
   const state = await currentState(context, call.signal);
+  if (state.restored !== undefined && !call.isDryRun) await trySync(context, call, params);
+  if (given.exclude?.length) refuseOlderHosts(state, capabilities.backupExcludes);
   const volume = existingVolume(
     application === undefined ? state : narrowed(context, application).replica.state,
     params,
@@ -196,15 +204,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   const target = given.target ?? settingsOf(volume).target;
   const staysInCluster =
     volume.backup?.ofCluster !== undefined && targetKey(target) === targetKey(volume.backup.target);
-  if (staysInCluster && hasKeys)
-    throw new SkepError(
-      'InvalidRequest',
-      `${target} is inside the cluster's backup target and uses its credentials`,
-      {
-        field: 'target',
-        hint: 'specify another target, or change the credentials with skep backup to',
-      },
-    );
+  if (staysInCluster && hasKeys) throw insideClusterTarget(target);
   if (application !== undefined)
     refuseUngranted(application, state.grants.get(application)?.value, [
       ...(staysInCluster ? [] : [{ kind: 'backupTargets', name: target } as const]),
@@ -218,11 +218,16 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     const { schedule, keep } = backupDefaults;
     const usual = old?.ofCluster !== undefined && hasKeys ? { schedule, keep, ...customSettings(one) } : {};
     const all = { ...backupDefaults, ...old, ...usual, ...given, target, since } as VolumeBackup;
-    return { ...all, ...calendarToStore(all, old) };
+    return {
+      ...all,
+      ...calendarToStore(all, old),
+      exclude: all.exclude?.length ? all.exclude : undefined,
+      setBy: writerOf(context),
+    };
   };
   const wanted = merged(volume);
   refuseUnclearZone(wanted.timeZone, volume.backup?.timeZone);
-  const nextAt = nextRun(wanted, since);
+  nextRun(wanted, since);
   if (wanted.before || wanted.after) commandsLrp(state, volume, wanted);
   refuseSharedTarget(state, volume, target);
 
@@ -249,13 +254,35 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     return { puts: [put(key, result), line, ...(tried ? [tried.sealed] : [])], result };
   });
 
-  const own = targetWarning(next, volume.home && state.cells.get(volume.home)?.value.address);
-  const warnings = [...(own === undefined ? [] : [own]), ...(tried?.warnings ?? [])];
-  const proposal = wanted.before === undefined ? proposalOf(state, volume) : undefined;
-  return { backup: settingsOf(next), password: tried?.drawn, nextAt, warnings, proposal };
+  await trySync(context, call, next);
+  return describeSettings(state, next, tried);
 };
 
-function proposalOf(state: ClusterState, volume: Volume) {
+function describeSettings(
+  state: ClusterState,
+  volume: Volume,
+  tried: Awaited<ReturnType<typeof tryRepository>> | undefined,
+) {
+  const backup = settingsOf(volume);
+  const own = targetWarning(volume, volume.home && state.cells.get(volume.home)?.value.address);
+  const warnings = [...(own === undefined ? [] : [own]), ...(tried?.warnings ?? [])];
+  const proposal = backup.before === undefined ? proposalOf(state, volume) : undefined;
+  return { backup, password: tried?.drawn, nextAt: nextRun(backup, backup.since), warnings, proposal };
+}
+
+const syncDeadlineMs = 20_000;
+
+/** Settings can change while the target is unreachable. The next backup then records them. */
+async function trySync(context: ApiContext, call: Call, id: VolumeId): Promise<void> {
+  const volume = volumeOf(context.replica.state, id);
+  if (volume === undefined) return;
+  const late = () => new SkepError('Timeout', 'the backup target did not respond');
+  await withDeadline(context.clock, syncDeadlineMs, call.signal, late, (signal) =>
+    syncWithTarget({ context, call: { ...call, signal }, signal, volumes: [volume] }),
+  ).catch((error: unknown) => context.log.warn('backup.settings_not_noted', { reason: messageOf(error) }));
+}
+
+export function proposalOf(state: ClusterState, volume: Volume) {
   return usersOf(state, volume).flatMap(({ kind, guid }) => {
     const lrp = kind === 'lrp' ? state.desired.get(guid as ProcessGuid)?.value : undefined;
     // The commands run in this container.
@@ -291,8 +318,10 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
 
 const startVolumeBackup: Handler<'startVolumeBackup'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
+  const volumes = backupGroup(state, existingVolume(state, params));
   const job = {
     kind: 'backup',
+    volumes: volumes.length,
     id: randomName(context.rng),
     by: call.actor,
     since: context.clock.now(),
@@ -302,73 +331,12 @@ const startVolumeBackup: Handler<'startVolumeBackup'> = async (context, { params
     const backup = { ...settingsOf(volume), ...(body.verify && { verifiedAt: undefined }) };
     return { ...withJob(volume, job), backup };
   };
-  await changeVolumes(context, call, [params], { change });
-  return { jobId: job.id };
-};
-
-/** Has a cell list the backups of a volume, in its own repository or in the one that the request names. */
-async function backupsFor(
-  context: ApiContext,
-  { params, body }: HandlerInput<'listVolumeBackups'>,
-  call: Call,
-) {
-  const state = await currentState(context, call.signal);
-  const { from } = body;
-  const volume = from === undefined ? existingVolume(state, params) : volumeOrNew(context, params);
-  if (from === undefined) settingsOf(volume);
-  else refuseWrongKeys(from);
-  // Whoever has the password of a repository can read it anyway. But the cell dials for the caller, or opens its directories.
-  if (from !== undefined && call.caller) authorize(call.caller, 'console');
-
-  const cell = receivingCell(state, volume, body.cell);
-  const repository = from ?? (await storedRepository(context, 'backup', volume, call.signal));
-  const { exists, ...listed } = await listing(context, cell, repository, call);
-  const stored = volumeText(volume.backedUpAs ?? volume);
-  const backups = listed.backups.map((one) =>
-    one.volume === stored ? { ...one, volume: volumeText(volume) } : one,
-  );
-  if (exists || (from === undefined && volume.backup?.isNew === true)) return { volume, cell, backups };
-
-  const owner = from === undefined ? volume.backup?.localTo : undefined;
-  throw new SkepError('ResourceNotFound', `${cell} found no repository at ${repository.target}`, {
-    hint:
-      owner && owner !== cell
-        ? `the repository was on host ${owner}: add --host ${owner}`
-        : 'check that the path is correct and its disk is mounted',
-  });
-}
-
-const listVolumeBackups: Handler<'listVolumeBackups'> = async (context, input, call) => {
-  const { volume, cell, backups } = await backupsFor(context, input, call);
-  return { cell, rows: backups, writers: writersOf(context.replica.state, volume) };
-};
-
-const restoreVolume: Handler<'restoreVolume'> = async (context, input, call) => {
-  const { from, backup: id, allowMissing } = input.body;
-  const { volume, cell, backups } = await backupsFor(context, input, call);
-  refuseApart(context.replica.state, volume, cell);
-  refuseLimits(context.replica.state, volume);
-  const backup = chosenBackup(backups, volumeText(volume), id);
-  const presence = context.replica.state.cells.get(cell)?.value ?? { cellId: cell };
-  refuseOlderCell(presence, volume, backup, from !== undefined);
-
-  const job = {
-    kind: 'restore',
-    id: randomName(context.rng),
-    by: call.actor,
-    since: context.clock.now(),
-    to: cell,
-    backup,
-    isForeign: from !== undefined,
-    allowMissing,
-  } as const;
-  const keys =
-    from && (await sealedPut(context, backupKeysKey('restore', volume), JSON.stringify(from), call.signal));
-  await beginNewData(context, call, volume, job, keys ? [keys] : []);
+  await changeVolumes(context, call, volumes, { change });
   return { jobId: job.id };
 };
 
 export const volumeBackupHandlers = {
+  planVolumeRestore,
   listVolumeFiles,
   setVolumeBackup,
   removeVolumeBackup,

@@ -3,19 +3,15 @@
  * those of volumes with a target of their own. So the owner of the cluster's target decides for all of them.
  */
 
+import { messageOf } from '../../../base/core/errors.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
-import {
-  checkOwner,
-  ForeignTarget,
-  namedSnapshots,
-  storedTarget,
-  type Target,
-} from '../../backups/target.ts';
+import { allManifests, checkOwner, ForeignTarget, storedTarget, type Target } from '../../backups/target.ts';
+import { adoptVolumeSettings, needsRecording, recordVolumeSettings } from '../../backups/volume-settings.ts';
 import type { RunningJob } from '../running-job.ts';
 
-type Job = RunningJob<'backup'>;
+type Job = Pick<RunningJob, 'context' | 'call' | 'signal' | 'volumes'>;
 
 /**
  * Uses the cluster's target after a check that this cluster owns it. Undefined: the target does not answer, and no
@@ -37,9 +33,18 @@ async function whileOwner<T>(
   }
 }
 
-/** Throws when another cluster owns the backups. */
-export async function requireOwnership(job: Job): Promise<void> {
-  if (job.context.replica.state.clusterBackup !== undefined) await whileOwner(job, () => Promise.resolve());
+/** Throws when another cluster owns the backups. Also reconciles the volumes' settings with the target's notes. */
+export async function syncWithTarget(job: Job): Promise<void> {
+  const { context, call, volumes } = job;
+  if (context.replica.state.clusterBackup === undefined) return;
+  await whileOwner(job, async (_target, snapshots) => {
+    await adoptVolumeSettings(context, call, snapshots);
+    for (const volume of volumes.flatMap((id) => volumeOf(context.replica.state, id) ?? []))
+      if (volume.backup !== undefined && needsRecording(volume, snapshots))
+        await recordVolumeSettings(context, call, volume).catch((error: unknown) =>
+          context.log.warn('backup.settings_not_noted', { reason: messageOf(error) }),
+        );
+  });
 }
 
 /**
@@ -47,15 +52,18 @@ export async function requireOwnership(job: Job): Promise<void> {
  * skipped. Undefined: that is not known.
  */
 export async function sparedBackups(job: Job, volume: Volume): Promise<string[] | undefined> {
-  const { context, signal } = job;
+  const { context, call, signal } = job;
   const { state } = context.replica;
-  const skipped = volume.skippedBackups ?? [];
+  const skipped =
+    context.clock.now() < (volume.skippedUntil ?? Infinity) ? (volume.skippedBackups ?? []) : [];
   if (state.clusterBackup === undefined) return volume.backup?.ofCluster === undefined ? skipped : undefined;
   // A run whose backup of it has failed names the one that was the last before this job.
   const next = volumeOf(state, volume)?.backup?.forCluster ?? volume.backup?.last;
-  return await whileOwner(job, async (target, snapshots) => {
-    const { volumes } = await namedSnapshots(context, target, snapshots, signal);
-    const named = volumes.flatMap(({ volumeId, id }) => (volumeId === volume.id ? id : []));
+  return await whileOwner({ context, call, signal, volumes: [volume] }, async (target, snapshots) => {
+    const entries = (await allManifests(context, target, snapshots, signal)).flatMap(
+      ({ volumes }) => volumes,
+    );
+    const named = entries.flatMap(({ id, backup }) => (id === volume.id ? backup.id : []));
     return [...new Set([...named, ...skipped, ...(next ? [next.id] : [])])];
   });
 }

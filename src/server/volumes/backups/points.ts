@@ -27,6 +27,8 @@ export interface FoundPoint {
   readonly source: FileSource;
   /** The volume that it was taken from. */
   readonly volumeId: string;
+  /** For a copy. A backup has its own. */
+  readonly hostnames?: Volume['hostnames'];
 }
 
 interface Origin {
@@ -71,7 +73,7 @@ async function* originsOf(
 }
 
 /** Any host can read a remote repository, so one that is down is no obstacle. */
-function readerFor({ cells }: ClusterState, preferred: string | undefined): CellId {
+export function readerFor({ cells }: ClusterState, preferred: string | undefined): CellId {
   const all = [...cells.values()].flatMap(({ value }) => (value.rootless === undefined ? value : []));
   const current = all.filter((cell) => cellKnows(cell, capabilities.volumeFiles));
   const reader = all.find(({ cellId }) => cellId === preferred) ?? current[0] ?? all[0];
@@ -79,11 +81,10 @@ function readerFor({ cells }: ClusterState, preferred: string | undefined): Cell
   return reader.cellId;
 }
 
-export const copyPoint = ({ id: volumeId }: Volume, { id, kind, at, cellId }: DataSet): FoundPoint => ({
-  point: { id, kind, at, cellId },
-  source: { volumeId, setId: id },
-  volumeId,
-});
+export const copyPoint = (
+  { id: volumeId, hostnames: current }: Volume,
+  { id, kind, at, cellId, hostnames = current }: DataSet,
+): FoundPoint => ({ hostnames, point: { id, kind, at, cellId }, source: { volumeId, setId: id }, volumeId });
 
 export const backupPoint = (
   { volumeId, repository, isDeleted }: Omit<Origin, 'home'>,

@@ -15,10 +15,11 @@ import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
 import { type TargetLogin, volumePath } from '../../../model/backup-manifest.ts';
 import { parseTarget } from '../../../model/backup-target.ts';
-import { type DesiredLrp } from '../../../model/desired-lrp.ts';
+import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
 import type { Volume } from '../../../model/volume.ts';
+import type { VolumeBackup } from '../../../model/volume-backup.ts';
 import { type Repository, repositorySchema, type Writer } from '../../../model/volume-backup.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { backupKeysKey } from '../../../store/core/keys.ts';
@@ -158,4 +159,12 @@ export function homeWithData(state: ClusterState, volume: Volume): CellId {
     throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} has no data yet`);
   if (state.cells.has(home)) return home;
   throw new SkepError('Unavailable', `volume ${volumeText(volume)} is on ${home}, which is down`);
+}
+
+export function settingsOf(volume: Volume): VolumeBackup {
+  if (volume.backup !== undefined) return volume.backup;
+  const text = volumeText(volume);
+  throw new SkepError('ResourceNotFound', `volume ${text} has no backup target`, {
+    hint: `set a backup target: skep volume backup ${text} --to TARGET`,
+  });
 }

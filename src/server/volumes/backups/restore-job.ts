@@ -3,7 +3,8 @@
 import { z } from 'zod';
 import { atText } from '../../../api/moments.ts';
 import { refusePastLimit } from '../../../api/status/cluster-limits.ts';
-import { refuseMoreOldCopies, withJob } from '../../../api/volumes/volume-jobs.ts';
+import type { AskOf } from '../../../api/volumes/backup-asks.ts';
+import { jobEnded, refuseMoreOldCopies, withJob } from '../../../api/volumes/volume-jobs.ts';
 import { setName } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -19,6 +20,7 @@ import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { cellForData } from '../../../store/core/volume-ways.ts';
 import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
+import { recordReadFailure } from '../../backups/faults.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { noSuchCell } from '../../lookup.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
@@ -27,7 +29,9 @@ import { joinedDirectories } from '../image-data.ts';
 import type { JobKind } from '../jobs.ts';
 import { takeLease } from '../lease.ts';
 import type { RunningJob } from '../running-job.ts';
+import { relayCopy } from './relay-copy.ts';
 import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts';
+import { stopServices } from './stop-services.ts';
 
 type Kind = 'restore' | 'import';
 type Running = RunningJob<'restore'> | RunningJob<'import'>;
@@ -97,21 +101,22 @@ export function refuseUnlessNew(volume: Volume): void {
     throw new SkepError('ResourceExists', `volume ${volumeText(volume)} already contains data`);
 }
 
-/**
- * Gives the volume its restore or import job, and creates the record if there is none.
- * @param seen the volume as the operator was asked about it
- */
+export interface NewData {
+  /** The volume as the operator was asked about it. */
+  readonly seen: Volume;
+  readonly job: JobOf<Kind>;
+}
+
+/** Gives the volumes their restore or import job, and creates the records that are missing. */
 export async function beginNewData(
   context: ApiContext,
   call: Call,
-  seen: Volume,
-  job: JobOf<Kind>,
+  orders: readonly NewData[],
   more: readonly Put[] = [],
 ) {
-  const key = volumeKey(seen);
-  const subject = volumeText(seen);
-  await write(context, call, [key], ([record]) => {
-    const volume = decodeRecord('volume', record) ?? (seen.isNew === true ? seen : undefined);
+  const begin = ({ seen, job }: NewData, stored: Volume | undefined): Put[] => {
+    const subject = volumeText(seen);
+    const volume = stored ?? (seen.isNew === true ? seen : undefined);
     if (volume?.id !== seen.id || volume.epoch !== seen.epoch)
       throw new SkepError(
         'ResourceConflict',
@@ -122,19 +127,37 @@ export async function beginNewData(
     // Nothing may begin on an empty directory while the real data is on its way.
     const hold = volume.isNew === true ? { hold: { text: holdText(job), since: job.since } } : {};
     const next = { ...withJob(volume, job), ...hold };
-    const discards = discardGivenUp(volume, next, job.since);
-
     const message = clipReason(`requested ${sourceText(job)} on ${job.to}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject, message });
-    return { puts: [put(key, next), ...discards, ...more, line], result: undefined };
-  });
+    return [put(volumeKey(seen), next), ...discardGivenUp(volume, next, job.since), line];
+  };
+
+  await write(
+    context,
+    call,
+    orders.map(({ seen }) => volumeKey(seen)),
+    (records) => ({
+      puts: [
+        ...orders.flatMap((order, place) => begin(order, decodeRecord('volume', records[place]))),
+        ...more,
+      ],
+      result: undefined,
+    }),
+  );
 }
+
+/** Volumes that share a job each have their own source and destination in it. */
+const jobOf = (volume: Volume) => volume.job as JobOf<Kind>;
 
 const holdText = (job: JobOf<Kind>): string =>
   job.kind === 'import' ? 'data is being imported' : `backup ${job.backup.id} is being restored`;
 
 const sourceText = (job: JobOf<Kind>): string =>
-  job.kind === 'import' ? 'the imported data' : `backup ${job.backup.id} (created ${atText(job.backup.at)})`;
+  job.kind === 'import'
+    ? job.copy
+      ? `the data of copy ${job.copy.id}`
+      : 'the imported data'
+    : `backup ${job.backup.id} (created ${atText(job.backup.at)})`;
 
 export const setOf = ({ id: volumeId, domain, name, epoch }: Volume, id: string) => ({
   id,
@@ -144,88 +167,112 @@ export const setOf = ({ id: volumeId, domain, name, epoch }: Volume, id: string)
   epoch,
 });
 
-export const importJob: JobKind<'import'> = {
-  atOnce: 64,
-  run: (job) => activateRestoredCopy(job, job.job.set),
-};
+export const importJob: JobKind<'import'> = { atOnce: 64, run };
 
-export const restoreJob: JobKind<'restore'> = {
-  // sshd drops logins when more than ten wait.
-  atOnce: 8,
-  async run(job) {
-    const set = job.job.set ?? (await fetchBackup(job));
-    await activateRestoredCopy(job, set);
-  },
-};
+// sshd drops logins when more than ten wait.
+export const restoreJob: JobKind<'restore'> = { atOnce: 8, run };
 
-/**
- * Has the cell fetch the backup into a new set, and returns the id of that set. Each try has its own, so the cell of a
- * deposed leader cannot write into the active copy.
- */
-async function fetchBackup(job: RunningJob<'restore'>): Promise<string> {
-  const { context, signal } = job;
-  const [volume] = job.volumes;
-  const { to, backup, isForeign } = job.job;
-  const repository = await storedRepository(context, isForeign ? 'restore' : 'backup', volume, signal);
-  const set = randomName(context.rng);
-
+async function run(running: Running): Promise<void> {
   try {
-    const joined = joinedDirectories(context.replica.state, volume);
-    const ask = {
-      action: 'fetchBackup',
-      set: setOf(volume, set),
-      repository,
-      backupId: backup.id,
-      joined,
-    } as const;
-    refuseMissing(job, (await askAboutBackups(job, to, ask, completedSchema)).lacks);
-    await job.save((one) => ({ ...one, job: one.job?.kind === 'restore' ? { ...one.job, set } : one.job }));
-    return set;
+    for (const volume of running.volumes) await fetchData(running, volume);
   } finally {
-    if (isForeign) await forgetKeys(job, volume);
+    await forgetKeys(running);
   }
+  await activate(running);
+}
+
+/** Each try fills its own set, so the cell of a deposed leader cannot write into the active copy. */
+async function fetchData(running: Running, volume: Volume): Promise<void> {
+  const job = jobOf(volume);
+  const set = setOf(volume, randomName(running.context.rng));
+
+  if (job.kind === 'restore' && job.set === undefined) await fetchBackup(running, volume, job, set);
+  else if (job.kind === 'import' && job.copy !== undefined) await relayCopy(running, job.copy, job.to, set);
+  else return;
+
+  await running.save((one) => (one.id === volume.id ? { ...one, job: { ...jobOf(one), set: set.id } } : one));
+}
+
+async function fetchBackup(
+  running: Running,
+  volume: Volume,
+  job: JobOf<'restore'>,
+  set: AskOf<'fetchBackup'>['set'],
+): Promise<void> {
+  const { context, call, signal } = running;
+  const { to, backup, isForeign } = job;
+  const repository = await storedRepository(context, isForeign ? 'restore' : 'backup', volume, signal);
+  const joined = joinedDirectories(context.replica.state, volume);
+  const ask = {
+    action: 'fetchBackup',
+    set,
+    repository,
+    backupId: backup.id,
+    bytes: backup.bytes,
+    joined,
+  } as const;
+
+  const { lacks } = await askAboutBackups(running, to, ask, completedSchema).catch(async (error: unknown) => {
+    await recordReadFailure(context, call, repository, backup.volume, error);
+    throw error;
+  });
+  refuseMissing(job, lacks);
 }
 
 /** Throws when the new data lacks a `VOLUME` that the old data holds, unless the operator has allowed that. */
-function refuseMissing({ job }: Running, lacks: readonly string[] = []): void {
+function refuseMissing(job: JobOf<Kind>, lacks: readonly string[] = []): void {
   if (lacks.length === 0 || job.allowMissing === true) return;
   throw new SkepError(
     'InvalidStateTransition',
     `${sourceText(job)} contains no data for the image's VOLUME path ${clipReason(lacks.join(', '))}, so that directory would be empty. The volume was not changed`,
-    { hint: `to continue anyway, rerun 'skep volume ${job.kind}' with --allow-missing` },
+    {
+      hint: `to continue anyway, rerun 'skep volume ${job.kind === 'import' && job.copy ? 'restore' : job.kind}' with --allow-missing`,
+    },
   );
 }
 
 /** Deletes the keys of a foreign repository. A server that no longer leads leaves them for the next one. */
-async function forgetKeys({ context, call }: RunningJob<'restore'>, volume: Volume): Promise<void> {
-  if (call.signal.aborted) return;
+async function forgetKeys({ context, call, volumes }: Running): Promise<void> {
+  const deletes = volumes.flatMap((one) =>
+    one.job?.kind === 'restore' && one.job.isForeign ? backupKeysKey('restore', one) : [],
+  );
+  if (call.signal.aborted || deletes.length === 0) return;
   await write(context, call, [], () => ({
-    deletes: [backupKeysKey('restore', volume)],
+    deletes,
     result: undefined,
   })).catch((error: unknown) => context.log.warn('volume.keys_not_deleted', { reason: messageOf(error) }));
 }
 
-/** Stops the users of the volume, has the cell complete the new set, and makes that the active copy. */
-async function activateRestoredCopy(running: Running, set: string): Promise<void> {
-  const { context, job } = running;
+/** Stops the users of the volumes once, has the cells complete the new sets, and makes those the active copies. */
+async function activate(running: Running): Promise<void> {
+  const { context, job: shared } = running;
   // Only the records of instances know these, so they are read before the instances stop.
-  const joined = joinedDirectories(context.replica.state, running.volumes[0]);
-  await takeLease(running, { text: holdText(job) });
+  const joined = running.volumes.map((volume) => joinedDirectories(context.replica.state, volume));
+  if (shared.kind === 'restore') await stopServices(running, shared.stops ?? []);
+  await takeLease(running, { text: holdText(shared) });
 
-  const [volume] = running.volumes;
-  const ask = {
-    action: 'completeSet',
-    set: setOf(volume, set),
-    joined,
-    mustBeWhole: job.allowMissing !== true,
-  } as const;
-  const completed = await askAboutBackups(running, job.to, ask, completedSchema);
-  refuseMissing(running, completed.lacks);
+  const warnings = new Map<string, string>();
+  for (const [place, volume] of running.volumes.entries()) {
+    const job = jobOf(volume);
+    const ask = {
+      action: 'completeSet',
+      set: setOf(volume, job.set ?? ''),
+      joined: joined[place],
+      mustBeWhole: job.allowMissing !== true,
+    } as const;
+    const completed = await askAboutBackups(running, job.to, ask, completedSchema);
+    refuseMissing(job, completed.lacks);
+    warnings.set(volume.id, warningsText(volume, completed));
+  }
 
   const at = context.clock.now();
-  const after = switchData(volume, { id: set, cellId: job.to }, at);
-  const text = `${sourceText(job)} is now active on ${job.to}${oldCopyText(volume, after)}${warningsText(volume, completed)}`;
-  await running.finish((stored) => switchToRestored(stored, job, set, at), text, 'volume.restored');
+  const switched = (volume: Volume) => switchToRestored(volume, jobOf(volume), jobOf(volume).set ?? '', at);
+  const textOf = (volume: Volume) =>
+    `${sourceText(jobOf(volume))} is now active on ${jobOf(volume).to}${oldCopyText(volume, switched(volume))}${warnings.get(volume.id)}`;
+  await running.save(
+    (volume) => jobEnded(switched(volume), { at, outcome: 'done', text: textOf(volume) }),
+    (volume) => ({ type: 'volume.restored', message: textOf(volume) }),
+  );
 }
 
 /** The record with the restored or imported set as its active copy. */
@@ -235,10 +282,11 @@ function switchToRestored(volume: Volume, job: JobOf<Kind>, set: string, at: num
   const hadData = volume.isNew !== true;
 
   // Nobody knows how old an archive is.
-  const madeAt = backup?.at ?? (hadData ? 0 : at);
+  const source = job.kind === 'import' ? job.copy : backup;
+  const madeAt = source?.at ?? (hadData ? 0 : at);
   const restored = { at, epoch: volume.epoch + 1, backup, aside: hadData ? volume.data : undefined };
   return {
-    ...switchData(volume, { id: set, cellId: job.to, at: madeAt, hostnames: backup?.hostnames }, at),
+    ...switchData(volume, { id: set, cellId: job.to, at: madeAt, hostnames: source?.hostnames }, at),
     restored,
   };
 }

@@ -1,21 +1,37 @@
 /** When the next backup of a volume is due. */
 
 import { nextRun } from '../../../api/schedules/calendar.ts';
+import { capabilities, cellKnows } from '../../../model/capabilities.ts';
+import { isFuture, latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { togetherWith } from '../targets.ts';
 
 const retryMs = 3_600_000;
 
 /** The loop asks at every change of any volume, and a time zone takes a millisecond. */
-const known = new WeakMap<Volume, number | undefined>();
+const known = new WeakMap<Volume, { readonly from: number; readonly at: number | undefined }>();
 
 /** A time that was missed is made up for once. A backup that failed is tried again after an hour. */
-export function backupDueAt(volume: Volume): number | undefined {
+export function backupDueAt(volume: Volume, now: number): number | undefined {
   const { backup, ended } = volume;
   if (backup === undefined || volume.isNew === true) return undefined;
-  if (known.has(volume)) return known.get(volume);
   const end = ended?.['backup'];
-  const next = nextRun(backup, Math.max(backup.since, end?.at ?? 0));
+  if (backup.schedule !== 'never' && isFuture(end?.at ?? backup.since, now)) return now;
+
+  const from = latestPast(now, backup.since, end?.at);
+  if (known.get(volume)?.from === from) return known.get(volume)?.at;
+  const next = nextRun(backup, from);
   const at = next !== undefined && end?.outcome === 'failed' ? Math.min(next, end.at + retryMs) : next;
-  known.set(volume, at);
+  known.set(volume, { from, at });
   return at;
+}
+
+/** The volume, and those with backups that are mounted together with it. They share one pause. */
+export function backupGroup(state: ClusterState, volume: Volume): Volume[] {
+  const home = volume.home && state.cells.get(volume.home)?.value;
+  if (!cellKnows(home, capabilities.clusterBackups)) return [volume];
+  return togetherWith(state, volume).filter(
+    (one) => one === volume || (one.backup !== undefined && one.isNew !== true),
+  );
 }

@@ -62,7 +62,14 @@ test('hostnames follow the data through a move, a restore and its undo', async (
 });
 
 test('a backup carries the hostnames in its tags', () => {
-  const tags = tagsOf({ volume: 'data', writers: [], hostnames: recorded, source: 's', syncedAt: 0 });
+  const tags = tagsOf({
+    volume: 'data',
+    writers: [],
+    hostnames: recorded,
+    source: 's',
+    syncedAt: 0,
+    order: 1,
+  });
   const [snapshot] = snapshotsIn(JSON.stringify([{ id: 'a', time: '2026-01-01T00:00:00Z', tags }]));
   expect(snapshot?.hostnames).toEqual(recorded);
 });

@@ -1,7 +1,13 @@
 /** The questions before a volume changes. They say what `skep volume` says. */
 
 import type { CellView, RouteOutput } from '../../../api/endpoints.ts';
-import { chosenBackup, imageWarnings, oldCopyText } from '../../../api/volumes/backup-text.ts';
+import {
+  backupCaveats,
+  chosenBackup,
+  groupWarnings,
+  imageWarnings,
+  oldCopyText,
+} from '../../../api/volumes/backup-text.ts';
 import { besideText } from '../../../api/volumes/kept-data.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import { takeoverLines } from '../../../api/volumes/takeover-text.ts';
@@ -300,7 +306,7 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
 
 function restoreQuestion(
   volume: VolumeView,
-  { cell, rows, writers }: Listing,
+  { cell, rows, writers, mountedWith = [] }: Listing,
   id: string | undefined,
   context: PageContext,
 ): Page {
@@ -314,7 +320,11 @@ function restoreQuestion(
     parts: {
       changes: [
         ...say(made, withLocalTimes(oldCopyText(volume, backup), context)),
-        ...warnings(imageWarnings(backup, writers)),
+        ...warnings([
+          ...imageWarnings(backup, writers),
+          ...backupCaveats(backup),
+          ...groupWarnings(text, mountedWith),
+        ]),
       ],
       undo: say(`to switch back to the previous data: skep volume use ${text}`),
     },

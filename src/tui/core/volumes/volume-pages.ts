@@ -10,7 +10,7 @@ import type { Backup } from '../../../model/volume-backup.ts';
 import { type VolumeId, volumeIdOf, volumeText } from '../../../model/volume-use.ts';
 import type { Command } from '../app/command-settings.ts';
 import { withLocalTimes } from '../details/lines.ts';
-import { asks, copies } from '../keys.ts';
+import { asks, copies, opens, prompts } from '../keys.ts';
 import type { RowsContext } from '../lists/list-spec.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
 import { call, type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
@@ -18,6 +18,7 @@ import { rowsPage } from '../rows-page.ts';
 import { problemText } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { volumeThing } from '../things/thing.ts';
+import { filesPage } from './files-page.ts';
 import { removeDialog, restoreDialog, standbyOffDialog } from './volume-dialogs.ts';
 import { endsOf, offersTakeover, volumeDetails } from './volume-lines.ts';
 
@@ -104,12 +105,16 @@ function setRow(volume: VolumeView, set: DataSet, context: PageContext): Row {
   };
   const ofCopy: Keys = {
     delete: asks(() => standbyOffDialog(volume)),
-    restore: 'a standby copy only becomes active after a failover',
+    restore: prompts(`volume restore ${volume.text}@standby --as ${volume.text}-restored`),
   };
   return {
     key: set.id,
     values: { name, at: set.at, size: sizeText(set.bytes), what },
-    keys: { ...(set.kind === 'standby' ? ofCopy : keys), copy: copies(name) },
+    keys: {
+      ...(set.kind === 'standby' ? ofCopy : keys),
+      copy: copies(name),
+      enter: opens(() => filesPage(volume, set.id)),
+    },
   };
 }
 
@@ -125,6 +130,7 @@ const backupRow = (volume: VolumeView, { id, at, bytes, writers }: Backup): Row 
     restore: asks(() => restoreDialog(volume, id)),
     delete: 'backups are only removed by the retention policy',
     copy: copies(id),
+    enter: opens(() => filesPage(volume, id)),
   },
 });
 

@@ -1,8 +1,11 @@
 /** The plan and the report of `skep host add --restore`, for people. */
+
 import type { RecoveryView } from '../../../../api/recovery/recovery-routes.ts';
+import { backupCaveats } from '../../../../api/volumes/backup-text.ts';
 import { formatBytes, plural, shellWord, someOf } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
 import { isBuiltName } from '../../../../model/image-name.ts';
+import { skippedKeptDays } from '../../../../model/retention.ts';
 import { volumeText } from '../../../../model/volume-use.ts';
 import { type Column, renderTable } from '../../../core/table.ts';
 import type { Misfit, RestorePlan, VolumePlan } from './plan.ts';
@@ -62,6 +65,7 @@ export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
     ),
     ...saved.lostImages.map((image) => `image ${image}: not in any registry or backup`),
     ...saved.closedSecrets.map((name) => `${name}: cannot be decrypted`),
+    ...volumes.flatMap(({ data }) => ('backup' in data ? backupCaveats(data.backup) : [])),
     ...saved.uncovered,
     "logs, metrics and the old hosts' settings in /etc/skep",
   ];
@@ -86,7 +90,7 @@ function skippedLines(plan: RestorePlan): string[] {
     ...lines,
     ...(plan.move.drillOf === undefined
       ? [
-          'The retention policy will not delete these backups. To restore one later: skep volume restore VOLUME ID',
+          `These backups are kept for at least ${skippedKeptDays} days. To restore one later: skep volume restore VOLUME ID`,
         ]
       : []),
   ];
@@ -127,6 +131,7 @@ export function restoreLines(saved: Saved, plan: RestorePlan, example: string, n
     ...renderTable(columns, partsOf(saved, plan), { headers: true, wide: false }).map((line) => `  ${line}`),
     'Will not be restored:',
     ...missingOf(saved, plan).map((text) => `  ${text}`),
+    ...(saved.damage ?? []).map((text) => `Warning: the restore may fail for ${text}`),
     ...skippedLines(plan),
     ...notes,
   ];
@@ -209,7 +214,9 @@ export function choreLines(saved: Saved, plan: RestorePlan, { servers, edge }: O
     plan.remapped.length > 0 &&
       `Before the next 'skep up', update the placement constraints for ${someOf(plan.remapped, namedMax)} to use the new hosts.`,
     ...follows.map((name) => `Git deployments for ${name} are paused until you run: skep app resume ${name}`),
-    users.length > 0 && `Other users must run: skep ctx set --address ${servers[0]}`,
+    users.length > 0 &&
+      `Other users must run: skep ctx set --address ${servers[0]}. If they connect over SSH, they must add --ssh USER@${servers[0]}`,
+    users.length > 0 && 'Revoke the credentials that were stored on lost machines: skep user revoke NAME',
     snapshot === undefined && 'Set up full cluster backups: skep backup to TARGET',
     "If someone else may have access to the old hosts' disks, rotate the CAs: skep cert rotate-ca start",
   ];

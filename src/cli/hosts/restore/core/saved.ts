@@ -48,6 +48,8 @@ export interface Saved {
   /** Those that had data. */
   readonly volumes: readonly SavedVolume[];
   readonly images: readonly (ManifestImage & { readonly from: Repository })[];
+  /** Known damage in the repositories that the restore reads. */
+  readonly damage?: readonly string[] | undefined;
   /** Needed images that no registry has, and that the backup lacks. */
   readonly lostImages: readonly string[];
   /** Secrets and logins that the passphrase does not open. */

@@ -1,0 +1,30 @@
+/** Applies a volume's retention. Verification comes first, so that nothing is deleted from a damaged repository. */
+
+import { asDamage } from '../../../api/backups/damage.ts';
+import type { AskOf } from '../../../api/volumes/backup-asks.ts';
+import { expiredBackups } from '../../../model/retention.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import { backupsAmong } from '../core/restic-text.ts';
+import type { OpenRepository } from './ports.ts';
+import type { Work } from './work.ts';
+
+export async function tidyRepository(
+  work: Pick<Work, 'report'>,
+  repository: OpenRepository,
+  { volume, keep, verifyPercent, spared = [] }: AskOf<'tidyBackups'>,
+): Promise<void> {
+  const own = (await repository.snapshots()).filter((one) => one.volume === volumeText(volume));
+
+  if (verifyPercent !== undefined) {
+    work.report('verifying the repository');
+    await repository.check(verifyPercent).catch((error: unknown) => {
+      throw asDamage(error);
+    });
+  }
+
+  work.report('removing old backups');
+  const unfinished = own.flatMap(({ id, isBackup }) => (isBackup ? [] : id));
+  const expired = expiredBackups(keep, backupsAmong(own)).filter((id) => !spared.includes(id));
+  await repository.forget([...unfinished, ...expired]);
+  if (verifyPercent !== undefined) await repository.prune();
+}

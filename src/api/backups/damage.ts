@@ -1,0 +1,28 @@
+/** Tells a damaged repository from one that is only busy or slow. */
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { storePath } from '../../model/backup-manifest.ts';
+import { parseTarget } from '../../model/backup-target.ts';
+import type { ClusterBackup } from '../../model/cluster-backup.ts';
+import { faultsAffecting } from '../../model/restorable.ts';
+
+/** For an error from the check of a repository that has just been listed. */
+export function asDamage(error: unknown): unknown {
+  if (error instanceof SkepError && error.code !== 'Unavailable') return error;
+  return new SkepError('Unavailable', `the repository is damaged: ${messageOf(error)}`);
+}
+
+/** Errors cross the link from a host as text. Older hosts pass on restic's own words. */
+export const reportsDamage = (error: unknown): boolean =>
+  /is damaged: |repository contains errors|ciphertext verification failed/.test(messageOf(error));
+
+export function damageRemedy(target: string, part: string): string {
+  if (part === storePath)
+    return `repair ${target}/${part} with restic and run 'skep backup now', or switch to an empty target with 'skep backup to TARGET'`;
+  const place = parseTarget(part) === undefined ? `${target}/${part}` : part;
+  return `repair ${place} with restic, or rename it so that Skep starts a new repository. Then run 'skep backup now'`;
+}
+
+export const remediesFor = ({ target, faults, last }: ClusterBackup): string[] =>
+  (last ? faultsAffecting(faults, last) : []).flatMap(({ part, backups }) =>
+    backups ? [] : damageRemedy(target, part),
+  );

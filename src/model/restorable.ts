@@ -1,0 +1,125 @@
+/** What a restore would recover from a cluster backup. The status, checks, retention and restore plans all use this. */
+
+import { z } from 'zod';
+import type { Manifest, ManifestImage, ManifestVolume } from './backup-manifest.ts';
+import { imagesPath, storePath, volumePath } from './backup-manifest.ts';
+import type { Volume } from './volume.ts';
+import type { Backup } from './volume-backup.ts';
+import { volumeText } from './volume-use.ts';
+
+export const backupFaultSchema = z.object({
+  /** The repository: a path in the cluster's target, or a volume's own target. */
+  part: z.string(),
+  text: z.string(),
+  /** The cluster backups whose data is missing from it. Absent: it is damaged, which affects every backup that uses it. */
+  backups: z.array(z.string()).optional(),
+});
+export type BackupFault = Readonly<z.infer<typeof backupFaultSchema>>;
+
+/** The target keeps the faults, so that they survive the cluster. */
+export const faultsNote = { tag: 'skep-faults', schema: z.array(backupFaultSchema) };
+
+export const isDamaged = (faults: readonly BackupFault[] | undefined, part: string): boolean =>
+  faults?.some((fault) => fault.part === part && fault.backups === undefined) === true;
+
+export const partOfEntry = ({ repository }: ManifestVolume): string =>
+  'path' in repository ? repository.path : repository.target;
+
+export const partOfVolume = ({ id, backup }: Volume): string =>
+  backup && backup.ofCluster === undefined ? backup.target : volumePath(id);
+
+export const partsIn = ({ volumes, images }: Pick<Manifest, 'volumes' | 'images'>): string[] => [
+  storePath,
+  ...(images.length > 0 ? [imagesPath] : []),
+  ...volumes.map(partOfEntry),
+];
+
+/** Older releases did not record `parts`, so all damage counts for their backups. */
+export const faultsAffecting = (
+  faults: readonly BackupFault[] | undefined,
+  { id, parts }: { readonly id: string; readonly parts?: readonly string[] | undefined },
+): BackupFault[] =>
+  (faults ?? []).filter(({ part, backups }) => backups?.includes(id) ?? parts?.includes(part) ?? true);
+
+export interface TargetContents {
+  /** By part: a volume's backups, newest first, or why they cannot be listed. */
+  readonly volumes: ReadonlyMap<string, readonly Backup[] | string>;
+  /** Snapshot IDs. */
+  readonly images: readonly string[];
+  readonly faults: readonly BackupFault[];
+}
+
+export type RestorableVolume = { readonly entry: ManifestVolume } & (
+  | { readonly backup: Backup; readonly skipped: readonly Backup[] }
+  | { readonly lack: string }
+);
+
+export interface Restorable {
+  readonly volumes: readonly RestorableVolume[];
+  readonly images: readonly ManifestImage[];
+  /** Data that the manifest lists but the target does not have. */
+  readonly missing: readonly BackupFault[];
+  readonly damaged: readonly BackupFault[];
+}
+
+/** @param until volumes may use other backups than the manifest's, up to this time */
+export function restorableFrom(manifest: Manifest, contents: TargetContents, until = -Infinity): Restorable {
+  const volumes = manifest.volumes.map((entry) => chooseBackup(manifest, entry, contents, until));
+  const images = manifest.images.filter(({ snapshot }) =>
+    contents.images.some((id) => snapshot.startsWith(id)),
+  );
+
+  const missing = [
+    ...volumes.flatMap((one) =>
+      'lack' in one
+        ? { part: partOfEntry(one.entry), text: `volume ${volumeText(one.entry)}: ${one.lack}` }
+        : [],
+    ),
+    ...manifest.images
+      .filter((image) => !images.includes(image))
+      .map(({ names }) => ({
+        part: imagesPath,
+        text: `image ${names[0]?.replace(/@.*/, '')} is missing from the target`,
+      })),
+  ];
+  const damaged = contents.faults.filter(
+    ({ part, backups }) => backups === undefined && partsIn(manifest).includes(part),
+  );
+  return { volumes, images, missing, damaged };
+}
+
+/** Volumes that are mounted together get the newest backups that they all made in one pause. */
+function chooseBackup(
+  manifest: Manifest,
+  entry: ManifestVolume,
+  contents: TargetContents,
+  until: number,
+): RestorableVolume {
+  const listed = contents.volumes.get(partOfEntry(entry));
+  if (typeof listed === 'string') return { entry, lack: listed };
+
+  const backupsOf = (member: ManifestVolume): Backup[] => {
+    const all = contents.volumes.get(partOfEntry(member));
+    return typeof all === 'object' ? all.filter(({ volume }) => volume === member.backup.volume) : [];
+  };
+  const namedOf = (member: ManifestVolume) => backupsOf(member).find(({ id }) => id === member.backup.id);
+  const members = manifest.volumes.filter(
+    (one) => one === entry || (one.domain === entry.domain && entry.mountedWith.includes(one.name)),
+  );
+  const [lead = entry] = members;
+
+  const moments = backupsOf(lead).map(({ id, group }) => {
+    if (id === lead.backup.id) return members.map(namedOf);
+    return members.map((member) =>
+      backupsOf(member).find(
+        (one) =>
+          one.at <= until && (member === lead ? one.id === id : group !== undefined && one.group === group),
+      ),
+    );
+  });
+  const backup = moments.find((moment) => moment.every(Boolean))?.[members.indexOf(entry)] ?? namedOf(entry);
+
+  if (backup === undefined) return { entry, lack: 'its backup is missing from the repository' };
+  const own = backupsOf(entry);
+  return { entry, backup, skipped: own.slice(0, own.indexOf(backup)) };
+}

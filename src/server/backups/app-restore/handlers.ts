@@ -1,0 +1,260 @@
+/** Restores one application from a cluster backup: in place through a deployment, or as a copy through a rehearsal. */
+
+import { authorize } from '../../../api/access.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { capabilities } from '../../../model/capabilities.ts';
+import { defaultDomain } from '../../../model/defaults.ts';
+import { mapUses } from '../../../model/secret-use.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { volumeKey } from '../../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
+import { secretOf } from '../../../store/core/secrets.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { hasCompleted } from '../../applications/completed.ts';
+import { applyCommit } from '../../applications/handlers.ts';
+import { planAnswer } from '../../applications/plan.ts';
+import type { Prepared } from '../../applications/prepare.ts';
+import { withParts } from '../../applications/refusals.ts';
+import type { PlanRequest } from '../../applications/resolve-request.ts';
+import type { ApiContext, Call, Handler, HandlerInput } from '../../context.ts';
+import { pauseFollowing } from '../../follow/records.ts';
+import { asUserOf } from '../../limits/as-user.ts';
+import { prepareFor, requireGrants } from '../../limits/prepare-for.ts';
+import { volumesOfApplication } from '../../lrps/earlier-runs.ts';
+import { beginRehearsal } from '../../rehearsals/begin.ts';
+import type { Planned } from '../../rehearsals/plan.ts';
+import { planFor } from '../../rehearsals/plan.ts';
+import type { Subject } from '../../rehearsals/subjects.ts';
+import { noSuchSecret } from '../../secrets/pin.ts';
+import { refuseItem, startRestore } from '../../volumes/backups/restore.ts';
+import { latestState } from '../../write.ts';
+import { shortName } from '../images.ts';
+import type { RestoredDefinition } from './saved-application.ts';
+import { findSavedApplication, restoredDefinition } from './saved-application.ts';
+import { findSavedData, hostForImage, loadImages } from './saved-data.ts';
+
+type Input = HandlerInput<'planAppRestore'>;
+
+async function readDefinition(context: ApiContext, { params, body }: Input, call: Call) {
+  if (call.caller) authorize(call.caller, 'console');
+  refuseOlderHosts(await latestState(context, call.signal), capabilities.smallRestores);
+  const saved = await findSavedApplication(context, params.name, body, call.signal);
+  return { saved, definition: await restoredDefinition(context, saved, call.signal) };
+}
+
+async function readBackup(context: ApiContext, input: Input, call: Call) {
+  const { saved, definition } = await readDefinition(context, input, call);
+  const data = await findSavedData(context, call, saved, definition, input.body);
+  for (const image of data.images) hostForImage(context.replica.state, image);
+  return { saved, definition, ...data };
+}
+type Found = Awaited<ReturnType<typeof readBackup>>;
+
+/** The state as if the volumes were already restored. */
+function withRestoredVolumes(state: ClusterState, volumes: readonly Volume[]): ClusterState {
+  const all = new Map(state.volumes.all);
+  for (const volume of volumes)
+    all.set(volumeKey(volume), {
+      key: volumeKey(volume),
+      revision: 0,
+      value: { ...volume, isNew: undefined, hold: undefined },
+    });
+  return withParts(state, { volumes: withParts(state.volumes, { all }) });
+}
+
+/** An application with grants keeps to today's, so that a restore brings back no permission that was revoked. */
+const deployerOf = ({ replica }: ApiContext, name: string, call: Call): Call =>
+  replica.state.grants.has(name) ? asUserOf(name, call) : call;
+
+const requestOf = ({ spec, digests, completed }: RestoredDefinition): PlanRequest => ({
+  spec,
+  pull: false,
+  refill: [],
+  restored: { digests, completed },
+});
+
+async function planInPlace(context: ApiContext, call: Call, { definition, items }: Found) {
+  const { name } = definition.spec;
+  for (const item of items) refuseItem(context.replica.state, item);
+
+  const state = withRestoredVolumes(
+    context.replica.state,
+    items.map(({ into, to }) => ({ ...into, home: to })),
+  );
+  const projected = { ...context, replica: withParts(context.replica, { state }) };
+  const prepared = await prepareFor(projected, name, requestOf(definition), deployerOf(context, name, call));
+
+  const replaced = prepared.services.filter(
+    ({ guid, action, update }) => (action === 'remove' || update !== undefined) && !hasCompleted(state, guid),
+  );
+  return { projected, prepared, stops: items.length === 0 ? [] : replaced.map(({ guid }) => guid) };
+}
+
+function inPlaceWarnings(
+  state: ClusterState,
+  { definition, items }: Found,
+  { secrets }: Prepared,
+  stops: readonly string[],
+): string[] {
+  const { spec, paused, shared, completed } = definition;
+  const untouched = volumesOfApplication(state, spec.name).filter(
+    ({ id, isNew }) => !isNew && !items.some(({ into }) => into.id === id),
+  );
+  const lists: [string, readonly string[]][] = [
+    ['these services are stopped before the data is replaced', stops],
+    [
+      'these secrets and files revert to their values in the backup',
+      secrets.filter(({ change }) => change?.isFirst === false).map(({ name }) => name),
+    ],
+    ['these are shared or external, and keep their current values', shared],
+    ['these volumes are not in the backup, and keep their current data', untouched.map(({ name }) => name)],
+    ['these one-shot services had completed, and will not run again', completed.map(({ guid }) => guid)],
+    ["automatic image updates are paused until the next 'skep up' for", paused],
+  ];
+  return [
+    ...lists.flatMap(([text, names]) => (names.length === 0 ? [] : `${text}: ${names.join(', ')}`)),
+    ...(state.follows.has(spec.name)
+      ? [`Git deployments will be paused. To resume them: skep app resume ${spec.name}`]
+      : []),
+  ];
+}
+
+function refuseTakenName(state: ClusterState, name: string, original: string): void {
+  const work = [...state.desired.values(), ...state.tasks.values(), ...state.volumes.all.values()];
+  const isTaken =
+    [original, defaultDomain].includes(name) ||
+    state.applications.has(name) ||
+    state.grants.has(name) ||
+    state.follows.has(name) ||
+    (state.rehearsals.get(name)?.value.phase ?? 'over') !== 'over' ||
+    work.some(({ value }) => value.domain === name);
+  if (isTaken)
+    throw new SkepError('ResourceExists', `the name ${name} is already in use`, {
+      field: 'as',
+      hint: 'choose another name',
+    });
+}
+
+async function planCopy(
+  context: ApiContext,
+  call: Call,
+  { definition, items }: Found,
+  name: string,
+): Promise<Planned> {
+  const { spec, digests, completed } = definition;
+  const { state } = context.replica;
+  refuseTakenName(state, name, spec.name);
+  if (state.grants.has(spec.name))
+    await requireGrants(context, { ...spec, routes: [] }, digests, call.signal);
+  for (const secret of spec.secrets)
+    if (secret.base64 === undefined && !secretOf(state, secret)) throw noSuchSecret(state, secret);
+
+  const subject: Subject = {
+    application: spec.name,
+    services: spec.services.map((service) => ({
+      ...service,
+      lrp: mapUses(service.lrp, ({ version: _saved, ...use }) => use),
+    })),
+    digests,
+    completed: new Set(
+      spec.services.flatMap((one) => (completed.some(({ guid }) => guid === one.lrp.guid) ? one.name : [])),
+    ),
+    secrets: spec.secrets.flatMap(({ kind, name: own, base64 }) =>
+      base64 === undefined
+        ? []
+        : {
+            kind,
+            name: own,
+            external: false,
+            isGiven: true,
+            version: 1,
+            equal: new Set<number>(),
+            change: { isFirst: true, value: Buffer.from(base64, 'base64') },
+          },
+    ),
+    state: withRestoredVolumes(
+      state,
+      items.map(({ into, to, volumeId }) => ({ ...into, id: volumeId, home: to })),
+    ),
+    restored: { name, backups: new Map(items.map(({ volumeId, point }) => [volumeId, point.backup])) },
+    notes: [],
+  };
+  return await planFor(context, subject, call);
+}
+
+const planAppRestore: Handler<'planAppRestore'> = async (context, input, call) => {
+  const found = await readBackup(context, input, call);
+  const { saved, items, images, warnings } = found;
+  const { as } = input.body;
+  const plan = {
+    backup: { id: saved.manifest.id, at: saved.manifest.at },
+    revision: saved.revision.number,
+    volumes: items.flatMap(({ into, to, point: { backup } }) =>
+      backup ? { name: into.name, backup, cellId: to, replacesData: !as && !into.isNew } : [],
+    ),
+    images: images.map(({ names }) => shortName(names[0] ?? '')),
+    warnings: [...warnings],
+  };
+  if (as !== undefined) return { ...plan, copy: (await planCopy(context, call, found, as)).plan };
+
+  const { projected, prepared, stops } = await planInPlace(context, call, found);
+  plan.warnings.push(...inPlaceWarnings(context.replica.state, found, prepared, stops));
+  const deployment = await planAnswer(projected, prepared, call);
+  const remaining = deployment.warnings.filter((warning) => !isFixedByLoading(found, warning));
+  return { ...plan, deployment: { ...deployment, warnings: remaining } };
+};
+
+/** The deployment is planned before the backup's images are loaded, so it reports them as missing. */
+const isFixedByLoading = ({ images }: Found, warning: string): boolean =>
+  images
+    .flatMap(({ names }) => names)
+    .some(
+      (name) =>
+        warning.includes(`no reachable host has image ${name.split('@')[0]},`) ||
+        warning.includes('no reachable host has the image yet'),
+    );
+
+const restoreAppData: Handler<'restoreAppData'> = async (context, input, call) => {
+  const { params, body } = input;
+  const found = await readBackup(context, input, call);
+  const { saved, items, images } = found;
+  if (items.map(({ point }) => point.id).join() !== body.volumes.join())
+    throw new SkepError(
+      'ResourceConflict',
+      'the backups have changed since the plan was created: nothing was restored',
+      { hint: 'run the command again to see a new plan' },
+    );
+
+  if (body.as !== undefined) {
+    const planned = await planCopy(context, call, found, body.as);
+    await loadImages(context, call, saved, images);
+    return {
+      copy: await beginRehearsal(context, call, planned, { purpose: 'restore', key: saved.manifest.id }),
+    };
+  }
+
+  const { stops } = await planInPlace(context, call, found);
+  await loadImages(context, call, saved, images);
+  await pauseFollowing(context, call, params.name, 'rollback');
+  // The definition returns with the data, so today's image may have a VOLUME that the backup does not.
+  return items.length === 0
+    ? {}
+    : { jobId: await startRestore(context, call, items, { stops, allowMissing: true }) };
+};
+
+const deployRestoredApp: Handler<'deployRestoredApp'> = async (context, input, call) => {
+  const { name } = input.params;
+  const { saved, definition } = await readDefinition(context, input, call);
+  const [request, deployer] = [requestOf(definition), deployerOf(context, name, call)];
+
+  const { basis } = await prepareFor(context, name, request, deployer);
+  return await applyCommit(
+    context,
+    name,
+    { ...request, basis, message: `restored from backup ${saved.manifest.id}` },
+    deployer,
+    undefined,
+  );
+};
+
+export const appRestoreHandlers = { planAppRestore, restoreAppData, deployRestoredApp };

@@ -1,0 +1,23 @@
+/** The record lists the deleted volumes that have backups, so that a deployment can warn without reading the target. */
+
+import type { ClusterBackup } from '../../../model/cluster-backup.ts';
+import type { VolumeId } from '../../../model/volume-use.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+
+const namesMax = 200;
+
+export function withDeletedVolumes(backup: ClusterBackup, volumes: readonly VolumeId[]): ClusterBackup {
+  const names = new Set([...volumes.map(volumeText), ...(backup.deletedVolumes ?? [])]);
+  return { ...backup, deletedVolumes: [...names].slice(0, namesMax) };
+}
+
+/** @param created the volumes that a deployment would start empty */
+export const restorableWarnings = ({ clusterBackup }: ClusterState, created: readonly VolumeId[]): string[] =>
+  created
+    .map(volumeText)
+    .filter((name) => clusterBackup?.value.deletedVolumes?.includes(name))
+    .map(
+      (name) =>
+        `volume ${name} will start empty, but a deleted volume with that name has a backup. To use that data, first run: skep volume restore ${name}`,
+    );

@@ -1,0 +1,135 @@
+/** Damage, wrong clocks and late volumes, as the status reports them. */
+
+import { expect, test } from 'vitest';
+import { lostHosts } from '../../../test/kit/alerts/unhealthy-cluster.ts';
+import {
+  backedUp,
+  backUpVolume,
+  codes,
+  data,
+  hour,
+  loss,
+  markRestored,
+  ownTarget,
+  runLrp,
+  shop,
+} from '../../../test/kit/volumes/backed-up-shop.ts';
+import { login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
+import { rosterKey } from '../../store/core/keys.ts';
+
+test('damage stays reported until a full read passes, and blocks pruning of that repository only', async () => {
+  const world = await backedUp({ keep: { last: 1 } });
+  const repository = (name: string) =>
+    world.target.all.get(`${target}/volumes/id-${name}`) ?? expect.unreachable();
+  repository('data').damage = { foundFrom: 100 };
+  await world.call('startVolumeBackup', { params: data, body: { verify: true } });
+  await world.clock.advance(5_000);
+
+  expect(world.problems()).toMatchObject([
+    { code: 'backup.damaged', hint: expect.stringContaining('volumes/id-data') },
+  ]);
+  expect(loss(world)).toContain('2 volumes; the backup is damaged for data');
+  expect(world.volume('dumps')?.ended?.['backup']?.outcome).toBe('done');
+
+  for (let run = 0; run < 4; run++) await world.backUpNow();
+  expect([
+    repository('data').snapshots.length,
+    repository('dumps').snapshots.length,
+    (await world.manifests()).length,
+  ]).toEqual([6, 3, 1]);
+  expect(codes(world)).toEqual(['backup.damaged']);
+
+  world.target.all.delete(`${target}/volumes/id-data`);
+  await world.backUpNow();
+  expect(codes(world)).toEqual([]);
+});
+
+test('a clock that was ahead delays neither the schedule of the cluster nor that of a volume', async () => {
+  const world = await backedUp({ schedule: 'every 10m' });
+  world.clock.set(9_000 * hour);
+  await world.call('setVolumeBackup', { params: data, body: { schedule: 'every 1m' } });
+  await world.clock.advance(120_000);
+  world.clock.set(-9_000 * hour);
+  await world.clock.advance(hour / 4);
+
+  const ageOf = (at = 0) => Math.abs(world.clock.now() - at) / 60_000;
+  expect(ageOf((await world.manifests())[0]?.at)).toBeLessThan(11);
+  expect(ageOf(world.volume('data')?.backup?.last?.at)).toBeLessThan(2);
+});
+
+test("a volume's first backup gets into a cluster backup, where a restore finds it", async () => {
+  const world = await backedUp({ schedule: 'never' });
+  await world.addVolume('later', 'b');
+  await world.clock.advance(1_000);
+  await world.call('startVolumeBackup', { params: { ...data, name: 'later' }, body: {} });
+  await world.clock.advance(60_000);
+  expect((await world.manifests()).map(({ volumes }) => volumes.length)).toEqual([4, 3]);
+});
+
+test('an image that only a lost host may have is a gap in the first backup', async () => {
+  const world = await shop();
+  await runLrp(world, { guid: 'tool', image: 'by-hand:1' });
+  await world.put(rosterKey, lostHosts(['c'], ['a', 'b']).roster ?? expect.unreachable());
+  await world.backUpTo();
+  await world.backUpNow();
+  expect(world.record?.last?.gaps).toContainEqual(
+    expect.objectContaining({ kind: 'image', name: 'by-hand:1' }),
+  );
+});
+
+test.each([true, false])(
+  "a restored state does not shorten a volume's retention (cluster target: %s)",
+  async (hasTarget) => {
+    const world = hasTarget ? await backedUp() : await shop();
+    await ownTarget(world, { keep: { last: 1 } });
+    await backUpVolume(world);
+    await world.clock.advance(60_000);
+    const saved = world.volume('data');
+    await world.call('setVolumeBackup', { params: data, body: { keep: { last: 50 }, before: 'dump' } });
+    for (let run = 0; run < 3; run++) await backUpVolume(world);
+
+    await world.addVolume('data', 'a', saved);
+    await markRestored(world);
+    const end = await backUpVolume(world);
+
+    expect(world.target.all.get('/own/data')?.snapshots).toHaveLength(5);
+    if (hasTarget) expect(world.volume('data')?.backup?.before).toBe('dump');
+    else expect(end?.text).toContain("Check the volume's backup settings");
+  },
+);
+
+test('the preview of a retention policy names what it then deletes, including skipped backups that have expired', async () => {
+  const world = await shop();
+  await ownTarget(world);
+  await backUpVolume(world);
+  const skipped = world.volume('data')?.backup?.last?.id ?? '';
+  await world.addVolume('data', 'a', {
+    ...world.volume('data'),
+    skippedBackups: [skipped],
+    skippedUntil: world.clock.now() + hour,
+  });
+  const body = { keep: { last: 1 } };
+  const preview = () => world.call('listVolumeBackups', { params: data, body });
+
+  expect((await preview()).expired).toEqual([]);
+  world.clock.set(2 * hour);
+  expect((await preview()).expired).toEqual([skipped]);
+  await world.call('setVolumeBackup', { params: data, body });
+  await backUpVolume(world);
+  expect((await preview()).rows.map(({ id }) => id)).not.toContain(skipped);
+});
+
+test('a check of a new target fails as the request would, and changes nothing', async () => {
+  const world = await backedUp();
+  await world.call('removeClusterBackup', {});
+  world.target.changes.length = 0;
+  const check = (more: object) =>
+    world.call('checkRequest', {
+      body: { route: 'setClusterBackup', body: { target, ...login, passphrase, ...more } },
+    });
+
+  await expect(check({ passphrase: 'some other long words' })).rejects.toThrow('incorrect passphrase');
+  await expect(check({ schedule: 'nonsense' })).rejects.toThrow('nonsense');
+  await check({});
+  expect([world.record, world.target.changes]).toEqual([undefined, []]);
+});

@@ -1,0 +1,90 @@
+/** Restores of groups, of deleted volumes and into new volumes. */
+
+import { expect, test } from 'vitest';
+import { backedUp, backUpVolume, data } from '../../../../test/kit/volumes/backed-up-shop.ts';
+import type { BackupWorld } from '../../../../test/kit/volumes/backup-world.ts';
+import type { Caller } from '../../../api/access.ts';
+import type { RouteInput } from '../../../api/endpoints.ts';
+import { withFailover } from '../../../api/failover/setting.ts';
+import { restorableWarnings } from '../../backups/core/deleted-volumes.ts';
+
+const queue = { ...data, name: 'queue' };
+const operator: Caller = {
+  name: 'bob',
+  actor: 'bob',
+  roles: ['operator', 'console'],
+  how: 'certificate',
+  address: undefined,
+};
+
+async function restore(world: BackupWorld, input: RouteInput<'restoreVolume'>): Promise<void> {
+  await world.call('restoreVolume', input);
+  await world.clock.advance(10_000);
+}
+
+test('volumes that are mounted together are backed up and restored together, and one alone warns', async () => {
+  const world = await backedUp();
+  await backUpVolume(world);
+  const { warnings } = await world.call('planVolumeRestore', { params: data, body: {} });
+  expect(warnings).toEqual([expect.stringMatching(/together with dumps.*--group/)]);
+
+  await restore(world, { params: data, body: { group: true } });
+  const [first, second] = ['data', 'dumps'].map(world.volume);
+  expect(first?.ended?.['restore']).toMatchObject({ outcome: 'done', id: second?.ended?.['restore']?.id });
+  for (const volume of [first, second]) expect(volume?.restored?.backup?.id).toBe(volume?.backup?.last?.id);
+  expect(second?.restored?.backup?.id).not.toBe(second?.backup?.forCluster?.id);
+});
+
+test('a time selects the latest point before it, and a new volume inherits no settings', async () => {
+  const world = await backedUp();
+  const [first, at] = [world.volume('data')?.backup?.last?.id, world.clock.now()];
+  await world.call('setVolumeBackup', { params: data, body: { before: 'dump', exclude: ['cache/'] } });
+  await backUpVolume(world);
+  const original = world.volume('data');
+  expect((await world.call('planVolumeRestore', { params: data, body: {} })).warnings[0]).toContain(
+    'excludes these paths: /cache',
+  );
+
+  await restore(world, { params: data, body: { at, as: { ...data, name: 'rescue' } } });
+  expect(world.volume('rescue')?.restored?.backup?.id).toBe(first);
+  expect(world.volume('rescue')?.backup?.before).toBeUndefined();
+  expect(world.volume('data')).toEqual(original);
+  await expect(restore(world, { params: data, body: { as: queue } })).rejects.toThrow('already in use');
+  await expect(restore(world, { params: data, body: { at: 1 } })).rejects.toThrow(
+    'from that time or earlier',
+  );
+});
+
+test('a copy does not inherit automatic failover', async () => {
+  const world = await backedUp();
+  await world.addVolume(
+    'data',
+    'a',
+    withFailover(world.volume('data') ?? expect.unreachable(), { maxLossMs: 900_000, afterMs: 60_000 }, 0),
+  );
+
+  await restore(world, { params: data, body: { as: { ...data, name: 'rescue' } } });
+  expect(['data', 'rescue'].map((name) => world.volume(name)?.failover !== undefined)).toEqual([true, false]);
+});
+
+test('only an admin gets a deleted volume back, with its dump command', async () => {
+  const world = await backedUp();
+  await world.call('setVolumeBackup', { params: queue, body: { before: 'dump' } });
+  await world.call('removeVolume', { params: queue, query: {} });
+  expect(restorableWarnings(world.state, [queue, data])).toHaveLength(1);
+  await world.backUpNow();
+
+  for (const route of ['listVolumeFiles', 'listVolumeBackups', 'restoreVolume'] as const)
+    await expect(world.call(route, { params: queue, body: {} }, operator)).rejects.toThrow('admin role');
+  await restore(world, { params: queue, body: {} });
+  expect(world.volume('queue')).toMatchObject({
+    ended: { restore: { outcome: 'done' } },
+    backup: { before: 'dump' },
+  });
+});
+
+test('another host reads the backups of a volume whose host is down', async () => {
+  const world = await backedUp();
+  await world.lose('b');
+  expect((await world.call('listVolumeFiles', { params: queue, body: {} }, operator)).point.cellId).toBe('a');
+});
