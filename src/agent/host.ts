@@ -27,7 +27,8 @@ export interface Meter {
 /** Measures disk usage and processes. It does no work between requests. */
 export interface HostInspector {
   disks(waitMs: number): Promise<HostDisks>;
-  processes(withCommands: boolean): Promise<HostProcess[]>;
+  /** @param mask hides an instance's secrets in a command line. Without it, command lines are omitted */
+  processes(mask?: (owner: string, text: string) => string): Promise<HostProcess[]>;
 }
 
 /** Something that uses disk space, and where it is stored. */
@@ -35,8 +36,8 @@ export type LocatedConsumer = DiskConsumer & { readonly path: string };
 
 /** The container engine's share of the host, including what Skep did not create. */
 export interface EngineUsage {
-  /** Display names of all containers, by ID. */
-  containerNames(): Promise<ReadonlyMap<string, string>>;
+  /** All containers by ID, with their display name and the instance or task that owns them. */
+  containers(): Promise<ReadonlyMap<string, { name: string; owner?: string | undefined }>>;
   /** The engine's data directory, and the one that holds its layers. */
   directories(): Promise<{ readonly root: string; readonly layers: string }>;
   /** Writable layers, images, the build cache and Docker volumes. */

@@ -119,7 +119,7 @@ describe('looking', () => {
     const page = await terminal.untilScreen(/instance web\/0[\s\S]*RUNNING/);
     expect(page).toMatch(/host: +\S+/);
     terminal.type('o');
-    await terminal.untilScreen(/ host \S+\n[\s\S]*CPU +\d/);
+    await terminal.untilScreen(/ host \S+.*\n[\s\S]*CPU +\d/);
     terminal.type('qqq');
     await terminal.untilScreen(/\[1:LRPs/);
   });

@@ -60,11 +60,19 @@ export function engineUsage(
   return {
     directories,
 
-    async containerNames() {
+    async containers() {
       const all = await engine.call(call, (docker, abortSignal) =>
         docker.listContainers({ all: true, abortSignal }),
       );
-      return new Map(all.map((one) => [one.Id, describeContainer(one, clusterId()).name]));
+      return new Map(
+        all.map((one) => [
+          one.Id,
+          {
+            name: describeContainer(one, clusterId()).name,
+            owner: identityOf(one.Labels ?? {})?.instanceGuid,
+          },
+        ]),
+      );
     },
 
     async consumers(deadlineMs) {

@@ -153,13 +153,13 @@ export class DiskScanner {
   async #listDirectories(): Promise<Omit<LocatedConsumer, 'bytes'>[]> {
     const { dataDir, volumes, engine } = this.#options;
     const [engineRoot] = this.#enginePaths ?? [];
-    const containers = await engine.containerNames().catch(() => []);
+    const containers = await engine.containers().catch(() => []);
     const directories = [
       { kind: 'logs', name: 'stored container logs', path: join(dataDir, 'logs') },
       { kind: 'logs', name: '/var/log', path: '/var/log' },
       ...[...containers]
         .slice(0, consumersMax)
-        .flatMap(([id, name]) =>
+        .flatMap(([id, { name }]) =>
           engineRoot ? { kind: 'logs', name, path: join(engineRoot, 'containers', id) } : [],
         ),
       ...(await volumes.list()).map((set) => ({

@@ -5,13 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
-import { systemClock } from '../../base/node/system-clock.ts';
 import { DiskScanner } from './disk-scanner.ts';
-import { busiestCount, processSampler } from './process-sampler.ts';
+import { busiestCount, processSampler, withCommand } from './process-sampler.ts';
 import { volumeDirectories } from './volume-directories.ts';
 
 const { signal } = new AbortController();
-const containerNames = async () => new Map<string, string>();
+const containers = async () => new Map<string, { name: string }>();
 
 test('scans only on request, shares the scan between requests, and works while the engine is down', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'skep-scan-'));
@@ -20,7 +19,7 @@ test('scans only on request, shares the scan between requests, and works while t
   writeFileSync(join(dataDir, 'logs/0'), randomBytes(2 ** 20));
 
   const fail = () => Promise.reject(new Error('the engine is down'));
-  const engine = { containerNames, directories: fail, consumers: vi.fn(fail) };
+  const engine = { containers, directories: fail, consumers: vi.fn(fail) };
   const clock = virtualClock();
   const scanner = new DiskScanner({
     dataDir,
@@ -42,10 +41,22 @@ test('scans only on request, shares the scan between requests, and works while t
 }, 120_000);
 
 test('lists a bounded number of processes, with command lines only on request', async () => {
-  const list = processSampler({ containerNames }, systemClock, signal);
-  const [full, limited] = await Promise.all([list(true), list(false)]);
+  // Time passes only between the two readings, so a busy machine cannot cause a timeout.
+  const clock = virtualClock();
+  vi.spyOn(clock, 'sleep').mockImplementation((ms) => clock.advance(ms));
+  const list = processSampler({ containers }, clock, signal);
+  const [full, limited] = await Promise.all([list((_, text) => text), list()]);
 
   expect(full.length).toBeLessThanOrEqual(2 * busiestCount);
-  expect(full.some(({ command, memoryBytes }) => command && memoryBytes > 0)).toBe(true);
+  expect(full.some(({ command, memoryBytes }) => command !== undefined && memoryBytes > 0)).toBe(true);
   expect(limited).toEqual(full.map((row) => ({ ...row, command: undefined })));
+}, 120_000);
+
+test("masks a container's secrets in its command line, even one that would be truncated", () => {
+  const secret = 'hunter2 '.repeat(50);
+  const row = { pid: 1, name: 'redis', cpuPercent: 0, memoryBytes: 0 };
+  const sampled = { row, owner: 'i1', line: `redis\0--requirepass\0${secret}\0` };
+  expect(withCommand(sampled, (owner, text) => text.replace(secret, `[${owner}]`)).command).toBe(
+    'redis --requirepass [i1]',
+  );
 });

@@ -13,6 +13,8 @@ export const busiestCount = 30;
 const processesMax = 20_000;
 const batchSize = 100;
 const sampleMs = 500;
+/** Generous, because the list matters most on an overloaded host. */
+const deadlineMs = 15_000;
 const commandMaxLength = 300;
 /** Linux reports CPU time in hundredths of a second. */
 const tickMs = 10;
@@ -60,19 +62,40 @@ async function findBusiest(clock: Clock, signal: AbortSignal) {
   return new Set([...byCpu.slice(0, busiestCount), ...byMemory.slice(0, busiestCount)]);
 }
 
+interface Sampled {
+  readonly row: HostProcess;
+  readonly line: string;
+  readonly owner: string | undefined;
+}
+
+/** Masks before it truncates, since a truncated secret would not be recognised. */
+export function withCommand(
+  { row, line, owner }: Sampled,
+  mask: (owner: string, text: string) => string,
+): HostProcess {
+  const masked = owner === undefined ? line : mask(owner, line);
+  return {
+    ...row,
+    command: masked
+      .slice(0, commandMaxLength)
+      .replace(/[\0\s]+/g, ' ')
+      .trim(),
+  };
+}
+
 export function processSampler(
-  engine: Pick<EngineUsage, 'containerNames'>,
+  engine: Pick<EngineUsage, 'containers'>,
   clock: Clock,
   signal: AbortSignal,
 ): HostInspector['processes'] {
-  let sampling: Promise<HostProcess[]> | undefined;
+  let sampling: Promise<Sampled[]> | undefined;
 
-  async function sample(): Promise<HostProcess[]> {
-    const [busiest, names] = await Promise.all([
+  async function sample(): Promise<Sampled[]> {
+    const [busiest, containers] = await Promise.all([
       findBusiest(clock, signal),
-      engine.containerNames().catch(() => undefined),
+      engine.containers().catch(() => undefined),
     ]);
-    const rows: HostProcess[] = [];
+    const rows: Sampled[] = [];
 
     for (const { pid, name, cpuPercent } of busiest) {
       const id = readProcessFile(pid, 'cgroup')
@@ -81,21 +104,20 @@ export function processSampler(
       const residentKb = Number(/^VmRSS:\s+(\d+)/m.exec(readProcessFile(pid, 'status'))?.[1] ?? 0);
       // This read can block on a stuck process, so it stays off the main thread.
       const line = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-      const command = line
-        .slice(0, commandMaxLength)
-        .replace(/[\0\s]+/g, ' ')
-        .trim();
-      const container = id && (names?.get(id) ?? id.slice(0, 12));
-      rows.push({ pid, name, cpuPercent, memoryBytes: residentKb * 1_024, container, command });
+      const known = id === undefined ? undefined : containers?.get(id);
+      const container = known?.name ?? id?.slice(0, 12);
+      const row = { pid, name, cpuPercent, memoryBytes: residentKb * 1_024, container };
+      // The secrets of an unidentified container cannot be masked.
+      rows.push({ row, owner: known?.owner, line: id !== undefined && known === undefined ? '' : line });
     }
     return rows;
   }
 
-  return async (withCommands) => {
+  return async (mask) => {
     sampling ??= sample().finally(() => (sampling = undefined));
     const shared = sampling;
     const timeout = () => new SkepError('Unavailable', 'timed out reading /proc');
-    const rows = await withDeadline(clock, 10 * sampleMs, signal, timeout, () => shared);
-    return withCommands ? rows : rows.map(({ command: _, ...row }) => row);
+    const rows = await withDeadline(clock, deadlineMs, signal, timeout, () => shared);
+    return rows.map((one) => (mask ? withCommand(one, mask) : one.row));
   };
 }

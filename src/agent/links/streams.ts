@@ -372,11 +372,12 @@ function aborted(signal: AbortSignal): Promise<void> {
 }
 
 async function inspectHost(
-  { inspector }: StreamsOptions,
+  { inspector, secrets }: StreamsOptions,
   request: Extract<StreamRequest, { kind: 'disks' | 'processes' }>,
 ) {
   if (inspector === undefined) throw new SkepError('Unavailable', 'this host cannot measure its usage');
-  return request.kind === 'disks'
-    ? await inspector.disks(request.waitMs)
-    : { rows: await inspector.processes(request.withCommands) };
+  if (request.kind === 'disks') return await inspector.disks(request.waitMs);
+
+  const mask = (owner: string, text: string): string => secrets.errorHider(owner)(text);
+  return { rows: await inspector.processes(request.withCommands ? mask : undefined) };
 }

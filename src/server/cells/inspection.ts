@@ -15,6 +15,7 @@ import { noSuchCell } from '../lookup.ts';
 import { summarizeConsumers } from './core/disk-consumers.ts';
 
 const answerDeadlineMs = 7_000;
+const processesDeadlineMs = 17_000;
 /** How long the host waits for a scan. Clients poll for the result, but an alert is sent only once. */
 const scanWaitMs = { client: 1_000, alert: 22_000 };
 
@@ -51,9 +52,9 @@ const getHostDisks: Handler<'getHostDisks'> = async (context, { params }, { sign
 const listHostProcesses: Handler<'listHostProcesses'> = async (context, { params }, { caller, signal }) => {
   requireInspectable(await currentState(context, signal), params.id);
 
-  // Command lines can contain secret values, which otherwise only a shell reveals.
+  // Hosts mask the secrets that Skep manages, but command lines can contain other credentials.
   const withCommands = caller !== undefined && may(caller, 'change') && may(caller, 'console');
-  return await askCell(context, params.id, 'processes', { withCommands }, signal, answerDeadlineMs);
+  return await askCell(context, params.id, 'processes', { withCommands }, signal, processesDeadlineMs);
 };
 
 export const inspectionHandlers = { getHostDisks, listHostProcesses };
