@@ -8,7 +8,9 @@
  *    A released number never changes.
  * 3. Call `refuseOlderHosts(state, capabilities.NAME)` before the first write, or ask `hasOlderHost`.
  */
+
 import { type CellPresence, newFields, serviceAddresses } from './cell.ts';
+import { composeCapabilities } from './compose-capabilities.ts';
 import { rolloutRecords } from './rollout.ts';
 import { laterRouteFields } from './route.ts';
 import { keptFailures } from './task.ts';
@@ -44,10 +46,6 @@ export interface Capability {
    */
   readonly fields?: Readonly<Record<string, readonly string[]>>;
 }
-
-const httpCheckFields = ['checks', 'readinessChecks', 'sidecars.checks', 'sidecars.readinessChecks'].flatMap(
-  (list) => [`${list}.host`, `${list}.statuses`],
-);
 
 export const capabilities = {
   // As the leader, an older server would take every replacement back.
@@ -466,56 +464,7 @@ export const capabilities = {
     format: 1,
     fields: { volume: ['standby.failed.expectedMs'] },
   },
-  // Recorded automatically, so they must not block a rollback. If they are dropped, the host reports them again.
-  hostnames: {
-    what: 'stable hostnames',
-    format: 1,
-    fields: {
-      volume: ['', 'sets.', 'job.backup.', 'backup.last.', 'backup.forCluster.', 'restored.backup.'].map(
-        (path) => `${path}hostnames`,
-      ),
-    },
-  },
-  dependencyRestarts: {
-    servers: 'dependency-restarts',
-    what: 'depends_on.restart',
-    format: 5,
-    fields: { revision: ['services.dependsOn.restart'] },
-  },
-  bindsAsVolumes: {
-    servers: 'binds-as-volumes',
-    cells: 'binds-as-volumes',
-    what: 'storing bind mounts in volumes',
-    format: 5,
-    fields: { revision: ['volumes.hostPath'] },
-  },
-  anonymousVolumes: {
-    servers: 'anonymous-volumes',
-    cells: 'anonymous-volumes',
-    what: 'tasks with their own anonymous volumes',
-    format: 5,
-    fields: { task: ['anonymousVolumes'] },
-  },
-  bootOrder: { servers: 'boot-order', what: 'depends_on after a reboot', format: 1 },
-  // Without the fields, an update proceeds as it does in an older release.
-  portAliases: {
-    servers: 'port-aliases',
-    cells: 'port-aliases',
-    what: 'changing a port without downtime',
-    format: 1,
-    fields: { rollout: ['change.awaitedPorts', 'change.portAliases'] },
-  },
-  httpCheckOptions: {
-    servers: 'http-check-options',
-    cells: 'http-check-options',
-    what: 'HTTP checks with a Host header or status codes',
-    format: 5,
-    fields: {
-      desired: httpCheckFields,
-      definition: httpCheckFields,
-      revision: httpCheckFields.map((field) => `services.lrp.${field}`),
-    },
-  },
+  ...composeCapabilities,
   failover: {
     servers: 'failover',
     cells: 'failover',

@@ -124,7 +124,7 @@ describe.skipIf(because(await whyNoHosts()))('continuity', () => {
         deploy: onHost('h2'),
         volumes: ['/notes'],
         depends_on: { db: { condition: 'service_healthy' } },
-        command: ['sh', '-c', 'wget -T 3 -qO- http://db:5432/; echo $$? >>/notes/tries; exec sleep 999'],
+        command: ['sh', '-c', 'wget -qO- http://db:5432/; echo $$? >>/notes/tries; exec sleep 999'],
       };
       await deploy('boot', { services: { db, app } });
       await exec('boot_app', 'sync /notes/tries');

@@ -1,0 +1,58 @@
+/** The rows of `capabilities.ts` for deployments and Compose features. */
+
+const httpCheckFields = ['checks', 'readinessChecks', 'sidecars.checks', 'sidecars.readinessChecks'].flatMap(
+  (list) => [`${list}.host`, `${list}.statuses`],
+);
+
+export const composeCapabilities = {
+  // Recorded automatically, so they must not block a rollback. If they are dropped, the host reports them again.
+  hostnames: {
+    what: 'stable hostnames',
+    format: 1,
+    fields: {
+      volume: ['', 'sets.', 'job.backup.', 'backup.last.', 'backup.forCluster.', 'restored.backup.'].map(
+        (path) => `${path}hostnames`,
+      ),
+    },
+  },
+  dependencyRestarts: {
+    servers: 'dependency-restarts',
+    what: 'depends_on.restart',
+    format: 5,
+    fields: { revision: ['services.dependsOn.restart'] },
+  },
+  bindsAsVolumes: {
+    servers: 'binds-as-volumes',
+    cells: 'binds-as-volumes',
+    what: 'storing bind mounts in volumes',
+    format: 5,
+    fields: { revision: ['volumes.hostPath'] },
+  },
+  anonymousVolumes: {
+    servers: 'anonymous-volumes',
+    cells: 'anonymous-volumes',
+    what: 'tasks with their own anonymous volumes',
+    format: 5,
+    fields: { task: ['anonymousVolumes'] },
+  },
+  bootOrder: { servers: 'boot-order', what: 'depends_on after a reboot', format: 1 },
+  // Without the fields, an update proceeds as it does in an older release.
+  portAliases: {
+    servers: 'port-aliases',
+    cells: 'port-aliases',
+    what: 'changing a port without downtime',
+    format: 1,
+    fields: { rollout: ['change.awaitedPorts', 'change.portAliases'] },
+  },
+  httpCheckOptions: {
+    servers: 'http-check-options',
+    cells: 'http-check-options',
+    what: 'HTTP checks with a Host header or status codes',
+    format: 5,
+    fields: {
+      desired: httpCheckFields,
+      definition: httpCheckFields,
+      revision: httpCheckFields.map((field) => `services.lrp.${field}`),
+    },
+  },
+} as const;
