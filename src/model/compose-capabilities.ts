@@ -33,7 +33,10 @@ export const composeCapabilities = {
     cells: 'anonymous-volumes',
     what: 'tasks with their own anonymous volumes',
     format: 5,
-    fields: { task: ['anonymousVolumes'] },
+    fields: {
+      task: ['anonymousVolumes'],
+      schedule: ['job.change.anonymousVolumes', 'job.task.anonymousVolumes'],
+    },
   },
   bootOrder: { servers: 'boot-order', what: 'depends_on after a reboot', format: 1 },
   // Without the fields, an update proceeds as it does in an older release.

@@ -83,7 +83,7 @@ export function upCommand(host: Host): Command {
       'fail if --rehearse would pause the live containers for longer than this (default: 15s)',
       (text) => parseWithin('--pause-limit', text, '1h'),
     )
-    .option('--no-deps', 'do not start or update the dependencies of the specified services')
+    .option('--no-deps', 'do not start or update the dependencies of the specified services', true)
     .option('-V, --renew-anon-volumes', 'recreate anonymous volumes, keeping their data as old copies')
     .option('--message <text>', 'message to record in the deployment history')
     .option(

@@ -91,7 +91,7 @@ export function taskRunCommand(host: Host): Command {
     .argument('[command...]', "override the image's default command")
     .option('--like <service>', 'use the configuration of this service or instance (NAME/INDEX)')
     .option('--build', 'with --like, use the current Compose files and sources, and start the dependencies')
-    .option('--no-deps', 'with --build, do not start or update the dependencies')
+    .option('--no-deps', 'with --build, do not start or update the dependencies', true)
     .option('-i, --interactive', 'pass standard input to the command')
     .option('--result-file <path>', 'file in the container to return as the result')
     .option('--time-limit <duration>', 'stop the task after this time; 0 for no limit', (text) =>

@@ -64,7 +64,7 @@ export function restartCommand(host: Host): Command {
         .argParser((text) => parseDurationMs('--ready-within', text))
         .default(defaultTimeoutMs, '5m'),
     )
-    .option('--no-deps', 'do not restart dependent services that set depends_on.restart')
+    .option('--no-deps', 'do not restart dependent services that set depends_on.restart', true)
     .addOption(scopeOption())
     // Replaced by `skep cancel`.
     .addOption(new Option('--stop').hideHelp())
