@@ -15,6 +15,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/cli/copy/unpack.ts': ['open rename writeFile', 'a copy, as cp makes one; the original stays'],
   'src/agent/docker/archive-files.ts': ['open', 'a temporary file without a name'],
   'src/agent/host/digest-main.ts': ['open', 'only reads, and follows no link'],
+  'src/agent/host/directory-tree.ts': ['open', 'only reads, and follows no link'],
   'src/agent/host/host-probe.ts': ['open', 'measures the disk'],
   'src/agent/host/host-watch.ts': ['open', 'tries the disk'],
   'src/agent/host/image-files.ts': ['open', 'only reads, and follows no link'],

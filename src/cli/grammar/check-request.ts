@@ -6,7 +6,7 @@ import { limitOf } from '../../api/paths.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { isUnknownRoute } from '../../client/request.ts';
 import { queryString } from '../../client/urls.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../cli-parts.ts';
 
 /** A check may test a backup target. */
 const deadlineMs = 10 * 60_000;

@@ -22,9 +22,9 @@ export const atOption = [
 
 export const pointHelp = `
 The default source is the latest backup. To select another, use --at or one of these:
-  VOLUME@ID        a backup from 'skep volume backups', or a snapshot from 'skep volume show'
+  VOLUME@ID        a backup in 'skep volume backups', or a snapshot in 'skep volume show'
   VOLUME@standby   the standby copy
-  VOLUME@EPOCH     an old copy from 'skep volume show'`;
+  VOLUME@EPOCH     an old copy in 'skep volume show'`;
 
 /** Times are displayed in whole seconds, so this includes the rest of the second. */
 export function parseAt({ io }: Cli, text: string | undefined): number | undefined {

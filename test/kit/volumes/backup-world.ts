@@ -228,11 +228,20 @@ export class BackupWorld {
     return { exists, isLocal: false, backups };
   }
 
-  async #backUp({ repository, volume, writers, mayCreate, group, exclude }: BackupPart) {
+  async #backUp({ repository, volume, writers, mayCreate, group, exclude, hostnames }: BackupPart) {
     const open = this.target.openVolume(repository);
     if (mayCreate && !this.target.all.has(repository.target)) await open.create();
     const order = nextOrder(this.clock.now(), (await open.snapshots())[0]?.order);
-    const notes = { volume: volumeText(volume), writers, source: '', syncedAt: 0, order, group, exclude };
+    const notes = {
+      volume: volumeText(volume),
+      writers,
+      source: '',
+      syncedAt: 0,
+      order,
+      group,
+      exclude,
+      hostnames,
+    };
     const { signal } = this.server.life;
     await open.finish(
       await open.pass('', { notes, parent: undefined, of: 'paused', onProgress: () => undefined, signal }),

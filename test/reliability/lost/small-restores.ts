@@ -92,7 +92,7 @@ async function checkIsolation(notes: Notes): Promise<void> {
   );
 }
 
-const readWiki = () => must('h1', "skep exec wiki_web -- sh -c 'cat /pages/log /run/secrets/word; hostname'");
+const readWiki = () => must('h1', 'skep exec wiki_web -- cat /pages/log /run/secrets/word');
 
 async function restoreAll(notes: Notes): Promise<void> {
   await must('h1', 'skep exec shop_web -- rm /srv/uploads/2026/a.pdf');
@@ -118,7 +118,7 @@ async function restoreAll(notes: Notes): Promise<void> {
   await followSection(notes, 'Restore an application', 1);
   const after = await readWiki();
   notes.holds(
-    'the data, secret and hostname are back, and the migration ran only once',
+    'the data and the secret are back, and the migration ran only once',
     after === before,
     `${before} → ${after}`,
   );

@@ -60,11 +60,23 @@ test('a copy does not inherit automatic failover', async () => {
   await world.addVolume(
     'data',
     'a',
-    withFailover(world.volume('data') ?? expect.unreachable(), { maxLossMs: 900_000, afterMs: 60_000 }, 0),
+    withFailover(world.volume('data') ?? expect.unreachable(), { maxLossMs: 900_000 }, 0),
   );
 
   await restore(world, { params: data, body: { as: { ...data, name: 'rescue' } } });
   expect(['data', 'rescue'].map((name) => world.volume(name)?.failover !== undefined)).toEqual([true, false]);
+});
+
+test('a copy and a deleted volume keep the hostname that their data was written with', async () => {
+  const world = await backedUp();
+  const hostnames = [{ service: 'mq', index: 0, name: 'rabbit' }];
+  await world.addVolume('queue', 'b', { ...world.volume('queue'), hostnames });
+  await world.backUpNow();
+
+  await restore(world, { params: queue, body: { as: { ...queue, name: 'rescue' } } });
+  await world.call('removeVolume', { params: queue, query: {} });
+  await restore(world, { params: queue, body: {} });
+  expect(['rescue', 'queue'].map((name) => world.volume(name)?.hostnames)).toEqual([hostnames, hostnames]);
 });
 
 test('only an admin gets a deleted volume back, with its dump command', async () => {
