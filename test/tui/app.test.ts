@@ -62,7 +62,7 @@ describe('pages', () => {
     expect(crumbs(app)).toEqual([
       'instances(search-indexer-with-a-rather-long-name)',
       'cells',
-      'instances(host-13)',
+      'cell(host-13)',
       'lrps',
     ]);
     app.press('2', '2');
@@ -75,7 +75,7 @@ describe('pages', () => {
   test('a page below a list belongs to its tab, and says what it is about', () => {
     const app = open();
     app.press('2', 'enter');
-    expect(screen(app).split('\n')[1]).toMatch(/\[2:cells .\].* instances on host-04/);
+    expect(screen(app).split('\n')[1]).toMatch(/\[2:cells .\].* host host-04/);
   });
 
   test('on a page of logs digits open the tabs too', () => {
