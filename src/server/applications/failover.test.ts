@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { ApplicationWorld } from '../../../test/kit/applications/application-world.ts';
 import { lineOf, specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
+import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
+import { withFailover } from '../../api/failover/setting.ts';
 import { wordsOf } from '../../model/capabilities.ts';
+import { encode } from '../../store/core/codec.ts';
+import { volumeKey } from '../../store/core/keys.ts';
 
 const file = ({ top = 'failover: 15m', db = '', data = '', logs = '' } = {}): string => `
 x-skep: {${top}}
@@ -84,4 +88,17 @@ test('the setting is applied once, and removing the line warns that it stays', a
   expect((await world.plan(spec({ top: '' }))).warnings.join()).toContain(
     'failover stays enabled for volume data',
   );
+});
+
+test('data that is renamed onto an unused volume inherits its setting', async () => {
+  const world = await cluster();
+  const [from, to] = [buildVolume('rescue', 'a'), buildVolume('data', undefined, { isNew: true })];
+  for (const volume of [from, withFailover(to, { maxLossMs: 900_000 }, 0)])
+    await world.server.put(volumeKey(volume), encode('volume', volume));
+
+  await world.call('renameVolume', { params: from, body: { domain: to.domain, name: to.name } });
+  expect(world.state.volumes.all.get(volumeKey(to))?.value).toMatchObject({
+    id: from.id,
+    failover: { maxLossMs: 900_000 },
+  });
 });

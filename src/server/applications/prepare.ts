@@ -136,6 +136,7 @@ async function computeChanges(
   const emptied = await admitVolumesOf(context, target, request, adoptions, signal);
   const routes = compareRoutes(state, application, target).filter((route) => !kept.routes.has(route.name));
   const volumes = compareVolumes(state, application, target, {
+    isRestore: request.restored !== undefined,
     current,
     services,
     refill,

@@ -56,6 +56,8 @@ interface Compared {
   readonly current: Revision | undefined;
   readonly services: readonly ServiceChange[];
   readonly refill: readonly string[];
+  /** A restore must work on a degraded cluster too. Its volumes are then reported as unprotected. */
+  readonly isRestore?: boolean;
   readonly adoptions: readonly Adoption[];
   readonly now: number;
 }
@@ -70,7 +72,7 @@ export function compareVolumes(
   const had = mountedBy(compared.services.map(({ before }) => before));
   const wanted = mountedBy(compared.services.map(({ next }) => next));
   const listed = new Map(withVolumeFailover(state, target).volumes.map((volume) => [volume.name, volume]));
-  checkFailover(state, target, listed);
+  if (compared.isRestore !== true) checkFailover(state, target, listed);
 
   const changes = [...new Set([...listed.keys(), ...wanted])].flatMap((name) => {
     const entry = listed.get(name) ?? { name };

@@ -13,6 +13,7 @@ import { askCell, askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { failOver } from '../volumes/takeover.ts';
+import { withEarlierStandbys } from '../volumes/targets.ts';
 import { type Group, recordedObstacle, standbyObstacle } from './obstacles.ts';
 import { withCurrentPair } from './pairing.ts';
 import { StandbyPreparer } from './standby-preparer.ts';
@@ -62,7 +63,8 @@ export class GroupMonitor {
 
     const hint = `for details: skep host show ${host}`;
     const prepared = this.#preparer.prepare(host, lrpsMounting(state, group));
-    const obstacle = explainer?.obstacleOn(state, group, host) ?? prepared?.failure;
+    const obstacle =
+      explainer?.obstacleOn(state, withEarlierStandbys(state, group, host), host) ?? prepared?.failure;
     if (obstacle === undefined && prepared === undefined)
       return { text: `the standby host ${host} is still checking or pulling images`, hint };
 
@@ -99,7 +101,10 @@ export class GroupMonitor {
       return await this.#saveStatus(group, { obstacle: recorded ?? unpaired });
 
     // A home that is still up keeps getting permits from the servers.
-    const isHomeUp = await this.#probeHome(pair);
+    const isHomeUp = await this.#probeHome(pair).catch(async (error: unknown) => {
+      await this.#saveStatus(group, { attempt, obstacle: unchecked(pair.standby.cellId, error) });
+      throw error;
+    });
     if (isHomeUp) {
       this.#silence = undefined;
       return await this.#saveStatus(group, { obstacle: stillUp(pair.home.cellId) });
@@ -173,8 +178,7 @@ export class GroupMonitor {
       );
       return { answer, obstacle: standbyObstacle(answer, group[0], pair) };
     } catch (error) {
-      const text = `could not check the standby host ${host}: ${messageOf(error)}`;
-      return { obstacle: { text, hint: `for details: skep host show ${host}` } };
+      return { obstacle: unchecked(host, error) };
     }
   }
 
@@ -212,6 +216,11 @@ const unpaired: FailoverObstacle = {
   text: 'no standby host is ready to take over',
   hint: 'for details: skep volumes',
 };
+
+const unchecked = (host: CellId, error: unknown): FailoverObstacle => ({
+  text: `could not check the standby host ${host}: ${messageOf(error)}`,
+  hint: `for details: skep host show ${host}`,
+});
 
 const stillUp = (home: CellId): FailoverObstacle => ({
   text: `${home} still responds on the network, so its containers may still be running`,

@@ -75,11 +75,14 @@ function settingObstacle(state: ClusterState, volume: Volume, lead: Volume): Fai
   if (laterStateProblem(state, volume) !== undefined)
     return { text: `${name} has conflicting copies`, hint: showHint(volume) };
 
-  const [text] = workloadsOn(state, volume).flatMap((work) => whyUnfenceable(state, work) ?? []);
+  const [text] = unfenceableOn(state, volume);
   return text === undefined
     ? undefined
     : { text, hint: `change that service, or disable failover: skep volume failover ${name} off` };
 }
+
+export const unfenceableOn = (state: ClusterState, volume: Volume): string[] =>
+  workloadsOn(state, volume).flatMap((work) => whyUnfenceable(state, work) ?? []);
 
 /** Uses the definitions that are running, which an update may not have replaced yet. */
 const workloadsOn = (state: ClusterState, volume: Volume): Workload[] =>

@@ -4,12 +4,17 @@ import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { disarmed, type FailoverPair } from '../../model/volume-failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { unfenceableOn } from './obstacles.ts';
 
 type Peer = FailoverPair['home'];
 
 /** Returns the same object while its pair is valid, or while no other pair is possible. */
 export function withCurrentPair(state: ClusterState, volume: Volume, drawId: () => string): Volume {
   const { failover, id: volumeId, epoch, data } = volume;
+  // A task's record ends with its host's lease, but its container may keep running.
+  if (failover && unfenceableOn(state, volume).length > 0)
+    return failover.pair ? { ...volume, failover: disarmed(failover) } : volume;
+
   const home = peerOf(state, volume.home);
   const standby = peerOf(state, standbyCopyOf(volume)?.cellId);
   if (!failover || !home || !standby || home.cellId === standby.cellId) return volume;

@@ -4,6 +4,7 @@ import { pairVerdict } from '../../api/failover/rules.ts';
 import { defaults } from '../../model/defaults.ts';
 import { isAsRestored, type Volume } from '../../model/volume.ts';
 import type { FailoverPair } from '../../model/volume-failover.ts';
+import { failoverTarget } from '../../store/core/failover.ts';
 import { leaderKey, parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesOn } from '../../store/core/volumes.ts';
@@ -37,5 +38,8 @@ function isInDoubt(state: ClusterState, pair: FailoverPair, volume: Volume | und
 
   const { cellId } = pair.standby;
   const consents = state.cells.get(cellId)?.value.failover?.consents;
-  return consents?.includes(pair.id) ?? state.roster?.value.cells[cellId] !== undefined;
+  if (consents === undefined) return state.roster?.value.cells[cellId] !== undefined;
+
+  // A host that took over rejects syncs of the old epoch, so a ready copy shows that its consent was never used.
+  return consents.includes(pair.id) && failoverTarget(state, volume) !== cellId;
 }

@@ -5,10 +5,11 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { boundDirectory } from '../../model/host-mounts.ts';
 import type { Mount } from '../../model/mount.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
-import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { type Mounting, type VolumeId, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { type Workload, whyUnfenceable } from '../failover/obstacles.ts';
 import type { Unique } from '../write.ts';
 
 /** The name of a cell, with a dot before it, must still fit behind the name. */
@@ -123,7 +124,17 @@ function refuseOtherWriter(state: ClusterState, volume: Volume): void {
   }
 }
 
-export function admitTaskMounts<T extends Mounting>(state: ClusterState, task: T): T {
+export function admitTaskMounts<T extends Omit<Workload, 'guid'>>(state: ClusterState, task: T): T {
+  const guarded = volumesOf(task).find((use) => volumeOf(state, use)?.failover);
+  const reason = guarded && whyUnfenceable(state, { ...task, guid: 'the task' });
+  if (guarded && reason) {
+    const name = volumeText(guarded);
+    throw refusal(
+      `volume ${name} uses automatic failover, but ${reason}`,
+      `change the task, or disable failover: skep volume failover ${name} off`,
+    );
+  }
+
   const own = volumeMounts(task).find(({ each }) => each === true);
   if (own === undefined) return admitMounts(state, task);
   throw refusal('tasks cannot use per-instance volumes', `specify one instance's volume: ${own.volume}.0`);

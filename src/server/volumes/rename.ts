@@ -3,6 +3,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
+import { disarmed } from '../../model/volume-failover.ts';
 import { jobLabels } from '../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -99,6 +100,8 @@ export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined)
       .filter((text) => text !== volumeText(to))
       .slice(-earlierNamesMax),
     standby: volume.standby ?? taken?.standby,
+    ...(taken?.failover &&
+      !volume.failover && { failover: disarmed(taken.failover), standby: volume.standby || taken.standby }),
     restoredEpoch: undefined,
     backup: backup && { ...backup, runIn },
     suspendedBackup: suspendedBackup && { ...suspendedBackup, runIn },

@@ -26,7 +26,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import type { JobKind } from './jobs.ts';
 import { pauseFacts } from './pause-facts.ts';
 import type { RunningJob } from './running-job.ts';
-import { hasSet, togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
+import { hasSet, togetherWith, whyNoTarget, whyOtherOwners, withEarlierStandbys } from './targets.ts';
 import { CellFault, type LatePause, withTransfer } from './transfer.ts';
 
 /** A cell that restarts gets its copy refreshed when it is back. That is cheaper than a new copy elsewhere. */
@@ -184,7 +184,8 @@ function chooseCell(
   const mustMove = volume.failover !== undefined && obstacle !== undefined;
   const settled = [requested, !mustMove && standbyCopyOf(volume)?.cellId];
   const isOfUse = (cellId: CellId) =>
-    settled.includes(cellId) || explainer?.obstacleOn(state, volumes, cellId) === undefined;
+    settled.includes(cellId) ||
+    explainer?.obstacleOn(state, withEarlierStandbys(state, volumes, cellId), cellId) === undefined;
   const chosen = ranked.slice(0, askedCellsMax).find(isOfUse) ?? ranked[0];
   if (chosen !== undefined) return chosen;
   throw new SkepError('InsufficientResources', 'no other host can store the standby copy', {

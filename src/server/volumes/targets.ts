@@ -1,10 +1,12 @@
 /** What must be true of a cell that is to hold a volume. */
+
+import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { linkedVolumes, usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { linkedVolumes, usersOf, volumeOf, volumesOn } from '../../store/core/volumes.ts';
 
 /** The volume first, and then those at its home that something mounts together with it. */
 export function togetherWith(state: ClusterState, volume: Volume): [Volume, ...Volume[]] {
@@ -61,4 +63,12 @@ export function refuseFixed(state: ClusterState, volume: Volume): void {
       hint: `to back up its data elsewhere: skep volume backup ${text}`,
     },
   );
+}
+
+/** Adds the volumes that would fail over to the host at the same time. Those with lower IDs get its capacity first. */
+export function withEarlierStandbys(state: ClusterState, group: readonly Volume[], cellId: CellId): Volume[] {
+  const isEarlier = ({ id, home }: Volume) => group.every((own) => id < own.id && home === own.home);
+  const isReserved = (volume: Volume) =>
+    volume.failover && volume.standby && !volume.standby.obstacle && standbyCopyOf(volume)?.cellId === cellId;
+  return [...group, ...volumesOn(state, cellId).filter((volume) => isEarlier(volume) && isReserved(volume))];
 }

@@ -222,6 +222,10 @@ test('a job that mounts the volume is fenced too', async () => {
   await shop.ask('desireTaskLike', { params: { guid: 'shop_db' }, body: { guid: 'job', change } });
   await stage.advance(5_000);
 
+  const mounts = [{ kind: 'volume', volume: shop.file.places.db, path: '/data' }];
+  const onHost = { guid: 'other', domain: 'shop', image: 'web', networkMode: 'host', mounts };
+  await expect(shop.ask('desireTask', { body: onHost })).rejects.toThrow('cannot fence it');
+
   shop.isolate(home);
   await stage.advance(40_000);
   const job = home.engine.running().find(({ spec }) => spec.identity.guid === 'job');
@@ -242,6 +246,26 @@ test('the host of a manual standby copy also pulls the images in advance', async
   await shop.ask('setStandby', { params: { domain: 'shop', name: shop.file.places.db } });
   await shop.stage.advance(20_000);
   expect(pullers()).toHaveLength(2);
+});
+
+test('two services that fit on their standby host only one at a time are not both protected', async () => {
+  const { shop, stage } = await protectedShop();
+  const run = (guid: string, host: string, mounts: object[] = []) =>
+    shop.ask('desireLrp', {
+      body: { guid, image: 'web', instances: 1, memoryMb: 1_500, mounts, placement: { constraints: [host] } },
+    });
+  await run('filler', 'node.id == c2');
+
+  for (const name of ['one', 'two']) {
+    const params = volumeIdOf(name);
+    await shop.ask('createVolume', { params, body: { home: 'c1' } });
+    await run(name, 'node.id != c3', [{ kind: 'volume', volume: name, path: '/data' }]);
+    await shop.ask('setStandby', { params, body: { cell: 'c2' } });
+    await shop.ask('setFailover', { params, body: { maxLossMs: 180_000 } });
+  }
+  await stage.advance(60_000);
+
+  expect(['one', 'two'].filter((name) => shop.volume(name)?.failover?.isReady)).toHaveLength(1);
 });
 
 test('protection returns after a move, a rehearsal and a restore of the store', async () => {
