@@ -29,7 +29,7 @@ export function readPassphraseFile(cli: Cli, field: string, path: string): strin
   const passphrase = oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
   if (passphrase !== passphrase.trim())
     cli.warn(
-      `Warning: the passphrase in ${path} starts or ends with a space, which is part of the passphrase.`,
+      `Warning: the passphrase in ${path} starts or ends with a space. The space counts as part of the passphrase.`,
     );
   return passphrase;
 }

@@ -38,7 +38,7 @@ export const composeCapabilities = {
       schedule: ['job.change.anonymousVolumes', 'job.task.anonymousVolumes'],
     },
   },
-  bootOrder: { servers: 'boot-order', what: 'depends_on after a reboot', format: 1 },
+  bootOrder: { servers: 'boot-order', what: 'applying depends_on after a reboot', format: 1 },
   // Without the fields, an update proceeds as it does in an older release.
   portAliases: {
     servers: 'port-aliases',

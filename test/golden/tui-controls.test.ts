@@ -136,7 +136,7 @@ test('B on a service plans a rollback to the last version that worked', () => {
     if (last && 'effect' in last && last.effect.do === 'call')
       app.send({ kind: 'answer', page: last.page, id: last.effect.id, value });
   }
-  expect(screen()).toContain('Roll back to definition 3 of shop_worker');
+  expect(screen()).toContain('Roll back to version 3 of shop_worker');
   expect(app.effects.at(-1)).toMatchObject({ effect: { route: 'plan', input: { body: { to: 3 } } } });
 });
 

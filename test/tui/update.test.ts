@@ -56,7 +56,7 @@ test('i changes the image, shows the plan first, and then how the update ends', 
   terminal.type(`${backspace}2${enter}`);
   await terminal.untilScreen(/image web:1 → web:2[\s\S]*\[ Update \]/);
   terminal.type(enter);
-  await terminal.untilScreen(/definition 1 to 2 +0 of 2 updated/);
+  await terminal.untilScreen(/version 1 to 2 +0 of 2 updated/);
   const rollout = server.replica.state.rollouts.get(web)?.value;
   if (rollout === undefined) throw new Error('no update has begun');
   await replace(0, rollout);

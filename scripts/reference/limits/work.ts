@@ -70,7 +70,7 @@ export const workTopics: readonly Topic[] = [
         'Time a rollback is shown in `skep status`',
         `${time(defaults.rolloutKeptMs)}, or until the next update`,
       ],
-      ['Definitions retained per service', count(definitionsKept)],
+      ['Versions retained per service', count(definitionsKept)],
       ['Timeout for resolving a tag', time(pinMs)],
       ['Timeout for checking whether a host has an image', time(firstAnswerMs)],
       ['Retry interval for preparing the destination of a drain', time(prepareAgainMs)],

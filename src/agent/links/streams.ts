@@ -375,7 +375,8 @@ async function inspectHost(
   { inspector, secrets }: StreamsOptions,
   request: Extract<StreamRequest, { kind: 'disks' | 'processes' }>,
 ) {
-  if (inspector === undefined) throw new SkepError('Unavailable', 'this host cannot measure its usage');
+  if (inspector === undefined)
+    throw new SkepError('Unavailable', 'this host cannot report disk usage or processes');
   if (request.kind === 'disks') return await inspector.disks(request.waitMs);
 
   const mask = (owner: string, text: string): string => secrets.errorHider(owner)(text);

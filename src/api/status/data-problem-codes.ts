@@ -17,7 +17,8 @@ export const volumeKinds = {
   },
   'volume.fenced': {
     ...volumeError,
-    means: 'its host is blocking traffic to its services until a failover is ruled out',
+    means:
+      'its host is blocking traffic to its services until it can confirm that the volume has not failed over',
   },
   'volume.newer': {
     ...volumeError,

@@ -6,7 +6,7 @@
 import { atText } from '../moments.ts';
 import type { RolloutView } from './rollout-routes.ts';
 
-/** `the update to definition 3`, `the restart`. */
+/** `the update to version 3`, `the restart`. */
 export const rolloutName = ({ kind, to }: Pick<RolloutView, 'kind' | 'to'>): string =>
   to === undefined ? `the ${kind}` : `the ${kind} to version ${to}`;
 

@@ -114,7 +114,7 @@ function otherImages(then: readonly Writer[], now: readonly Writer[]) {
 }
 
 const imagesText = ({ guid, old, image }: ReturnType<typeof otherImages>[number]): string =>
-  `The data in this backup was written by ${old.image} (definition ${old.definition} of ${old.guid}), but ${guid} is running ${image}.`;
+  `The data in this backup was written by ${old.image} (version ${old.definition} of ${old.guid}), but ${guid} is running ${image}.`;
 
 /** What a restore of this backup will not bring back. */
 export const backupCaveats = ({ id, volume, exclude, isPartial }: Backup): string[] => [

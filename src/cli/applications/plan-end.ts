@@ -28,7 +28,7 @@ export function defaultLines(project: Project, spec: ApplicationSpec): string[] 
     services.some(({ lrp }) => lrp.noRestart) &&
       'Unlike Compose, Skep restarts a service with restart: "no" if its host fails or reboots. To run it at most once: deploy: {mode: replicated-job}',
     ofSwarm.length > 0 &&
-      `Unlike Compose, Skep restarts a service with "deploy" even after exit status 0 (${someOf(swarmNames, 5)}). To disable this: restart: on-failure`,
+      `Unlike Compose, Skep restarts a service with "deploy" even after exit status 0 (${someOf(swarmNames, 5)}). To prevent this, set "restart: on-failure"`,
     services.some(({ lrp }) => !lrp.noRestart) &&
       'Unlike Compose, Skep creates a new container on every restart. To keep files, store them in a volume',
     services.length > 1 &&

@@ -33,7 +33,7 @@ const loadDeadlineMs = 6 * 3_600_000;
 
 const manual = `
 The application keeps running while its volumes are downloaded. Replaced data is kept as old
-copies, and the previous definition stays in the history. Git deployments and automatic
+copies, and the previous revision stays in the history. Git deployments and automatic
 image updates are paused, and one-shot services that had completed do not run again.
 
 With --as, Skep leaves the application unchanged and starts a copy without routes, schedules
@@ -48,10 +48,13 @@ export function appRestoreCommand(host: Host): Command {
   const command: Command = new Command('restore')
     .summary('restore an application from a cluster backup')
     .description(
-      "Restores an application's definition, secrets, images and volumes, even if it was deleted. Requires the admin and console roles.",
+      "Restores an application's configuration, secrets, images and volumes, even if it was deleted. Requires the admin and console roles.",
     )
     .argument('<application>', 'application name')
-    .argument('[backup]', "backup ID from 'skep backup show' (default: the latest that has the application)")
+    .argument(
+      '[backup]',
+      "backup ID from 'skep backup show' (default: the latest that includes the application)",
+    )
     .option('--at <time>', 'use the latest backups at or before this time, such as 14:04')
     .option('--as <name>', 'start an isolated copy under this name')
     .option('--host <name>', 'host to store the volumes on (default: their current hosts)')

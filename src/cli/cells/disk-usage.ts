@@ -42,5 +42,5 @@ export const diskLines = ({ fileSystems, isScanning, warnings }: HostDisks): str
       .map(({ kind, name, bytes }) => `  ${formatBytes(bytes).padStart(7)}  ${kind.padEnd(12)}  ${name}`),
   ]),
   ...warnings.map((text) => `  ${text}`),
-  ...(isScanning ? ['  The scan is still running. Run this command again for its result.'] : []),
+  ...(isScanning ? ['  The scan is still running. Run this command again to see the results.'] : []),
 ];

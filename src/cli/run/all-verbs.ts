@@ -33,7 +33,7 @@ export const verbs: readonly Verb[] = [
   },
   {
     name: 'unfence',
-    summary: 'unblock the services that failover has fenced on this host',
+    summary: 'restore network access for fenced services on this host',
     group: care,
     load: async () => (await import('./unfence-command.ts')).unfenceCommand,
   },

@@ -166,7 +166,7 @@ async function warnOfDifferences(cli: Cli, lrp: DesiredLrp, name: string): Promi
     const fields = await undeployedChanges({ ...cli, note: () => undefined }, project, name);
     if (fields.length > 0)
       cli.warn(
-        `Warning: the task uses the deployed version of ${name}, which differs from this project (${someOf(fields, 4)}). To use the project's version, add --build`,
+        `Warning: the task uses the deployed version of ${name}, which differs from this project (${someOf(fields, 4)}). To use your local files, add --build`,
       );
   } catch (error) {
     cli.signal.throwIfAborted();

@@ -42,7 +42,7 @@ export function historyCommand(host: Host): Command {
           columns: columnsOf(lrp, cli.io.clock.now()),
           rows: definitions,
           nameOf: ({ number }) => String(number),
-          none: `${lrp.desired.guid} has no definitions`,
+          none: `${lrp.desired.guid} has no versions`,
         });
         return undefined;
       }),

@@ -77,7 +77,7 @@ minute after the last replacement. When run in a terminal, the command returns w
 waiting for this.
 
 The update continues if you press Ctrl-C. You can use --watch, 'skep pause', 'skep resume'
-and 'skep cancel' from any terminal. 'skep history NAME' lists earlier definitions, and
+and 'skep cancel' from any terminal. 'skep history NAME' lists earlier versions, and
 'skep rollback NAME' restores one.
 
 The exit status is 0 if the service or its --canary instances were updated, 1 if the update

@@ -89,7 +89,7 @@ export function volumeBackupCommand(host: Host): Command {
     )
     .option(
       '--exclude <path>',
-      "path in the volume to leave out of backups, such as /cache (repeatable; '' to unset)",
+      "path in the volume to exclude from backups, such as /cache (repeatable; '' to unset)",
       (path, paths: string[] | undefined) => [...(paths ?? []), path],
     )
     .option('--verify', 'back up, then verify the entire repository')

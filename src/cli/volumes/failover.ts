@@ -28,7 +28,7 @@ export function volumeFailoverCommand(host: Host): Command {
     .summary('enable or disable automatic failover')
     .description("Enables or disables automatic failover to a volume's standby copy.")
     .argument(...volumeArgument)
-    .argument('<max-loss>', 'longest period of writes you can afford to lose, such as 15m, or "off"')
+    .argument('<max-loss>', 'maximum acceptable data loss, as a duration such as 15m, or "off"')
     .details(manual)
     .plannable()
     .action((volume: string, maxLoss: string) =>

@@ -38,7 +38,7 @@ export function volumeFilesCommand(host: Host): Command {
     .argument(...pointArgument)
     .argument('[path]', 'directory in the volume', '/')
     .option(...atOption)
-    .option('--changed', 'recursively list the changes that only an old copy has')
+    .option('--changed', 'recursively list changes that exist only in an old copy')
     .details(manual)
     .action((text: string, path: string, flags: Flags) =>
       runCli(host, command, (cli) => list(cli, text, path, flags)),

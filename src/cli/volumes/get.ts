@@ -74,9 +74,13 @@ async function get(cli: Cli, text: string, paths: Paths, { at }: Flags): Promise
   const { path, destination } = paths;
   const { params, choice } = parsePoint(cli, text, at);
   if (destination === '-' && (io.stdout.isTTY === true || isData(cli)))
-    throw new SkepError('InvalidRequest', 'cannot write a file to a terminal, or combine it with --output', {
-      hint: 'specify a destination, or use a pipe',
-    });
+    throw new SkepError(
+      'InvalidRequest',
+      'cannot use "-" as the destination with --output, or when standard output is a terminal',
+      {
+        hint: 'specify a destination, or use a pipe',
+      },
+    );
 
   const socket = await client.openDownload({ ...params, ...choice, path }, { signal });
   const close = (): void => socket.close(1000, 'the stream has ended');

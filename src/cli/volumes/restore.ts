@@ -59,7 +59,7 @@ export function volumeRestoreCommand(host: Host): Command {
     )
     .option(...atOption)
     .option('--as <volume>', 'restore into a new volume, and leave the original unchanged')
-    .option('--group', 'also restore the volumes that are mounted together with it, with one stop')
+    .option('--group', 'also restore the volumes mounted alongside it, stopping their services only once')
     .option(...allowMissingOption)
     .option('-d, --detach', 'do not wait for the restore to finish')
     .details(manual)
@@ -127,7 +127,7 @@ async function restore(
       `Backups are not configured for this volume. To keep using this repository: skep volume backup ${name} --to TARGET --password-stdin`,
     );
   if (flags.detach) {
-    cli.note(`Restore started. To watch it: skep volume show ${name}`);
+    cli.note(`Restore started. To check its progress: skep volume show ${name}`);
     return undefined;
   }
 

@@ -149,7 +149,7 @@ function addHost(
   if (held !== undefined) {
     if (isGlobal(owner.service))
       return spot.refuse(
-        `A global service uses ${source} on every host, so one volume cannot replace it. Use a named volume.`,
+        `A global service uses ${source} on every host, so a single volume cannot replace that path. Use a named volume.`,
       );
     const noCopy = mount.type === 'bind' || mount.volume?.nocopy || undefined;
     mounted.mounts.push({ kind: 'volume', ...held, path, readOnly: mount.read_only || undefined, noCopy });

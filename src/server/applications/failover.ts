@@ -34,7 +34,7 @@ export function whyIneligible(
   entry: ApplicationVolume,
 ): string | undefined {
   if (entry.driver ?? volumeOf(state, { domain: target.name, name: entry.name })?.driver)
-    return 'it uses a driver';
+    return 'it uses a volume driver';
   if (entry.standby === false) return 'its standby copy is disabled';
 
   const global = servicesMounting(target, entry.name).find(({ everyCell }) => everyCell);

@@ -56,7 +56,7 @@ export async function adoptVolumeSettings(
 
   const line = {
     type: 'volume.changed',
-    message: 'backup settings remain as they were before the cluster state was restored',
+    message: 'reapplied the backup settings that were in use before the cluster state was restored',
   } as const;
   for (const volume of realVolumes(context.replica.state))
     if (change(volume) !== volume) await changeVolumes(context, call, [volume], { change, line });

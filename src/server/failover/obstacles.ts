@@ -100,7 +100,10 @@ function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): Failov
   if (copy?.epoch !== volume.epoch) return { text: 'the standby copy has not finished syncing', hint };
   if (!hasSet(state, copy)) return { text: `the standby copy on ${copy.cellId} is unavailable`, hint };
   if (copy.at !== leadCopy?.at || copy.cellId !== leadCopy.cellId)
-    return { text: 'the volumes that are mounted together have not been synced together yet', hint };
+    return {
+      text: 'the volumes that are mounted together do not have standby copies from the same sync yet',
+      hint,
+    };
 
   const unable = [volume.home, copy.cellId].find((host) => {
     const presence = host && state.cells.get(host)?.value;
@@ -117,7 +120,7 @@ function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): Failov
 function clusterObstacle(state: ClusterState, home: CellId): FailoverObstacle | undefined {
   if (stormsOf(state.roster?.value).some(({ lost }) => lost.includes(home)))
     return {
-      text: 'replacements are paused because many hosts failed at once',
+      text: 'rescheduling is paused because many hosts failed at once',
       hint: 'if those hosts are really down: skep brain confirm-loss',
     };
   if (!state.cells.has(home)) return undefined;
@@ -172,7 +175,7 @@ export function standbyObstacle(
     case 'too-old':
       return {
         text: `the standby copy is too old to keep data loss within ${limit}`,
-        hint: `raise the limit, or see why syncs are slow or failing: skep volume show ${volumeText(volume)}`,
+        hint: `raise the data loss limit, or see why syncs are slow or failing: skep volume show ${volumeText(volume)}`,
       };
   }
 }

@@ -42,7 +42,7 @@ export function costText(
   const everyMs = Math.min(syncIntervalMs(maxLossMs), (standby || standbySettingSchema.parse({})).everyMs);
   const bytes = volumes.reduce((sum, volume) => sum + (volume.bytes ?? 0), 0);
   const space = bytes === 0 ? '' : `, currently ${sizeText(2 * bytes)}`;
-  return `Syncs about every ${spanOf(everyMs)}. The standby host needs disk space for two copies${space}.`;
+  return `The standby copy syncs about every ${spanOf(everyMs)}. The standby host needs disk space for two copies${space}.`;
 }
 
 export const fencingWarning = `if a host can reach neither a quorum of servers nor its standby host for ${spanOf(permitMs)}, it blocks all traffic for services with failover until it reconnects. To override this, run 'skep unfence' on that host`;

@@ -58,7 +58,7 @@ export const lostWriteProblems = (state: ClusterState, volume: Volume): Problems
     const name = setName(volume, set);
     const review: Way = state.cells.has(set.cellId)
       ? { text: 'list the affected files', command: ['volume', 'files', name, '--changed'], onlyReads: true }
-      : { text: `bring ${set.cellId} back to recover them` };
+      : { text: `bring ${set.cellId} back online to recover the lost writes` };
     const discard: Way = {
       text: 'delete the old copy',
       command: ['volume', 'rm', name],

@@ -187,7 +187,7 @@ async function refuseNeeded(
   if (needed.length > 0)
     throw refusal(
       `it is required by ${who || 'a schedule'}`,
-      "Skep keeps images that are in use or belong to a service's two latest definitions",
+      "Skep keeps images that are in use or belong to a service's two latest versions",
     );
   const used = rows.find(({ isUsed }) => isUsed);
   if (used !== undefined)
@@ -200,8 +200,8 @@ async function refuseNeeded(
   const isPinned = older.every((name) => name.includes('@'));
   if (!isPinned || (await readPushed(bbs, older, signal)).some(Boolean))
     throw refusal(
-      `${who ? `an earlier definition of ${who}` : 'an application revision'} uses it, and it may not be available from a registry`,
-      'a rollback would need this image. To list earlier definitions: skep history NAME',
+      `${who ? `an earlier version of ${who}` : 'an application revision'} uses it, and it may not be available from a registry`,
+      'a rollback would need this image. To list earlier versions: skep history NAME',
     );
 }
 

@@ -127,7 +127,7 @@ function sharedVolumeNotes({ applications }: ClusterState, lrp: DesiredLrp, task
     .map(({ path }) => path);
   if (paths.length === 0) return [];
   return [
-    `unlike in Compose, the task shares the anonymous volume at ${paths.join(', ')} with ${lrp.guid}. To give the task its own, add --build`,
+    `unlike in Compose, the task shares the anonymous volume at ${paths.join(', ')} with ${lrp.guid}. To give the task its own volume, add --build`,
   ];
 }
 

@@ -21,7 +21,7 @@ const policy = { steadyMs: 0, watchMs: 0, stopFirst: false };
 const back = { at: 0, problem: { code: 'crashed', text: '' } };
 
 describe('which starts get a snapshot', () => {
-  /** `2`: an instance of definition 2. `2 u1`: during update u1 to 2. `task`: its command. `back`: its way back. `waived`: 2 is. */
+  /** `2`: an instance of version 2. `2 u1`: during update u1 to 2. `task`: its command. `back`: its way back. `waived`: 2 is. */
   function writing(text: string): Writing {
     const [definition, id, how] = text.replace(' waived', '').split(' ');
     const change = { ...policy, from: 1, to: 2, ...(how === 'back' && { back }) };
@@ -89,18 +89,18 @@ test('an undo returns to before the last update, and names the other users', () 
     volumes: [{ snapshot: { id: 's23', at: 30 }, others: ['report'] }],
   });
   expect(plan(1)).toMatchObject({ to: 1, volumes: [{ snapshot: { id: 's12' } }] });
-  expect(() => plan(7)).toThrow('no snapshot of the data from definition 7');
+  expect(() => plan(7)).toThrow('no snapshot of the data from version 7');
 });
 
 test('an undo never takes an older snapshot for that of the last update', () => {
-  const hint = expect.stringContaining('from before definition 2: skep rollback db 1 --data');
+  const hint = expect.stringContaining('from before version 2: skep rollback db 1 --data');
   expect(fixture(3, [written('data', 3, [snapshot(1, 2)])]).plan).toThrow(
-    expect.objectContaining({ message: expect.stringContaining('to definition 3 has no snapshot'), hint }),
+    expect.objectContaining({ message: expect.stringContaining('to version 3 has no snapshot'), hint }),
   );
   // The waived update to 3 has failed, so 2 runs again.
   const { state, desired } = fixture(2, [written('data', 2, [snapshot(1, 2)])]);
   const waived = { ...desired, noSnapshotFor: 3 };
-  expect(() => undoPlan(state, waived)).toThrow('to definition 3 used --no-snapshot');
+  expect(() => undoPlan(state, waived)).toThrow('to version 3 used --no-snapshot');
   expect(undoPlan(state, waived, 1).warnings).toEqual([expect.stringContaining('This snapshot is older')]);
 });
 

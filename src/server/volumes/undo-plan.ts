@@ -71,10 +71,7 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
   const { before } = chooseSnapshot(state, desired, volumes, wanted);
   const old = lrpAt(state, desired, before.from);
   if (old === undefined)
-    throw new SkepError(
-      'ResourceNotFound',
-      `definition ${before.from} of ${guid} is no longer in the history`,
-    );
+    throw new SkepError('ResourceNotFound', `version ${before.from} of ${guid} is no longer in the history`);
   refuseBeforeTask(state, desired);
 
   const warnings = skippedSnapshotWarnings(desired, before);
@@ -84,7 +81,7 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
     else if (volume.driver !== undefined && writesTo(desired, volume))
       warnings.push(`volume ${volumeText(volume)} uses a driver, so its data will not be rolled back`);
     else if (writesTo(old, volume) && isTouched(volume, desired, before))
-      throw noSnapshot(state, desired, [volume], ` from definition ${before.from}`);
+      throw noSnapshot(state, desired, [volume], ` from version ${before.from}`);
 
     return {
       domain: volume.domain,
@@ -103,7 +100,7 @@ function requireVolumes(state: ClusterState, desired: DesiredLrp): Volume[] {
   const { guid } = desired;
   const volumes = volumesUsedBy(state, desired);
   if (volumeMounts(desired).length === 0 || volumes.length === 0) {
-    const hint = `to roll back only the definition: skep rollback ${guid}`;
+    const hint = `to roll back without the data: skep rollback ${guid}`;
     throw new SkepError('InvalidRequest', `${guid} has no volumes, so there is no data to roll back`, {
       hint,
     });
@@ -133,7 +130,7 @@ const otherUsers = (state: ClusterState, volume: Volume, { guid }: DesiredLrp): 
 function skippedSnapshotWarnings({ noSnapshotFor }: DesiredLrp, before: Snapshot['before']): string[] {
   if (noSnapshotFor === undefined) return [];
   return [
-    `no snapshot was taken for the update to definition ${noSnapshotFor}. This snapshot is older, from before definition ${before.to}`,
+    `no snapshot was taken for the update to version ${noSnapshotFor}. This snapshot is older, from before version ${before.to}`,
   ];
 }
 
@@ -172,9 +169,9 @@ function chooseSnapshot(
 
   const numbers = [...new Set(all.map(({ before }) => before.from))];
   if (numbers.length === 0) throw noSnapshot(state, desired, volumes, '');
-  const which = wanted === undefined ? 'an earlier definition' : `definition ${wanted}`;
+  const which = wanted === undefined ? 'an earlier version' : `version ${wanted}`;
   throw new SkepError('ResourceNotFound', `${desired.guid} has no snapshot of the data from ${which}`, {
-    hint: `snapshots are available for definition ${numbers.join(' and ')}: skep rollback ${desired.guid} ${numbers.at(-1)} --data`,
+    hint: `snapshots are available for version ${numbers.join(' and ')}: skep rollback ${desired.guid} ${numbers.at(-1)} --data`,
   });
 }
 
@@ -194,16 +191,16 @@ function refuseOlderSnapshot(
   const older =
     from === undefined
       ? ''
-      : `. Or roll back further, to the data from before definition ${to}: skep rollback ${guid} ${from} --data`;
+      : `. Or roll back further, to the data from before version ${to}: skep rollback ${guid} ${from} --data`;
   throw new SkepError(
     'ResourceNotFound',
-    `the update of ${guid} to definition ${noSnapshotFor ?? generation} ${why}, so its data cannot be rolled back`,
+    `the update of ${guid} to version ${noSnapshotFor ?? generation} ${why}, so its data cannot be rolled back`,
     { hint: `${withoutSnapshotHint(guid)}${older}` },
   );
 }
 
 const withoutSnapshotHint = (guid: string): string =>
-  `roll back only the definition: skep rollback ${guid}. Or restore a backup: skep volume restore --help`;
+  `roll back without the data: skep rollback ${guid}. Or restore a backup: skep volume restore --help`;
 
 function noSnapshot(
   state: ClusterState,
@@ -295,7 +292,7 @@ function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
 /** What an update that has returned may have done to one volume. Undefined: its definition never wrote to it. */
 export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid, at, change }: Rollout) {
   if (change?.back === undefined || !volume.writers?.some(({ update }) => update === id)) return undefined;
-  const text = `definition ${change.to} of ${guid} may have changed the data, which was not rolled back`;
+  const text = `version ${change.to} of ${guid} may have changed the data, which was not rolled back`;
   if (volume.sets.some(({ before }) => before?.update === id))
     return { text, ...toSnapshot('to roll back the data too', guid) };
   const why = whyNoSnapshots(state, volume) ?? 'there is no snapshot';

@@ -346,7 +346,7 @@ const table = {
     pages: ofRows,
     changes: true,
   },
-  cleanUp: change(['X'], 'clean up', 'Free up disk space on the host page; shows the plan first'),
+  cleanUp: change(['X'], 'clean up', 'On the host page, free up disk space; shows the plan first'),
   drainProgress: {
     hint: 'drain progress',
     help: 'Show drain progress',

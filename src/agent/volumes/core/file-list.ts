@@ -32,6 +32,6 @@ export function requireDownloadable(path: string, { type }: VolumeFile): void {
   if (type === 'file' || type === 'directory') return;
   throw new SkepError('InvalidRequest', `${path} is not a regular file or directory`, {
     field: 'path',
-    hint: 'symbolic links are not followed. To copy a link, get its parent directory',
+    hint: 'symbolic links are not followed. To copy a link, download its parent directory',
   });
 }

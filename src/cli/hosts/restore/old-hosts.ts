@@ -43,7 +43,7 @@ export async function refuseRunningHosts(
     'ResourceConflict',
     `the old cluster may still be running behind a firewall: SSH or HTTPS is responding at ${running.join(', ')}, so nothing was restored`,
     {
-      hint: 'to test a restore beside a live cluster, add --drill. Otherwise, power off the old hosts. If they were reinstalled or their addresses were reassigned, add --old-hosts-gone',
+      hint: 'to test a restore while the cluster is running, add --drill. Otherwise, power off the old hosts. If they were reinstalled or their addresses were reassigned, add --old-hosts-gone',
     },
   );
 }

@@ -101,12 +101,12 @@ function inPlaceWarnings(
     ({ id, isNew }) => !isNew && !items.some(({ into }) => into.id === id),
   );
   const lists: [string, readonly string[]][] = [
-    ['these services are stopped before the data is replaced', stops],
+    ['these services will be stopped before the data is replaced', stops],
     [
       'these secrets and files revert to their values in the backup',
       secrets.filter(({ change }) => change?.isFirst === false).map(({ name }) => name),
     ],
-    ['these are shared or external, and keep their current values', shared],
+    ['these secrets and files are shared or external, and keep their current values', shared],
     ['these volumes are not in the backup, and keep their current data', untouched.map(({ name }) => name)],
     ['these one-shot services had completed, and will not run again', completed.map(({ guid }) => guid)],
     ["automatic image updates are paused until the next 'skep up' for", paused],

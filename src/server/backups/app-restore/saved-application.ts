@@ -79,7 +79,7 @@ export async function findSavedApplication(
     if (!revision.ok)
       throw new SkepError(
         'InvalidRequest',
-        `cannot read the definition of ${name} in backup ${id}: ${revision.reason}`,
+        `cannot read the configuration of ${name} in backup ${id}: ${revision.reason}`,
       );
     const manifest = { ...(await readManifest(context, target, id, signal)), id };
     return { target, snapshots, manifest, records, application, revision: revision.value };

@@ -41,7 +41,7 @@ export async function groupPoints(
   if (complete !== undefined) return complete;
   throw new SkepError(
     'ResourceNotFound',
-    `not all of ${volumes.map(volumeText).join(', ')} have data from the same moment as ${pointName(point)}`,
+    `at least one of ${volumes.map(volumeText).join(', ')} has no data from the same moment as ${pointName(point)}`,
     {
       hint: 'choose another backup, or remove --group to restore one volume',
     },

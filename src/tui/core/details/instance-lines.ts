@@ -26,7 +26,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
     fact('step', record.step),
     // Otherwise all instances of the LRP have the same one.
     fact(
-      'definition',
+      'version',
       updateOf(context.status, record.guid) === undefined ? '' : String(record.definition ?? 1),
     ),
     fact('check output', record.checkOutput, 'warn'),

@@ -84,7 +84,7 @@ describe('u', () => {
   test('takes over an update that goes on, and says so', () => {
     const driver = askImage({});
     driver.press('enter');
-    expect(driver.screen()).toContain('supersedes the update to definition 4 started by maria');
+    expect(driver.screen()).toContain('supersedes the update to version 4 started by maria');
     driver.send(planned);
     expect(driver.press('enter')).toMatchObject([{ input: { body: { takeOver: true } } }]);
   });
@@ -94,10 +94,10 @@ describe('u', () => {
     driver.press('enter');
     driver.send(planned);
     driver.press('enter');
-    const message = 'shop-api is now at definition 5, not 3: nothing was changed';
+    const message = 'shop-api is now at version 5, not 3: nothing was changed';
     const error = { code: 'ResourceConflict', message, field: 'ifDefinition' } as const;
     expect(driver.send({ kind: 'failed', id: 'do0', error })).toMatchObject([{ route: 'plan' }]);
-    expect(driver.screen()).toContain('shop-api is now at definition 5');
+    expect(driver.screen()).toContain('shop-api is now at version 5');
   });
 
   test('warns of what the update cannot keep', () => {
@@ -149,7 +149,7 @@ test('an earlier definition is planned at once', () => {
 
 test('an update in progress is cancelled after confirmation', () => {
   const driver = drivePage(abortDialog('shop-api', rollout));
-  expect(driver.screen()).toContain('Roll back to definition 3 of shop-api on test?');
+  expect(driver.screen()).toContain('Roll back to version 3 of shop-api on test?');
   expect(driver.press('enter')).toEqual([]);
   expect(driver.press('enter')).toMatchObject([
     { route: 'steerUpdate', input: { params: { guid: 'shop-api', order: 'abort' } } },

@@ -69,7 +69,7 @@ const onlyIfShown = ({ plan }: Seen) =>
 function takenOver(rollout: RolloutView | undefined): readonly Line[] {
   if (!isUpdateInProgress(rollout)) return [];
   const { kind, to, by, done, of } = rollout;
-  const text = `supersedes the ${kind} to definition ${to} started by ${personOf(by)} (${done} of ${of} instances updated)`;
+  const text = `supersedes the ${kind} to version ${to} started by ${personOf(by)} (${done} of ${of} instances updated)`;
   return [{ text, role: 'warn' }];
 }
 
@@ -146,7 +146,7 @@ export function rollbackDialog(name: string, to: number, pages: PageFactories): 
     updateSpec({
       guid,
       pages,
-      title: `Roll back to definition ${to} of ${guid}`,
+      title: `Roll back to version ${to} of ${guid}`,
       verb: 'Roll back',
       fields: [],
       request: () => ({ to }),
@@ -160,19 +160,19 @@ export function abortDialog(name: string, rollout: RolloutView): Page {
   const guid = name as ProcessGuid;
   const { from, to, done, of } = rollout;
   return actionDialog({
-    title: `Roll back to definition ${from} of ${guid}`,
+    title: `Roll back to version ${from} of ${guid}`,
     verb: 'Roll back',
     danger: false,
     fields: [],
     parts: (_, { status }) => ({
-      changes: say(`cancels the update to definition ${to}`),
+      changes: say(`cancels the update to version ${to}`),
       replaces: say(`the updated instances: ${done} of ${of}`),
-      keeps: say(`the instances still on definition ${from}`),
+      keeps: say(`the instances still on version ${from}`),
       survives: survivesLines(status, true),
       undo: say(`skep rollback ${guid} ${to}`),
     }),
     act: () => [call('abort', 'steerUpdate', { params: { guid, order: 'abort' } }, true)],
     command: () => `skep cancel ${guid}`,
-    done: () => `rolling ${guid} back to definition ${from}`,
+    done: () => `rolling ${guid} back to version ${from}`,
   });
 }

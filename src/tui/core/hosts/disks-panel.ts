@@ -120,7 +120,7 @@ export function disksContent(host: string, context: RowsContext, pages: PageFact
 
   return {
     above: isFirstScan
-      ? [{ text: 'Measuring what uses the space', role: 'dim' }]
+      ? [{ text: 'Measuring disk usage', role: 'dim' }]
       : warnings.map((text) => ({ text, role: 'warn' })),
     columns,
     rows: fileSystems.flatMap((disk) => diskRows(host, disk, pages)),

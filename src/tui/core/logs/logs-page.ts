@@ -60,7 +60,7 @@ const nameOf = (request: LogRequest): string => {
   const names = namesOf(request)
     .map((name) => withSidecarName(name, request.sidecar))
     .join(', ');
-  return request.definition === undefined ? names : `${names}, definition ${request.definition}`;
+  return request.definition === undefined ? names : `${names}, version ${request.definition}`;
 };
 
 function pageOf(state: LogsState): Page {

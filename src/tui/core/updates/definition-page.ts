@@ -24,17 +24,17 @@ export function definitionPage(
     .trimEnd()
     .split('\n');
   return textPage({
-    crumb: `definition(${guid} ${number})`,
-    title: `definition ${number} of ${guid}`,
+    crumb: `version(${guid} ${number})`,
+    title: `version ${number} of ${guid}`,
     wants: [],
     lines: (_, context) => [
       { key: 'created', text: `${timeText(at, context)}${by === '' ? '' : ` by ${personOf(by)}`}` },
       ...(message === '' ? [] : [{ key: 'message', text: message }]),
       ...(failed === undefined ? [] : [{ key: 'failed', text: failed.text, role: 'bad' as const }]),
-      ...(before === undefined ? [] : [gap, heading(`Changed since definition ${before.number}`)]),
+      ...(before === undefined ? [] : [gap, heading(`Changed since version ${before.number}`)]),
       ...differences.map((each): TextLine => ({ text: differenceText(each) })),
       gap,
-      heading('Full definition'),
+      heading('Full configuration'),
       ...records.map((text): TextLine => ({ text })),
     ],
     command: () =>

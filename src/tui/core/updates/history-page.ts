@@ -37,7 +37,7 @@ export const historyPage = (guid: string, pages: PageFactories): Page =>
     command: `skep history ${guid}`,
     content: ({ definitions }, { size }) => ({
       columns,
-      none: `${guid} has no definitions.`,
+      none: `${guid} has no versions.`,
       rows: definitions.map((one): Row => {
         const { number, isWanted, image } = one;
         const [row, before] = [rowOf(one), definitionBefore(definitions, number)];
@@ -49,7 +49,7 @@ export const historyPage = (guid: string, pages: PageFactories): Page =>
           details: () =>
             before === undefined && wanted !== undefined && !isWanted
               ? [
-                  { text: `Rolling back to definition ${number} would change:` },
+                  { text: `Rolling back to version ${number} would change:` },
                   ...changesOf(wanted, one, size.columns),
                 ]
               : changesOf(before, one, size.columns),
@@ -89,16 +89,16 @@ function changesOf(
   after: DefinitionView,
   width: number,
 ): readonly TextLine[] {
-  if (before === undefined) return [{ text: `No known good definition before ${after.number}` }];
+  if (before === undefined) return [{ text: `No known good version before ${after.number}` }];
   const differences = differencesOf(before, after);
   if (differences.length === 0)
-    return [{ text: `Definition ${after.number} is identical to definition ${before.number}` }];
+    return [{ text: `Version ${after.number} is identical to version ${before.number}` }];
   const sides = sidesOf(
     width,
     differences.map(({ field }) => field),
   );
   return [
-    titleLine(`DEFINITION ${before.number}`, `DEFINITION ${after.number}`, sides),
+    titleLine(`VERSION ${before.number}`, `VERSION ${after.number}`, sides),
     ...differenceLines(differences, sides),
   ];
 }

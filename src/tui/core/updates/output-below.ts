@@ -32,7 +32,7 @@ export function outputBelow(
       draw(canvas, facts, drawing) {
         const { theme } = drawing;
         canvas.fill({ x: 0, y: 0, columns, rows: 1 }, theme.glyphs.horizontal, theme.attr('border'));
-        canvas.text(2, 0, ` logs of definition ${definition} `, theme.attr('title'));
+        canvas.text(2, 0, ` logs of version ${definition} `, theme.attr('title'));
         return (
           1 + log.draw(canvas.within({ x: 0, y: 1, columns, rows }), factsUnder(facts, scope, ''), drawing)
         );

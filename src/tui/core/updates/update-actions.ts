@@ -39,14 +39,14 @@ export const updateActions = {
   },
   rollback: {
     hint: 'roll back',
-    help: 'Roll back to the previous or selected definition; shows the plan first',
+    help: 'Roll back to the previous or selected version; shows the plan first',
     keys: ['B'],
     pages: ['update', 'history', 'apps'],
     changes: true,
   },
   undoData: {
     hint: 'roll back data',
-    help: 'Roll back to the selected definition and its data after confirmation',
+    help: 'Roll back to the selected version and its data after confirmation',
     keys: ['ctrl-u'],
     pages: ['history'],
     changes: true,

@@ -29,7 +29,7 @@ export function updateLines(guid: string, facts: Facts, context: PageContext): r
 function headLines(guid: string, { rollout, after }: UpdateFacts, context: PageContext): readonly TextLine[] {
   if (rollout === undefined) return lastResult(guid, after?.failed?.text, context);
   const { by, at, kind, from, to } = rollout;
-  const what = to === undefined ? kind : `definition ${from} to ${to}`;
+  const what = to === undefined ? kind : `version ${from} to ${to}`;
   const who = `by ${personOf(by)}, ${formatClock(at, context.settings.times)}`;
   const { text, role } = stateOf(rollout, context);
   return [
@@ -83,18 +83,18 @@ function stateOf(rollout: RolloutView, { settings }: PageContext): State {
         role: 'text',
       };
     case 'returning':
-      return { text: `Rolling back to definition ${from}${why}`, role: 'warn' };
+      return { text: `Rolling back to version ${from}${why}`, role: 'warn' };
     case 'ended': {
       const ended = `Finished at ${formatClock(endedAt, settings.times)}`;
       if (problem === undefined) return { text: ended, role: 'ok' };
       return {
-        text: to === undefined ? ended + why : `${ended}, rolled back to definition ${from}${why}`,
+        text: to === undefined ? ended + why : `${ended}, rolled back to version ${from}${why}`,
         role: 'bad',
       };
     }
     default:
       if (to === undefined) return { text: why.slice(2), role: 'bad' };
-      return { text: `If a new instance fails, the service rolls back to definition ${from}`, role: 'text' };
+      return { text: `If a new instance fails, the service rolls back to version ${from}`, role: 'text' };
   }
 }
 
@@ -113,7 +113,7 @@ function tableOf(known: UpdateFacts, context: PageContext): readonly TextLine[] 
   const differences = before === undefined ? [] : differencesOf(before, after);
   const names = [...differences.map(({ field }) => field), ...pairs.map(({ index }) => `/${index}`)];
   const sides = sidesOf(context.size.columns, names);
-  const titles = [before ?? after, before && after].map((each) => each && `DEFINITION ${each.number}`);
+  const titles = [before ?? after, before && after].map((each) => each && `VERSION ${each.number}`);
   const layout = { sides, cells: cellColumns(rows, sides), context };
   return [
     titleLine(titles[0] ?? '', titles[1] ?? '', sides),

@@ -39,7 +39,7 @@ const open = (change: Partial<RolloutView> = {}, context: Partial<PageContext> =
 describe('the update', () => {
   test('has old and new side by side: what differs, and each instance', () => {
     const text = open().screen();
-    expect(text).toMatch(/DEFINITION 3 +DEFINITION 4/);
+    expect(text).toMatch(/VERSION 3 +VERSION 4/);
     expect(text).toMatch(/memory +512 MiB +640 MiB/);
     expect(text).toMatch(/\/3 +✓ host-d +still serving +! host-d +not ready: GET \/ready/);
     expect(text).toMatch(/\/0 +✓ host-a +44 +398M/);
@@ -61,10 +61,10 @@ describe('the update', () => {
       'The update is awaiting your approval: look at it',
     ],
     [{ phase: 'watching', until: clusterNow + 60_000 }, 'Monitoring them until 22:13'],
-    [{ phase: 'returning', problem }, `Rolling back to definition 3: ${problem.text}`],
+    [{ phase: 'returning', problem }, `Rolling back to version 3: ${problem.text}`],
     [{ phase: 'ended', endedAt: clusterNow, problem, done: 6 }, '6 of 6 rolled back'],
     [{ phase: 'ended', endedAt: clusterNow }, 'Finished at 22:12'],
-    [{ phase: 'ended', endedAt: clusterNow, problem }, `rolled back to definition 3: ${problem.text}`],
+    [{ phase: 'ended', endedAt: clusterNow, problem }, `rolled back to version 3: ${problem.text}`],
   ])('%j', (change, said) => {
     expect(open(change).screen()).toContain(said);
   });
@@ -120,7 +120,7 @@ describe('the update', () => {
   test('may be a restart, which has no other definition', () => {
     const { screen, act } = open({ kind: 'restart', from: undefined, to: undefined });
     expect(screen()).toContain('restart   3 of 6 updated');
-    expect(screen()).toMatch(/DEFINITION 4\n/);
+    expect(screen()).toMatch(/VERSION 4\n/);
     expect(screen()).toMatch(/\/5 +✓ host-c/);
     expect(act('rollback')).toMatchObject([{ do: 'flash' }]);
     expect(act('pauseUpdate')).toMatchObject([{ do: 'flash' }]);
@@ -144,12 +144,10 @@ describe('the history', () => {
     expect(screen()).toMatch(/4 +4m +maria +shop-api:2\.9\.0 +running +search without the old index/);
     expect(screen()).toMatch(/env SEARCH_URL +http:\/\/search:9200/);
     act('down');
-    // Definition 2 has failed, so nothing ran it for long.
-    expect(screen()).toMatch(/DEFINITION 1 +DEFINITION 3/);
+    // Version 2 has failed, so nothing ran it for long.
+    expect(screen()).toMatch(/VERSION 1 +VERSION 3/);
     act('bottom');
-    expect(screen()).toMatch(
-      /Rolling back to definition 1 would change:[^]*DEFINITION 4 +DEFINITION 1[^]*2\.9\.0/,
-    );
+    expect(screen()).toMatch(/Rolling back to version 1 would change:[^]*VERSION 4 +VERSION 1[^]*2\.9\.0/);
   });
 
   test('leads back to the selected one, or from the current one to the last that worked', () => {
@@ -165,7 +163,7 @@ describe('the history', () => {
     const { driver, screen } = history();
     driver.send({ kind: 'filter', text: 'tom' });
     expect(screen()).not.toContain('2.9.0 ');
-    expect(screen()).toContain('DEFINITION 3');
+    expect(screen()).toContain('VERSION 3');
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
     driver.send({ kind: 'data', want: 'definitions', data: { kind: 'broken', error } });
     expect(screen()).toMatch(/STALE DATA, as of .*: no server answers/);
@@ -179,7 +177,7 @@ describe('the history', () => {
       definitions: definitions.slice(-1).map((one) => ({ ...one, isWanted: true })),
     };
     driver.send({ kind: 'data', want: 'definitions', data: { kind: 'answer', value } });
-    expect(driver.screen()).toContain('No known good definition before 1');
+    expect(driver.screen()).toContain('No known good version before 1');
   });
 });
 

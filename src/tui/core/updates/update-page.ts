@@ -72,7 +72,7 @@ function wentBack(guid: string, { rollout, before }: UpdateFacts, pages: PageFac
     return [{ do: 'dialog', dialog: pages.abortDialog(guid, rollout) }];
   }
   if (before === undefined)
-    return inform(`this update of ${guid} has no previous definition`, 'press H for its history');
+    return inform(`this update of ${guid} has no previous version`, 'press H for its history');
   return [{ do: 'dialog', dialog: pages.rollbackDialog(guid, before.number) }];
 }
 

@@ -358,7 +358,7 @@ export function removeDialog(volume: VolumeView, now: Millis, set?: DataSet): Pa
 /** Returns an LRP to an earlier definition, and its volumes to the data of that time. */
 export function undoDialog(name: string, to: number): Page {
   const params = { guid: name as ProcessGuid };
-  const title = `Roll back to definition ${to} of ${name} with its data`;
+  const title = `Roll back to version ${to} of ${name} with its data`;
   return askFirst({
     title,
     route: 'planUndo',
