@@ -139,6 +139,22 @@ describe.skipIf(because(await whyNoHosts()))('continuity', () => {
     caseMs,
   );
 
+  test(
+    'a backup records the hostname',
+    async () => {
+      const mq = { ...box, command: ['sleep', '999'], volumes: ['data:/data'] };
+      await deploy('saved', { services: { mq }, volumes: { data: {} } });
+      const hostname = (await exec('saved_mq', 'hostname | tee /data/name')).trim();
+
+      await skep('volume backup saved/data --to /var/backups/skep/saved --pause-limit 5m');
+      await eventually('the backup is listed', async () =>
+        expect(await skep('volume backups saved/data -o json')).toContain(hostname),
+      );
+      await skep('down saved -d');
+    },
+    caseMs,
+  );
+
   longTest(
     'RabbitMQ keeps a durable queue through a restart, a reboot and a move',
     async () => {
