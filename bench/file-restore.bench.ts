@@ -14,6 +14,10 @@ export const ratioOf = { figure: 'small_file_s', better: 'less' } as const;
 
 const target = '/var/backups/skep/data';
 
+/** BusyBox's `time` reports four times the real peak, so the CLI records its own. */
+const peakRecorder =
+  "process.on('exit', () => require('fs').writeFileSync('peak', String(process.resourceUsage().maxRSS)))";
+
 export async function measure(options: BenchOptions): Promise<Measured> {
   process.env['RIG_DISK'] ??= '40G';
   if (!isOnHosts()) return await measureOnHosts('file-restore', 1, options);
@@ -41,10 +45,11 @@ export async function measure(options: BenchOptions): Promise<Measured> {
     });
 
   const ours: Record<string, number> = { small_file_s: median(rounds.slice(1).map((round) => round.ours)) };
+  await shell(`echo ${shellWord(peakRecorder)} >peak.cjs`);
   for (const name of ['medium', 'large']) {
     const peaks =
-      await shell(`busybox time -f %M -o peak ${skep} volume get data /${name} .; cmp ${name} ${folder}/${name}
-    rm ${name}; cat peak; awk '$1 == "VmHWM:" { print $2 }' /proc/$(cat /run/agent.pid)/status`);
+      await shell(`NODE_OPTIONS='-r ./peak.cjs' ${skep} volume get data /${name} .; cmp ${name} ${folder}/${name}
+    rm ${name}; cat peak; echo; awk '$1 == "VmHWM:" { print $2 }' /proc/$(cat /run/agent.pid)/status`);
     const [cli, agent] = peaks.split('\n');
     ours[`${name}_cli_mb`] = Number(cli) / 1_024;
     ours[`${name}_agent_mb`] = Number(agent) / 1_024;
