@@ -64,7 +64,7 @@ test('files come back from a backup, a standby copy and an old copy', async () =
   await inWeb('mkdir /up/cache; touch /up/cache/x; ln -s "$(printf \'caf\\351\')" /up/odd');
   await skep('volume standby up --now');
   await skep('volume restore up@1 --as rescue --yes');
-  expect(await skep(`task run ${testImage} -v rescue:/r`, { script: 'ls /r' })).toContain('later');
+  expect(await skep(`task run look ${testImage} -v rescue:/r`, { script: 'ls /r' })).toContain('later');
   await inWeb('rm /up/cache/x');
   await skep('volume restore up@standby --yes');
   await inWeb('test -e /up/cache/x');
