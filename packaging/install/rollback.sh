@@ -12,7 +12,7 @@ rollback_skep() {
   now=$(current_release)
   RELEASE=$(release_before "$now")
   if [ -z "$RELEASE" ]; then
-    fail "there is no release before ${now:-this one: Skep is not installed here}" \
+    fail "cannot roll back${now:+ from $now}: no previous release is installed" \
       "install one: ${SUDO}$AGAIN --from-file FILE. Installed here: $(cd "$RELEASES" 2>/dev/null && echo *)"
   fi
   RELEASE_PATH=$RELEASES/$RELEASE

@@ -189,6 +189,6 @@ async function matcherOf(cli: Cli, flags: LogFlags): Promise<(text: string) => b
   const message = `--grep: invalid or unsupported regular expression ${JSON.stringify(pattern)}`;
   throw new SkepError('InvalidRequest', message, {
     field: '--grep',
-    hint: 'use JavaScript syntax, at most 300 characters, and -i instead of (?i). If the pattern combines repetition with backreferences or lookahead, pipe the logs to grep instead',
+    hint: 'use a JavaScript regular expression of at most 300 characters. To ignore case, use -i instead of (?i). If the pattern combines repetition with backreferences or lookahead, pipe the logs to grep instead',
   });
 }

@@ -166,7 +166,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(readFileSync(settings, 'utf8')).toContain('logLevel: warn');
     const again = await here.install(['--rollback'], installed);
     expect(again.code).toBe(4);
-    expect(again.stderr).toContain('there is no release before 0.1.1-');
+    expect(again.stderr).toContain('cannot roll back from 0.1.1-');
   });
 
   it('goes away by the script that it brought', async () => {
