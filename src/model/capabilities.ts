@@ -11,6 +11,7 @@
 
 import { type CellPresence, newFields, serviceAddresses } from './cell.ts';
 import { composeCapabilities } from './compose-capabilities.ts';
+import { dataCapabilities } from './data-capabilities.ts';
 import { rolloutRecords } from './rollout.ts';
 import { laterRouteFields } from './route.ts';
 import { keptFailures } from './task.ts';
@@ -186,67 +187,7 @@ export const capabilities = {
     format: 4,
     fields: { alertChannel: ['kind=telegram', 'kind=gotify'] },
   },
-  // As the leader, an older server would back nothing up. An older cell would remove backups that a manifest names.
-  clusterBackups: {
-    servers: 'cluster-backups',
-    cells: 'cluster-backups',
-    what: 'cluster backups',
-    format: 4,
-    fields: {
-      volume: ['noBackup', 'backup.ofCluster', 'backup.forCluster', 'backup.inRun', 'job.run'],
-      revision: ['volumes.backup'],
-      event: ['type=backup.changed', 'type=backup.ended'],
-    },
-  },
-  suspendedBackups: {
-    servers: 'suspended-backups',
-    what: "keeping a volume's backup settings while backups are off",
-    format: 5,
-    fields: { volume: ['suspendedBackup'] },
-  },
-  skippedBackups: {
-    servers: 'skipped-backups',
-    what: 'retaining backups that were skipped during a restore',
-    format: 5,
-    fields: { volume: ['skippedBackups', 'skippedUntil'] },
-  },
-  backupExcludes: {
-    servers: 'backup-excludes',
-    cells: 'backup-excludes',
-    what: 'excluding paths from backups',
-    format: 5,
-    fields: { volume: ['backup.exclude', 'suspendedBackup.exclude'] },
-  },
-  // The target or the next backup provides these again.
-  backupStatus: {
-    what: 'tracking damaged and partial backups',
-    format: 1,
-    fields: {
-      clusterBackup: ['faults', 'deletedVolumes', 'last.parts'],
-      volume: [
-        'backup.setBy',
-        'backup.warnings',
-        ...['backup.last', 'backup.forCluster', 'job.backup', 'restored.backup'].flatMap((backup) =>
-          ['group', 'exclude', 'isPartial'].map((field) => `${backup}.${field}`),
-        ),
-      ],
-    },
-  },
-  // As the leader, an older server would restore only the first volume of a group.
-  smallRestores: {
-    servers: 'small-restores',
-    cells: 'small-restores',
-    what: 'restoring applications, volume groups and copies',
-    format: 5,
-    fields: {
-      volume: ['job.stops', 'job.copy'],
-      application: ['apply.completed'],
-      rehearsal: ['purpose=restore'],
-    },
-  },
-  volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
-  // The record of the recovery keeps older releases away.
-  recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },
+  ...dataCapabilities,
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.
   // The certificate decides the rights, so an older release that drops these fields widens none.
   applicationUsers: {
@@ -465,19 +406,6 @@ export const capabilities = {
     fields: { volume: ['standby.failed.expectedMs'] },
   },
   ...composeCapabilities,
-  failover: {
-    servers: 'failover',
-    cells: 'failover',
-    what: 'automatic failover',
-    format: 5,
-    fields: { volume: ['failover', 'sets.lostWrites'], revision: ['failover', 'volumes.failover'] },
-  },
-  // Hosts and the leader report these again if an older server drops them.
-  standbyChecks: {
-    what: 'checking standby hosts',
-    format: 1,
-    fields: { volume: ['standby.obstacle'], presence: ['failover'] },
-  },
   hostInspection: { cells: 'host-inspection', what: 'listing disk usage and processes', format: 1 },
   portTries: { cells: 'port-tries', what: 'port probes', format: 1 },
   // An older cell would run the command without them.

@@ -1,0 +1,78 @@
+/** The rows of `capabilities.ts` for backups, restores and failover. */
+
+export const dataCapabilities = {
+  // As the leader, an older server would back nothing up. An older cell would remove backups that a manifest names.
+  clusterBackups: {
+    servers: 'cluster-backups',
+    cells: 'cluster-backups',
+    what: 'cluster backups',
+    format: 4,
+    fields: {
+      volume: ['noBackup', 'backup.ofCluster', 'backup.forCluster', 'backup.inRun', 'job.run'],
+      revision: ['volumes.backup'],
+      event: ['type=backup.changed', 'type=backup.ended'],
+    },
+  },
+  suspendedBackups: {
+    servers: 'suspended-backups',
+    what: "keeping a volume's backup settings while backups are off",
+    format: 5,
+    fields: { volume: ['suspendedBackup'] },
+  },
+  skippedBackups: {
+    servers: 'skipped-backups',
+    what: 'retaining backups that were skipped during a restore',
+    format: 5,
+    fields: { volume: ['skippedBackups', 'skippedUntil'] },
+  },
+  backupExcludes: {
+    servers: 'backup-excludes',
+    cells: 'backup-excludes',
+    what: 'excluding paths from backups',
+    format: 5,
+    fields: { volume: ['backup.exclude', 'suspendedBackup.exclude'] },
+  },
+  // The target or the next backup provides these again.
+  backupStatus: {
+    what: 'tracking damaged and partial backups',
+    format: 1,
+    fields: {
+      clusterBackup: ['faults', 'deletedVolumes', 'last.parts'],
+      volume: [
+        'backup.setBy',
+        'backup.warnings',
+        ...['backup.last', 'backup.forCluster', 'job.backup', 'restored.backup'].flatMap((backup) =>
+          ['group', 'exclude', 'isPartial'].map((field) => `${backup}.${field}`),
+        ),
+      ],
+    },
+  },
+  // As the leader, an older server would restore only the first volume of a group.
+  smallRestores: {
+    servers: 'small-restores',
+    cells: 'small-restores',
+    what: 'restoring applications, volume groups and copies',
+    format: 5,
+    fields: {
+      volume: ['job.stops', 'job.copy'],
+      application: ['apply.completed'],
+      rehearsal: ['purpose=restore'],
+    },
+  },
+  volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
+  // The record of the recovery keeps older releases away.
+  recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },
+  failover: {
+    servers: 'failover',
+    cells: 'failover',
+    what: 'automatic failover',
+    format: 5,
+    fields: { volume: ['failover', 'sets.lostWrites'], revision: ['failover', 'volumes.failover'] },
+  },
+  // Hosts and the leader report these again if an older server drops them.
+  standbyChecks: {
+    what: 'checking standby hosts',
+    format: 1,
+    fields: { volume: ['standby.obstacle'], presence: ['failover'] },
+  },
+} as const;
