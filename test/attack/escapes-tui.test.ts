@@ -93,7 +93,7 @@ const pagesOf = (pages: PageFactories): Page[] => [
   alertsPage(''),
   forwardsPage(),
   pathsPage(),
-  problemsPage(),
+  problemsPage(pages),
   schedulesPage(''),
   runsPage('dump', pages),
   pages.metrics({ kind: 'instance', name: 'web' }),

@@ -77,13 +77,13 @@ export const differences: readonly Difference[] = [
     fact: 'up_first_name, store instances',
     skep: '0',
     finding: 'store is treated as the name of a new application',
-    manual: 'names a new application',
+    manual: 'as a new application',
   },
   {
     fact: 'up_encrypted_env_file, up',
     skep: 'fails',
     finding: 'The file is encrypted with SOPS',
-    manual: 'still encrypted',
+    manual: 'encrypted with SOPS',
   },
   {
     fact: 'up_detached, up',

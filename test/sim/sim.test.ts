@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { leaderLoops } from '../../src/server/leader-loops.ts';
 import { longTest } from '../kit/long-run.ts';
+import { Shop } from './data/shop.ts';
 import { runSeed } from './fixed-seeds.ts';
 import { firstApplicationSeed, firstVolumeSeed, simulate } from './simulate.ts';
 
@@ -44,7 +45,8 @@ describe('the simulation', () => {
     const [first, second] = [await simulate(options), await simulate(options)];
     expect([first.failure, second.digest]).toEqual([undefined, first.digest]);
     const volumes = await simulate({ seed: firstVolumeSeed + 20, minutes: 1 });
-    const told = [...first.lines, ...volumes.lines].join('\n');
+    const { stage } = await Shop.open(1, { hasFailover: true });
+    const told = [...first.lines, ...volumes.lines, ...stage.log.lines].join('\n');
     expect(leaderLoops.map(({ name }) => name).filter((name) => !told.includes(`.${name} writes`))).toEqual(
       [],
     );

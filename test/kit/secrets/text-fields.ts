@@ -101,7 +101,7 @@ export const shownFields = words({
   addUser: 'request',
   renewUser: 'request',
   'socket:push': 'image',
-  'socket:volumeImport': 'cell',
+  'socket:volumeImport': 'cell hostPath',
   'socket:image': 'image',
 });
 
