@@ -33,7 +33,15 @@ interface Found {
   readonly children: FileList;
 }
 
-async function lookUp(restic: Restic, id: string, path: string, root = usualRoot): Promise<Found> {
+/** Stops `restic ls`, which would go on to load every sibling directory and subdirectory. */
+const entryFound = new Error('the entry was found');
+
+async function lookUp(
+  restic: Restic,
+  id: string,
+  path: string,
+  { withChildren = false, root = usualRoot } = {},
+): Promise<Found> {
   const wanted = below(root, path);
   const children = new FileCollector();
   const seen: { root?: string; file?: VolumeFile } = {};
@@ -55,12 +63,15 @@ async function lookUp(restic: Restic, id: string, path: string, root = usualRoot
     seen.root ??= node.path;
     if (node.path === wanted) seen.file = file;
     else if (dirname(node.path) === wanted) children.add(file);
+    if (seen.file && !(withChildren && seen.file.type === 'directory')) throw entryFound;
   });
-  await restic.run(['ls', '--json', '--no-lock', id, '/', wanted], { onOutput });
+  await restic.run(['ls', '--json', '--no-lock', id, '/', wanted], { onOutput }).catch((error: unknown) => {
+    if (error !== entryFound) throw error;
+  });
 
   // restic 0.14 only warns about an unknown snapshot.
   if (seen.root === undefined) throw new SkepError('ResourceNotFound', `backup ${id} no longer exists`);
-  if (seen.root !== root) return await lookUp(restic, id, path, seen.root);
+  if (seen.root !== root) return await lookUp(restic, id, path, { withChildren, root: seen.root });
   if (seen.file === undefined) throw pathNotFound(path);
   return { root, file: seen.file, children: children.list };
 }
@@ -68,7 +79,7 @@ async function lookUp(restic: Restic, id: string, path: string, root = usualRoot
 export function resticTree(restic: Restic, id: string): FileTree {
   return {
     async list(path) {
-      const { file, children } = await lookUp(restic, id, path);
+      const { file, children } = await lookUp(restic, id, path, { withChildren: true });
       return file.type === 'directory' ? children : { rows: [file], isTruncated: false };
     },
 
@@ -83,7 +94,7 @@ export function resticTree(restic: Restic, id: string): FileTree {
           onOutput: (chunk) => announced.then(() => sink.write(chunk)),
         });
 
-      // Opening the repository takes most of the time, so the dump starts before the lookup has finished.
+      // `restic dump` prints no metadata for a file, so both runs are needed. They derive the key concurrently.
       const early = dump(usualRoot);
       await Promise.allSettled([announced, early]);
       const root = await announced;

@@ -47,6 +47,7 @@ test.each([
 
   expect(await list(source, '/')).toEqual(['directory 2026', 'file ledger', 'symlink out']);
   expect(await list(source, '/2026')).toEqual(['directory old', 'file ä [1].pdf']);
+  expect(await list(source, '/ledger')).toEqual(['file ledger']);
   expect(await download('/2026/ä [1].pdf')).toMatch(/"bytes":3,"mode":416,.*\}pdf$/);
   expect(await download('/')).not.toContain('secret');
   await expect(download('/out/key')).rejects.toMatchObject({ code: 'ResourceNotFound' });
