@@ -66,6 +66,26 @@ test.each([
   expect(shown(value, { ref }, value, { domains: ['shop.test'] })).toBe(isShown ? value : '[secret s]');
 });
 
+test.each([
+  ['PORT=3000', true],
+  ['"db.port": 5432,', true],
+  ['server_name shop.test;', true],
+  ['server_name other.test;', false],
+  ['secret-port: 3000', false],
+  ['port=3000 # hunter22', false],
+])('the config line %s is shown in logs: %s', (line, isShown) => {
+  const config = `${line}\nlicence=hunter22\n`;
+  expect(shown(config, {}, config, { domains: ['shop.test'] })).toBe(
+    `${isShown ? line : '[secret s]'}\n[secret s]\n`,
+  );
+});
+
+test('a config line stays masked in a manually set secret, in a variable, or if it repeats a secret', () => {
+  expect(shown('PORT=3000', {}, 'PORT=3000', { names: undefined })).toBe('[secret s]');
+  expect(shown('PORT=3000', { ref: 'OPTIONS' }, 'PORT=3000')).toBe('[secret s]');
+  expect(shown('PORT=3000', {}, 'PORT=3000\nPIN=3000')).toBe('PORT=[secret s]');
+});
+
 test('a setting stays masked if a secret has the same value', () => {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   onTestFinished(() => rmSync(dataDir, { recursive: true }));

@@ -11,12 +11,20 @@ import { fillReferences } from '../../model/references.ts';
 import { type KnownUse, pathOf, secretText } from '../../model/secret-use.ts';
 import type { ContainerSpec } from '../core/container.ts';
 import { type Hidden, type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from './core/hide-secrets.ts';
-import { isPlainSetting } from './core/plain-settings.ts';
+import { isPlainSetting, withoutPlainSettings } from './core/plain-settings.ts';
 import type { FileAccess, SecretDirectory } from './directory.ts';
 
 const noteSchema = z.object({
   /** What is hidden in the output of the container. */
-  hidden: z.array(z.object({ file: z.string(), name: z.string(), isRef: z.boolean().optional() })),
+  hidden: z.array(
+    z.object({
+      file: z.string(),
+      name: z.string(),
+      isRef: z.boolean().optional(),
+      /** The routed domains. Set only for an application's own files, whose ordinary settings are not masked. */
+      domains: z.array(z.string()).readonly().optional(),
+    }),
+  ),
   /** The names of its application and of the services in that. */
   names: z.array(z.string()).optional(),
   /** The stamp of the assignment that the files follow. */
@@ -110,7 +118,12 @@ export class HeldSecrets {
     for (const one of values) this.#write(one);
     const hidden = values
       .filter((one) => one.use.kind === 'secret' && !isHarmless(one, work))
-      .map(({ at, use: { name, ref } }) => ({ file: `${at}`, name, isRef: ref !== undefined }));
+      .map(({ at, use: { name, ref, env }, names, domains = [] }) => ({
+        file: `${at}`,
+        name,
+        isRef: ref !== undefined,
+        ...(names && (ref ?? env) === undefined && { domains }),
+      }));
     const names = [...new Set(values.flatMap((one) => one.names ?? []))];
     this.#save({ hidden, names, stamp, firstStamp: stamp, owed: [] });
   }
@@ -178,11 +191,13 @@ export class HeldSecrets {
   hider(): Hide {
     const { hidden = [], names = [] } = this.#note ?? {};
     this.#hide ??= hiderOf([
-      ...hidden.flatMap(({ file, name, isRef }) =>
-        this.#textsOf(file).flatMap((text) => [
-          { name, isRef, text },
-          ...valuesIn(text, names).map((value) => ({ name, isRef: true, text: value })),
-        ]),
+      ...hidden.flatMap(({ file, name, isRef, domains }) =>
+        this.#textsOf(file)
+          .map((text) => (domains ? withoutPlainSettings(text, domains) : text))
+          .flatMap((text) => [
+            { name, isRef, text },
+            ...valuesIn(text, names).map((value) => ({ name, isRef: true, text: value })),
+          ]),
       ),
       ...this.#spelled,
     ]);

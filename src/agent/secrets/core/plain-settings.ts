@@ -27,3 +27,15 @@ const sensitiveName = /(^|_)(SECRET|PRIVATE|HIDDEN|PIN|PASS\w*|TOKEN|KEY)_/;
 export const isPlainSetting = (name: string, value: string, domains: readonly string[]): boolean =>
   !sensitiveName.test(name) &&
   allowlist.some(([names, hasForm]) => names.test(name) && hasForm(value, domains));
+
+/** A whole line such as `PORT=3000`, `"port": 3000,` or `server_name shop.test;`. A comment could hold anything. */
+const settingLine = /^(?:export )?["']?([\w.-]{1,64})["']?(?:\s*[=:]\s*|\s+)["']?([^\s"',;]+)["']?[,;]?$/;
+
+/** Removes the lines of a config file that contain nothing but an ordinary setting. */
+export function withoutPlainSettings(text: string, domains: readonly string[]): string {
+  return text.replace(/^.+$/gm, (line) => {
+    const [, name = '', value = ''] = settingLine.exec(line.trim()) ?? [];
+    // The placeholder is too short to be masked, and keeps a multi-line secret multi-line.
+    return isPlainSetting(name.toUpperCase().replace(/[.-]/g, '_'), value, domains) ? '-' : line;
+  });
+}
