@@ -141,6 +141,15 @@ describe('an update', () => {
     });
   });
 
+  test.each([
+    ['pg_dump | gzip >dump.gz', true],
+    ['set -o pipefail; pg_dump | gzip >dump.gz', false],
+    ['migrate || exit 1', false],
+  ])('--before "%s" warns about a pipeline: %s', async (before, warns) => {
+    const { code, err } = await skep(['update', 'web', '-m', '64', '--before', before, '-dy']);
+    expect([code, err.includes('last command in the --before pipeline')]).toEqual([0, warns]);
+  });
+
   test('the operator is asked, and may say no', async () => {
     const run = start(['update', 'web', '-m', '64'], { terminal: true });
     await eventually(() => expect(run.err.text).toMatch(/Update web\? \[y\/N\] $/));

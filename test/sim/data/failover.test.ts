@@ -34,11 +34,16 @@ describe('a failed home', () => {
     const plan = await shop.ask('plan', { body: { kind: 'loseCells', cells: [home.name] } });
     expect(plan.moves).toContainEqual({ guid: 'shop_db', index: 0, from: home.name, to: standby.name });
     expect(plan.summary).toContain(`${text} would fail over to ${standby.name}, losing at most 3m`);
+    const hostnameOn = ({ engine }: SimHost) =>
+      engine.running().find(({ spec }) => spec.identity.guid === 'shop_db')?.spec.options?.hostname;
+    const hostname = hostnameOn(home) ?? expect.unreachable();
 
     home.lose();
     await stage.advance(40_000);
     expect(await problems()).toContain('wait for the automatic failover');
     await until(hasMoved, 50_000);
+    expect(hostnameOn(standby)).toBe(hostname);
+    expect(shop.volume(text)?.hostnames).toEqual([{ service: 'db', index: 0, name: hostname }]);
     await untilReady();
     expect(await problems()).toMatch(/Writes between the last sync at .* exist only in old copy/);
 

@@ -7,6 +7,7 @@ import type { Caller } from '../../../api/access.ts';
 import type { RouteInput } from '../../../api/endpoints.ts';
 import { withFailover } from '../../../api/failover/setting.ts';
 import { restorableWarnings } from '../../backups/core/deleted-volumes.ts';
+import { prepareImport } from './archives.ts';
 
 const queue = { ...data, name: 'queue' };
 const operator: Caller = {
@@ -99,4 +100,19 @@ test('another host reads the backups of a volume whose host is down', async () =
   const world = await backedUp();
   await world.lose('b');
   expect((await world.call('listVolumeFiles', { params: queue, body: {} }, operator)).point.cellId).toBe('a');
+});
+
+test('only an admin imports a host directory', async () => {
+  const { context } = await backedUp();
+  const prepare = (caller: Caller, hostPath?: string) =>
+    prepareImport(
+      context,
+      { ...data, name: 'notes', cell: 'a', hostPath },
+      caller,
+      new AbortController().signal,
+    );
+
+  await expect(prepare(operator, '/srv/notes')).rejects.toThrow('requires the admin role');
+  await expect(prepare(operator)).resolves.toBeTypeOf('function');
+  await expect(prepare({ ...operator, roles: ['admin'] }, '/srv/notes')).resolves.toBeTypeOf('function');
 });
