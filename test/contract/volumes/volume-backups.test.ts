@@ -175,6 +175,12 @@ describe('a backup', () => {
     );
   });
 
+  test('is saved as partial when its dump pipeline fails', async () => {
+    const { backup, dumpFailure } = await backUp({ commands: { instanceGuid: 'i', before: 'false | gzip' } });
+    expect(dumpFailure).toContain('exit status 1');
+    expect([backup.isPartial, await listed()]).toEqual([true, [backup.id]]);
+  });
+
   test('gets past the lock of a dead restic, but not past that of a living one', async () => {
     const env = {
       PATH: process.env['PATH'],

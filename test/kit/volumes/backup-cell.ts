@@ -80,7 +80,7 @@ const runtime = {
     cell.commands.push(args[2] ?? '');
     return {
       output: [{ data: Buffer.from('it said so') }],
-      exitCode: Promise.resolve(args[2] === 'false' ? 1 : 0),
+      exitCode: Promise.resolve(args.some((arg) => /^false\b/.test(arg)) ? 1 : 0),
     };
   },
 } as unknown as Runtime;

@@ -19,6 +19,7 @@ import {
   storePath,
 } from '../../../model/backup-manifest.ts';
 import { backupDefaults } from '../../../model/volume-backup.ts';
+import { followKey } from '../../../server/follow/records.ts';
 import { encode } from '../../../store/core/codec.ts';
 import { clusterBackupKey, clusterBackupKeysKey } from '../../../store/core/keys.ts';
 import { sealedPut } from '../../routes/https/sealed.ts';
@@ -99,6 +100,19 @@ test('it reverts the definition and its own secrets, but not a shared one, and p
   await world.pass(250);
   expect((await Promise.all(values)).join()).toBe('old,new');
   expect([sidecars?.[0]?.image, watchImage?.autoUpdate]).toEqual(['side:old', undefined]);
+});
+
+test('it pauses Git deployments, but a copy does not', async () => {
+  const { world } = await backedUpShop();
+  const source = { url: 'https://git.test/shop', login: 'none', hostKeys: [] };
+  const follow = { v: 1, ...params, ...source, at: 0, by: 'ann', turn: 'a', isDue: false, restoredAt: 0 };
+  await world.server.put(followKey('shop'), JSON.stringify(follow));
+  const paused = () => world.state.follows.get('shop')?.value.paused;
+
+  await world.call('restoreAppData', { params, body: { as: 'rescue', volumes: [] } });
+  expect(paused()).toBeUndefined();
+  await world.call('restoreAppData', { params, body: { volumes: [] } });
+  expect(paused()).toBeDefined();
 });
 
 test("it passes today's conflict checks and grants", async () => {

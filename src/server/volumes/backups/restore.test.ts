@@ -6,8 +6,10 @@ import type { BackupWorld } from '../../../../test/kit/volumes/backup-world.ts';
 import type { Caller } from '../../../api/access.ts';
 import type { RouteInput } from '../../../api/endpoints.ts';
 import { withFailover } from '../../../api/failover/setting.ts';
+import { root } from '../../../store/core/keys.ts';
 import { restorableWarnings } from '../../backups/core/deleted-volumes.ts';
 import { prepareImport } from './archives.ts';
+import { prepareDownload } from './files.ts';
 
 const queue = { ...data, name: 'queue' };
 const operator: Caller = {
@@ -115,4 +117,16 @@ test('only an admin imports a host directory', async () => {
   await expect(prepare(operator, '/srv/notes')).rejects.toThrow('requires the admin role');
   await expect(prepare(operator)).resolves.toBeTypeOf('function');
   await expect(prepare({ ...operator, roles: ['admin'] }, '/srv/notes')).resolves.toBeTypeOf('function');
+});
+
+test('a download requires the console role, and a listing is audited', async () => {
+  const world = await backedUp();
+  const caller: Caller = { ...operator, roles: ['operator'] };
+  expect(() => prepareDownload(world.context, { ...data, path: '/' }, caller)).toThrow(
+    'not allowed to access containers',
+  );
+
+  await world.call('listVolumeFiles', { params: data, body: { path: '/2026' } }, operator);
+  const event = world.server.bbs.store.list(root).find(({ value }) => value.includes('volume.exported'));
+  expect(event?.value).toContain('a listing of /2026');
 });
