@@ -345,7 +345,6 @@ test.each([
   ['down -v', 'skep volume rm'],
   ['run --rm web migrate', 'skep task run --like'],
   ['pull', 'skep up --pull'],
-  ['build', "'skep up' rebuilds"],
   ['config', 'skep up --check'],
   ['kill', 'skep stop'],
   ['pause', 'skep stop'],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import {
+  boundaryFlags,
   exclusiveSizes,
   isScanDue,
   listedMounts,
@@ -43,4 +44,10 @@ test.each([
 ])('at %i ms and %d percent, another scan is due: %s', (now, percent, isDue) => {
   const last = { startedAt: 0, finishedAt: 1_000, percents: new Map([['/', 90]]) };
   expect(isScanDue(last, new Map([['/', percent]]), now)).toBe(isDue);
+});
+
+test('a scan of an overlay excludes the other mounts by path', () => {
+  const mounts = ['/', '/proc'].map((path) => ({ path, device: '', type: '', source: '' }));
+  expect(boundaryFlags({ path: '/', type: 'overlay' }, mounts)).toEqual(['--exclude=/proc']);
+  expect(boundaryFlags({ path: '/', type: 'ext4' }, mounts)).toEqual(['--one-file-system']);
 });

@@ -41,6 +41,18 @@ export function listedMounts(mounts: readonly MountPoint[], paths: readonly stri
     .slice(0, fileSystemsMax);
 }
 
+/** Keeps `du` on one file system. Files on an overlay report another device, so `--one-file-system` would skip them. */
+export function boundaryFlags(
+  disk: Pick<MountPoint, 'path' | 'type'>,
+  mounts: readonly MountPoint[],
+): string[] {
+  if (disk.type !== 'overlay') return ['--one-file-system'];
+
+  return mounts
+    .filter(({ path }) => path !== disk.path && contains(disk.path, path))
+    .map(({ path }) => `--exclude=${path.replace(/[\\*?[]/g, '\\$&')}`);
+}
+
 /** Parses `du --null` output into bytes by path, ignoring a truncated last entry. */
 export const parseDu = (output: string): Map<string, number> =>
   new Map(

@@ -10,6 +10,7 @@ import { ProgramError, runShortProgram } from '../../base/short-program.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { MountPoint, ScanRecord } from '../core/disk-scan.ts';
 import {
+  boundaryFlags,
   exclusiveSizes,
   isScanDue,
   listedMounts,
@@ -176,11 +177,12 @@ export class DiskScanner {
 
   async #findOtherFiles(disks: readonly Disk[], excluded: readonly string[], warnings: Set<string>) {
     const full = disks.filter((disk) => usedPercent(disk) >= searchFromPercent);
+    const mounts = parseMountInfo(await readFile('/proc/self/mountinfo', 'utf8'));
     const found: LocatedConsumer[] = [];
 
     for (const disk of full) {
       const threshold = Math.ceil(disk.usedBytes / 50);
-      const flags = ['--all', '--one-file-system', '--max-depth=4', `--threshold=${threshold}`];
+      const flags = ['--all', ...boundaryFlags(disk, mounts), '--max-depth=4', `--threshold=${threshold}`];
       const args = [...flags, ...excluded.map((path) => `--exclude=${path}`), '--', disk.path];
       const sizes = await this.#runDu(args, Math.ceil(scanStepMs / full.length), warnings);
       for (const [path, bytes] of exclusiveSizes(sizes))

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type PauseFacts, pauseOutlook } from './standby-pause.ts';
+import { type PauseFacts, pauseAdvice, pauseOutlook } from './standby-pause.ts';
 
 const gib = 2 ** 30;
 const outlook = (facts: Partial<PauseFacts>) =>
@@ -48,4 +48,10 @@ test('no way is named that cannot work', () => {
   // The next `skep up` would take back what a command has set.
   expect(commandsOf({ isInFile: true })).toEqual([]);
   expect(outlook({ isInFile: true }).advice?.hint).toContain('"pauseLimitMs: 26000"');
+});
+
+test('with failover, the advice neither predicts a longer interval nor disables the copy', () => {
+  const { hint } = pauseAdvice({ volume: 'data', limitMs: 5_000, expectedMs: 9_000, hasFailover: true });
+  expect(hint).toContain('--pause-limit 14s');
+  expect(hint).not.toMatch(/sync interval|--off/);
 });

@@ -27,6 +27,8 @@ export interface PauseFacts {
   readonly betterHome?: string | undefined;
   /** `true`: a Compose file has the setting, so `skep up` would take back a command. */
   readonly isInFile?: boolean | undefined;
+  /** The loss limit then sets the sync interval, and the standby copy cannot be disabled. */
+  readonly hasFailover?: boolean | undefined;
 }
 
 export interface PauseOutlook {
@@ -112,9 +114,11 @@ export function pauseAdvice(facts: PauseFacts): Advice {
                 command: ['volume', 'move', volume, betterHome],
               },
         ]),
-    isInFile === true
-      ? { text: `${replication}, with "standby: false"` }
-      : { text: replication, command: ['volume', 'standby', volume, '--off'], loses: 'its standby copy' },
+    facts.hasFailover
+      ? { text: replication }
+      : isInFile === true
+        ? { text: `${replication}, with "standby: false"` }
+        : { text: replication, command: ['volume', 'standby', volume, '--off'], loses: 'its standby copy' },
   );
 }
 
@@ -124,7 +128,10 @@ function longerPause(facts: PauseFacts): Way[] {
   const neededMs = Math.max(estimate(facts).ms ?? 0, limitMs);
   if (neededMs >= pauseLimitMaxMs) return [];
   const seconds = Math.ceil(Math.min(pauseLimitMaxMs, limitMargin * neededMs) / 1_000);
-  const text = `allow containers to be paused for longer during each sync, which increases the sync interval to about ${spanOf(restFactor * neededMs)}`;
+  const cost = facts.hasFailover
+    ? ''
+    : `, which increases the sync interval to about ${spanOf(restFactor * neededMs)}`;
+  const text = `allow containers to be paused for longer during each sync${cost}`;
   return [
     isInFile === true
       ? { text: `${text}, with "pauseLimitMs: ${seconds * 1_000}" in its x-skep.standby` }

@@ -29,8 +29,8 @@ describe('rules', () => {
     ['Host(``)', /refused .*not a valid hostname/],
     ['Host(`a.test/ü`)', /refused .*not a valid hostname/],
     ['Hots(`a.test`)', /refused .*matcher Hots/],
-    ['Host(`a.test`) && ClientIP(`10.0.0.0/8`)', /warning .*[Nn]o route.*ClientIP/],
-    ['Host(`a.test`) && !Path(`/admin`)', /warning .*[Nn]o route/],
+    ['Host(`a.test`) && ClientIP(`10.0.0.0/8`)', /warning Cannot convert.*ClientIP/],
+    ['Host(`a.test`) && !Path(`/admin`)', /warning Cannot convert.*negation/],
     ['Path(`/{id:[0-9]+}`)', /warning .*not patterns/],
   ])('%s makes no route', (text, said) => {
     expect(web(`r.a.rule=${text}`)).toMatchObject({ names: [], said: expect.stringMatching(said) });

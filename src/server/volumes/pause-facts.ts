@@ -25,6 +25,7 @@ export function pauseFacts(
     bytes,
     canSnapshot: disk?.canSnapshot === true && isAdopted ? undefined : disk?.canSnapshot,
     pause,
+    ...(volume.failover && { hasFailover: true }),
     expectedMs: failed?.expectedMs,
     betterHome: betterHome(state, volume, bytes ?? 0),
   };

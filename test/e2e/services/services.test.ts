@@ -200,7 +200,7 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
   expect(await net.skep(['why', 'db:5432', '--from', 'bank'])).toMatchObject({ code: 1 });
   await eventually('the port without a listener is named', async () => {
     const { stdout } = await net.skep(['why', 'db:5433', '--from', 'shop']);
-    expect(stdout).toMatch(/is not listening on port 5433.*it listens on: 5432\n/s);
+    expect(stdout).toMatch(/is not listening on port 5433.*service listens on: 5432\n/s);
   });
   expect(await net.insist(['ps'])).toContain('8080->80,8081->80,127.0.0.1:8082->80');
   const asking = { client: net.api(), clock: systemClock, signal: never };

@@ -68,7 +68,8 @@ function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Stor
       cellId: first.home,
       volume: volumeText(first),
       remedy: remedyOf(state, first),
-      copies: first.sets.filter(({ kind }) => kind === 'standby').length,
+      // Clients suggest a manual takeover if there are copies.
+      copies: first.failover ? 0 : first.sets.filter(({ kind }) => kind === 'standby').length,
     },
     fresh,
     kin: kin.filter((id) => !isHomed(volumeOf(state, id))).map(volumeKey),
