@@ -80,7 +80,11 @@ async function compareCommands(names: readonly string[], bundle: string): Promis
       if (flags.verbose) print(`Under Compose:\n${said}`);
     }
   };
-  await Promise.all(Array.from({ length: casesAtOnce }, work)).finally(() => host.remove());
+  try {
+    await Promise.all(Array.from({ length: casesAtOnce }, work));
+  } finally {
+    await host.remove();
+  }
 }
 
 const endRun = setup();

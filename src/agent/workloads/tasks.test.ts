@@ -65,7 +65,9 @@ test('a result that gVisor hides fails the task with the reason and the way out'
   const world = await cellWorld({ images: { job } });
   world.servers.task({ guid: 'job', image: 'job', resultFile: '/hidden', placement: { runtime: 'runsc' } });
   await completed(world);
-  expect(taskFailureText(world.servers.taskOf('job'))).toMatch(/^failed to fetch result: under gVisor, .*--upload$/);
+  expect(taskFailureText(world.servers.taskOf('job'))).toMatch(
+    /^failed to fetch result: under gVisor, .*--upload$/,
+  );
   await world.stopAgent();
 });
 

@@ -171,13 +171,14 @@ export async function askAboutPlan(
   cli: Cli,
   plan: ApplicationPlan,
   { deleteData }: ApplyFlags,
-  question = planQuestion(plan),
+  question?: string,
 ): Promise<void> {
   const losing = plan.services.filter(({ deletes }) => deletes.length > 0);
   const missing = plan.services.flatMap(({ name, startsWithout }) =>
     startsWithout ? startsWithoutText(name, startsWithout) : [],
   );
-  if (losing.length + missing.length === 0 || deleteData === true) return await confirm(cli, question);
+  if (losing.length + missing.length === 0 || deleteData === true)
+    return await confirm(cli, question ?? planQuestion(plan));
   for (const text of missing) cli.warn(text);
   for (const { name, deletes } of losing)
     cli.warn(

@@ -59,7 +59,7 @@ async function enable(cli: Cli, params: VolumeId, body: FailoverSetting): Promis
 
   await cli.client.call('setFailover', { params, body }, cli);
   const volume = await findVolume(cli, name);
-  if (isData(cli)) return void (await printData(cli, volume));
+  if (isData(cli)) return await printData(cli, volume);
 
   cli.print(`Failover for ${volumes.join(', ')}: ${protectionText(volume)}.`);
   if (volume.failsOverTo === undefined) cli.note(`To check its progress: skep volume show ${name}`);
@@ -70,7 +70,7 @@ async function disable(cli: Cli, params: VolumeId): Promise<undefined> {
   const { standby } = await findVolume(cli, name);
 
   const result = await cli.client.call('removeFailover', { params }, cli);
-  if (isData(cli)) return void (await printData(cli, result));
+  if (isData(cli)) return await printData(cli, result);
 
   cli.print(`Automatic failover is disabled for ${result.volumes.join(', ')}.`);
   if (standby) cli.note(`The standby copy is still synced. To delete it: skep volume standby ${name} --off`);

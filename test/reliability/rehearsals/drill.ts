@@ -88,7 +88,9 @@ async function play(fixture: Fixture): Promise<void> {
   const { code, said } = await types(`${backup} --drill --yes`);
   notes.holds(
     'a drill passes without a pause: the files match, and the database is healthy',
-    code === 0 && said.includes('No containers will be paused.') && /files match backup \w+; db became healthy/.test(said),
+    code === 0 &&
+      said.includes('No containers will be paused.') &&
+      /files match backup \w+; db became healthy/.test(said),
   );
   await cannotStart(fixture);
   await scheduled(fixture);
