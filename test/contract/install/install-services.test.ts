@@ -35,6 +35,7 @@ function run(what: string, settings: Readonly<Record<string, string>> = {}): str
     CURRENT: '/opt/skep/current',
     DAEMONS: 'haproxy keepalived',
     ENGINE: '',
+    DRY_RUN: '',
     HERE: folder,
     INIT: 'none',
     KIT: join(packaging, '..'),
