@@ -147,7 +147,7 @@ test.skipIf(because(noNamespaces()))(
 
     const open = lan.visitor.spawn('bash', ['--norc', '-c', `${connect}; echo; read; ${ask}`]);
     await once(open.stdout as Readable, 'readable');
-    const loop = `until read -t 0.02; do (${connect}; ${ask}) 2>&1 || echo failed; done | sort -u`;
+    const loop = `while read -t 0.02; [ $? -gt 128 ]; do (${connect}; ${ask}) 2>&1 || echo failed; done | sort -u`;
     const load = lan.visitor.spawn('bash', ['--norc', '-c', loop]);
 
     const doctor = async ({ folder }: Host) => (await checkKeepalived(folder, doctorLimits))[0];
