@@ -194,7 +194,7 @@ test('the VOLUME of a sidecar survives a restart, and an update asks for it, als
   await skep('restart pair');
   expect(await skep('exec pair/0:db', `cat ${imageData}/log`)).toBe('start\nstart\n');
 
-  const question = `pair will start without its data in db:${imageData}`;
+  const question = `pair will start without its existing data in db:${imageData}`;
   expect(await skep('update pair -e A=1 -y', '', 2)).toContain(question);
   await skep('stop pair');
   expect(await skep('update pair -e A=1 -y', '', 2)).toContain(question);
