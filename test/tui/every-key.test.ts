@@ -12,18 +12,18 @@ import { clusterNow } from '../kit/tui/tui-cluster.ts';
 import { openShop } from '../kit/tui/tui-shop.ts';
 
 const rows: readonly (readonly [kind: ThingKind | undefined, page: string, text: string])[] = [
-  ['application', '5', 'shop'],
-  ['service', '5', '  web'],
-  ['sidecar', '5', '+tools'],
+  ['application', '1', 'shop'],
+  ['service', '1', '├ web'],
+  ['sidecar', '1', '+tools'],
   ['instance', 'enter', 'db/0'],
-  ['volume', '5', 'volume db'],
-  ['volume', '5', 'volume uploads'],
-  ['route', '5', 'route '],
-  ['schedule', '5', 'schedule '],
+  ['volume', '1', 'volume db'],
+  ['volume', '1', 'volume uploads'],
+  ['route', '1', 'route '],
+  ['schedule', '1', 'schedule '],
   ['task', '3', ''],
   ['host', '2', 'host-a'],
   ['host', '2', 'host-e'],
-  ['host', '!', 'host-e down'],
+  ['host', '!', 'host-e is down'],
   [undefined, '!', 'discard its data'],
 ];
 
@@ -87,9 +87,9 @@ describe('a key of release 0.2.0 that means something else now', () => {
   test.each([
     ['2', 'host-a', 'r', '"drain" is now D, not r'],
     ['enter', 'db/0', 's', '"shell in a pane" is now $, not s'],
-    ['5', '  web', 'u', '"image" is now i, not u'],
-    ['5', 'volume db', 's', '"standby" is now K, not s'],
-    ['5', 'volume db', 'm', '"move" is now Ctrl-G, not m'],
+    ['1', '├ web', 'u', '"image" is now i, not u'],
+    ['1', 'volume db', 's', '"standby" is now K, not s'],
+    ['1', 'volume db', 'm', '"move" is now Ctrl-G, not m'],
     ['l', '', '2', '"1m" is now F2, not 2'],
   ])('on page %s, row "%s", %s says: %s', async (page, row, key, text) => {
     const { press, select, screen } = openShop();
@@ -101,7 +101,7 @@ describe('a key of release 0.2.0 that means something else now', () => {
 
   test('says so only once if its new meaning works there', async () => {
     const { app, press } = openShop();
-    await press('l', '2', '1', 'l', '2');
+    await press('l', '2', '5', 'l', '2');
     expect(app.model.messages.filter(({ text }) => text.includes('F2'))).toHaveLength(1);
     expect(topOf(app.model).page.kind).toBe('cells');
   });
@@ -109,7 +109,7 @@ describe('a key of release 0.2.0 that means something else now', () => {
 
 test('after a form has refused its field, the next keys correct that field', async () => {
   const { press, select, screen } = openShop();
-  select('  web');
+  select('├ web');
   await press('s', 'q', 'enter', 'enter', 'backspace', '7');
   expect(screen()).toContain('skep scale shop_web 7');
 });
