@@ -68,7 +68,7 @@ export class FailoverGuard {
     return { publicKey: this.#keys.publicKey, consents: this.#durable.consents, fenced };
   }
 
-  /** Starts the timer, which stops by itself once this host has no volume with failover. */
+  /** Starts the timer, which stops automatically once this host has no volume with failover. */
   wake(): void {
     if (!this.#isTicking) void this.#keepTicking();
   }
