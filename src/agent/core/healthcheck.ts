@@ -6,6 +6,7 @@ import type { Defined } from '../../model/definition.ts';
 import { paceOf } from '../../model/healthcheck-pace.ts';
 import { tcpMappingOf } from '../../model/port-alias.ts';
 import { withReferences } from '../../model/references.ts';
+import { imagePort } from '../../model/route.ts';
 import { type SecretUser, usesOf } from '../../model/secret-use.ts';
 import type { Container } from './container.ts';
 import type { HealthPlan } from './health.ts';
@@ -46,14 +47,14 @@ export function withAwaitedPorts(
 
   const mappings = [...container.ports, ...(container.exposed ?? [])];
   const readinessChecks = awaited
-    .flatMap((port) => tcpMappingOf(mappings, port) ?? [])
-    .map(({ containerPort: port }) => ({
+    .flatMap((port) => (port === imagePort ? (tcpMappingOf(mappings, port)?.containerPort ?? []) : port))
+    .map((port) => ({
       kind: 'tcp' as const,
       port,
       timeoutMs: defaults.checkTimeoutMs,
       intervalMs: defaults.checkHealthyIntervalMs,
       isOnce: true,
-      remark: `. The previous version accepted connections, so this one must listen on 0.0.0.0:${port} or have a health check`,
+      remark: `. The new version must listen on 0.0.0.0:${port} or have a health check`,
     }));
   return { ...plan, readinessChecks };
 }

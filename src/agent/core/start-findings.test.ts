@@ -32,3 +32,8 @@ test('says what the process does and where it listens', () => {
   );
   expect(withFindings('never', container, undefined)).toBe('never');
 });
+
+test('an IPv4-mapped loopback address is not reachable from outside', () => {
+  const table = 'header\n 0: 0000000000000000FFFF00000100007F:1F90 0:0000 0A';
+  expect(parseListening(table)).toEqual(['127.0.0.1:8080']);
+});

@@ -56,5 +56,7 @@ const dockerResolver = '0B00007F';
 /** In the byte order of the machine, which is little-endian wherever Skep runs. */
 const loopbacks: Readonly<Record<string, string>> = {
   '0100007F': '127.0.0.1:',
+  // The same address on an IPv6 socket, which Java uses by default.
+  '0000000000000000FFFF00000100007F': '127.0.0.1:',
   '00000000000000000000000001000000': '[::1]:',
 };

@@ -171,7 +171,8 @@ export class InstanceActions {
     );
     void this.#cell.runs.saveHostname(assigned, reached);
 
-    const isReachable = part === instance && this.#cell.engine.status.isRootless !== true;
+    const isReachable =
+      part === instance && desired.networkMode !== 'none' && this.#cell.engine.status.isRootless !== true;
     const awaited = isReachable ? assigned.awaitedPorts : undefined;
     const plan = withAwaitedPorts(withHealthcheck(work, ofImage ?? {}), reached, awaited);
     // A container that was found gets the whole start timeout, because nobody has checked it in the meantime.

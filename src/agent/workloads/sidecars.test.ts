@@ -272,3 +272,18 @@ test('the servers learn that a sidecar has exited with status 0, and the instanc
   await world.until(() => world.actual().endedSidecars !== undefined);
   expect(world.actual()).toMatchObject({ endedSidecars: ['proxy'], routable: true, crashCount: 0 });
 });
+
+test.each([
+  ['mapped', [8000]],
+  ['not mapped', []],
+])('an updated instance is not ready until it listens on a port that is %s', async (_how, ports) => {
+  const world = await fixture({ ports, sidecars: [proxy] }, { images: { app: listens(8000, 20_000) } });
+  world.servers.startTerms = { awaitedPorts: [8000] };
+  await world.run();
+  await world.clock.advance(10_000);
+  expect(world.actual()).toMatchObject({
+    routable: false,
+    checkOutput: expect.stringContaining('must listen on 0.0.0.0:8000'),
+  });
+  await world.until(() => world.actual().routable);
+});

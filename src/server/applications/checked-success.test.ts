@@ -62,6 +62,14 @@ async function siteWorld(): Promise<ApplicationWorld> {
   return world;
 }
 
+/** Starts an update, and returns the ports that its new instance is told to wait for. */
+async function startUpdate(world: ApplicationWorld, spec: ReturnType<typeof site>, definition = 2) {
+  await world.apply(spec);
+  await world.until(() => world.instance('web')?.definition === definition);
+  const instance = world.instance('web');
+  return instance && awaitedPortsOf(world.state, instance);
+}
+
 test.each([
   [['81'], [8080]],
   [['127.0.0.1:81'], undefined],
@@ -69,10 +77,59 @@ test.each([
 ])('if the old instance listens on %j, the new one must listen on %j', async (listens, awaited) => {
   const world = await siteWorld();
   world.listens = listens;
-  await world.apply(site(8080));
-  await world.until(() => world.instance('web')?.definition === 2);
-  const instance = world.instance('web');
-  expect(instance && awaitedPortsOf(world.state, instance)).toEqual(awaited);
+  expect(await startUpdate(world, site(8080))).toEqual(awaited);
+});
+
+test.each([
+  ['slowly', 3_000, ['81'], [8080]],
+  ['slowly that the port is unused', 3_000, [], undefined],
+  ['too late', 600_000, [], [8080]],
+])(
+  'a busy host that responds %s does not weaken the check',
+  async (_how, listensDelayMs, listens, awaited) => {
+    const world = await siteWorld();
+    Object.assign(world, { listensDelayMs, listens });
+    expect(await startUpdate(world, site(8080))).toEqual(awaited);
+  },
+);
+
+const published = (hostPort: number) => ({ service: { publish: [{ hostPort, containerPort: 81 }] } });
+const fixed = (containerPort: number) => ({ fixedPorts: [{ hostPort: 9000, containerPort }] });
+
+test.each([
+  ['is published on another host port', published(9000), published(9001), 81],
+  ['is published for the first time', {}, published(9000), 81],
+  ['changes behind a fixed host port', fixed(81), fixed(82), 82],
+])('an update waits for a port that %s', async (_how, before, after, port) => {
+  const world = await ApplicationWorld.begin();
+  world.listens = ['81'];
+  await world.up(buildShop([buildService('web', before)]));
+  const next = buildShop([buildService('web', { ...after, image: 'web:2' })]);
+  expect(await startUpdate(world, next)).toEqual([port]);
+});
+
+test('an update waits for the port of a route that is renamed', async () => {
+  const world = await siteWorld();
+  const routes = [{ host: 'b.test', https: 'off' as const, targets: [{ guid, port: 81 }] }];
+  const next = buildShop([buildService('web', { expose: [{ port: 81 }] })], { routes });
+  expect(await startUpdate(world, next)).toEqual([81]);
+});
+
+test.each([
+  [0, [81]],
+  [120_000, undefined],
+])('%i ms after a rollback, an instance that does not listen yet leaves %j required', async (ms, awaited) => {
+  const world = await ApplicationWorld.begin();
+  const shop = (image: string) => buildShop([buildService('web', { ...fixed(81), image, mounts })]);
+  const mounts = [{ kind: 'volume' as const, volume: 'data', path: '/data' }];
+  world.listens = ['81'];
+  world.badImages.add('web:2');
+  await world.up(shop('web:1'));
+  await world.up(shop('web:2'));
+
+  world.listens = [];
+  await world.pass(ms);
+  expect(await startUpdate(world, shop('web:3'), 3)).toEqual(awaited);
 });
 
 test('a route has a ready backend throughout a port change', async () => {

@@ -1,6 +1,6 @@
 /** Finds the ports on which the old instances accept clients, so that an update can require the same of the new ones. */
 
-import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
+import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { isReady } from '../../model/instance-problem.ts';
 import { aliasTarget } from '../../model/port-alias.ts';
@@ -9,44 +9,56 @@ import { activeRollout } from '../../store/core/rollouts.ts';
 import { askCells } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 import { instancesOf } from '../routes/ports.ts';
-import { type ClientPort, portAliasesOf } from './core/client-ports.ts';
+import { type ClientPort, otherClientPorts, portAliasesOf } from './core/client-ports.ts';
+import type { PinnedRequest } from './update-request.ts';
 
 const askedInstancesMax = 2;
 
-/** A port is not required if no host can tell whether an old instance listens on it. */
+/**
+ * If no host responds, every port is required, so that a busy host cannot turn the check off. A port is not required if
+ * no old instance is running, or if its host cannot see the container's sockets.
+ */
 export async function findAwaitedPorts(
   context: ApiContext,
   before: DesiredLrp,
-  { change, to }: UpdateRequest,
+  request: PinnedRequest,
   clientPorts: readonly ClientPort[],
   signal: AbortSignal,
 ): Promise<number[]> {
   const { state } = context.replica;
-  const next = { ...lrpAt(state, before, to ?? before.generation), ...change };
+  const { change, to, service = before.service, nextRoutes } = request;
+  const next = { ...lrpAt(state, before, to ?? before.generation), ...change, service };
   if (next.healthcheck?.test || next.checks?.length || next.readinessChecks?.length) return [];
 
-  const onHost = ({ ports, fixedPorts }: typeof next): number[] => [
-    ...(ports ?? []),
-    ...(fixedPorts ?? []).flatMap(({ containerPort, protocol }) => (protocol === 'udp' ? [] : containerPort)),
-  ];
-  const kept = onHost(before).filter((port) => onHost(next).includes(port));
-  const ports = [...clientPorts, ...kept.map((port) => ({ from: port, to: port }))];
+  const ports = [...clientPorts, ...otherClientPorts(before, next, nextRoutes)];
   if (ports.length === 0) return [];
 
-  const questions = instancesOf(state, before.guid)
-    .filter(isReady)
-    .flatMap(({ cellId, instanceGuid, definition = 1 }) =>
-      cellId && instanceGuid ? { cellId, definition, params: { instanceGuid } } : [],
-    );
-  const { answers } = await askCells(context, 'listening', questions.slice(0, askedInstancesMax), signal);
+  const { answers, silent } = await askOldInstances(context, before, signal);
+  const seen = answers.filter(({ answer }) => answer.listens !== undefined);
+  const isUnknown = seen.length === 0 && silent.length > 0;
 
-  // An unfinished update may have stopped the old instances already.
-  const inherited = activeRollout(state, before.guid)?.change?.awaitedPorts ?? [];
+  // The previous update may have stopped the old instances, or restarted them so recently that they do not listen yet.
+  const isSettled = seen.some(({ since, at }) => at - since >= defaults.startTimeoutMs);
+  const previous = isSettled ? activeRollout(state, before.guid) : state.rollouts.get(before.guid)?.value;
+  const inherited = previous?.change?.awaitedPorts ?? [];
+
   const aliases = portAliasesOf(state, before.guid);
   const wasOpen = ({ from }: ClientPort): boolean =>
+    isUnknown ||
     inherited.includes(aliasTarget(aliases, before.generation, from)) ||
-    answers.some(({ definition, answer }) =>
+    seen.some(({ definition, answer }) =>
       answer.listens?.includes(`${aliasTarget(aliases, definition, from)}`),
     );
   return [...new Set(ports.filter(wasOpen).map((port) => port.to))];
+}
+
+function askOldInstances(context: ApiContext, { guid }: DesiredLrp, signal: AbortSignal) {
+  const questions = instancesOf(context.replica.state, guid)
+    .filter(({ state }) => state === 'RUNNING')
+    .toSorted((a, b) => Number(isReady(b)) - Number(isReady(a)))
+    .flatMap(({ cellId, instanceGuid, since, definition = 1 }) =>
+      cellId && instanceGuid ? { cellId, definition, since, params: { instanceGuid } } : [],
+    )
+    .slice(0, askedInstancesMax);
+  return askCells(context, 'listening', questions, signal, defaults.cellRequestDeadlineMs);
 }

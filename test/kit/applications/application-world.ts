@@ -121,6 +121,8 @@ export class ApplicationWorld {
   readonly joined = new Map<string, string>();
   /** Where every container listens. Undefined: the hosts cannot tell. */
   listens: string[] | undefined;
+  /** How long the hosts take to report `listens`. */
+  listensDelayMs = 0;
   /** What the hosts say they are doing with any instance. */
   activity: Partial<InstanceActivity> = { phase: 'running' };
   readonly git = new FakeGit();
@@ -135,7 +137,9 @@ export class ApplicationWorld {
       isConnected: () => true,
       lateCells: () => [],
       // Nobody listens on any port.
-      openStream: async (cellId, request) => {
+      openStream: async (cellId, request, { signal }) => {
+        if (request.kind === 'listening' && this.listensDelayMs > 0)
+          await clock.sleep(this.listensDelayMs, signal);
         if (request.kind === 'image' && this.missedImageQuestions-- > 0) throw new Error('the cell is busy');
         const { left, right } = socketPair();
         const answer =

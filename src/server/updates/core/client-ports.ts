@@ -46,6 +46,34 @@ export function clientPortsOf(
   );
 }
 
+type NextPorts = {
+  readonly [Field in 'ports' | 'fixedPorts' | 'service']?: DesiredLrp[Field] | null | undefined;
+};
+
+/** The ports that need no alias: host ports, and routes or published ports that may be new. */
+export function otherClientPorts(
+  before: DesiredLrp,
+  { ports, fixedPorts, service }: NextPorts,
+  routes: readonly RouteSpec[] = [],
+): ClientPort[] {
+  const isTcp = ({ protocol }: { readonly protocol?: string | undefined }) => protocol !== 'udp';
+  const fixed = (fixedPorts ?? []).filter(isTcp);
+  const remapped = fixed.flatMap(({ hostPort, containerPort: to }) =>
+    before.fixedPorts
+      .filter((old) => isTcp(old) && old.hostPort === hostPort)
+      .map(({ containerPort: from }) => ({ from, to })),
+  );
+
+  const direct = [
+    ...(ports ?? []),
+    ...[...fixed, ...(service?.publish ?? []).filter(isTcp)].map(({ containerPort }) => containerPort),
+    ...routes
+      .flatMap(({ targets }) => targets)
+      .flatMap(({ guid, port }) => (guid === before.guid ? port : [])),
+  ];
+  return [...remapped, ...direct.map((port) => ({ from: port, to: port }))];
+}
+
 export const portAliasesOf = ({ rollouts }: ClusterState, guid: DesiredLrp['guid']): readonly PortAlias[] =>
   rollouts.get(guid)?.value.change?.portAliases ?? [];
 
