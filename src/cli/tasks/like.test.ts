@@ -121,6 +121,7 @@ test('a second copy of a program that writes a volume is refused, because the fi
 test.each([
   [['postgres', '-c', 'fsync=off'], []],
   [['/usr/sbin/mariadbd'], []],
+  [['sh', '-c', 'cd /data; exec redis-server'], []],
   [['-c', 'fsync=off'], []],
   [
     ['node', 'server.js'],
@@ -136,9 +137,45 @@ test.each([
   expect((await like('--like', 'db', '--yes', '--', ...args)).action.args).toEqual(args);
 });
 
+test.each([
+  [['redis-server', '--dir', '/data']],
+  [['tini', '--', 'docker-entrypoint.sh', 'gosu', 'mysql', 'mysqld']],
+  [['sh', '-ec', 'chown 70 /data && TZ=UTC exec postgres "$@"', '-']],
+  [['/bin/sh', '-c', 'node server.js']],
+])('the inherited entrypoint %j needs a yes, whatever the command', async (entrypoint) => {
+  await service({ mounts: [data], entrypoint, action: { kind: 'run', args: [] } });
+  const { code, err } = await skep(['task', 'run', '-d', '--like', 'db', '--', 'ls']);
+  expect([code, tasks(), err]).toEqual([2, [], expect.stringMatching(/second copy.*--entrypoint/s)]);
+  const added = await skep(['schedule', 'add', 'x', 'daily', '--like', 'db', '--', 'ls']);
+  expect([added.code, added.err]).toEqual([4, expect.stringContaining('--entrypoint')]);
+  expect((await like('--like', 'db', '--entrypoint', 'ls', '--', '/data')).entrypoint).toEqual(['ls']);
+});
+
+test.each([
+  [['wait-for', 'postgres', '--']],
+  [['gosu', 'postgres']],
+  [['sh', '-c', 'pg_isready -U postgres; exec "$@"', '-']],
+  [['sh', '-c']],
+])('the wrapper entrypoint %j needs no yes', async (entrypoint) => {
+  await service({ mounts: [data], entrypoint });
+  const { code, err } = await skep(['task', 'run', '-d', '--like', 'db', '--', 'ls']);
+  expect([code, err]).toEqual([0, expect.not.stringContaining('entrypoint')]);
+});
+
+test("a task warns if the entrypoint is the service's whole command", async () => {
+  await service({ mounts: [data], entrypoint: ['/app/shop'], action: { kind: 'run', args: [] } });
+  const { code, err } = await skep(['task', 'run', '-d', '--like', 'db', '--', 'ls']);
+  expect([code, err]).toEqual([0, expect.stringContaining('--entrypoint')]);
+});
+
 test('other commands need no yes, nor does the server without the volume', async () => {
   await service({ mounts: [data], action: { kind: 'run', args: ['node', 'server.js'] } });
-  for (const args of [['node', 'migrate.js'], ['postgres', '--version'], ['pg_dump']])
+  for (const args of [
+    ['node', 'migrate.js'],
+    ['postgres', '--version'],
+    ['pg_dump'],
+    ['sh', '-c', 'ls | grep -E "a|postgres"'],
+  ])
     await like('--like', 'db', '--', ...args);
   await service({ mounts: [{ ...data, readOnly: true }] });
   await like('--like', 'db', '--', 'postgres');

@@ -20,6 +20,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { noSuchInstance, noSuchLrp, sidecarService } from '../lookup.ts';
 import { lastCellOf, localPlaces, onlyCell } from '../volumes/data-places.ts';
 import { refuseOlderTask } from './missed-starts.ts';
+import { commandStartsServer, entrypointStartsServer } from './second-server.ts';
 import { refuseBypass, sidecarsLeftOut } from './without-sidecars.ts';
 
 export interface Like {
@@ -77,11 +78,8 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
   const task = changedTask(own, change);
   // A stopped service may start at any time, and nothing makes it wait for the task.
   const original = state.desired.get(originalOf(desired) ?? service)?.value ?? desired;
-  if (isRunning || (lrp.completes !== 'must' && !isTool(original))) {
-    const isTyped = Boolean(change.action?.args.length) || change.entrypoint !== undefined;
-    if (!isTyped || (like.allowSecondCopy !== true && isServer(own, change)))
-      refuseSecondWriter(original.guid, own, task, isTyped);
-  }
+  const mayOverlap = isRunning || (lrp.completes !== 'must' && !isTool(original));
+  const writerNotes = mayOverlap ? checkSecondWriter(original.guid, own, task, like) : [];
   const ofCell = checkCellOfData(state, lrp, task);
   const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
   const folders = (['container', 'joining'] as const).flatMap((place) =>
@@ -93,6 +91,7 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
     // JSON drops the fields that are undefined.
     spec: validate(taskSpecSchema, JSON.parse(JSON.stringify({ ...task, guid })), 'body'),
     notes: [
+      ...writerNotes,
       ...ofCell,
       ...sharedVolumeNotes(state, lrp, task),
       ...(lacksDevices
@@ -149,33 +148,37 @@ function firstIndex(state: ClusterState, desired: DesiredLrp): number {
   return first;
 }
 
-const databaseImage = /(^|\/)(postgres|postgis|timescaledb|mysql|mariadb|mongo|redis|valkey)[^/]*$/;
-const databaseServer =
-  /(^|\/)(postgres|postmaster|(mysqld|mariadbd)([_-]safe)?|mongod|(redis|valkey)-server)$/;
-
-/** Whether a command that somebody typed is that of the service, or starts a database server. */
-function isServer(own: UnnamedTask, { entrypoint, action }: LikeChange): boolean {
-  const words = [...(entrypoint ?? []), ...(action?.args ?? [])];
-  if (words.some((word) => ['--version', '--help'].includes(word))) return false;
-  const { args } = own.action;
-  if (args.length > 0 && args.every((word, place) => word === words[place])) return true;
-  const program = words.find((word) => !word.endsWith('entrypoint.sh')) ?? '';
-  // The entrypoints of these images give flags to their server.
-  return databaseServer.test(program) || (program.startsWith('-') && databaseImage.test(own.image));
-}
-
-/** The lock file of a database does not notice a second server in another container, and both then write. */
-function refuseSecondWriter(
+/**
+ * A database's lock file does not detect a second server in another container, so both would write. Throws if the task
+ * would start one, and returns a note if Skep cannot tell.
+ */
+function checkSecondWriter(
   service: ProcessGuid,
   own: UnnamedTask,
   task: UnnamedTask,
-  isTyped: boolean,
-): void {
+  { change = {}, allowSecondCopy }: Like,
+): string[] {
   const shared = writtenByBoth(own, task);
-  if (shared === undefined) return;
-  throw new SkepError(
-    'ResourceConflict',
-    `${service} is running or may start, and a second copy of its process could corrupt ${placeText(shared)}`,
-    { hint: 'specify a different command for the job', ...(isTyped && { field: 'allowSecondCopy' }) },
-  );
+  if (shared === undefined) return [];
+
+  const risk = `${service} is running or may start, and a second copy of its process could corrupt ${placeText(shared)}`;
+  const hint = 'specify a different command for the job';
+  if (!change.action?.args.length && change.entrypoint === undefined)
+    throw new SkepError('ResourceConflict', risk, { hint });
+  if (allowSecondCopy === true) return [];
+
+  const field = 'allowSecondCopy';
+  const remedy = 'To run a different program, use --entrypoint';
+  if (entrypointStartsServer(own, change))
+    throw new SkepError(
+      'ResourceConflict',
+      `${risk}. The task inherits the service's entrypoint, which starts that process. ${remedy}`,
+      { field },
+    );
+  if (commandStartsServer(own, change)) throw new SkepError('ResourceConflict', risk, { hint, field });
+
+  if (change.entrypoint !== undefined || !own.entrypoint?.length || own.action.args.length > 0) return [];
+  return [
+    `the command is passed as arguments to the entrypoint of ${service}, which may start a second copy of the service on ${placeText(shared)}. ${remedy}`,
+  ];
 }
