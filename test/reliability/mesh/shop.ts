@@ -24,7 +24,7 @@ services:
     init: true
     command: ${serves(`${secretWord} web ${version}`)}
     ports: ["${publishedPort}:80"]
-    healthcheck: {test: [CMD, wget, -qO-, "http://127.0.0.1/"], interval: 2s, timeout: 10s}
+    healthcheck: {test: [CMD, wget, -qO-, "http://127.0.0.1/"], interval: 2s, timeout: 10s, start_period: 120s, start_interval: 2s}
     deploy: {replicas: 4, update_config: {order: start-first}}
   db:
     image: ${testImage}

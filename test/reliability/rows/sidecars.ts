@@ -27,14 +27,14 @@ const proxied = (version: number): string => `services:
     command: ${serve('127.0.0.1:3000', `version ${version}`)}
     restart: unless-stopped
     ports: ["${port}:80"]
-    healthcheck: {test: wget -qO- http://127.0.0.1:3000/, interval: 1s}
+    healthcheck: {test: wget -qO- http://127.0.0.1:3000/, interval: 1s, start_period: 120s, start_interval: 1s}
     deploy: {replicas: 2}
   proxy:
     image: ${imageOf('nginx')}
     network_mode: "service:app"
     restart: unless-stopped
     volumes: [./proxy.conf:/etc/nginx/conf.d/default.conf:ro]
-    healthcheck: {test: nc 127.0.0.1 80 </dev/null, interval: 1s}
+    healthcheck: {test: nc 127.0.0.1 80 </dev/null, interval: 1s, start_period: 120s, start_interval: 1s}
     depends_on: {app: {condition: service_healthy}}
 `;
 
@@ -48,7 +48,7 @@ const behindVpn = `services:
     cap_add: [NET_ADMIN]
     devices: [/dev/net/tun:/dev/net/tun]
     ports: ["${port + 1}:81", "${port + 2}:82"]
-    healthcheck: {test: ip link show tun0, interval: 1s}
+    healthcheck: {test: ip link show tun0, interval: 1s, start_period: 120s, start_interval: 1s}
   one:
     image: ${testImage}
     command: ${serve('81', '$$(ls /sys/class/net | grep -c tun0)-one')}

@@ -11,6 +11,8 @@ services:
     healthcheck:
       test: nc 127.0.0.1 80 </dev/null
       interval: 2s
+      start_period: 120s
+      start_interval: 2s
     depends_on:
       web:
         condition: service_healthy
@@ -35,6 +37,8 @@ services:
     healthcheck:
       test: nc 127.0.0.1 8000 </dev/null
       interval: 2s
+      start_period: 120s
+      start_interval: 2s
     depends_on:
       db:
         condition: service_healthy
@@ -77,6 +81,7 @@ services:
     healthcheck:
       test: ["CMD", "redis-cli", "ping"]
       interval: 5s
+      start_period: 60s
 
 volumes:
   db-data:
