@@ -5,7 +5,7 @@ import { type TokenRole, tokenRoles } from '../../model/auth.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
-import { parseDurationMs, parseWhole } from '../core/quantity.ts';
+import { parseTtlMs, parseWhole } from '../core/quantity.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -45,7 +45,7 @@ function createCommand(host: Host): Command {
     .addOption(choiceOption('--role <role>', 'role of the joining host', tokenRoles).makeOptionMandatory())
     .addOption(
       new Option('--ttl <time>', 'how long the token is valid: 30m, 24h, 7d')
-        .argParser((text) => parseDurationMs('--ttl', text))
+        .argParser((text) => parseTtlMs(text, 30))
         .default(3_600_000, '1h'),
     )
     .option(

@@ -7,7 +7,7 @@ import { type Cli, printListing, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { type Context, contextText } from '../core/context.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
-import { parseDurationMs } from '../core/quantity.ts';
+import { parseTtlMs } from '../core/quantity.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { grantCommand } from './grant.ts';
@@ -69,7 +69,7 @@ function addCommand(host: Host): Command {
     .option(
       '--ttl <time>',
       'expire access after this time, such as 30d or 8h (default: the certificate renews automatically while in use)',
-      (text) => parseDurationMs('--ttl', text),
+      (text) => parseTtlMs(text, 365),
     )
     .option(
       '--file <file>',

@@ -68,6 +68,14 @@ export function parseDurationMs(what: string, text: string): number {
   return whole;
 }
 
+/** The lifetime of a token or a user's certificate. */
+export function parseTtlMs(text: string, maxDays: number): number {
+  const ms = parseDurationMs('--ttl', text);
+  if (ms < 60_000 || ms > maxDays * 86_400_000)
+    throw wrongValue('--ttl', text, `a duration from 1m to ${maxDays}d`);
+  return ms;
+}
+
 const sizeUnitsMb: Readonly<Record<string, number>> = {
   b: 2 ** -20,
   k: 2 ** -10,

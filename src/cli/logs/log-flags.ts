@@ -66,9 +66,9 @@ export function withLogFlags(command: Command): Command {
     .option(
       '-n, --lines <n>',
       `number of recent lines per instance, or 'all' (default: ${defaultLines}, or all with --since and --until)`,
-      parseLines,
+      (text) => parseLines('-n', text),
     )
-    .option('--tail <n>', 'alias for -n', parseLines)
+    .option('--tail <n>', 'alias for -n', (text) => parseLines('--tail', text))
     .option(
       '--since <time>',
       'show logs since this time: 15m, 03:12, 2026-11-21, 2026-11-21T18:00 (local) or 2026-11-21T18:00Z',
@@ -101,8 +101,8 @@ const aroundOf = ({ around, beforeContext = around, afterContext = around }: Log
   after: afterContext,
 });
 
-function parseLines(text: string): number | 'all' {
-  return text === 'all' ? 'all' : parseWhole('-n', text, 0, logTailMax);
+function parseLines(flag: string, text: string): number | 'all' {
+  return text === 'all' ? 'all' : parseWhole(flag, text, 0, logTailMax);
 }
 
 /** Which lines to print, and how. Throws `InvalidRequest` for a wrong value. */

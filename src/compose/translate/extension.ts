@@ -25,7 +25,7 @@ import { isObject, type Spot } from './spot.ts';
  */
 const withShortForm = <T extends z.ZodType>(
   shortForm: object,
-  expand: (value: unknown) => unknown,
+  expand: (value: unknown, context: z.RefinementCtx) => unknown,
   whole: T,
 ) => z.preprocess(expand, whole).meta({ shortForm });
 
@@ -130,7 +130,12 @@ export const serviceExtensionSchema = z.strictObject({
   /** Skep asks the registry for a newer image of the same series. `true`: it reports one, and updates nothing. */
   watchImage: withShortForm(
     { type: ['boolean', 'null'] },
-    (value) => (value === true ? {} : value || undefined),
+    (value, context) => {
+      if (!value || isObject(value)) return value || undefined;
+      if (value !== true)
+        context.addIssue({ code: 'custom', message: 'must be true, false or a mapping of options' });
+      return {};
+    },
     watchImageSchema.optional(),
   ).optional(),
   /** Skep keeps so many log lines of each container in a second, and drops the rest. */

@@ -374,3 +374,14 @@ describe('data and files', () => {
     ['secrets: [s]', 'secrets: {s: {file: gone}}', '3 refused secrets.s.file: gone does not exist'],
   ])('%s %s', (keys, rest, expected) => expect(said(keys, rest, { disk })).toContain(expected));
 });
+
+test.each([
+  ['x-skep: {watchImage: yes}', /watchImage: It must be true, false or a mapping/],
+  [
+    'networks: {front: {aliases: [api]}, back: null}',
+    /the alias api also resolves on the service's other networks/,
+  ],
+])('%s is explained', (line, finding) => {
+  const { findings } = translated(`services: {a: {image: a, ${line}}}\nnetworks: {front: {}, back: {}}`);
+  expect(findings.map(lineOf)).toContainEqual(expect.stringMatching(finding));
+});
