@@ -1,5 +1,6 @@
 /** Finds out, before the plan of `skep host add`, whether the hosts reach each other. It changes nothing. */
 import { connect } from 'node:net';
+import { type Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaultMeshRange } from '../../model/mesh.ts';
 import type { Cli } from '../cli.ts';
@@ -68,19 +69,29 @@ export async function lookAtNetwork(
     const listening = peers.filter((host) => heard.get(host)?.has('ready'));
     const all = listening.flatMap((host) => more(host).map((port) => ({ host, port })));
     const isOpen = await Promise.all(all.map(({ host, port }) => answers(host.dialled ?? '', port)));
-    // Its own firewall opens the ports of routes later, so they only have to arrive.
-    const mayOpen = ({ host, port }: HostPort): boolean => host.getsRules && port !== host.facts.ports.api;
-    const willOpen = (one: HostPort): boolean =>
-      mayOpen(one) && [...(heard.get(one.host) ?? [])].some((line) => line.startsWith(`syn ${one.port} `));
-    const closed = () => all.filter((one, at) => !isOpen[at] && !willOpen(one));
-    // firewalld refuses at once, before the host has told us what it saw.
-    const endsAt = cli.io.clock.monotonic() + reportDeadlineMs;
-    while (closed().some(mayOpen) && cli.io.clock.monotonic() < endsAt)
-      await cli.io.clock.sleep(100, cli.signal);
-    closedHere.splice(0, Infinity, ...closed());
+    const refused = all.filter((_one, at) => !isOpen[at]);
+    closedHere.splice(0, Infinity, ...(await confirmClosed(refused, heard, cli.io.clock, cli.signal)));
   };
   const tried = await tryAll(cli, visits, { peers, range }, false, { more, meanwhile });
   return { peers, range, tried, absent, closedHere };
+}
+
+/** Skep opens route ports in a host's own firewall later, so they are closed only if no packet reaches the host. */
+export async function confirmClosed(
+  refused: readonly HostPort[],
+  heard: Heard,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<HostPort[]> {
+  const mayOpen = ({ host, port }: HostPort): boolean => host.getsRules && port !== host.facts.ports.api;
+  const willOpen = (one: HostPort): boolean =>
+    mayOpen(one) && [...(heard.get(one.host) ?? [])].some((line) => line.startsWith(`syn ${one.port} `));
+  const closed = () => refused.filter((one) => !willOpen(one));
+
+  // firewalld refuses the connection before the host has reported the packet.
+  const endsAt = clock.monotonic() + reportDeadlineMs;
+  while (closed().some(mayOpen) && clock.monotonic() < endsAt) await clock.sleep(100, signal);
+  return closed();
 }
 
 /** @param hasRules see `isClosed` */

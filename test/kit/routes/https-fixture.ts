@@ -22,9 +22,11 @@ import { until } from '../wait.ts';
 
 /** Called once at the top of a test file. */
 export function httpsFixture(acme: () => Acme) {
+  /** The certificates that the edge host has failed to load. */
+  const gaps: { certificate: string; reason: string }[] = [];
   const scene = cliFixture({
     edge: {
-      reports: () => new Map([['edge' as CellId, { rows: [], isCurrent: true, gaps: [] }]]),
+      reports: () => new Map([['edge' as CellId, { rows: [], isCurrent: true, gaps }]]),
       onReport: () => () => undefined,
     },
     checkProvider: (provider, signal) => acme().checkProvider(provider, signal),
@@ -46,6 +48,7 @@ export function httpsFixture(acme: () => Acme) {
   }
 
   beforeEach(async () => {
+    gaps.length = 0;
     await scene.seed({
       cells: ['edge', 'inner'].map((id) =>
         buildCell(id, { knows: [newFields, serviceAddresses, volumeRecords] }),
@@ -61,6 +64,7 @@ export function httpsFixture(acme: () => Acme) {
 
   return {
     scene,
+    gaps,
     lead,
     state,
     record,

@@ -12,7 +12,7 @@ import { root, sealedKey } from '../../../store/core/keys.ts';
 import { edgeCertificates } from '../../../store/core/route-certificates.ts';
 
 const unasked = () => Promise.reject(new Error('internal names need no ACME'));
-const { scene, lead, state, skep, route, issued, pem, journal } = httpsFixture(() => ({
+const { scene, gaps, lead, state, skep, route, issued, pem, journal } = httpsFixture(() => ({
   addresses: unasked,
   knock: unasked,
   renewalWindow: unasked,
@@ -89,6 +89,15 @@ test('an own certificate serves the hosts that it names, until it is deleted', a
   await issued('www.shop.test');
   expect(await isSignedByRoot('www.shop.test')).toBe(true);
   expect((await scene.api.bbs.list(sealedKey('certificate', 'shop.test'), scene.api)).records).toEqual([]);
+});
+
+test('adding a wildcard certificate waits for every hostname that it serves', async () => {
+  await route('www.shop.test');
+  gaps.push({ certificate: 'www.shop.test', reason: 'the disk is full' });
+  expect(await add(key, authority.certificate, leaf)).toMatchObject({
+    code: 9,
+    err: expect.stringContaining('edge host edge: the disk is full'),
+  });
 });
 
 test('status and journal warn before a certificate expires', async () => {
