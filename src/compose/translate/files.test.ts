@@ -44,3 +44,17 @@ test.each([
   const { spec, findings } = reloading(reload);
   expect([spec, findings.map(lineOf).join('\n')]).toEqual([undefined, expect.stringMatching(why)]);
 });
+
+test.each([
+  ['PORT', [], true],
+  ['PORT', ['PORT'], false],
+  ['DB_PASSWORD', [], false],
+])('a config that uses %s, with x-skep.plain %j, gets a note about masking: %s', (name, plain, isNoted) => {
+  const { findings } = translated(
+    `x-skep: {plain: [${plain.join()}]}
+services: {web: {image: nginx, configs: [site]}}
+configs: {site: {content: "listen \${${name}};"}}`,
+    { shell: { [name]: '30x00' } },
+  );
+  expect(findings.map(lineOf).join().includes(`add ${name} to x-skep.plain`)).toBe(isNoted);
+});

@@ -1,5 +1,6 @@
 /** Secrets, configs, and the files and directories that travel with an application. */
 import { someOf } from '../../base/core/text.ts';
+import { holdsPassword } from '../../model/passwords.ts';
 import type { SecretKind, SecretUse } from '../../model/secret.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import { cleanPath } from '../read/paths.ts';
@@ -176,8 +177,19 @@ function contentOf(
       .refuse(
         'Secrets stored in the cluster are interpolated only in environment variables, commands and health checks. To use this variable here, set it in .env or in the shell.',
       );
-  const isSecret =
-    environment !== undefined || parts.some((part) => passwords.isSecret(part)) || holdsKeys('', content);
-  const real = isSecret ? 'secret' : kind;
+  const isSecret = kind === 'secret' || environment !== undefined || holdsKeys('', content);
+  const secretParts = parts.filter((part) => passwords.isSecret(part));
+  if (!isSecret) noteMasking(spot.at('content'), secretParts);
+  const real = isSecret || secretParts.length > 0 ? 'secret' : 'file';
   return { kind: real, use: { name: contents.add(real, preferredName, base64Of(content)) }, text: content };
+}
+
+/** Masking comes as a surprise if none of the config's variables looks like a password. */
+function noteMasking(spot: Spot, parts: Spot['parts']): void {
+  if (parts.length === 0 || parts.some(({ variable, text }) => holdsPassword(variable?.name ?? '', text)))
+    return;
+  const names = [...new Set(parts.flatMap(({ variable }) => variable?.name ?? []))];
+  spot.note(
+    `This config uses variables, so it is stored as a secret and its lines are masked in logs. If it is not sensitive, add ${someOf(names, 5)} to x-skep.plain.`,
+  );
 }
