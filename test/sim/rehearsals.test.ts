@@ -171,3 +171,20 @@ test('what somebody has put in the place of a part of the copy stays', async () 
   ]);
   expect(cluster.checker.desired.get(desiredKey(guid))?.removedAt).toBeUndefined();
 });
+
+test.each([true, false])(
+  "a test copy gets the real instance's hostname (snapshots: %s)",
+  async (canSnapshot) => {
+    const { stage, host, ask } = await labScenario(canSnapshot);
+    const hostnames = () =>
+      host.engine
+        .running()
+        .filter(({ spec }) => spec.identity.guid.endsWith('_db'))
+        .map(({ spec }) => spec.options?.hostname);
+    const real = hostnames()[0] ?? expect.unreachable();
+
+    expect(await ask(rehearseLab('job', 60_000))).toBe('done');
+    await stage.until(() => hostnames().length === 2, 60_000);
+    expect(hostnames()).toEqual([real, real]);
+  },
+);

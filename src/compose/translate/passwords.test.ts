@@ -84,6 +84,12 @@ test('a password where no cell fills it in is refused, and no message shows it',
   ).toEqual({ x: 'tok-123' });
 });
 
+test('a variable that names an image is not mistaken for a password', () => {
+  const file = 'services: {a: {image: "${TOKEN_SERVICE_IMAGE}"}}';
+  const spec = specOf(translated(file, { shell: { TOKEN_SERVICE_IMAGE: 'tokens:1' } }));
+  expect(spec.services[0]?.lrp.image).toBe('tokens:1');
+});
+
 test('a config with a secret in it is a secret', () => {
   const file =
     'services: {a: {image: a, configs: [c, d]}}\nconfigs: {c: {content: "x=${X}"}, d: {content: "é"}}';

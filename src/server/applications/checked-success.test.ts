@@ -192,3 +192,13 @@ test('deploying a stopped service never starts its old definition', async () => 
   await world.up(buildShop([buildService('web', { instances: 2, image: 'web:2' })]));
   expect(world.started.toSorted()).toEqual(['web/0 2', 'web/1 2']);
 });
+
+test('an application is shown as stopped once all its services are', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(buildShop([buildService('db'), buildService('web')]));
+  const stop = async (service: string) => {
+    await world.call('updateLrp', { params: { guid: service }, body: { instances: 0 } });
+    return (await world.call('getApplication', { params: { name: 'shop' } })).isStopped;
+  };
+  expect([await stop('shop_web'), await stop('shop_db')]).toEqual([undefined, true]);
+});
