@@ -24,7 +24,8 @@ export async function measure(options: BenchOptions): Promise<Measured> {
 
   const rig = rigHere();
   await foundCluster({ rig, hosts: ['h1'], servers: 1, program: programOnHosts() });
-  const skep = programOnHosts().map(shellWord).join(' ');
+  // The installed command also uses a compile cache.
+  const skep = `NODE_COMPILE_CACHE=/root/cache ${programOnHosts().map(shellWord).join(' ')}`;
   const shell = (command: string) => rig.run(['exec', 'h1', 'sh', '-ec', command], longMs);
 
   const unitMb = options.quick ? 2 : 500;

@@ -367,8 +367,8 @@ export const routes = {
   checkRequest: {
     ...paths.checkRequest,
     body: z.strictObject({
-      /** The endpoint's name. */
-      route: z.enum(checkableRoutes),
+      /** The endpoint's name, or `volumeImport` for that WebSocket. */
+      route: z.enum([...checkableRoutes, 'volumeImport']),
       /** Its path parameters. */
       params: z.unknown().optional(),
       /** Its query parameters. */

@@ -74,8 +74,14 @@ export const paths = {
     right: 'admin',
     isInternal: true,
   },
-  // The handler also checks the permission of the request.
-  checkRequest: { method: 'POST', path: '/v1/check-request', right: 'change', isInternal: true },
+  // The handler applies the right and the limit of the request that it checks.
+  checkRequest: {
+    method: 'POST',
+    path: '/v1/check-request',
+    right: 'change',
+    limit: 'caller',
+    isInternal: true,
+  },
   listVolumeFiles: { method: 'POST', path: '/v1/volumes/:domain/:name/files', right: 'console' },
   restoreVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/restore', right: 'change' },
   listApplications: { method: 'GET', path: '/v1/applications', right: 'read', limit: 'narrowed' },

@@ -54,7 +54,7 @@ export const dataCapabilities = {
     what: 'restoring applications, volume groups and copies',
     format: 5,
     fields: {
-      volume: ['job.stops', 'job.copy'],
+      volume: ['job.stops', 'job.application', 'job.copy'],
       application: ['apply.completed'],
       rehearsal: ['purpose=restore'],
     },

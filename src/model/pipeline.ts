@@ -19,8 +19,9 @@ export const strictShellArgs = (command: string): string[] =>
 /** Whether a failure could go unnoticed even with `pipefail`: before another command, or in a nested shell. */
 export function hidesFailures(command: string): boolean {
   const isSequence =
-    /[;\n]\s*(?!(?:then|else|fi|do|done|exit)\b)[^\s})]/.test(unquoted(command)) &&
-    !/\bset -\w*e/.test(command);
+    /[;\n]\s*(?!(?:then|else|fi|do|done|exit)\b)[^\s})]/.test(
+      unquoted(command).replace(/^\s*set [^;&|\n]*[;\n]/, ''),
+    ) && !/\bset -\w*e/.test(command);
   const nested = /\b(?:sh|bash|su)\b[^|]* -\w*c +(['"])(.*?)\1/s.exec(command)?.[2] ?? '';
   return isSequence || (hasPipeline(nested) && !command.includes('pipefail'));
 }

@@ -17,3 +17,8 @@ test('partial backups do not push out the latest complete one', () => {
   const partial = backups.map((one, place) => ({ ...one, isPartial: place < 2 }));
   expect(expiredBackups({ last: 1 }, partial)).toEqual(['01-05T01', '01-01T00']);
 });
+
+test.each([{ last: 2 }, { daily: 2 }])('partial backups use none of the slots of %j', (keep) => {
+  const partial = backups.map((one, place) => ({ ...one, isPartial: place < 2 }));
+  expect(expiredBackups(keep, partial)).not.toContain('01-01T00');
+});

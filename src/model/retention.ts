@@ -16,14 +16,18 @@ const periods: Record<keyof Retention, (at: number, place: number) => number | s
 
 type Dated = Pick<Backup, 'id' | 'at' | 'isPartial'>;
 
-/** Partial backups never push out the latest complete one. */
-export function expiredBackups(keep: Retention, newestFirst: readonly Dated[]): string[] {
-  const kept = new Set([newestFirst.find(({ isPartial }) => !isPartial)?.id]);
-  for (const [unit, periodOf] of Object.entries(periods)) {
+function keptBy(keep: Retention, newestFirst: readonly Dated[]): Dated[] {
+  return Object.entries(periods).flatMap(([unit, periodOf]) => {
     const groups = [...Map.groupBy(newestFirst, ({ at }, place) => periodOf(at, place)).values()];
-    for (const [latest] of groups.slice(0, keep[unit as keyof Retention] ?? 0)) kept.add(latest?.id);
-  }
-  return newestFirst.flatMap(({ id }) => (kept.has(id) ? [] : id));
+    return groups.slice(0, keep[unit as keyof Retention] ?? 0).flatMap(([latest]) => latest ?? []);
+  });
+}
+
+/** Complete backups are also counted on their own, so a partial backup never expires one. */
+export function expiredBackups(keep: Retention, newestFirst: readonly Dated[]): string[] {
+  const complete = newestFirst.filter(({ isPartial }) => !isPartial);
+  const kept = new Set([complete[0], ...keptBy(keep, complete), ...keptBy(keep, newestFirst)]);
+  return newestFirst.flatMap((backup) => (kept.has(backup) ? [] : backup.id));
 }
 
 /** What a backup made now would push out. */

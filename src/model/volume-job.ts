@@ -51,6 +51,15 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     allowMissing,
     /** Present if several volumes or an application are restored: services to stop, which must not see the older data. */
     stops: z.array(processGuidSchema).optional(),
+    /** Present if the job also deploys the application's configuration. */
+    application: z
+      .object({
+        /** The cluster backup that contains the configuration. */
+        backup: z.string(),
+        /** The instance counts of the stopped services, to restart them if the restore fails. */
+        instances: z.record(z.string(), z.number().int()).optional(),
+      })
+      .optional(),
   }),
   /** It begins when the set holds all of the archive. With `ifNew` it replaces no data. */
   z.object({

@@ -10,6 +10,8 @@ import { applicationPlanSchema } from '../applications/application-shapes.ts';
 import { paths } from '../paths.ts';
 import { rehearsalPlanSchema } from '../rehearsals/rehearsal-routes.ts';
 
+export const copyNameSchema = applicationNameSchema.max(48, 'must be at most 48 characters');
+
 const params = z.object({ name: applicationNameSchema });
 const body = z.strictObject({
   /** A cluster backup. Default: the latest one in which the application was deployed. */
@@ -17,7 +19,7 @@ const body = z.strictObject({
   /** Uses the latest backups at or before this time, in ms since 1970. */
   at: z.number().optional(),
   /** Starts an isolated copy with this name, and leaves the application unchanged. */
-  as: applicationNameSchema.max(48).optional(),
+  as: copyNameSchema.optional(),
   /** The host for the volumes. Default: their current or previous hosts. */
   cell: cellIdSchema.optional(),
 });
@@ -38,10 +40,13 @@ const appRestorePlanSchema = z.object({
 });
 export type AppRestorePlan = z.infer<typeof appRestorePlanSchema>;
 
+/** The message of the revision that a restore deploys. */
+export const restoredMessage = (backup: string): string => `restored from backup ${backup}`;
+
 export const appRestoreRoutes = {
   /** Previews the restore of one application from a cluster backup. */
   planAppRestore: { ...paths.planAppRestore, params, body, response: appRestorePlanSchema },
-  /** Loads the application's images, then starts restoring its volumes or starts the copy. */
+  /** Loads the application's images, then starts the copy, or a job that restores its volumes and deploys it. */
   restoreAppData: {
     ...paths.restoreAppData,
     params,
@@ -51,7 +56,7 @@ export const appRestoreRoutes = {
     }),
     response: z.object({ jobId: z.string().optional(), copy: rehearsalSchema.optional() }),
   },
-  /** Deploys the definition and secrets from the backup, once the volumes are restored. */
+  /** Deploys the definition and secrets from the backup, without restoring any volumes. */
   deployRestoredApp: {
     ...paths.deployRestoredApp,
     params,

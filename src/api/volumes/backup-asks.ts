@@ -30,6 +30,8 @@ const partSchema = z.object({
   volume,
   repository,
   mayCreate: z.boolean(),
+  /** The volume's backup settings, encrypted by the server, to store with the backup. */
+  settings: z.string().optional(),
   ...backupSchema.pick({ group: true, exclude: true }).shape,
   writers: z.array(writerSchema),
   hostnames: hostnamesSchema.optional(),
@@ -129,6 +131,8 @@ export const listingSchema = z.object({
   isLocal: z.boolean(),
   /** The newest first. */
   backups: z.array(backupSchema),
+  /** The encrypted settings that were stored with the latest backup. */
+  settings: z.string().optional(),
 });
 export type Listing = z.infer<typeof listingSchema>;
 

@@ -18,6 +18,10 @@ export const restorePointSchema = z.object({
   backup: backupSchema.optional(),
   /** It belongs to a deleted volume of the same name. */
   isDeleted: z.boolean().optional(),
+  /** The name of a copy in commands, such as `shop/data@2`. */
+  name: z.string().optional(),
+  /** Why the backups could not be checked for a more recent match. */
+  backupsError: z.string().optional(),
 });
 export type RestorePoint = z.infer<typeof restorePointSchema>;
 
@@ -66,12 +70,19 @@ export type DownloadQuery = z.infer<typeof downloadQuerySchema>;
 
 const kindLabels = { backup: 'backup', standby: 'standby copy', snapshot: 'snapshot', aside: 'old copy' };
 
-export const pointName = ({ kind, id }: Pick<RestorePoint, 'kind' | 'id'>): string =>
-  `${kindLabels[kind]} ${id}`;
+export const pointName = ({ kind, id, name = id }: Pick<RestorePoint, 'kind' | 'id' | 'name'>): string =>
+  `${kindLabels[kind]} ${name}`;
 
 /** `withTimes` formats the time. */
-export const pointText = (volume: string, point: RestorePoint): string =>
-  `${pointName(point)} of ${point.isDeleted ? 'deleted volume ' : ''}${volume}, taken ${atText(point.at)}`;
+export function pointText(volume: string, point: RestorePoint): string {
+  const origin = point.name ? '' : ` of ${point.isDeleted ? 'deleted volume ' : ''}${volume}`;
+  return `${pointName(point)}${origin}, taken ${atText(point.at)}`;
+}
+
+export const searchWarnings = ({ backupsError }: RestorePoint): string[] =>
+  backupsError === undefined
+    ? []
+    : [`could not check whether a backup is closer to the requested time: ${backupsError}`];
 
 export const namedCopy = ({ sets }: Volume, point: string): DataSet | undefined =>
   sets.findLast(({ id, kind, epoch }) => id === point || (kind === 'aside' ? `${epoch}` : kind) === point);

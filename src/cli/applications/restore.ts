@@ -1,7 +1,9 @@
 /** `skep app restore`. */
 
 import type { AppRestorePlan } from '../../api/backups/app-restore-routes.ts';
+import { copyNameSchema, restoredMessage } from '../../api/backups/app-restore-routes.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
 import { isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
@@ -17,6 +19,7 @@ import { isDone, timeText } from '../volumes/new-data.ts';
 import { parseAt } from '../volumes/point-flags.ts';
 import { applicationPlanLines } from './application-prose.ts';
 import { askAboutPlan, waitForCurrentRevision, waitOptions } from './apply.ts';
+import { applicationIfAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applicationInForce } from './in-force.ts';
 
@@ -92,6 +95,9 @@ function describePlan(cli: Cli, name: string, plan: AppRestorePlan, as: string |
 }
 
 async function restore(cli: Cli, name: string, backup: string | undefined, flags: Flags): Promise<number> {
+  const issue = copyNameSchema.optional().safeParse(flags.as).error?.issues[0];
+  if (issue !== undefined) throw new SkepError('InvalidRequest', `--as: ${issue.message}`, { field: '--as' });
+
   const params = { name };
   const request = { backup, at: parseAt(cli, flags.at), as: flags.as, cell: flags.host };
   const plan = await whileAnswering(cli, 'Reading the backup', ({ signal }) =>
@@ -112,16 +118,11 @@ async function restore(cli: Cli, name: string, backup: string | undefined, flags
     at: backup === undefined ? at : request.at,
     volumes: plan.volumes.map((volume) => volume.backup.id),
   };
+  const earlierApply = (await applicationIfAny(cli, name))?.apply.id;
   const { jobId, copy } = await whileAnswering(cli, 'Starting the restore', ({ signal }) =>
     cli.client.call('restoreAppData', { params, body }, { signal, deadlineMs: loadDeadlineMs }),
   );
-  if (copy === undefined) {
-    if (jobId !== undefined)
-      cli.note(
-        `If the restore is interrupted, services may stay stopped. To retry it: skep app restore ${name} ${body.backup} --at ${new Date(at).toISOString()}`,
-      );
-    return await finishInPlace(cli, name, plan, jobId);
-  }
+  if (copy === undefined) return await finishInPlace(cli, name, plan, { jobId, earlierApply });
 
   const started = await watch(cli, copy);
   await printReport(cli, started);
@@ -132,18 +133,24 @@ async function finishInPlace(
   cli: Cli,
   name: string,
   { backup, volumes, deployment }: AppRestorePlan,
-  jobId = '',
+  { jobId = '', earlierApply }: Record<'jobId' | 'earlierApply', string | undefined>,
 ): Promise<number> {
   for (const volume of volumes)
     if (!(await isDone(cli, { domain: name, name: volume.name }, jobId, 'restore'))) return exitCodes.failed;
 
-  const { id } = await whileAnswering(cli, `Submitting ${name}`, ({ signal }) =>
-    cli.client.call(
-      'deployRestoredApp',
-      { params: { name }, body: { backup: backup.id } },
-      { signal, deadlineMs: searchDeadlineMs },
-    ),
-  );
+  // The job normally deploys the application. There is no job if it has no volumes.
+  const current = await applicationIfAny(cli, name);
+  const isDeployed =
+    current?.history[0]?.message === restoredMessage(backup.id) && current.apply.id !== earlierApply;
+  const { id } = isDeployed
+    ? current.apply
+    : await whileAnswering(cli, `Submitting ${name}`, ({ signal }) =>
+        cli.client.call(
+          'deployRestoredApp',
+          { params: { name }, body: { backup: backup.id } },
+          { signal, deadlineMs: searchDeadlineMs },
+        ),
+      );
   const inForce = async () => (deployment ? await applicationInForce(cli, deployment) : exitCodes.done);
   const wait = { ...waitOptions(cli, {}), inForce };
   return await (id === undefined

@@ -28,6 +28,14 @@ test.skipIf(because(noRoot))('a user is added, takes the file, and is who the ce
   });
 });
 
+test.skipIf(because(noRoot))('a viewer is not asked to confirm the removal of volume data', async () => {
+  const { skep } = await aliceAndBob();
+  expect(await skep(['volume', 'rm', 'data@stray'])).toMatchObject({
+    code: 8,
+    err: expect.not.stringContaining('Continue?'),
+  });
+});
+
 test.skipIf(because(noRoot))('a user whose file cannot be written does not stay', async () => {
   const { skep, written } = await accessCluster();
   const add = () => skep(['user', 'add', 'carl', '--role', 'admin', '--file', '/nope/carl.json'], true);

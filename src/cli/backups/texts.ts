@@ -32,7 +32,7 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
         ]),
     ...(plan.retention?.keep === undefined ? [] : [`Retention: ${keepText(plan.retention.keep)}`]),
     ...(plan.holds === 'locked'
-      ? ['The target already contains backups. This cluster will use the same passphrase as those backups.']
+      ? ['The target already contains a backup repository. This cluster will use its passphrase.']
       : []),
     ...(takesOver
       ? [

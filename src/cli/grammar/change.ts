@@ -60,11 +60,24 @@ type End = { readonly question: string } | { readonly request: string };
  */
 export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   const ended = new AbortController();
-  const seen: { end?: End; checked?: RouteName; rejection?: Error; readonly lines: string[] } = { lines: [] };
+  const seen: { end?: End; checked?: string; rejection?: Error; readonly lines: string[] } = { lines: [] };
   const endAt = (end: End): never => {
     seen.end ??= end;
     ended.abort(new SkepError('Cancelled', 'this is a dry run'));
     throw ended.signal.reason;
+  };
+  const check = async (name: CheckableRoute | 'volumeImport', input: unknown, end: End): Promise<void> => {
+    const isAccepted = await checkRequest(cli, name, input as never).catch((error: Error) => {
+      seen.rejection = error;
+    });
+    if (!isAccepted) endAt(end);
+    seen.end ??= end;
+    seen.checked = name;
+  };
+  const openImport: Client['openImport'] = async (query) => {
+    const end = { request: 'to import a volume' };
+    await check('volumeImport', { query }, end);
+    return endAt(end);
   };
   const call: Client['call'] = async (name, input, limits) => {
     const request = changeText(name, input);
@@ -74,12 +87,7 @@ export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
     // A command with several arguments repeats its request, and each one is checked.
     const end = { request: request ?? name };
     if (!isCheckable(name) || (seen.checked ?? name) !== name) return endAt(end);
-    const isAccepted = await checkRequest<CheckableRoute>(cli, name, input as never).catch((error: Error) => {
-      seen.rejection = error;
-    });
-    if (!isAccepted) return endAt(end);
-    seen.end ??= end;
-    seen.checked = name;
+    await check(name, input, end);
     return {} as never;
   };
 
@@ -91,7 +99,7 @@ export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   };
   const code = await work({
     ...cli,
-    client: readingClient(cli.client, call, (request) => endAt({ request })),
+    client: readingClient(cli.client, { call, openImport }, (request) => endAt({ request })),
     signal: AbortSignal.any([cli.signal, ended.signal]),
     print: untilEnd(cli.print),
     note: untilEnd(cli.note),
@@ -118,12 +126,16 @@ export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
 const endText = (end: End): string =>
   'question' in end ? `Skep would ask: ${end.question}` : `Skep would first send the request ${end.request}`;
 
-function readingClient(client: Client, call: Client['call'], endAt: (request: string) => never): Client {
+function readingClient(
+  client: Client,
+  checked: Pick<Client, 'call' | 'openImport'>,
+  endAt: (request: string) => never,
+): Client {
   return {
     get address() {
       return client.address;
     },
-    call,
+    ...checked,
     watch: client.watch,
     events: client.events,
     view: client.view,
@@ -132,7 +144,6 @@ function readingClient(client: Client, call: Client['call'], endAt: (request: st
     openPush: async () => endAt('to send an image'),
     openExport: async () => endAt('to export a volume'),
     openDownload: async () => endAt('to download files'),
-    openImport: async () => endAt('to import a volume'),
     download: (path) => endAt(`GET ${path}`),
   };
 }

@@ -145,9 +145,12 @@ describe('an update', () => {
     ['pg_dump | gzip >dump.gz', true],
     ['set -o pipefail; pg_dump | gzip >dump.gz', false],
     ['migrate || exit 1', false],
-  ])('--before "%s" warns about a pipeline: %s', async (before, warns) => {
+    ['dump; migrate', true],
+    ['set -e; dump; migrate', false],
+    ['su postgres -c "pg_dump | gzip >dump.gz"', true],
+  ])('--before "%s" warns about hidden failures: %s', async (before, warns) => {
     const { code, err } = await skep(['update', 'web', '-m', '64', '--before', before, '-dy']);
-    expect([code, err.includes('last command in the --before pipeline')]).toEqual([0, warns]);
+    expect([code, err.includes('last command in --before')]).toEqual([0, warns]);
   });
 
   test('the operator is asked, and may say no', async () => {

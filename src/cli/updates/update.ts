@@ -4,7 +4,7 @@ import type { RouteInput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
-import { hasPipeline } from '../../model/pipeline.ts';
+import { hasPipeline, hidesFailures } from '../../model/pipeline.ts';
 import { lrpOfSidecar } from '../../model/sidecar-definition.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
@@ -225,9 +225,12 @@ function requestOf(
   const change = sidecar ? sidecarChange(desired, sidecar, own) : own;
   refuseHidden(desired.guid, change);
   if (sidecar && before !== undefined) throw beforeOfSidecar(desired.guid, sidecar.name);
-  if (before !== undefined && hasPipeline(before) && !before.includes('pipefail'))
+  if (
+    before !== undefined &&
+    (hidesFailures(before) || (hasPipeline(before) && !before.includes('pipefail')))
+  )
     cli.warn(
-      "Warning: Skep sees only the exit status of the last command in the --before pipeline. If the image's shell supports it, start with 'set -o pipefail;'.",
+      "Warning: Skep sees only the exit status of the last command in --before. Join commands with &&, and run 'set -o pipefail' in any shell that has a pipeline.",
     );
   const autoscale = autoscaleOf(flags, desired.autoscale);
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;

@@ -149,6 +149,7 @@ export function volumeImportCommand(host: Host): Command {
     .details(
       '\nExamples:\n  $ skep volume import data data.tar.gz\n  $ tar -C /srv/old -c . | skep volume import data --yes',
     )
+    .plannable()
     .action((text: string, file: string, flags: ImportFlags) =>
       runCli(host, command, (cli) => importFrom(cli, parseVolume(text), file, flags)),
     );

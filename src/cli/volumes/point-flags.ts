@@ -2,7 +2,7 @@
 
 import { backupCaveats } from '../../api/volumes/backup-text.ts';
 import type { PointChoice, RestorePoint } from '../../api/volumes/restore-points.ts';
-import { pointText } from '../../api/volumes/restore-points.ts';
+import { pointText, searchWarnings } from '../../api/volumes/restore-points.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
@@ -44,5 +44,6 @@ export function parsePoint(
 
 export function printPoint(cli: Cli, id: VolumeId, point: RestorePoint): void {
   cli.note(withLocalTimes(cli, `Using ${pointText(volumeText(id), point)}.`));
-  for (const text of point.backup ? backupCaveats(point.backup) : []) cli.warn(`Warning: ${text}.`);
+  for (const text of point.backup ? backupCaveats(point.backup) : searchWarnings(point))
+    cli.warn(`Warning: ${text}.`);
 }

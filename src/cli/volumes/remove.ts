@@ -7,6 +7,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
+import { checkRequest } from '../grammar/check-request.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { findVolume, parseVolume } from './find.ts';
@@ -60,6 +61,12 @@ async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Prom
       set === undefined ? whole(await findVolume(cli, name), isLost, now) : await oneSet(cli, name, set),
     );
   }
+
+  // Do not ask the user to confirm something that the server would reject.
+  if (cli.flags.yes !== true)
+    for (const { text, query } of all)
+      await checkRequest(cli, 'removeVolume', { params: parseVolume(text), query });
+
   await confirm(cli, [...all.flatMap(({ question }) => question), 'This cannot be undone. Continue?']);
   for (const { text, query, done } of all) {
     await cli.client.call('removeVolume', { params: parseVolume(text), query }, { signal: cli.signal });

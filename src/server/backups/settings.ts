@@ -66,7 +66,7 @@ export async function syncSettings(context: ApiContext, call: Call, target: Targ
   );
 }
 
-/** Warns about the backups that a new retention deletes. The count is a lower bound, because it depends on when the next backup runs. */
+/** Warns about the backups that a new retention deletes. The count depends on when the next backup runs, and on partial backups. */
 export function retentionWarnings(keep: Retention, snapshots: readonly Tagged[], now: number): string[] {
   const total = backupsIn(snapshots).length;
   if (total === 0 || keepText(keep) === keepText(noteIn(settingsNote, snapshots)?.keep ?? {})) return [];
@@ -74,6 +74,6 @@ export function retentionWarnings(keep: Retention, snapshots: readonly Tagged[],
   const count = expiredByNextBackup(keep, backupsIn(snapshots), now).length;
   if (count === 0) return [];
   return [
-    `with the retention policy ${keepText(keep)}, the next backup run deletes at least ${count} of the ${total} existing backups. To keep more, set --keep`,
+    `with the retention policy ${keepText(keep)}, the next backup run deletes about ${count} of the ${total} existing backups. To keep more, set --keep`,
   ];
 }

@@ -7,6 +7,7 @@ import {
   backUpVolume,
   codes,
   data,
+  expectWhole,
   hour,
   loss,
   markRestored,
@@ -93,10 +94,21 @@ test.each([true, false])(
     const end = await backUpVolume(world);
 
     expect(world.target.all.get('/own/data')?.snapshots).toHaveLength(5);
-    if (hasTarget) expect(world.volume('data')?.backup?.before).toBe('dump');
-    else expect(end?.text).toContain("Check the volume's backup settings");
+    expect(world.volume('data')?.backup).toMatchObject({ before: 'dump', keep: { last: 50 } });
+    if (!hasTarget) expect(end?.text).toContain("Check the volume's backup settings");
   },
 );
+
+test('restored settings that are newer than the latest backup are kept', async () => {
+  const world = await shop();
+  await ownTarget(world);
+  await backUpVolume(world);
+  await world.call('setVolumeBackup', { params: data, body: { before: 'dump' } });
+
+  await markRestored(world);
+  await backUpVolume(world);
+  expect(world.volume('data')?.backup?.before).toBe('dump');
+});
 
 test('the preview of a retention policy names what it then deletes, including skipped backups that have expired', async () => {
   const world = await shop();
@@ -132,4 +144,25 @@ test('a check of a new target fails as the request would, and changes nothing', 
   await expect(check({ schedule: 'nonsense' })).rejects.toThrow('nonsense');
   await check({});
   expect([world.record, world.target.changes]).toEqual([undefined, []]);
+});
+
+test('a failed dump is reported as a partial backup, and expires no complete one', async () => {
+  const world = await backedUp({ keep: { last: 2 } });
+  await world.backUpNow();
+  const complete = await world.manifests();
+
+  world.dumpFailures.set('data', 'pg_dump failed');
+  for (let run = 0; run < 3; run++) await world.backUpNow();
+  expect(world.problems()).toMatchObject([
+    { code: 'backup.incomplete', text: expect.stringContaining('data has a partial backup: pg_dump failed') },
+  ]);
+  expect((await world.call('planVolumeRestore', { params: data, body: {} })).warnings.join()).toContain(
+    'is partial',
+  );
+  expect((await world.manifests()).slice(2)).toEqual(complete);
+  await expectWhole(world);
+
+  world.dumpFailures.clear();
+  await world.backUpNow();
+  expect(codes(world)).toEqual([]);
 });

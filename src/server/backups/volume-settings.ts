@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Tagged } from '../../model/backup-manifest.ts';
 import type { Volume } from '../../model/volume.ts';
-import type { VolumeBackup } from '../../model/volume-backup.ts';
+import type { BackupSettings, VolumeBackup } from '../../model/volume-backup.ts';
 import { suspendedBackupSchema } from '../../model/volume-backup.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
@@ -29,6 +29,16 @@ export function needsRecording(volume: Volume, snapshots: readonly Tagged[]): bo
   return JSON.stringify(customSettings(noted)) !== JSON.stringify(customSettings(volume));
 }
 
+export function withSettings(backup: VolumeBackup, settings: BackupSettings): VolumeBackup {
+  const { schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude } = settings;
+  return { ...backup, schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude };
+}
+
+export const reappliedLine = {
+  type: 'volume.changed',
+  message: 'reapplied the backup settings that were in use before the cluster state was restored',
+} as const;
+
 /** Takes over the settings from before the restore, unless someone has set others since. */
 export async function adoptVolumeSettings(
   context: ApiContext,
@@ -47,21 +57,14 @@ export async function adoptVolumeSettings(
       !needsRecording(volume, snapshots)
     )
       return volume;
-    const { schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude } = note.settings;
-    return {
-      ...volume,
-      backup: { ...backup, schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude, setBy },
-    };
+    return { ...volume, backup: { ...withSettings(backup, note.settings), setBy } };
   };
 
-  const line = {
-    type: 'volume.changed',
-    message: 'reapplied the backup settings that were in use before the cluster state was restored',
-  } as const;
   for (const volume of realVolumes(context.replica.state))
-    if (change(volume) !== volume) await changeVolumes(context, call, [volume], { change, line });
+    if (change(volume) !== volume)
+      await changeVolumes(context, call, [volume], { change, line: reappliedLine });
 }
 
-/** Without a cluster target, nothing remembers whether the retention changed after the restored state was saved. */
+/** Without a cluster target, nothing remembers whether the retention changed after the volume's last backup. */
 export const isUnconfirmed = (context: ApiContext, { setBy }: VolumeBackup): boolean =>
   context.replica.state.clusterBackup === undefined && setBy !== undefined && setBy !== writerOf(context);

@@ -1,4 +1,5 @@
 /** The real handlers, loop, applier and brain on a virtual clock. */
+
 import { expect, test } from 'vitest';
 import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
 import { begin, params, shop, url } from '../../../test/kit/applications/follow-fixture.ts';
@@ -12,6 +13,7 @@ import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { keyOf, volumeKey } from '../../store/core/keys.ts';
 import { rehearsalsOf } from '../rehearsals/records.ts';
+import { isBusy } from './core/view.ts';
 
 test('applies each commit, names it in the history, and writes nothing while nothing is pushed', async () => {
   const { world, push, history, view } = await begin();
@@ -152,6 +154,23 @@ test('a pause stops a commit that is being fetched; down and a restore of the st
   await world.pass(20_000);
   expect([(await view())?.paused?.cause, world.lrp('web')?.image]).toEqual(['restore', 'web:2']);
   expect(await steer('resume')).toMatchObject({ state: 'applied' });
+});
+
+test('a commit does not wait for a restart that was restored with the cluster state', async () => {
+  const { world, steer } = await begin();
+  await world.call('restart', { body: { lrps: [{ guid: 'shop_web' }] } });
+  expect(isBusy(world.state, 'shop')).toBe(true);
+
+  const at = world.server.clock.now();
+  await world.server.put(
+    keyOf('restored', {}),
+    encode('restored', { v: 1, at, asOf: 0, revision: 1, keepUntil: at, from: 'backup' }),
+  );
+  expect(isBusy(world.state, 'shop')).toBe(false);
+
+  world.git.push(shop(2));
+  expect(await steer('resume')).toMatchObject({ state: 'applied' });
+  expect(world.lrp('web')?.image).toBe('web:2');
 });
 
 test('a commit has the rights of a user for its application, and viewers get no text of its files', async () => {

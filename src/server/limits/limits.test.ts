@@ -61,6 +61,34 @@ describe.each(['ci', 'eye'] as const)('every route, for the user %s', (user) => 
   });
 });
 
+describe('--plan', () => {
+  const cover = (domain: string) => ({
+    route: 'coverVolume',
+    params: { domain, name: 'data' },
+    body: { isCovered: false },
+  });
+  const load = (domain: string) => ({ route: 'volumeImport', query: { domain, name: 'fresh' } });
+
+  it.each([
+    [cover, '{}'],
+    [load, 'no host is accepting new workloads'],
+  ] as const)('is validated for its own application only: %#', async (request, answer) => {
+    const before = world.revision();
+    const check = (user: 'ci' | 'eye', domain: string) =>
+      world.ask(user, 'checkRequest', { body: request(domain) });
+
+    expect((await check('ci', 'shop')).text).toContain(answer);
+    expect((await check('ci', 'zebra')).code).toBe('Unauthorized');
+    expect((await check('eye', 'shop')).code).toBe('Unauthorized');
+    expect(world.revision()).toBe(before);
+  });
+
+  it('fails for a request that the user may not send', async () => {
+    const body = { route: 'removeVolume', params: { domain: 'shop', name: 'data' } };
+    expect((await world.ask('ci', 'checkRequest', { body })).code).toBe('Unauthorized');
+  });
+});
+
 describe('the lists', () => {
   const lists = [
     'listLrps',

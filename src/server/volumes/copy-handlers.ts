@@ -131,6 +131,11 @@ function cancelJob(volume: Volume, actor: string): Volume {
       `no operation is in progress on volume ${text}`,
       `to see recent results: skep volume show ${text}`,
     );
+  if (job.kind === 'restore' && job.set === volume.data)
+    throw refusal(
+      `volume ${text} has already been restored`,
+      `to switch back to the previous data: skep volume use ${text}`,
+    );
   if (job.kind === 'move' && job.switched !== undefined)
     throw refusal(
       `volume ${text} is already on ${job.to}`,

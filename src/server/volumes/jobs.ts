@@ -32,6 +32,8 @@ export interface JobKind<K extends Kind> {
   note?(state: ClusterState, volume: Volume, now: Millis): { volume: Volume; line?: VolumeLine } | undefined;
   /** Must end with `job.finish`, or throw. After a change of the leader it is called again, with a higher `tries`. */
   run(job: RunningJob<K>): Promise<void>;
+  /** Reverts changes outside the volumes after a failure or cancellation. It is retried if it throws. */
+  rollBack?(job: RunningJob<K>): Promise<void>;
   /** Tidies the record after a failure or a cancellation. */
   failed?(volume: Volume, error: unknown): Volume;
 }
@@ -174,6 +176,7 @@ class Driver {
     // The hold must go, so this waits for a store that is away.
     while (!signal.aborted) {
       try {
+        await kind.rollBack?.(running);
         return await running.fail(reason, (volume) => kind.failed?.(volume, reason) ?? volume);
       } catch (error) {
         log.warn('volume.job_not_ended', { job: running.job.id, reason: messageOf(error) });

@@ -71,7 +71,10 @@ export async function takeLease(job: Job, lease: Lease): Promise<number> {
     await job.save((volume) => ({
       ...volume,
       hold: volume.hold ?? hold,
-      job: volume.job && { ...volume.job, progress: { text: 'stopping its instances' } },
+      job: volume.job && {
+        ...volume.job,
+        progress: { text: volume.isNew ? 'activating the data' : 'stopping its instances' },
+      },
     }));
 
     // An old copy of the state would not show a task that has just got its place.

@@ -30,7 +30,8 @@ export function waysWithoutHome(
     ways.push({ text: `reconnect host ${copy.cellId}, which has a copy from ${whenText(copy.at)}` });
   const cell = restoringCell(state, volume);
   const last = volume.backup?.last;
-  if (cell !== undefined)
+  // `isNew` means that the first backup has yet to create the repository.
+  if (cell !== undefined && volume.backup?.isNew !== true)
     ways.push({
       text: 'restore a backup',
       command: ['volume', 'restore', name, ...(cell === volume.home ? [] : ['--cell', cell])],

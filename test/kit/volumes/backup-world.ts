@@ -3,7 +3,7 @@
 import { onTestFinished } from 'vitest';
 import { sendControl, sendData } from '../../../src/agent/links/send.ts';
 import { tidyRepository } from '../../../src/agent/volumes/backups/tidy.ts';
-import { backupsAmong } from '../../../src/agent/volumes/core/restic-text.ts';
+import { backupsAmong, latestSettings } from '../../../src/agent/volumes/core/restic-text.ts';
 import { parseManifest } from '../../../src/api/backups/parse-manifest.ts';
 import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
@@ -62,6 +62,8 @@ export class BackupWorld {
   readonly images = new Map<string, { id: string; isFromRegistry: boolean; repoDigest?: string }>();
   /** What registries have, as `NAME@DIGEST`. */
   readonly registry = new Set<string>();
+  /** Why the dump of a volume fails, by its name. */
+  readonly dumpFailures = new Map<string, string>();
   /** Called before a cell answers. It may throw. */
   beforeAsk: (ask: BackupAsk, cellId: string) => Promise<void> | void = () => undefined;
 
@@ -224,11 +226,11 @@ export class BackupWorld {
     if (ask.action === 'listFiles') return { rows: [], isTruncated: false };
     if (ask.action !== 'listBackups') throw new SkepError('InvalidRequest', `no answer to ${ask.action}`);
     const exists = this.target.all.has(ask.repository.target);
-    const backups = exists ? backupsAmong(await this.target.openVolume(ask.repository).snapshots()) : [];
-    return { exists, isLocal: false, backups };
+    const snapshots = exists ? await this.target.openVolume(ask.repository).snapshots() : [];
+    return { exists, isLocal: false, backups: backupsAmong(snapshots), settings: latestSettings(snapshots) };
   }
 
-  async #backUp({ repository, volume, writers, mayCreate, group, exclude, hostnames }: BackupPart) {
+  async #backUp({ repository, volume, writers, mayCreate, group, exclude, hostnames, settings }: BackupPart) {
     const open = this.target.openVolume(repository);
     if (mayCreate && !this.target.all.has(repository.target)) await open.create();
     const order = nextOrder(this.clock.now(), (await open.snapshots())[0]?.order);
@@ -241,6 +243,8 @@ export class BackupWorld {
       group,
       exclude,
       hostnames,
+      settings,
+      isPartial: this.dumpFailures.has(volume.name),
     };
     const { signal } = this.server.life;
     await open.finish(
@@ -248,6 +252,7 @@ export class BackupWorld {
     );
     return {
       backup: { ...backupsAmong(await open.snapshots())[0], addedBytes: 1, pauseMs: 1 },
+      dumpFailure: this.dumpFailures.get(volume.name),
       isLocal: false,
     };
   }

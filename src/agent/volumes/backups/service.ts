@@ -18,7 +18,7 @@ import type { Repository } from '../../../model/volume-backup.ts';
 import { type Limit, limit } from '../../limit.ts';
 import { drain, sendControl, sendData } from '../../links/send.ts';
 import type { StreamService } from '../../links/streams.ts';
-import { backupsAmong } from '../core/restic-text.ts';
+import { backupsAmong, latestSettings } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
 import { inAll } from '../nesting.ts';
 import { clientWriter, exportVolume, importVolume } from './archives.ts';
@@ -183,6 +183,7 @@ async function list(repository: OpenRepository): Promise<Listing> {
     exists: snapshots !== undefined,
     isLocal: await repository.isLocal(),
     backups: backupsAmong(snapshots ?? []),
+    settings: latestSettings(snapshots ?? []),
   };
 }
 

@@ -114,6 +114,7 @@ export class VolumeReader {
       syncedAt: this.#syncedAt,
       newestMtime,
       order: nextOrder(this.#work.cell.clock.now(), this.#known[0]?.order),
+      settings: this.ask.settings,
       group: this.ask.group,
       exclude: this.ask.exclude,
       isPartial: this.commandResults.dumpFailure !== undefined,

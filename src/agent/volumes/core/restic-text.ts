@@ -22,6 +22,8 @@ export interface Notes extends Pick<Backup, 'group' | 'exclude' | 'isPartial'> {
   /** See `orderOf`. */
   readonly order: number;
   readonly volume: string;
+  /** The volume's backup settings, encrypted by the server. */
+  readonly settings?: string | undefined;
   readonly writers: readonly Writer[];
   readonly hostnames?: Backup['hostnames'];
   /** The set of data and the way in which it was read. Times of files compare only between passes with the same one. */
@@ -53,12 +55,14 @@ export const tagsOf = ({
   group,
   exclude = [],
   isPartial,
+  settings,
 }: Notes): string[] => [
   unfinishedTag,
   tag('order', order),
   ...(group === undefined ? [] : [tag('group', group)]),
   ...exclude.map((path) => tag('exclude', encodeURIComponent(path))),
   ...(isPartial ? [partialTag] : []),
+  ...(settings === undefined ? [] : [tag('settings', encodeURIComponent(settings))]),
   volumeTag(volume),
   tag('source', source),
   tag('synced', syncedAt),
@@ -99,6 +103,7 @@ export function snapshotsIn(json: string): Snapshot[] {
         ...(values('group').length > 0 && { group: values('group')[0] }),
         ...(values('exclude').length > 0 && { exclude: values('exclude').map(decodeURIComponent) }),
         ...(tags.includes(partialTag) && { isPartial: true }),
+        settings: values('settings').map(decodeURIComponent)[0],
         volume: values('volume')[0] ?? '',
         source: values('source')[0] ?? '',
         syncedAt: Number(values('synced')[0]) || 0,
@@ -114,9 +119,19 @@ export function snapshotsIn(json: string): Snapshot[] {
 
 export const backupsAmong = (snapshots: readonly Snapshot[]): Backup[] =>
   snapshots.flatMap(
-    ({ isBackup, order: _order, source: _source, syncedAt: _synced, newestMtime: _mtime, ...backup }) =>
-      isBackup ? [backup] : [],
+    ({
+      isBackup,
+      order: _order,
+      source: _source,
+      syncedAt: _synced,
+      newestMtime: _mtime,
+      settings: _settings,
+      ...backup
+    }) => (isBackup ? [backup] : []),
   );
+
+export const latestSettings = (snapshots: readonly Snapshot[]): string | undefined =>
+  snapshots.find(({ isBackup }) => isBackup)?.settings;
 
 const passLineSchema = z.object({
   percent_done: z.number().optional(),

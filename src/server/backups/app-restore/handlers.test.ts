@@ -7,9 +7,12 @@ import {
   buildService,
   buildShop,
 } from '../../../../test/kit/applications/application-world.ts';
+import { socketPair } from '../../../../test/kit/socket-pair.ts';
 import { login, passphrase, target } from '../../../../test/kit/volumes/backup-world.ts';
 import { MemoryTarget } from '../../../../test/kit/volumes/memory-target.ts';
+import { buildVolume } from '../../../../test/kit/volumes/volume-play.ts';
 import { saveStore } from '../../../../test/sim/store-backups.ts';
+import { sendControl, sendData } from '../../../agent/links/send.ts';
 import {
   clusterTag,
   manifestFile,
@@ -18,12 +21,17 @@ import {
   storeFile,
   storePath,
 } from '../../../model/backup-manifest.ts';
+import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { backupDefaults } from '../../../model/volume-backup.ts';
 import { followKey } from '../../../server/follow/records.ts';
 import { encode } from '../../../store/core/codec.ts';
-import { clusterBackupKey, clusterBackupKeysKey } from '../../../store/core/keys.ts';
+import { clusterBackupKey, clusterBackupKeysKey, volumeKey } from '../../../store/core/keys.ts';
+import { volumeOf } from '../../../store/core/volumes.ts';
+import { operations } from '../../http/operations.ts';
 import { sealedPut } from '../../routes/https/sealed.ts';
 import { readValue } from '../../secrets/values.ts';
+import { jobKinds } from '../../volumes/job-kinds.ts';
+import { volumeJobs } from '../../volumes/jobs.ts';
 
 const params = { name: 'shop' };
 
@@ -144,4 +152,76 @@ test('a copy stays until it is removed, and needs a free name', async () => {
   await world.call('endRehearsal', { params: { ...params, id: 'rescue' } });
   await world.until(() => phase() === 'over' && world.state.desired.size === 1);
   expect((await start('rescue')).copy?.phase).toBe('copying');
+});
+
+/** Runs the job of a restore whose download has finished, with no client. `onStopped` runs before the data is replaced. */
+async function runRestoreJob(onStopped: (world: ApplicationWorld) => Promise<unknown>, active = 'current') {
+  const { world, backup } = await backedUpShop();
+  await world.up(shopWith('new', { instances: 2 }));
+
+  const { dispatcher } = world.context;
+  const openStream: typeof dispatcher.openStream = async (cellId, request, options) => {
+    if (request.kind !== 'volume' || request.ask.action !== 'backup')
+      return await dispatcher.openStream(cellId, request, options);
+    await onStopped(world);
+    const { left, right } = socketPair();
+    void sendData(right, {})
+      .then(() => sendControl(right, { kind: 'exit' }))
+      .catch(() => undefined);
+    return left;
+  };
+  void volumeJobs(jobKinds).run(
+    { ...world.context, images: undefined, dispatcher: { ...dispatcher, openStream } },
+    world.server.life.signal,
+  );
+
+  const volume = buildVolume('shop/data', 'a', {
+    data: active,
+    job: {
+      kind: 'restore',
+      id: 'j',
+      since: 0,
+      to: 'a' as CellId,
+      isForeign: false,
+      set: 'restored',
+      backup: { id: 'abcd1234', at: 1, volume: 'shop/data', bytes: 1, writers: [] },
+      stops: ['shop_web' as ProcessGuid],
+      application: { backup },
+    },
+  });
+  await world.server.put(volumeKey(volume), encode('volume', volume));
+  await world.until(() => volumeOf(world.state, volume)?.ended !== undefined);
+  await world.ended();
+
+  const [after, web] = [volumeOf(world.state, volume), world.lrp('web')];
+  return [after?.ended?.['restore']?.outcome, after?.data, web?.sidecars?.[0]?.image, web?.instances];
+}
+
+test('the leader deploys the restored configuration without the client', async () => {
+  const result = await runRestoreJob(async (world) => expect(world.instance('web')).toBeUndefined());
+  expect(result).toEqual(['done', 'restored', 'side:old', 1]);
+});
+
+test('a new leader deploys it if the data has already been replaced', async () => {
+  expect(await runRestoreJob(() => expect.unreachable(), 'restored')).toEqual([
+    'done',
+    'restored',
+    'side:old',
+    1,
+  ]);
+});
+
+test.each([
+  ['failed', () => Promise.reject(new Error('the disk is full'))],
+  [
+    'cancelled',
+    (world: ApplicationWorld) =>
+      operations.cancelVolumeJob(
+        world.context,
+        { params: { domain: 'shop', name: 'data' } },
+        { actor: 'ann', signal: world.server.life.signal },
+      ),
+  ],
+])('a %s restore restarts the services that it stopped', async (outcome, interrupt) => {
+  expect(await runRestoreJob(interrupt)).toEqual([outcome, 'current', 'side:new', 2]);
 });

@@ -11,14 +11,11 @@ import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { secretOf } from '../../../store/core/secrets.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { hasCompleted } from '../../applications/completed.ts';
-import { applyCommit } from '../../applications/handlers.ts';
 import { planAnswer } from '../../applications/plan.ts';
 import type { Prepared } from '../../applications/prepare.ts';
 import { withParts } from '../../applications/refusals.ts';
-import type { PlanRequest } from '../../applications/resolve-request.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../../context.ts';
 import { pauseFollowing } from '../../follow/records.ts';
-import { asUserOf } from '../../limits/as-user.ts';
 import { prepareFor, requireGrants } from '../../limits/prepare-for.ts';
 import { volumesOfApplication } from '../../lrps/earlier-runs.ts';
 import { beginRehearsal } from '../../rehearsals/begin.ts';
@@ -29,7 +26,7 @@ import { noSuchSecret } from '../../secrets/pin.ts';
 import { refuseItem, startRestore } from '../../volumes/backups/restore.ts';
 import { latestState } from '../../write.ts';
 import { shortName } from '../images.ts';
-import type { RestoredDefinition } from './saved-application.ts';
+import { deployDefinition, deployerOf, requestOf } from './deploy.ts';
 import { findSavedApplication, restoredDefinition } from './saved-application.ts';
 import { findSavedData, hostForImage, loadImages } from './saved-data.ts';
 
@@ -61,17 +58,6 @@ function withRestoredVolumes(state: ClusterState, volumes: readonly Volume[]): C
     });
   return withParts(state, { volumes: withParts(state.volumes, { all }) });
 }
-
-/** An application with grants keeps to today's, so that a restore brings back no permission that was revoked. */
-const deployerOf = ({ replica }: ApiContext, name: string, call: Call): Call =>
-  replica.state.grants.has(name) ? asUserOf(name, call) : call;
-
-const requestOf = ({ spec, digests, completed }: RestoredDefinition): PlanRequest => ({
-  spec,
-  pull: false,
-  refill: [],
-  restored: { digests, completed },
-});
 
 async function planInPlace(context: ApiContext, call: Call, { definition, items }: Found) {
   const { name } = definition.spec;
@@ -239,22 +225,18 @@ const restoreAppData: Handler<'restoreAppData'> = async (context, input, call) =
   // The definition returns with the data, so today's image may have a VOLUME that the backup does not.
   return items.length === 0
     ? {}
-    : { jobId: await startRestore(context, call, items, { stops, allowMissing: true }) };
+    : {
+        jobId: await startRestore(context, call, items, {
+          stops,
+          allowMissing: true,
+          application: { backup: saved.manifest.id },
+        }),
+      };
 };
 
 const deployRestoredApp: Handler<'deployRestoredApp'> = async (context, input, call) => {
-  const { name } = input.params;
   const { saved, definition } = await readDefinition(context, input, call);
-  const [request, deployer] = [requestOf(definition), deployerOf(context, name, call)];
-
-  const { basis } = await prepareFor(context, name, request, deployer);
-  return await applyCommit(
-    context,
-    name,
-    { ...request, basis, message: `restored from backup ${saved.manifest.id}` },
-    deployer,
-    undefined,
-  );
+  return await deployDefinition(context, call, definition, saved.manifest.id);
 };
 
 export const appRestoreHandlers = { planAppRestore, restoreAppData, deployRestoredApp };

@@ -104,8 +104,10 @@ export function isBusy(state: ClusterState, name: string): boolean {
   if (application === undefined) return false;
   const isUpdated = application.services.some(({ guid }) => {
     const rollout = activeRollout(state, guid);
-    // The restore has paused following too, and whoever resumes that wants the commit.
-    return rollout !== undefined && rollout.change?.pause?.problem?.code !== 'restored';
+    if (rollout === undefined) return false;
+    // A restored update or restart may be stuck until its timeout, and whoever resumes following wants the commit.
+    if (rollout.change === undefined) return rollout.at > (state.restored?.value.at ?? -Infinity);
+    return rollout.change.pause?.problem?.code !== 'restored';
   });
   return application.apply.endedAt === undefined || isUpdated;
 }

@@ -33,6 +33,7 @@ import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
 import { sparedBackups, syncWithTarget } from './ownership.ts';
 import { askAboutBackups, homeWithData, storedRepository, writersOf } from './repository.ts';
+import { sealSettings } from './saved-settings.ts';
 import { backupDueAt, backupGroup } from './schedule.ts';
 
 const verifyEveryMs = 7 * 86_400_000;
@@ -184,6 +185,7 @@ async function partOf({ context, signal }: Job, volume: Volume, group: string | 
     ask: {
       group,
       exclude: settings.exclude,
+      settings: await sealSettings(context, volume, signal),
       volume: { id, data, domain, name, epoch },
       repository,
       hostnames: volume.hostnames,

@@ -10,6 +10,7 @@ import { volumeOf } from '../../../store/core/volumes.ts';
 import { allManifests, checkOwner, ForeignTarget, storedTarget, type Target } from '../../backups/target.ts';
 import { adoptVolumeSettings, needsRecording, recordVolumeSettings } from '../../backups/volume-settings.ts';
 import type { RunningJob } from '../running-job.ts';
+import { reapplySettings } from './saved-settings.ts';
 
 type Job = Pick<RunningJob, 'context' | 'call' | 'signal' | 'volumes'>;
 
@@ -36,7 +37,11 @@ async function whileOwner<T>(
 /** Throws when another cluster owns the backups. Also reconciles the volumes' settings with the target's notes. */
 export async function syncWithTarget(job: Job): Promise<void> {
   const { context, call, volumes } = job;
-  if (context.replica.state.clusterBackup === undefined) return;
+  if (context.replica.state.clusterBackup === undefined) {
+    for (const volume of volumes) await reapplySettings(context, { ...call, signal: job.signal }, volume);
+    return;
+  }
+
   await whileOwner(job, async (_target, snapshots) => {
     await adoptVolumeSettings(context, call, snapshots);
     for (const volume of volumes.flatMap((id) => volumeOf(context.replica.state, id) ?? []))

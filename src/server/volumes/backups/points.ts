@@ -4,7 +4,8 @@ import { may } from '../../../api/access.ts';
 import type { FileSource } from '../../../api/volumes/backup-asks.ts';
 import type { PointChoice, RestorePoint } from '../../../api/volumes/restore-points.ts';
 import { namedCopy, pointName } from '../../../api/volumes/restore-points.ts';
-import { SkepError } from '../../../base/core/errors.ts';
+import { setName } from '../../../api/volumes/volume-text.ts';
+import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { repositoryOfVolume } from '../../../model/backup-manifest.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -81,10 +82,16 @@ export function readerFor({ cells }: ClusterState, preferred: string | undefined
   return reader.cellId;
 }
 
-export const copyPoint = (
-  { id: volumeId, hostnames: current }: Volume,
-  { id, kind, at, cellId, hostnames = current }: DataSet,
-): FoundPoint => ({ hostnames, point: { id, kind, at, cellId }, source: { volumeId, setId: id }, volumeId });
+export function copyPoint(volume: Volume, set: DataSet): FoundPoint {
+  const { id, kind, at, cellId, hostnames = volume.hostnames } = set;
+  const name = kind === 'standby' ? `${volumeText(volume)}@standby` : setName(volume, set);
+  return {
+    hostnames,
+    point: { id, kind, name, at, cellId },
+    source: { volumeId: volume.id, setId: id },
+    volumeId: volume.id,
+  };
+}
 
 export const backupPoint = (
   { volumeId, repository, isDeleted }: Omit<Origin, 'home'>,
@@ -140,24 +147,42 @@ export async function findPoint(
 
   const named = volume && name !== undefined ? namedCopy(volume, name) : undefined;
   if (volume && named) {
-    if (state.cells.has(named.cellId)) return copyPoint(volume, named);
-    throw new SkepError('Unavailable', `${pointName(named)} is on ${named.cellId}, which is down`);
+    const found = copyPoint(volume, named);
+    if (state.cells.has(named.cellId)) return found;
+    throw new SkepError('Unavailable', `${pointName(found.point)} is on ${named.cellId}, which is down`);
   }
 
   const recorded = at === undefined ? await recordedBackup(context, volume, call) : undefined;
   if (recorded && (name ?? recorded.point.id) === recorded.point.id) return recorded;
 
   const copy = volume && at !== undefined ? latestCopy(state, volume, at) : undefined;
-  const matches = ({ point }: FoundPoint) =>
-    name === undefined ? point.at <= (at ?? Infinity) : name.startsWith(point.id);
-  for await (const backups of backupPoints(context, id, call, choice.cell)) {
-    const backup = backups.find(matches);
-    if (backup !== undefined && backup.point.at >= (copy?.point.at ?? 0)) return backup;
-    if (copy !== undefined) break;
-  }
+  if (copy !== undefined)
+    return await copyOrNewerBackup(copy, backupPoints(context, id, call, choice.cell), choice, call);
 
-  if (copy !== undefined) return copy;
+  for await (const backups of backupPoints(context, id, call, choice.cell)) {
+    const backup = selectedBackup(backups, choice);
+    if (backup !== undefined) return backup;
+  }
   throw volume === undefined && (name ?? at) === undefined ? noSuchVolume(state, id) : noPoint(id, choice);
+}
+
+const selectedBackup = (backups: readonly FoundPoint[], { point: name, at = Infinity }: PointChoice) =>
+  backups.find(({ point }) => (name === undefined ? point.at <= at : name.startsWith(point.id)));
+
+/** A copy is still usable when the backup target is unreachable. */
+async function copyOrNewerBackup(
+  copy: FoundPoint,
+  repositories: AsyncGenerator<FoundPoint[]>,
+  choice: PointChoice,
+  { signal }: Call,
+): Promise<FoundPoint> {
+  try {
+    const backup = selectedBackup((await repositories.next()).value ?? [], choice);
+    return backup !== undefined && backup.point.at >= copy.point.at ? backup : copy;
+  } catch (error) {
+    signal.throwIfAborted();
+    return { ...copy, point: { ...copy.point, backupsError: messageOf(error) } };
+  }
 }
 
 function latestCopy(state: ClusterState, volume: Volume, until: number): FoundPoint | undefined {

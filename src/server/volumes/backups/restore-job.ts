@@ -31,7 +31,6 @@ import { takeLease } from '../lease.ts';
 import type { RunningJob } from '../running-job.ts';
 import { relayCopy } from './relay-copy.ts';
 import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts';
-import { stopServices } from './stop-services.ts';
 
 type Kind = 'restore' | 'import';
 type Running = RunningJob<'restore'> | RunningJob<'import'>;
@@ -173,12 +172,22 @@ export const importJob: JobKind<'import'> = { atOnce: 64, run };
 export const restoreJob: JobKind<'restore'> = { atOnce: 8, run };
 
 async function run(running: Running): Promise<void> {
+  await fetchVolumes(running);
+  const { switched, textOf } = await prepareSwitch(running);
+
+  const at = running.context.clock.now();
+  await running.save(
+    (volume) => jobEnded(switched(volume), { at, outcome: 'done', text: textOf(volume) }),
+    (volume) => ({ type: 'volume.restored', message: textOf(volume) }),
+  );
+}
+
+export async function fetchVolumes(running: Running): Promise<void> {
   try {
     for (const volume of running.volumes) await fetchData(running, volume);
   } finally {
     await forgetKeys(running);
   }
-  await activate(running);
 }
 
 /** Each try fills its own set, so the cell of a deposed leader cannot write into the active copy. */
@@ -243,12 +252,12 @@ async function forgetKeys({ context, call, volumes }: Running): Promise<void> {
   })).catch((error: unknown) => context.log.warn('volume.keys_not_deleted', { reason: messageOf(error) }));
 }
 
-/** Stops the users of the volumes once, has the cells complete the new sets, and makes those the active copies. */
-async function activate(running: Running): Promise<void> {
+/** Stops the users of the volumes once, and has the hosts complete the new sets. Returns the change that activates them. */
+export async function prepareSwitch(running: Running, beforeStop?: () => Promise<void>) {
   const { context, job: shared } = running;
   // Only the records of instances know these, so they are read before the instances stop.
   const joined = running.volumes.map((volume) => joinedDirectories(context.replica.state, volume));
-  if (shared.kind === 'restore') await stopServices(running, shared.stops ?? []);
+  await beforeStop?.();
   await takeLease(running, { text: holdText(shared) });
 
   const warnings = new Map<string, string>();
@@ -269,10 +278,7 @@ async function activate(running: Running): Promise<void> {
   const switched = (volume: Volume) => switchToRestored(volume, jobOf(volume), jobOf(volume).set ?? '', at);
   const textOf = (volume: Volume) =>
     `${sourceText(jobOf(volume))} is now active on ${jobOf(volume).to}${oldCopyText(volume, switched(volume))}${warnings.get(volume.id)}`;
-  await running.save(
-    (volume) => jobEnded(switched(volume), { at, outcome: 'done', text: textOf(volume) }),
-    (volume) => ({ type: 'volume.restored', message: textOf(volume) }),
-  );
+  return { switched, textOf };
 }
 
 /** The record with the restored or imported set as its active copy. */

@@ -1,12 +1,16 @@
 /** Restores of groups, of deleted volumes and into new volumes. */
 
 import { expect, test } from 'vitest';
-import { backedUp, backUpVolume, data } from '../../../../test/kit/volumes/backed-up-shop.ts';
+import { knowingCell } from '../../../../test/kit/applications/application-world.ts';
+import { socketPair } from '../../../../test/kit/socket-pair.ts';
+import { backedUp, backUpVolume, data, shop } from '../../../../test/kit/volumes/backed-up-shop.ts';
 import type { BackupWorld } from '../../../../test/kit/volumes/backup-world.ts';
 import type { Caller } from '../../../api/access.ts';
 import type { RouteInput } from '../../../api/endpoints.ts';
 import { withFailover } from '../../../api/failover/setting.ts';
-import { root } from '../../../store/core/keys.ts';
+import { pointText } from '../../../api/volumes/restore-points.ts';
+import { presenceKey, root } from '../../../store/core/keys.ts';
+import { waysWithoutHome } from '../../../store/core/volume-ways.ts';
 import { restorableWarnings } from '../../backups/core/deleted-volumes.ts';
 import { prepareImport } from './archives.ts';
 import { prepareDownload } from './files.ts';
@@ -129,4 +133,56 @@ test('a download requires the console role, and a listing is audited', async () 
   await world.call('listVolumeFiles', { params: data, body: { path: '/2026' } }, operator);
   const event = world.server.bbs.store.list(root).find(({ value }) => value.includes('volume.exported'));
   expect(event?.value).toContain('a listing of /2026');
+});
+
+test('a download is audited before the host reads anything', async () => {
+  const world = await backedUp();
+  let event: string | undefined;
+  world.beforeAsk = () => {
+    event ??= world.server.bbs.store.list(root).find(({ value }) => value.includes('volume.exported'))?.value;
+  };
+
+  void prepareDownload(world.context, { ...data, path: '/a.pdf' }, operator)(socketPair().left);
+  await world.clock.advance(1_000);
+  expect(event).toContain(`backup ${world.volume('data')?.backup?.last?.id}: a download of /a.pdf`);
+  expect(event).toContain('bob');
+});
+
+test('a time selects a local copy with a warning if the target is unreachable', async () => {
+  const world = await backedUp();
+  const host = { ...knowingCell('b'), volumeDisk: { folder: '/v', canSnapshot: false } };
+  await world.put(presenceKey(host.cellId), host);
+  const before = world.clock.now() - 1;
+  await restore(world, { params: queue, body: {} });
+  world.beforeAsk = () => Promise.reject(new Error('connection refused'));
+  const plan = (at: number) => world.call('planVolumeRestore', { params: queue, body: { at } });
+
+  const { volumes, warnings } = await plan(world.clock.now());
+  expect(volumes.map(({ point }) => pointText('queue', point)).join()).toMatch(/^old copy queue@1, taken/);
+  expect(warnings.join()).toMatch(/could not check whether a backup .*connection refused/);
+  await expect(plan(before)).rejects.toThrow('connection refused');
+});
+
+test('a restore is suggested only once the volume has a backup', async () => {
+  const world = await shop();
+  await world.backUpTo();
+  await world.clock.advance(1_000);
+  const options = () =>
+    waysWithoutHome(world.state, world.volume('data') ?? expect.unreachable(), String).map(
+      ({ text }) => text,
+    );
+
+  expect(options()).not.toContain('restore a backup');
+  await world.backUpNow();
+  expect(options()).toContain('restore a backup');
+});
+
+test('a restore into a new volume does not claim to stop instances', async () => {
+  const world = await backedUp();
+  let progress: string | undefined;
+  world.beforeAsk = ({ action }) => {
+    if (action === 'completeSet') progress = world.volume('rescue')?.job?.progress?.text;
+  };
+  await restore(world, { params: data, body: { as: { ...data, name: 'rescue' } } });
+  expect(progress).toBe('activating the data');
 });

@@ -7,7 +7,7 @@ import {
   imageWarnings,
   refuseOlderCell,
 } from '../../../api/volumes/backup-text.ts';
-import { namedCopy } from '../../../api/volumes/restore-points.ts';
+import { namedCopy, searchWarnings } from '../../../api/volumes/restore-points.ts';
 import { withoutJob } from '../../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -105,7 +105,7 @@ async function planItems(context: ApiContext, input: Input, call: Call) {
   const items = points.map((one, place): RestoreItem => ({ ...one, into: volumes[place] ?? into, to }));
   if (isGroup || found.point.kind !== 'backup') refuseOlderHosts(state, capabilities.smallRestores);
   for (const item of items) refuseItem(state, item);
-  return { items, to, leftOut: isGroup ? [] : others };
+  return { items, to, found, leftOut: isGroup ? [] : others };
 }
 
 const isForeign = ({ into, source, volumeId }: RestoreItem): boolean =>
@@ -132,13 +132,14 @@ export function itemWarnings(
 }
 
 export const planVolumeRestore: Handler<'planVolumeRestore'> = async (context, input, call) => {
-  const { items, to, leftOut } = await planItems(context, input, call);
+  const { items, to, found, leftOut } = await planItems(context, input, call);
   const { state } = context.replica;
 
   const warnings = items.flatMap((item) => [
     ...itemWarnings(state, item).map((text) => `${text}.`),
     ...(item.point.backup ? imageWarnings(item.point.backup, writersOf(state, item.into)) : []),
   ]);
+  warnings.push(...searchWarnings(found.point).map((text) => `${text}.`));
   warnings.push(...groupWarnings(volumeText(input.params), leftOut.map(volumeText)));
 
   const volumes = items.map(({ into: { domain, name }, point }) => ({
@@ -153,7 +154,7 @@ export async function startRestore(
   context: ApiContext,
   call: Call,
   items: readonly RestoreItem[],
-  { allowMissing, stops }: Pick<JobOf<'restore'>, 'allowMissing' | 'stops'>,
+  { allowMissing, stops, application }: Pick<JobOf<'restore'>, 'allowMissing' | 'stops' | 'application'>,
 ): Promise<string> {
   const id = randomName(context.rng);
   const shared = { id, by: call.actor, since: context.clock.now(), volumes: items.length, allowMissing };
@@ -176,7 +177,7 @@ export async function startRestore(
     orders.push({
       seen: into,
       job: backup
-        ? { kind: 'restore', ...shared, to, backup, isForeign: isForeign(item), stops }
+        ? { kind: 'restore', ...shared, to, backup, isForeign: isForeign(item), stops, application }
         : { kind: 'import', ...shared, to, copy, set: randomName(context.rng), ifNew: false },
     });
   }
