@@ -17,6 +17,7 @@ import { systemClock } from '../src/base/node/system-clock.ts';
 import type { buildBundle } from './bundle.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
 import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
+import { watchFirstScreen } from './tui/first-screen.ts';
 
 export const ratioOf = { figure: 'p99_ms', better: 'less' } as const;
 export const takesCheckout = true;
@@ -74,7 +75,6 @@ async function measureRelease(checkout: string, amount: Amount): Promise<Measure
       ...(await measureStarts(() => openUi(program, env))),
       ...(await measureUi(await openUi(program, env), server, amount)),
     };
-    if (checkout !== here) return list;
     const openTree = (): Promise<Ui> => openUi(program, env, /apps\].*\d\/\d/s);
     return { ...list, ...(await measureTree(openTree, server, amount.samples)) };
   } finally {
@@ -87,13 +87,15 @@ async function measureRelease(checkout: string, amount: Amount): Promise<Measure
 /** At the first start the server sorts the list, which it then keeps for a while. */
 async function measureStarts(open: () => Promise<Ui>): Promise<Measurements> {
   const times: number[] = [];
+  const cpuTimes: number[] = [];
   while (times.length <= starts) {
     const ui = await open();
     times.push(ui.startMs);
+    cpuTimes.push(ui.startCpuMs);
     await ui.close();
   }
   const [first = 0, ...later] = times;
-  return { first_start_ms: first, start_ms: median(later) };
+  return { first_start_ms: first, start_ms: median(later), cpu_ms_per_start: median(cpuTimes.slice(1)) };
 }
 
 const prefixed = (name: string, figures: Measurements): Measurements =>
@@ -133,6 +135,7 @@ async function startServer(checkout: string, units: number, socketPath: string):
 interface Ui {
   readonly pid: number;
   readonly startMs: number;
+  readonly startCpuMs: number;
   readonly written: () => number;
   type(text: string): void;
   /** Resolves with the time of the next output. */
@@ -150,26 +153,25 @@ async function openUi(program: readonly string[], env: NodeJS.ProcessEnv, isFull
     env: env as Record<string, string>,
   });
   let written = 0;
-  let seen = '';
   let waiting: ((at: number) => void)[] = [];
-  let full: (() => void) | undefined;
   pty.onData((data) => {
     written += Buffer.byteLength(data);
     const at = performance.now();
     for (const resolve of waiting) resolve(at);
     waiting = [];
-    // As every terminal does when it is asked where its cursor is.
-    if (data.includes('\x1b[6n')) pty.write('\x1b[2;2R');
-    if (full === undefined) return;
-    seen += data;
-    if (isFull.test(seen)) full();
   });
   const ended = new Promise<void>((resolve) => pty.onExit(() => resolve()));
-  await within(60_000, 'the first full screen', new Promise<void>((resolve) => (full = resolve)));
-  full = undefined;
+
+  const screen = watchFirstScreen(pty, isFull);
+  const shownAt = await within(60_000, 'the first full screen', screen.shownAt).catch((cause: unknown) => {
+    pty.kill('SIGKILL');
+    throw new Error(`the UI never showed ${isFull}. Its screen:\n${screen.text()}`, { cause });
+  });
+
   return {
     pid: pty.pid,
-    startMs: performance.now() - startedAt,
+    startMs: shownAt - startedAt,
+    startCpuMs: cpuMs(pty.pid),
     written: () => written,
     type: (text) => pty.write(text),
     nextOutput: () => new Promise((resolve) => waiting.push(resolve)),

@@ -59,11 +59,7 @@ export function openTerminal(
   );
   const screen = async (): Promise<string> => {
     await new Promise<void>((resolve) => emulator.write('', resolve));
-    const { active } = emulator.buffer;
-    const lines = Array.from({ length: emulator.rows }, (_, row) =>
-      (active.getLine(active.baseY + row)?.translateToString(true) ?? '').trimEnd(),
-    );
-    return lines.join('\n').trimEnd();
+    return visibleText(emulator);
   };
   return {
     pid: pty.pid,
@@ -92,6 +88,14 @@ export function openTerminal(
       emulator.dispose();
     },
   };
+}
+
+export function visibleText(emulator: xterm.Terminal): string {
+  const { active } = emulator.buffer;
+  const lines = Array.from({ length: emulator.rows }, (_, row) =>
+    (active.getLine(active.baseY + row)?.translateToString(true) ?? '').trimEnd(),
+  );
+  return lines.join('\n').trimEnd();
 }
 
 /** node-pty would pass on the word "undefined". */
