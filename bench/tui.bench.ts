@@ -25,7 +25,7 @@ export const takesCheckout = true;
 const size = { cols: 120, rows: 40 };
 /** Apart from each other as a person presses them, never in step with anything. */
 const keyEveryMs = 70;
-const keyDeadlineMs = 5_000;
+const keyDeadlineMs = 60_000;
 const serverDeadlineMs = 120_000;
 /** Until the answers to what was done before are on the screen. */
 const settleMs = 2_500;
@@ -75,6 +75,7 @@ async function measureRelease(checkout: string, amount: Amount): Promise<Measure
       ...(await measureStarts(() => openUi(program, env))),
       ...(await measureUi(await openUi(program, env), server, amount)),
     };
+    if (!canAddApplication(checkout)) return list;
     const openTree = (): Promise<Ui> => openUi(program, env, /apps\].*\d\/\d/s);
     return { ...list, ...(await measureTree(openTree, server, amount.samples)) };
   } finally {
@@ -83,6 +84,10 @@ async function measureRelease(checkout: string, amount: Amount): Promise<Measure
     rmSync(folder, { recursive: true, force: true });
   }
 }
+
+/** The benchmark servers of early releases cannot, so their tree is not measured. */
+const canAddApplication = (checkout: string): boolean =>
+  readFileSync(join(checkout, 'bench/tui/server.ts'), 'utf8').includes('addApplication');
 
 /** At the first start the server sorts the list, which it then keeps for a while. */
 async function measureStarts(open: () => Promise<Ui>): Promise<Measurements> {

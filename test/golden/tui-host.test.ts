@@ -42,7 +42,7 @@ test.each([
     expect(screen(app)).toContain(cue);
     app.press(key);
   }
-  expect(screen(app)).toMatch(/host host-b.*\n ✗ host-b: a disk is 98% full/);
+  expect(screen(app)).toMatch(/host host-b.*\n ✗ host-b: the disk at \/ is 98% full/);
   expect(screen(app)).toMatch(/98% +1G free of 50G\n.*worker\/0 +31G.*container/);
 });
 
@@ -66,7 +66,7 @@ test('charts start with the stored history, and reach the top at 100%', () => {
 test.each(['W', 'd'])('%s shows the problem first, and the real free space', (key) => {
   const app = openPage();
   app.press(key);
-  expect(screen(app).split('\n')[2]).toContain('a disk is 98% full');
+  expect(screen(app).split('\n')[2]).toContain('the disk at / is 98% full');
   expect(screen(app)).toContain('/ is 98% full (1G free of 50G)');
   expect(screen(app)).not.toContain('Accepts any');
 });
@@ -104,4 +104,25 @@ test.each([
   expect(screen(app)).toContain(text);
   expect(screen(app)).toContain('RUNNING');
   expect(screen(app)).not.toContain('STALE');
+});
+
+test('the I/O chart starts with the stored history', () => {
+  expect(screen(openPage({ columns: 160, rows: 45 }))).toMatch(/last 15 min +peak 76M\/s *\n/);
+});
+
+test.each([
+  ['everything else', 'sudo du -xh --max-depth=3 / | sort -h'],
+  ['/var/log', 'sudo du -xh --max-depth=3 /var/log | sort -h'],
+])('Enter on "%s" shows how to look inside, and offers a shell on the host', (row, command) => {
+  const app = openPage();
+  clickOn(app, row);
+  app.press('enter');
+  expect(screen(app)).toContain(command);
+  expect(app.model.stack.at(-1)?.page.thing).toMatchObject({ kind: 'host', name: 'host-b' });
+});
+
+test('the actions menu distinguishes the name of a row from the name of its host', () => {
+  const app = openPage({ columns: 100, rows: 45 });
+  app.press('down', '.');
+  expect(screen(app).match(/copy (host )?name/g)).toEqual(['copy name', 'copy host name']);
 });

@@ -1,7 +1,7 @@
 /** Timers and caps of alerts, logs, metrics and events. */
 
 import { fileSystemsMax, scanCacheMs } from '../../../src/agent/core/disk-scan.ts';
-import { scanStepMs, searchFromPercent } from '../../../src/agent/host/disk-scanner.ts';
+import { scanStepMs } from '../../../src/agent/host/disk-scanner.ts';
 import { busiestCount } from '../../../src/agent/host/process-sampler.ts';
 import { logsMax } from '../../../src/agent/logs/archives.ts';
 import { leastBytes, reserveBytes } from '../../../src/agent/logs/core/retention.ts';
@@ -12,6 +12,7 @@ import { waitingMax } from '../../../src/agent/metrics/store.ts';
 import { lastingMs, saveEveryMs } from '../../../src/agent/sinks/feed.ts';
 import { idleMs, textMaxBytes, windowBytes, windowMs } from '../../../src/agent/sinks/syslog.ts';
 import { keptMax as crashedMax } from '../../../src/agent/workloads/kept-containers.ts';
+import { searchFromPercent } from '../../../src/api/cells/host-inspection.ts';
 import { statsIntervalMs } from '../../../src/api/cells/stats-shapes.ts';
 import { usageEveryMs } from '../../../src/api/cells/usage-shapes.ts';
 import { historyDays } from '../../../src/api/metrics/history-shapes.ts';

@@ -47,5 +47,6 @@ export function hostMetrics(before: HostReading | undefined, now: HostReading): 
     cpuPercent: before === undefined ? null : share(hostSample(before, now).cpuPercent, 100),
     memoryPercent: share(now.memoryUsedBytes, now.memoryBytes),
     diskPercent: now.fullestDiskPercent ?? share(now.diskUsedBytes, now.diskBytes),
+    ...(now.fullestDisk && { fullestDisk: now.fullestDisk }),
   };
 }

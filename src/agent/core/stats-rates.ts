@@ -1,5 +1,6 @@
 /** Computes rates per second from two readings. */
 import type { ContainerSample, HostSample } from '../../api/cells/stats-shapes.ts';
+import { type HostMetrics } from '../../api/cells/usage-shapes.ts';
 import type { CpuTicks } from './proc-files.ts';
 
 /** Counters of a container since it started. `at`: in ms. */
@@ -33,6 +34,7 @@ export interface HostReading {
   readonly diskUsedBytes: number;
   /** Of the disks that hold containers, volumes and the agent's data. */
   readonly fullestDiskPercent?: number;
+  readonly fullestDisk?: HostMetrics['fullestDisk'];
   readonly problem: string;
 }
 

@@ -2,7 +2,7 @@
 import { readFile, realpath, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FileSystemUsage, HostDisks } from '../../api/cells/host-inspection.ts';
-import { usedPercent } from '../../api/cells/host-inspection.ts';
+import { searchFromPercent, usedPercent } from '../../api/cells/host-inspection.ts';
 import type { Clock } from '../../base/clock.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -23,8 +23,6 @@ import type { VolumeDirectories } from '../volumes/directories.ts';
 
 /** Applies to the engine's report, to known directories, and to the search for other files. */
 export const scanStepMs = 20_000;
-/** Emptier file systems are not searched for other large files. */
-export const searchFromPercent = 70;
 const statDeadlineMs = 3_000;
 const consumersMax = 500;
 

@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { hostMetrics } from '../core/metrics-message.ts';
 import { DiskScanner } from './disk-scanner.ts';
+import { procMeter } from './proc-meter.ts';
 import { busiestCount, processSampler, withCommand } from './process-sampler.ts';
 import { volumeDirectories } from './volume-directories.ts';
 
@@ -59,4 +61,14 @@ test("masks a container's secrets in its command line, even one that would be tr
   expect(withCommand(sampled, (owner, text) => text.replace(secret, `[${owner}]`)).command).toBe(
     'redis --requirepass [i1]',
   );
+});
+
+test('reports the mount point of the fullest disk, and whether it stores the images', async () => {
+  const meter = procMeter({ clock: virtualClock(), dataPaths: ['/'] });
+  const fullest = async (enginePath: string) =>
+    hostMetrics(undefined, await meter.host(enginePath)).fullestDisk;
+
+  // /proc stands in for a separate, empty disk.
+  expect(await fullest('/proc')).toEqual({ mountPoint: '/', hasImages: false });
+  expect(await fullest('/etc')).toEqual({ mountPoint: '/', hasImages: true });
 });

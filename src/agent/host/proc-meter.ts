@@ -1,10 +1,12 @@
 /** Measures a Linux host and its containers, from /proc and the control groups. */
-import { statfs } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { realpath, statfs } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { usedPercent } from '../../api/cells/host-inspection.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
+import { listedMounts, parseMountInfo } from '../core/disk-scan.ts';
 import { parseCpu, parseDisks, parseHostNetwork, parseLoad, parseMemory } from '../core/proc-files.ts';
 import { type ProcessLookup, parseListening } from '../core/start-findings.ts';
 import type { HostReading } from '../core/stats-rates.ts';
@@ -62,8 +64,9 @@ export function procMeter({
   readonly dataPaths?: readonly string[];
 }): Meter {
   const containers = new ContainerMeter(() => clock.monotonic());
+  const mounts: MountCache = { key: '', mountPoints: [] };
   return {
-    host: (containersPath = usualContainersPath) => readHost(clock, containersPath, dataPaths),
+    host: (containersPath = usualContainersPath) => readHost(clock, containersPath, dataPaths, mounts),
     containers: (running) => readAll(running, (container) => containers.read(container)),
     usage: (running) => readAll(running, (container) => containers.readUsage(container)),
   };
@@ -87,6 +90,7 @@ async function readHost(
   clock: Clock,
   containersPath: string,
   dataPaths: readonly string[],
+  mounts: MountCache,
 ): Promise<HostReading> {
   const problems: string[] = [];
   const read = <T>(path: string, parse: (text: string) => T): T => {
@@ -98,7 +102,7 @@ async function readHost(
     }
   };
   const memory = read('/proc/meminfo', parseMemory);
-  const disk = await readDisks(clock, containersPath, dataPaths).catch((error: unknown) => {
+  const disk = await readDisks(clock, containersPath, dataPaths, mounts).catch((error: unknown) => {
     problems.push(messageOf(error));
     return { diskBytes: 0, diskUsedBytes: 0 };
   });
@@ -116,8 +120,20 @@ async function readHost(
   };
 }
 
+/** The mount table grows with every container, so it is reread only when a path or the size of its disk changes. */
+interface MountCache {
+  key: string;
+  mountPoints: readonly (string | undefined)[];
+}
+
+async function findMountPoints(paths: readonly string[]): Promise<MountCache['mountPoints']> {
+  const mounts = parseMountInfo(readFileSync('/proc/self/mountinfo', 'utf8'));
+  const resolved = await Promise.all(paths.map((path) => realpath(path).catch(() => path)));
+  return resolved.map((path) => listedMounts(mounts, [path])[0]?.path);
+}
+
 /** Measures the engine's disk, and finds the fullest of it and the disks that hold Skep's own data. */
-function readDisks(clock: Clock, enginePath: string, dataPaths: readonly string[]) {
+function readDisks(clock: Clock, enginePath: string, dataPaths: readonly string[], mounts: MountCache) {
   let path = enginePath;
   const late = (): Error => new SkepError('Unavailable', `the file system of ${path} is not responding`);
 
@@ -129,7 +145,14 @@ function readDisks(clock: Clock, enginePath: string, dataPaths: readonly string[
     const percents = disks.map(({ blocks, bfree, bavail, bsize }) =>
       usedPercent({ usedBytes: (blocks - bfree) * bsize, freeBytes: bavail * bsize }),
     );
+
+    const key = [enginePath, ...disks.map(({ blocks }) => blocks)].join();
+    if (key !== mounts.key)
+      Object.assign(mounts, { key, mountPoints: await findMountPoints([enginePath, ...dataPaths]) });
+    const mountPoint = mounts.mountPoints[percents.indexOf(Math.max(...percents))];
+
     return {
+      ...(mountPoint && { fullestDisk: { mountPoint, hasImages: mountPoint === mounts.mountPoints[0] } }),
       diskBytes: engine.blocks * engine.bsize,
       diskUsedBytes: (engine.blocks - engine.bfree) * engine.bsize,
       fullestDiskPercent: Math.round(10 * Math.max(...percents)) / 10,

@@ -206,3 +206,18 @@ test('a sidecar has a series of its own, and the runs of a schedule have a commo
   expect(await found('web/0:proxy')).toEqual(['web/0:proxy']);
   expect(await found('web-*')).toEqual(['web-20261101-000000']);
 });
+
+test("a host's disk I/O is stored without changing the file that older releases read", async () => {
+  const files = fakeMetricFiles();
+  const [before, after] = [row('a', 0, 'host'), row('a', 1, 'host')];
+  await storeOn(files).write([before, { ...after, point: { ...after.point, ioBytesPerS: 4_096 } }], start);
+
+  const { series } = await read(storeOn(files), { of: 'host' });
+  expect(
+    series.flatMap(({ points }) => points.map(({ minutes, ioBytesPerS }) => [minutes, ioBytesPerS])),
+  ).toEqual([
+    [1, undefined],
+    [1, 4_096],
+  ]);
+  expect(await files.size(dayOf(start), 'host.a')).toBe(2 * 36);
+});

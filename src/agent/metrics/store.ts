@@ -98,8 +98,9 @@ export class MetricStore {
       const unwritten = new Map(inMemory.get(name)?.map(({ point }) => [point.at, point]));
       for (const day of daysOf.get(name) ?? []) {
         signal.throwIfAborted();
+        const io = ask.of === 'host' ? await this.#readIo(day, name) : undefined;
         decodeRows(ask.of, await this.#files.read(day, pathOf(ask.of, name)), (point) => {
-          if (!unwritten.has(point.at)) steps.add(point);
+          if (!unwritten.has(point.at)) steps.add(Object.assign(point, io?.get(point.at)));
         });
       }
       for (const point of unwritten.values()) steps.add(point);
@@ -111,6 +112,14 @@ export class MetricStore {
     }
     const series = best().map(({ name, points }) => ({ name, points }));
     return { series, more: count - series.length, gaps: [...gaps, ...this.#writeGaps(ask)] };
+  }
+
+  async #readIo(day: string, host: string): Promise<Map<number, Point>> {
+    const byMinute = new Map<number, Point>();
+    decodeRows('io', await this.#files.read(day, pathOf('io', host)), (point) =>
+      byMinute.set(point.at, point),
+    );
+    return byMinute;
   }
 
   /** The days that have a file, by series. */
@@ -174,6 +183,8 @@ export class MetricStore {
         for (const row of rows) {
           await this.#files.append(day, path, encodeRow(row));
           written.add(row);
+          if (row.point.ioBytesPerS !== undefined)
+            await this.#files.append(day, pathOf('io', row.name), encodeRow({ ...row, kind: 'io' }));
         }
       } catch (error) {
         failure = errnoOf(error) === 'ENOSPC' ? 'the disk is full' : messageOf(error).slice(0, 300);

@@ -4,6 +4,11 @@ import { formatBytes } from '../../base/core/text.ts';
 
 export const diskWarnPercent = 85;
 export const diskBadPercent = 95;
+/** Emptier file systems are not searched for other large files. */
+export const searchFromPercent = 70;
+
+/** The name of the consumer that stands for all space that the scan did not attribute. */
+export const unlistedName = 'everything else';
 
 const consumerSchema = z.object({
   /** `container`, `volume`, `standby copy`, `snapshot`, `old copy`, `images`, `logs` or `other`. */

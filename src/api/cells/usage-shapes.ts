@@ -73,8 +73,10 @@ export const hostMetricsSchema = z.object({
   /** Of all cores together. */
   cpuPercent: share,
   memoryPercent: share,
-  /** Of the file system with the data of the container engine. */
+  /** Of the fullest file system that stores containers, volumes or Skep's data. */
   diskPercent: share,
+  /** That file system. Absent for older agents, which measure only the one with the containers and images. */
+  fullestDisk: z.object({ mountPoint: z.string(), hasImages: z.boolean() }).optional(),
 });
 export type HostMetrics = Readonly<z.infer<typeof hostMetricsSchema>>;
 

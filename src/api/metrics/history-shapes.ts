@@ -33,9 +33,11 @@ const pointSchema = z.object({
   memoryLimitBytes: measure,
   rxBytesPerS: measure,
   txBytesPerS: measure,
+  /** Disk reads and writes. Only recorded for hosts. */
+  ioBytesPerS: measure,
   /** Crashes that lead to a restart. For a host, those of all its instances. */
   restarts: measure,
-  /** The highest, of the file system with the data of the container engine. */
+  /** The highest usage of the fullest file system. */
   diskPercent: measure,
   /** The largest size of a volume. */
   sizeBytes: measure,

@@ -26,6 +26,7 @@ export class PointSum {
   readonly #cpu = new Mean();
   readonly #rx = new Mean();
   readonly #tx = new Mean();
+  readonly #io = new Mean();
   readonly #latency = new Mean();
   readonly #rest: { [M in Measure]?: Known } = {};
 
@@ -35,6 +36,7 @@ export class PointSum {
     this.#cpu.add(point.cpuPercent, point.minutes);
     this.#rx.add(point.rxBytesPerS, point.minutes);
     this.#tx.add(point.txBytesPerS, point.minutes);
+    this.#io.add(point.ioBytesPerS, point.minutes);
     this.#latency.add(point.latencyMs, point.requests ?? 0);
     rest.cpuPeakPercent = higher(rest.cpuPeakPercent, point.cpuPeakPercent ?? point.cpuPercent);
     // An update may change the limit. A reading belongs to the limit that it had.
@@ -56,6 +58,7 @@ export class PointSum {
       ...this.#rest,
       rxBytesPerS: this.#rx.value,
       txBytesPerS: this.#tx.value,
+      ioBytesPerS: this.#io.value,
       latencyMs: this.#latency.value,
     };
     const known = Object.entries(all).flatMap(([name, value]): [string, number][] => {

@@ -4,7 +4,7 @@ import { fixCost } from '../../api/status/fix-costs.ts';
 import type { ProblemGroup } from '../../api/status/problem-groups.ts';
 import type { Problem } from '../../api/status/status-shapes.ts';
 import { wayText } from '../../base/core/advice.ts';
-import { someLines } from '../../base/core/text.ts';
+import { plural, someLines } from '../../base/core/text.ts';
 import { escapeText } from './escape.ts';
 import type { Paint } from './format.ts';
 
@@ -29,6 +29,7 @@ export function groupLines({ cause, effects, severity, ways }: ProblemGroup, pai
     const cost = way.onlyReads ? undefined : fixCost(way);
     if (cost !== undefined) lines.push(`           ${paint('yellow', escapeText(cost))}`);
   }
-  if (ways.length > shownMax) lines.push(`         ${ways.length - shownMax} more options: skep ui`);
+  if (ways.length > shownMax)
+    lines.push(`         ${plural(ways.length - shownMax, 'more option')}: skep ui`);
   return lines;
 }

@@ -3,6 +3,7 @@
 import { wantsContext } from '../../api/logs/log-context.ts';
 import { isMark, missingText, ownerName } from '../../api/logs/log-filter.ts';
 import type { FoundLog, LogMessage, LogSearch, MissingLogs, PresentLog } from '../../api/logs/log-search.ts';
+import { plural } from '../../base/core/text.ts';
 import { olderServerText, searchLogs } from '../../client/log-search.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
@@ -120,7 +121,7 @@ function originOf(log: FoundLog): LogOrigin {
 function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
   for (const each of missing.slice(0, missingMax))
     cli.warn(`-- ${missingText(each, (at) => secondOf(cli, at))} --`);
-  if (missing.length > missingMax) cli.warn(`-- and ${missing.length - missingMax} more gaps --`);
+  if (missing.length > missingMax) cli.warn(`-- and ${plural(missing.length - missingMax, 'more gap')} --`);
 }
 
 /** Whether a cell has lines of something, or ran it and cannot be asked. If not, it says what else is missing. */

@@ -7,6 +7,7 @@ import type { RouteInput, RouteName } from '../../api/endpoints.ts';
 import { type ViewKind, type ViewQuery, viewKinds, windowRowsMax } from '../../api/views/view-shapes.ts';
 import { errorBodyOf, SkepError } from '../../base/core/errors.ts';
 import { seededRng } from '../../base/core/rng.ts';
+import { plural } from '../../base/core/text.ts';
 import { type Client, createClient } from '../../client/client.ts';
 import type { Yaml } from '../../client/core/edit-text.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -277,7 +278,8 @@ function createReporter(cli: Cli, kind: ViewKind): { take(message: ViewRows): vo
       const lines = news(message);
       const shown = isFirst ? lines : lines.slice(0, changesMax);
       for (const line of shown) await say(cli, line);
-      if (shown.length < lines.length) await say(cli, `and ${lines.length - shown.length} more changes`);
+      if (shown.length < lines.length)
+        await say(cli, `and ${plural(lines.length - shown.length, 'more change')}`);
     }
     isTelling = false;
   }

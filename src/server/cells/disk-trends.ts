@@ -6,10 +6,11 @@ import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { diskSampleMs, diskSamplesMax, fullIn } from './core/disk-trend.ts';
-import { showDiskUsage } from './core/host-problems.ts';
+import { diskName, showDiskUsage } from './core/host-problems.ts';
 
 interface Trend {
   readonly samples: number[];
+  mountPoint?: string | undefined;
   filling?: { readonly since: Millis; readonly inMs: Millis; readonly percent: number } | undefined;
 }
 
@@ -25,7 +26,9 @@ export class DiskTrends {
         this.#hosts.set(cellId, { fullest: { samples: [] }, volumes: { samples: [] } });
     for (const [cellId, { fullest, volumes }] of this.#hosts) {
       const { freeMb = Number.NaN, totalMb = Number.NaN } = cells.get(cellId)?.value.volumeDisk ?? {};
-      add(fullest, metrics.ofHost(cellId)?.diskPercent ?? Number.NaN, now);
+      const host = metrics.ofHost(cellId);
+      if (host) fullest.mountPoint = host.fullestDisk?.mountPoint;
+      add(fullest, host?.diskPercent ?? Number.NaN, now);
       add(volumes, 100 - (100 * freeMb) / totalMb, now);
       if (!cells.has(cellId) && fullest.samples.every(Number.isNaN)) this.#hosts.delete(cellId);
     }
@@ -42,7 +45,7 @@ export class DiskTrends {
         subject: cellId,
         since: filling.since,
         short: `${cellId} disk full ${when}`,
-        text: `${cellId}: ${disk === 'volumes' ? 'the disk that stores its volumes' : 'its fullest disk'} is ${Math.round(filling.percent)}% full, and at this rate will be full ${when}`,
+        text: `${cellId}: ${disk === 'volumes' ? 'the disk that stores its volumes' : diskName(trends.fullest.mountPoint)} is ${Math.round(filling.percent)}% full, and at this rate will be full ${when}`,
         ...advice(showDiskUsage(cellId)),
       });
     });

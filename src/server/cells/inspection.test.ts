@@ -6,9 +6,11 @@ import { answerCell, startScenario } from '../../../test/kit/problems/scenario.t
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import { until } from '../../../test/kit/wait.ts';
 import type { HostDisks } from '../../api/cells/host-inspection.ts';
+import { problemList } from '../../api/status/problem.ts';
 import { cellWords, wordsOf } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { summarizeConsumers } from './core/disk-consumers.ts';
+import { diskProblems } from './core/host-problems.ts';
 import { diskAlertDetails, inspectionHandlers } from './inspection.ts';
 
 const mib = 2 ** 20;
@@ -96,3 +98,15 @@ test.each([
   await answerCell(api, { rows: [] });
   await answer;
 });
+
+test.each([
+  [{ mountPoint: '/srv', hasImages: false }, 'a: the disk at /srv is 98% full', ['host']],
+  [{ mountPoint: '/', hasImages: true }, 'a: the disk at / is 98% full', ['host', 'image']],
+  [{}, 'a: the disk that stores its containers is 98% full', ['host', 'image']],
+])(
+  'the problem for %j names the disk, and suggests pruning only if it has the images',
+  (disk, text, commands) => {
+    const [found] = problemList(diskProblems([{ cellId: 'a', percent: 98, ...disk }]));
+    expect([found?.text, found?.ways?.map(({ command }) => command?.[0])]).toEqual([text, commands]);
+  },
+);

@@ -228,7 +228,13 @@ const cases: readonly Case[] = [
     'x forward auth is down for a.test',
     'route a.test: all requests are denied: forward auth service sso does not exist',
   ],
-  ['disk.usage a', {}, metrics({ a: 98.2 }), 'x a disk 98%', 'a: a disk is 98% full'],
+  [
+    'disk.usage a',
+    {},
+    metrics({ a: 98.2 }),
+    'x a disk 98%',
+    'a: the disk that stores its containers is 98% full',
+  ],
 ];
 
 describe.each(cases)('%s', (name, records, more, first, said) => {

@@ -64,7 +64,10 @@ function allProblems(
     ...lostCellProblems(state, now),
     ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),
     ...diskProblems(
-      cells.map(({ cellId }) => ({ cellId, percent: figures?.ofHost(cellId)?.diskPercent ?? 0 })),
+      cells.map(({ cellId }) => {
+        const host = figures?.ofHost(cellId);
+        return { cellId, percent: host?.diskPercent ?? 0, ...host?.fullestDisk };
+      }),
     ),
     ...placementProblems(state),
     ...missedStartProblems(state, now),

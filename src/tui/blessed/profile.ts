@@ -66,12 +66,13 @@ export function refusal(env: Environment, { input, output }: TerminalStreams): s
 
 export function profileOf(env: Environment): TerminalProfile {
   const term = env['TERM'] ?? '';
+  // screen on a console calls itself `screen.linux`.
+  const isConsole = /^(screen\.)?linux/.test(term);
   return {
     terminal: term.startsWith('linux') ? 'linux' : /^vt\d/.test(term) ? 'xterm' : 'xterm-256color',
     colours: coloursOf(env, term),
-    background: declaredBackground(env),
-    // screen on a console calls itself `screen.linux`.
-    isConsole: /^(screen\.)?linux/.test(term),
+    background: declaredBackground(env) ?? (isConsole ? 'dark' : undefined),
+    isConsole,
     unicode: /utf-?8/i.test(env['LC_ALL'] || env['LC_CTYPE'] || env['LANG'] || ''),
     remote: Boolean(env['SSH_TTY'] || env['SSH_CONNECTION'] || env['MOSH_CONNECTION']),
     multiplexer: env['TMUX'] ? 'tmux' : env['STY'] ? 'screen' : undefined,

@@ -376,3 +376,7 @@ test.each([
   expect(terminal.features.background).toBe(background);
   expect(events.filter(({ kind }) => kind === 'key')).toEqual([]);
 });
+
+test('the Linux console is assumed to be dark, since it cannot be queried', () => {
+  expect(open({ TERM: 'linux' }).terminal.features.background).toBe('dark');
+});

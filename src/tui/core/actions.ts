@@ -189,7 +189,7 @@ const table = {
     pages: ofRows,
   },
   copyCell: {
-    hint: 'copy name',
+    hint: 'copy host name',
     help: 'Copy the host name to the clipboard',
     keys: ['Y'],
     pages: ofRows,

@@ -93,6 +93,7 @@ const points = Array.from({ length: 16 }, (_, minute) => ({
   cpuPercent: minute === 6 ? 100 : 25 + ((minute * 17) % 40),
   memoryBytes: (22 + minute) * gib,
   rxBytesPerS: (1 + ((minute * 5) % 7)) * 2 ** 21,
+  ioBytesPerS: (2 + minute + ((minute * 3) % 5)) * 2 ** 22,
 }));
 
 const answers: Partial<Record<RouteName, unknown>> = {
@@ -106,7 +107,7 @@ export function openFullHost(
   size: Size = { columns: 80, rows: 24 },
   overrides: Partial<Record<RouteName, Data>> = {},
 ): TuiApp {
-  const problems = problemList(diskProblems([{ cellId: 'host-b', percent: 98 }]));
+  const problems = problemList(diskProblems([{ cellId: 'host-b', percent: 98, mountPoint: '/' }]));
   const status = { ...clusterStatusOf('healthy'), problemList: problems, verdict: firstLine(problems, []) };
 
   function data(want: Want): readonly Data[] {

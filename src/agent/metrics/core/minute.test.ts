@@ -62,3 +62,10 @@ test('counters that begin again give no negative rate and no peak', () => {
     }) as unknown as HostReading;
   expect(hostValues(host(0, 9e9), host(1_000, 5))).toEqual({ cpuPercent: 50, restarts: 0 });
 });
+
+test("a host's disk I/O is its reads plus its writes, and is unknown after a disk is removed", () => {
+  const host = (at: number, bytes: number) =>
+    ({ at, readBytes: bytes, writtenBytes: 2 * bytes, load: [0, 0, 0], cpu: {} }) as unknown as HostReading;
+  expect(hostValues(host(0, 100), host(1_000, 200)).ioBytesPerS).toBe(300);
+  expect(hostValues(host(0, 200), host(1_000, 100)).ioBytesPerS).toBeUndefined();
+});

@@ -84,11 +84,14 @@ function rateOf(
 
 export function hostValues(before: HostReading | undefined, now: HostReading): Values {
   const rates = before && hostSample(before, now);
-  // The sum of the interfaces falls when one of them goes.
+  // The sum of the interfaces or disks falls when one of them is removed.
   const isSteady = before !== undefined && now.rxBytes >= before.rxBytes && now.txBytes >= before.txBytes;
+  const isIoSteady =
+    before !== undefined && now.readBytes >= before.readBytes && now.writtenBytes >= before.writtenBytes;
   return {
     cpuPercent: rates?.cpuPercent,
     ...(isSteady && { rxBytesPerS: rates?.rxBytesPerS, txBytesPerS: rates?.txBytesPerS }),
+    ...(isIoSteady && rates && { ioBytesPerS: rates.diskReadBytesPerS + rates.diskWriteBytesPerS }),
     ...(now.memoryBytes > 0 && { memoryBytes: now.memoryUsedBytes, memoryLimitBytes: now.memoryBytes }),
     ...(now.diskBytes > 0 && {
       diskPercent: now.fullestDiskPercent ?? (100 * now.diskUsedBytes) / now.diskBytes,

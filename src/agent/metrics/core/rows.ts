@@ -21,17 +21,21 @@ const ofInstance = [
   'restarts',
 ] as const;
 
+/** An `io` file has the disk I/O for the rows of the `host` file with the same name. */
+type FileKind = SeriesKind | 'io';
+
 /** Old files must stay readable, so other measures need another kind. */
-const columns: Readonly<Record<SeriesKind, readonly Measure[]>> = {
+const columns: Readonly<Record<FileKind, readonly Measure[]>> = {
   instance: ofInstance,
   host: [...ofInstance, 'diskPercent'],
+  io: ['ioBytesPerS'],
   volume: ['sizeBytes'],
   route: ['requests', 'errors', 'latencyMs'],
 };
 
-export const rowBytes = (kind: SeriesKind): number => 8 + 4 * columns[kind].length;
+export const rowBytes = (kind: FileKind): number => 8 + 4 * columns[kind].length;
 
-export function encodeRow({ kind, point }: Row): Uint8Array {
+export function encodeRow({ kind, point }: { readonly kind: FileKind; readonly point: Point }): Uint8Array {
   const size = rowBytes(kind);
   const view = new DataView(new ArrayBuffer(size));
   view.setUint32(0, point.at / minuteMs, true);
@@ -42,7 +46,7 @@ export function encodeRow({ kind, point }: Row): Uint8Array {
 }
 
 /** A power cut or a full disk may leave a part of a row, and later rows follow it. So this searches for the next whole one. */
-export function decodeRows(kind: SeriesKind, bytes: Uint8Array, take: (point: Point) => void): void {
+export function decodeRows(kind: FileKind, bytes: Uint8Array, take: (point: Point) => void): void {
   const [size, measures] = [rowBytes(kind), columns[kind]];
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at + size <= bytes.length; ) {
@@ -83,13 +87,13 @@ export const startOf = (day: string): number =>
   /^\d{4}-\d\d-\d\d$/.test(day) ? Date.parse(`${day}T00:00:00Z`) : Number.NaN;
 
 /** The path below the directory of a day, such as `instance.web%2F0`. A name that is too long for a file continues below it. */
-export function pathOf(kind: SeriesKind, name: string): string {
+export function pathOf(kind: FileKind, name: string): string {
   const escaped = `${kind}.${encodeURIComponent(name.toWellFormed())}`;
   return escaped.replace(/.{200}(?=.)/g, '$&+/+');
 }
 
 /** Undefined for a file of another kind, or of somebody else. */
-export function nameOf(kind: SeriesKind, path: string): string | undefined {
+export function nameOf(kind: FileKind, path: string): string | undefined {
   if (!path.startsWith(`${kind}.`)) return undefined;
   try {
     return decodeURIComponent(path.replaceAll('+/+', '').slice(kind.length + 1));

@@ -167,7 +167,7 @@ function unplacedText({ unplaced, displaced }: Played): string {
   const stops = displaced.length === 0 ? '' : `${displaced.length} with lower priority would be preempted`;
   if (unplaced.length === 0) return stops;
   const reasons = [...new Set(unplaced.map(({ refusal }) => refusal.message))].sort();
-  const more = reasons.length > 2 ? `; and ${reasons.length - 2} more reasons` : '';
+  const more = reasons.length > 2 ? `; and ${plural(reasons.length - 2, 'more reason')}` : '';
   const refused = `${unplaced.length} could not be scheduled (${reasons.slice(0, 2).join('; ')}${more})`;
   return stops === '' ? refused : `${refused}; ${stops}`;
 }

@@ -1,6 +1,7 @@
 /** Turns a host's measurements into a short list of what uses a file system. */
 
 import type { DiskConsumer, FileSystemUsage } from '../../../api/cells/host-inspection.ts';
+import { unlistedName } from '../../../api/cells/host-inspection.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 
@@ -44,7 +45,7 @@ export function summarizeConsumers(
   const smaller = [...Map.groupBy(all.slice(namedMax), ({ kind }) => kind)].flatMap(([kind, group]) =>
     group.length === 1 ? group : { kind, name: `${group.length} more`, bytes: totalBytes(group) },
   );
-  const rest = { kind: 'other', name: 'everything else', bytes: usedBytes - totalBytes(all) };
+  const rest = { kind: 'other', name: unlistedName, bytes: usedBytes - totalBytes(all) };
   return [...all.slice(0, namedMax), ...smaller, ...(rest.bytes >= smallestBytes ? [rest] : [])].sort(
     largestFirst,
   );

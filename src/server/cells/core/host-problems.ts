@@ -77,24 +77,34 @@ export const showDiskUsage = (host: string): Way => ({
   onlyReads: true,
 });
 
-/** @param disks how full the fullest disk of each host is */
-export function diskProblems(
-  disks: readonly { readonly cellId: string; readonly percent: number }[],
-): FoundProblem[] {
+const pruneImages = (host: string): Way => ({
+  text: 'delete unused images',
+  command: ['image', 'prune', '--cell', host],
+  loses: 'unused images',
+});
+
+/** Older agents report no mount point, and measure only the engine's disk. */
+export const diskName = (mountPoint: string | undefined): string =>
+  mountPoint === undefined ? 'the disk that stores its containers' : `the disk at ${mountPoint}`;
+
+interface FullestDisk {
+  readonly cellId: string;
+  readonly percent: number;
+  readonly mountPoint?: string;
+  readonly hasImages?: boolean;
+}
+
+export function diskProblems(disks: readonly FullestDisk[]): FoundProblem[] {
   return disks
     .filter(({ percent }) => percent >= diskWarnPercent)
-    .map(({ cellId, percent }) => {
+    .map(({ cellId, percent, mountPoint, hasImages = true }) => {
       const isBad = percent >= diskBadPercent;
       const draft = {
         subject: cellId,
         severity: isBad ? 'error' : 'warning',
         short: `${cellId} disk ${Math.round(percent)}%`,
-        text: `${cellId}: a disk is ${Math.round(percent)}% full`,
-        ...advice(showDiskUsage(cellId), {
-          text: 'delete unused images',
-          command: ['image', 'prune', '--cell', cellId],
-          loses: 'unused images',
-        }),
+        text: `${cellId}: ${diskName(mountPoint)} is ${Math.round(percent)}% full`,
+        ...advice(showDiskUsage(cellId), ...(hasImages ? [pruneImages(cellId)] : [])),
       } as const;
       return problem('disk.usage', draft, isBad ? undefined : []);
     });

@@ -1,5 +1,6 @@
 /** Draws a plan as a page: the question, the parts of the plan, the command that does the same, and the buttons. */
 
+import { plural } from '../../../base/core/text.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { drawLine } from '../screen/line-editor.ts';
@@ -124,7 +125,8 @@ function drawFoot(
   const end = drawButtonsAt(canvas, textColumn, y, buttons, focused, theme) + 1;
   const [x, row] = hasNote ? [textColumn, y + 1] : [end, y];
   const below = rows.length - scroll - room;
-  const note = state.news?.text ?? (below > 0 ? `${below} more lines: PgDn` : obstacle(spec, state));
+  const note =
+    state.news?.text ?? (below > 0 ? `${plural(below, 'more line')}: PgDn` : obstacle(spec, state));
   canvas.text(x, row, clip(note, canvas.columns - x - 1, theme.glyphs.more), theme.attr('warn'));
 }
 

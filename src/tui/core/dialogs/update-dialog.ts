@@ -5,6 +5,7 @@ import { personOf } from '../../../api/status/event-text.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import { differenceText } from '../../../api/updates/definition-diff.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
+import { plural } from '../../../base/core/text.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { imageProblem } from '../../../model/image-reference.ts';
 import { instanceName } from '../../../model/instance-name.ts';
@@ -105,7 +106,7 @@ function placesText({ moves }: Plan): string {
   const counts = [...Map.groupBy(moves, ({ to }) => to)].sort(([, a], [, b]) => b.length - a.length);
   const names = counts.map(([cell, { length }]) => (length === 1 ? cell : `${cell} (${length})`));
   const more = names.length - placesMax;
-  const shown = more > 0 ? [...names.slice(0, placesMax), `${more} more hosts`] : names;
+  const shown = more > 0 ? [...names.slice(0, placesMax), `${plural(more, 'more host')}`] : names;
   if (shown.length < 2) return shown.length === 0 ? '' : `on ${shown[0]}`;
   return `on ${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
 }

@@ -7,7 +7,7 @@ import { volumeIdOf } from '../../../model/volume-use.ts';
 import { answerOf } from '../details/lines.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { commandQuestion } from '../dialogs/question.ts';
-import { asks, copies, inform, opens } from '../keys.ts';
+import { asks, copies, opens } from '../keys.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import type { Does, Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
@@ -17,6 +17,7 @@ import { instanceNamed } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { volumePage } from '../volumes/volume-pages.ts';
 import { waitingText } from '../waiting.ts';
+import { consumerPage } from './consumer-page.ts';
 
 const nameColumns = 28;
 
@@ -83,7 +84,7 @@ function consumerRow(host: string, disk: FileSystemUsage, consumer: DiskConsumer
     meterRole: kindRoles[kind] ?? 'chart4',
     keys: {
       cleanUp: cleanUp(host, consumer),
-      enter: () => inform(name),
+      enter: opens(() => consumerPage(host, disk, consumer)),
       ...(subject && { enter: opens(() => pages.instance(subject)) }),
       ...(kind === 'images' && { enter: opens(() => pages.images(host)) }),
       ...(copy !== '' && { enter: opens(() => volumePage(volumeIdOf(name))) }),

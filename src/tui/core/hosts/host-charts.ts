@@ -28,8 +28,7 @@ interface HostChart {
   readonly title: string;
   readonly role: Role;
   live(host: HostSample): number;
-  /** Absent if hosts keep no history of it. */
-  stored?(point: Point): number | undefined;
+  stored(point: Point): number | undefined;
   /** The smallest top of the scale. */
   top(host: HostSample): number;
   text(host: HostSample): string;
@@ -71,6 +70,7 @@ const charts: readonly HostChart[] = [
     title: 'I/O',
     role: 'chart4',
     live: (host) => host.diskReadBytesPerS + host.diskWriteBytesPerS,
+    stored: (point) => point.ioBytesPerS,
     top: () => 2 ** 20,
     format: formatRate,
     text: (host) =>
@@ -93,7 +93,7 @@ function columnValues(chart: HostChart, facts: Facts, columns: number): number[]
 
     // The current minute is not stored yet, so the one before stands in for it.
     const point = points.findLast(({ at }) => at <= step * stepMs && step * stepMs - at < 2 * minuteMs);
-    return (point && chart.stored?.(point)) ?? 0;
+    return (point && chart.stored(point)) ?? 0;
   });
 }
 
@@ -127,11 +127,6 @@ export function drawHostCharts(canvas: Canvas, facts: Facts, theme: Theme): void
     if (!hasAxis) continue;
 
     const peak = `peak ${chart.format(Math.max(...values))}`;
-    area.text(
-      0,
-      rows - 1,
-      (chart.stored ? `last ${spanMinutes} min` : 'live only').padEnd(columns - peak.length) + peak,
-      theme.attr('dim'),
-    );
+    area.text(0, rows - 1, `last ${spanMinutes} min`.padEnd(columns - peak.length) + peak, theme.attr('dim'));
   }
 }

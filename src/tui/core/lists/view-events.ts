@@ -1,6 +1,7 @@
 /** How a list page answers data, filters and keys. */
 
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { plural } from '../../../base/core/text.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ActionId } from '../actions.ts';
 import { skipMax } from '../columns-layout.ts';
@@ -106,7 +107,10 @@ export function remade(state: ViewState, context: PageContext, isAsked: boolean,
 function linesAbove({ above = [], rows }: Content, size: Size): Pick<ViewState, 'above' | 'aboveRows'> {
   const most = Math.max(1, size.rows - Math.min(rows.length + 2, Math.max(3, Math.ceil(size.rows / 3))));
   const all = above.flatMap((line) => wrap(line.text, size.columns - 2).map((text) => ({ ...line, text })));
-  const end: TextLine = { text: all.length > most ? `${all.length - most} more lines` : '', role: 'dim' };
+  const end: TextLine = {
+    text: all.length > most ? `${plural(all.length - most, 'more line')}` : '',
+    role: 'dim',
+  };
   return all.length === 0
     ? { above: [], aboveRows: 0 }
     : { above: [...all.slice(0, most), end], aboveRows: all.length + 1 };

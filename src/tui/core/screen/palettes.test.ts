@@ -134,14 +134,15 @@ test('the automatic theme follows the background', () => {
   expect(paletteOf('dark', 256, 'light')).toBe(paletteOf('dark', 256));
 });
 
-// No colour reaches 4.5 on both: the best possible is 4.08.
 test.each(['dark', 'light'] as const)(
-  'on an undetected %s background, text has a contrast of at least 3.5',
+  'on an undetected %s background, text has a contrast of at least 4.5',
   (name) => {
-    const poor = textRoles.filter((role) => {
-      const { text, ground } = seen(paletteOf('auto', 256)[role], name);
-      return contrastOf(text, ground) < 3.5;
-    });
-    expect(poor).toEqual([]);
+    for (const colours of [8, 16, 256] as const) {
+      const poor = textRoles.filter((role) => {
+        const { text, ground } = seen(paletteOf('auto', colours)[role], name);
+        return contrastOf(text, ground) < 4.5;
+      });
+      expect(poor).toEqual([]);
+    }
   },
 );

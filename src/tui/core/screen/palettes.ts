@@ -15,7 +15,8 @@ export const themeChoices = ['auto', ...themeNames] as const;
 
 /** Chooses the theme. Without colours it is `mono`, and for an unknown name it is `dark`. */
 export function paletteOf(name: string, colours: 0 | 8 | 16 | 256, background?: Background): Palette {
-  if (name === 'auto' && background === undefined && colours === 256) return neutral;
+  if (name === 'auto' && background === undefined && colours > 0)
+    return colours === 256 ? neutral.rich : neutral.poor;
 
   const theme = themeNames.find((each) => each === (name === 'auto' ? background : name)) ?? 'dark';
   if (colours === 0 || theme === 'mono') return mono;
@@ -152,15 +153,6 @@ const rich: Readonly<Record<Coloured, Palette>> = {
   tritanopia: shaded(accents([44, 178, 203, 80, 211, 124], 231), onDark),
 };
 
-/** Mid-tones for a terminal that does not report its background. They are legible on both dark and light. */
-const neutral = shaded(accents([29, 166, 196, 31, 133, 124], 231), {
-  dim: 244,
-  border: 244,
-  selection: onDark.selection,
-  charts: [32, 99],
-  names: [32, 133, 30, 99, 132, 67, 64],
-});
-
 const poor: Readonly<Record<Coloured, Palette>> = {
   dark: paletteWith(accents([2, 3, 1, 6, 5, 1], 7)),
   // Yellow and cyan are unreadable on white.
@@ -191,6 +183,30 @@ const mono: Palette = {
   badgeDanger: { inverse: true, bold: true },
   chart2: {},
   chart3: {},
+};
+
+const highlighted = (warn: Style, bad: Style): Palette => ({
+  ...mono,
+  warn,
+  bad,
+  flashWarn: warn,
+  flashError: bad,
+  danger: bad,
+  badgeDanger: bad,
+});
+
+/**
+ * For an unknown background. No colour has a contrast of 4.5 on both dark and light, so text uses the terminal's own
+ * foreground, and anything coloured sets its background too.
+ */
+const neutral = {
+  rich: {
+    ...highlighted({ fg: 16, bg: 221 }, { fg: 231, bg: 124, bold: true }),
+    border: { fg: 244 },
+    cursorRow: rich.dark.cursorRow,
+    buttonFocused: rich.dark.buttonFocused,
+  },
+  poor: highlighted({ fg: 0, bg: 3 }, { fg: 7, bg: 1, bold: true }),
 };
 
 /** Each theme as it looks with 256 colours. */

@@ -1,5 +1,6 @@
 /** Text in a pane: its beginning, as far as it fits. */
 
+import { plural } from '../../../base/core/text.ts';
 import type { Facts } from '../facts.ts';
 import type { DrawContext, Want } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -55,6 +56,6 @@ function drawText(
     canvas.text(x, y, clip(text, canvas.columns - x - 1, theme.glyphs.more), theme.attr(role ?? 'text'));
   }
   const left = lines.length - shown.length;
-  if (isCut) canvas.text(indent, canvas.rows - 1, `${left} more lines: ${more}`, theme.attr('dim'));
+  if (isCut) canvas.text(indent, canvas.rows - 1, `${plural(left, 'more line')}: ${more}`, theme.attr('dim'));
   return Math.min(lines.length, canvas.rows);
 }

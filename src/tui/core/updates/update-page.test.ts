@@ -63,6 +63,7 @@ describe('the update', () => {
     [{ phase: 'watching', until: clusterNow + 60_000 }, 'Monitoring them until 22:13'],
     [{ phase: 'returning', problem }, `Rolling back to version 3: ${problem.text}`],
     [{ phase: 'ended', endedAt: clusterNow, problem, done: 6 }, '6 of 6 rolled back'],
+    [{ kind: 'rollback', done: 6 }, '6 of 6 rolled back'],
     [{ phase: 'ended', endedAt: clusterNow }, 'Finished at 22:12'],
     [{ phase: 'ended', endedAt: clusterNow, problem }, `rolled back to version 3: ${problem.text}`],
   ])('%j', (change, said) => {
