@@ -93,6 +93,17 @@ test.each([
   },
 );
 
+test('ports that were assumed for a busy host are not required again once it responds', async () => {
+  const world = await siteWorld();
+  Object.assign(world, { listensDelayMs: 600_000, listens: undefined });
+  world.badImages.add('web:8080');
+  await world.pass(60_000);
+  await world.up(site(81, 'web:8080'));
+
+  world.listensDelayMs = 0;
+  expect(await startUpdate(world, site(8080, 'web:81'), 3)).toBeUndefined();
+});
+
 const published = (hostPort: number) => ({ service: { publish: [{ hostPort, containerPort: 81 }] } });
 const fixed = (containerPort: number) => ({ fixedPorts: [{ hostPort: 9000, containerPort }] });
 

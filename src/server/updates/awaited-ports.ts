@@ -38,7 +38,7 @@ export async function findAwaitedPorts(
   const isUnknown = seen.length === 0 && silent.length > 0;
 
   // The previous update may have stopped the old instances, or restarted them so recently that they do not listen yet.
-  const isSettled = seen.some(({ since, at }) => at - since >= defaults.startTimeoutMs);
+  const isSettled = answers.some(({ since, at }) => at - since >= defaults.startTimeoutMs);
   const previous = isSettled ? activeRollout(state, before.guid) : state.rollouts.get(before.guid)?.value;
   const inherited = previous?.change?.awaitedPorts ?? [];
 
