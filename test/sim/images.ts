@@ -17,6 +17,8 @@ export const tcpCheck: Check = { kind: 'tcp', port: checkedPort, timeoutMs: 1_00
 export const flakyMs = 25_000;
 
 const answersSoon: ImageScript = { answers: (_port, sinceMs) => (sinceMs > 2_000 ? 200 : undefined) };
+/** An update waits for this port if a fault keeps the old instance's host from responding. */
+const listens: ImageScript = { answers: (port) => (port === 8081 ? 200 : undefined) };
 const job: ImageScript = { exits: { afterMs: 4_000, code: 0 }, pullMs: 300 };
 
 const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
@@ -25,9 +27,9 @@ export const laterFeed = { tag: '1.2', digest: digest('b') };
 
 export function faultyImages(): Images {
   return {
-    web: { pullMs: 500, startMs: 100 },
-    slow: { pullMs: 12_000, createMs: 1_500, startMs: 3_000 },
-    stubborn: { ignoresSigterm: true, createMs: 50 },
+    web: { ...listens, pullMs: 500, startMs: 100 },
+    slow: { ...listens, pullMs: 12_000, createMs: 1_500, startMs: 3_000 },
+    stubborn: { ...listens, ignoresSigterm: true, createMs: 50 },
     checked: answersSoon,
     sick: { answers: (_port, sinceMs) => (sinceMs > 2_000 && sinceMs < 50_000 ? 200 : undefined) },
     flaky: { exits: { afterMs: flakyMs, code: 1 } },
@@ -48,8 +50,8 @@ export function faultyImages(): Images {
 export function healImages(images: Images): void {
   Object.assign(images, {
     sick: answersSoon,
-    flaky: {},
-    missing: {},
+    flaky: listens,
+    missing: listens,
     'endless-job': job,
     'missing-job': job,
   });
