@@ -15,6 +15,8 @@ const silenceMs = 3_600_000;
 const size = z.number().min(0);
 /** Older releases neither send nor pass one on. Then only the fingerprints compare. */
 const proof = z.string().max(100).optional();
+/** Hashes of some files, so that a failed comparison can name one. Older releases omit them. */
+const samples = z.array(z.object({ path: z.string(), hash: z.number() }));
 const listening = z.object({ port: z.number().int().min(1).max(65_535), key: z.string().max(128) });
 const each = <T extends z.ZodType>(one: T) => z.array(one).max(1_000);
 
@@ -44,7 +46,15 @@ const messageSchema = z.discriminatedUnion('kind', [
     kind: z.literal('sent'),
     at: size,
     pausedMs: size,
-    sets: each(z.object({ fingerprint: z.string().max(100), proof, bytes: size, since: size })),
+    sets: each(
+      z.object({
+        fingerprint: z.string().max(100),
+        proof,
+        samples: samples.optional(),
+        bytes: size,
+        since: size,
+      }),
+    ),
   }),
   /** The sender gave up at the limit of the pause. `expectedMs`: it did not even pause, because that would take so long. */
   z.object({ kind: z.literal('late'), pausedMs: z.number().optional(), expectedMs: size.optional() }),
@@ -53,6 +63,7 @@ const messageSchema = z.discriminatedUnion('kind', [
     kind: z.literal('complete'),
     fingerprints: each(z.string()),
     proofs: each(z.string()).optional(),
+    samples: each(samples).optional(),
   }),
   z.object({ kind: z.literal('done') }),
   z.object({ kind: z.literal('run'), set: z.number().int().min(0), isDirect: z.boolean().optional() }),

@@ -39,6 +39,8 @@ export const directoryProver =
 
     return {
       wasThere: (since, name, inode) => digests.wasThere(since, name, inode),
+      sample: (listings) => digests.sample(listings),
+      findMismatch: (listing, samples) => digests.findMismatch(listing, samples),
       read,
       async prove(listing, settledAt, signal) {
         await read(listing, { settledAt, isLive: false }, signal);

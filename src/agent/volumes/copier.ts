@@ -1,6 +1,6 @@
 /** The interface to the programs that copy a directory to another host. agent/host/rsync-copier.ts implements it. */
 import type { Changes } from './core/changes.ts';
-import type { Proof, ReadOptions } from './core/copy-proof.ts';
+import type { Digests, Proof, ReadOptions } from './core/copy-proof.ts';
 import type { CopyRun } from './core/copy-runs.ts';
 import type { Listing } from './core/listing.ts';
 
@@ -32,7 +32,7 @@ export interface ListOptions {
 }
 
 /** Makes the proofs of one directory. */
-export interface Prover {
+export interface Prover extends Pick<Digests, 'sample' | 'findMismatch'> {
   /** Whether this very directory was at this path in every proof since that time. */
   wasThere(since: number, path: string, inode: string): boolean;
   /**

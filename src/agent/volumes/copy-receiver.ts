@@ -67,8 +67,7 @@ async function obey(
     const line = direct?.line();
     await copier.receive(path, order.isDirect === true && line !== undefined ? line : wire.line(), signal);
   }
-  for (const [place, target] of targets.entries())
-    await compare(copying, target, order.proofs?.[place], order.fingerprints[place]);
+  for (const [place, target] of targets.entries()) await compare(copying, target, order, place);
   for (const { id } of targets) await volumes.folders.complete(id, { signal });
   await wire.send({ kind: 'done' });
   for (const { prover } of targets) await prover.remember();
@@ -87,16 +86,20 @@ async function readAhead({ copier, clock }: Copying, target: Target, signal: Abo
 async function compare(
   { copier, clock, signal }: Copying,
   { name, path, prover, listed: before }: Target,
-  proof: string | undefined,
-  fingerprint: string | undefined,
+  { proofs, fingerprints, samples }: CopyMessageOf<'complete'>,
+  place: number,
 ): Promise<void> {
   const settledAt = clock.now() - tickMs;
   const { listing } = await copier.list(path, { before }, signal);
   const own = await prover.prove(listing, settledAt, signal);
-  if (proof === undefined ? own.fingerprint === fingerprint : own.text === proof) return;
+  const proof = proofs?.[place];
+  if (proof === undefined ? own.fingerprint === fingerprints[place] : own.text === proof) return;
+
+  const file = prover.findMismatch(listing, samples?.[place] ?? []);
+  const where = file === undefined ? '' : ` at ${JSON.stringify(Buffer.from(file, 'latin1').toString())}`;
   throw new SkepError(
     'ResourceConflict',
-    `the copy of ${name} differs from the original; is a process on the host writing to it?`,
+    `the copy of ${name} differs from the original${where}; is a process on the host writing to it?`,
     { hint: 'try again; the next attempt rereads all files' },
   );
 }

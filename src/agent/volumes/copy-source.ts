@@ -102,7 +102,9 @@ export class CopySource {
   async prove(signal: AbortSignal) {
     const { listing } = this.#listed;
     const { text, fingerprint } = await this.#options.prover.prove(listing, this.since, signal);
-    return { proof: text, fingerprint, bytes: totalsOf(listing).diskBytes, since: this.since };
+    // The files of the last pass are the most likely to differ.
+    const samples = this.#options.prover.sample([this.#changes.files, listing]);
+    return { proof: text, fingerprint, samples, bytes: totalsOf(listing).diskBytes, since: this.since };
   }
 
   remember(): Promise<void> {

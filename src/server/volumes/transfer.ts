@@ -164,6 +164,7 @@ export class Transfer {
       kind: 'complete',
       ...(proofs.length > 0 && { proofs }),
       fingerprints: sent.sets.map(({ fingerprint }) => fingerprint),
+      samples: sent.sets.map(({ samples = [] }) => samples),
     });
     await this.#received;
 

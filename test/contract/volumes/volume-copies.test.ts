@@ -257,14 +257,19 @@ test('a move mends a standby copy that somebody has changed', async () => {
   await copy({ isMove: true });
 });
 
-test.each([spoil, 'chmod 600 current/conf'])('a copy fails that differs by: %s', async (script) => {
-  const between = (set: string) => shell(script, set);
-  const { copy, home, b } = await twoCells();
-  shell(`${twoReleases}; ${settle}`, home());
-  await expect(copy({ isMove: true, between })).rejects.toThrow('the copy of data differs from the original');
-  expect(await b.folders.list()).toMatchObject([{ isComplete: false }]);
-  await copy({ isMove: true });
-});
+test.each([spoil, 'chmod 600 current/conf', 'rm current/conf'])(
+  'a copy fails that differs by: %s',
+  async (script) => {
+    const between = (set: string) => shell(script, set);
+    const { copy, home, b } = await twoCells();
+    shell(`${twoReleases}; ${settle}`, home());
+    await expect(copy({ isMove: true, between })).rejects.toThrow(
+      'the copy of data differs from the original at "current/conf"',
+    );
+    expect(await b.folders.list()).toMatchObject([{ isComplete: false }]);
+    await copy({ isMove: true });
+  },
+);
 
 test.each(['a', 'b'] as const)(
   'all content is compared while cell %s runs an older release',

@@ -40,6 +40,8 @@ export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCo
     },
     prover: async () => ({
       wasThere: () => true,
+      sample: () => [],
+      findMismatch: () => undefined,
       read: async () => undefined,
       prove: async (listing) => ({ text: sums.get(listing) ?? '', fingerprint: sums.get(listing) ?? '' }),
       remember: async () => undefined,

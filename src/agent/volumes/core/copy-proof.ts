@@ -12,6 +12,7 @@ import {
   inodeOf,
   type Listing,
   ownEntry,
+  parentOf,
 } from './listing.ts';
 import { NumberTable } from './number-table.ts';
 import { sumOf, textHash, withText } from './text-hash.ts';
@@ -38,6 +39,15 @@ export interface Proof {
   /** The same for directories with the same names, kinds, sizes and mtimes. Older releases compare nothing else. */
   readonly fingerprint: string;
 }
+
+/** The hash of one file. A proof shows only that two copies differ, and samples can show where. */
+export interface Sample {
+  readonly path: string;
+  readonly hash: number;
+}
+
+/** Limits the samples of one volume by the total length of their paths. */
+const sampleChars = 2_000;
 
 /** What one directory adds to the proof. */
 interface Part {
@@ -111,6 +121,41 @@ export class Digests {
     // The other names of a file may lie outside the directory.
     for (const file of linked.values()) if (file.names > 1) sum = withText(sum, `linked ${file.sum}`);
     return { text: `${entries}-${sum}`, fingerprint: `${entries}-${fingerprint}` };
+  }
+
+  /** Samples the first files of these listings. */
+  sample(listings: readonly Listing[]): Sample[] {
+    const samples: Sample[] = [];
+    let chars = 0;
+    for (const directory of listings.values().flatMap((listing) => listing.values())) {
+      for (const file of filesOf(directory)) {
+        chars += file.path.length;
+        if (chars > sampleChars) return samples;
+        samples.push({ path: file.path, hash: this.#hashOf(file) });
+      }
+    }
+    return samples;
+  }
+
+  /** The path of a sampled file that is missing or different in this listing. */
+  findMismatch(listing: Listing, samples: readonly Sample[]): string | undefined {
+    for (const [parent, wanted] of Map.groupBy(samples, ({ path }) => parentOf(path))) {
+      const directory = listing.get(parent);
+      const unmatched = new Map(wanted.map(({ path, hash }) => [path, hash]));
+      for (const file of directory ? filesOf(directory) : [])
+        if (unmatched.has(file.path) && unmatched.get(file.path) === this.#hashOf(file))
+          unmatched.delete(file.path);
+
+      const [path] = unmatched.keys();
+      if (path !== undefined) return path;
+    }
+    return undefined;
+  }
+
+  #hashOf(file: Entry): number {
+    const { kind, rights, mtime, target } = file;
+    const content = kind === 'f' ? `${comparableSecond(mtime)} ${this.#digestOf(fileKey(file))}` : target;
+    return textHash(`${kind} ${rights} ${content}`);
   }
 
   /** For the next copy: the digest of each file, and since when each directory is at its path. */
