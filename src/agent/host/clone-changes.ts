@@ -2,11 +2,11 @@
 import * as fs from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
-import { runProgram } from '../../base/run-program.ts';
 import type { Changes } from '../volumes/core/changes.ts';
 import { filesOf, type Listing, parentOf } from '../volumes/core/listing.ts';
 import { programFailure } from '../volumes/core/tar-text.ts';
 import { pathIn } from './file-digest.ts';
+import { runTreeProgram } from './tree-program.ts';
 
 interface Call {
   readonly clock: Clock;
@@ -134,7 +134,7 @@ async function runOnPaths(command: readonly string[], paths: readonly string[], 
 
 async function run([program = '', ...args]: readonly string[], { paths, mayFail, ...options }: Run) {
   const input = paths && Readable.from([Buffer.from(paths.map((path) => `./${path}\0`).join(''), 'latin1')]);
-  const end = await runProgram(program, args, { ...options, input });
+  const end = await runTreeProgram(program, args, { ...options, input });
   if (end.status === 0) return;
   const failure = programFailure(program, end);
   if (mayFail !== true || failure.code === 'InsufficientResources') throw failure;

@@ -8,10 +8,11 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncFileSystem, writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
-import { inLines, runProgram } from '../../base/run-program.ts';
+import { inLines } from '../../base/run-program.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { notedVolumeSchema } from '../volumes/core/image-volumes.ts';
 import type { ImageFiles } from '../volumes/image-files.ts';
+import { runTreeProgram } from './tree-program.ts';
 
 const notesSchema = z.object({ v: z.literal(1), volumes: z.array(notedVolumeSchema) });
 const marksSchema = z.record(z.string(), z.object({ owner: z.string(), from: z.string().optional() }));
@@ -129,8 +130,8 @@ async function contentOf(folder: string, call: Call): Promise<string> {
   return `${entries} entries with ${bytes} bytes`;
 }
 
-async function run([program = '', ...args]: string[], options: Parameters<typeof runProgram>[2]) {
-  const { status, stderr } = await runProgram(program, args, options);
+async function run([program = '', ...args]: string[], options: Parameters<typeof runTreeProgram>[2]) {
+  const { status, stderr } = await runTreeProgram(program, args, options);
   if (status === 0) return;
   throw new SkepError(
     'Unavailable',

@@ -4,9 +4,17 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { until } from '../../../test/kit/wait.ts';
-import { treeDeadlineMs, volumeDirectories } from './volume-directories.ts';
+import type { Clock } from '../../base/clock.ts';
+import { treeDeadlineMs } from './tree-program.ts';
+import { volumeDirectories } from './volume-directories.ts';
+import { volumeFiles } from './volume-files.ts';
 
-test('a program that hangs on a volume has ended when its deadline is reported', async () => {
+const { signal } = new AbortController();
+
+test.each<[string, (dataDir: string, clock: Clock) => Promise<unknown>]>([
+  ['du', (dataDir, clock) => volumeDirectories({ dataDir, clock }).sizeAt(dataDir, { signal })],
+  ['sync', (dataDir, clock) => volumeFiles(clock).flush(dataDir, signal)],
+])('a %s that hangs on a volume has ended when its deadline is reported', async (program, run) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'volumes-'));
   onTestFinished(() => {
     vi.unstubAllEnvs();
@@ -14,15 +22,18 @@ test('a program that hangs on a volume has ended when its deadline is reported',
   });
   const pidFile = join(dataDir, 'pid');
   const hangs = `#!/bin/sh\necho $$ >${pidFile}.new; mv ${pidFile}.new ${pidFile}; exec sleep 600\n`;
-  writeFileSync(join(dataDir, 'du'), hangs, { mode: 0o755 });
+  writeFileSync(join(dataDir, program), hangs, { mode: 0o755 });
   vi.stubEnv('PATH', `${dataDir}:${process.env['PATH']}`);
   const clock = virtualClock();
 
-  const size = volumeDirectories({ dataDir, clock }).sizeAt(dataDir, new AbortController());
-  const failure = size.catch((error: unknown) => error);
+  const failure = run(dataDir, clock).catch((error: unknown) => error);
+  await clock.advance(1_000);
   await until(() => existsSync(pidFile));
   await clock.advance(treeDeadlineMs);
 
-  expect(await failure).toMatchObject({ code: 'Unavailable', message: 'du did not finish within 12 hours' });
+  expect(await failure).toMatchObject({
+    code: 'Unavailable',
+    message: `${program} did not finish within 12 hours`,
+  });
   expect(existsSync(`/proc/${readFileSync(pidFile, 'utf8').trim()}`)).toBe(false);
 });

@@ -10,12 +10,12 @@ import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
-import { runProgram } from '../../base/run-program.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
 import { keepsAge } from '../volumes/core/set-state.ts';
 import type { LocalCopy, VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
 import { DiskCopy } from './disk-copy.ts';
+import { runTreeProgram } from './tree-program.ts';
 
 const labelName = 'set.json';
 /** It shows that the right disk is mounted. */
@@ -25,8 +25,6 @@ const pausePrefix = '.paused-';
 const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
 const xfs = 0x58465342;
 const btrfs = 0x9123683e;
-/** Limits one run of cp, du, rm or sync. They show no progress, so this must suffice for a terabyte on a slow disk. */
-export const treeDeadlineMs = 12 * 3_600_000;
 
 interface Call {
   readonly signal: AbortSignal;
@@ -209,18 +207,11 @@ class DiskFolders implements VolumeDirectories {
     isEnough = (_output: string) => false,
   ): Promise<string> {
     const { clock } = this.#options;
-    const late = new AbortController();
-    const timer = clock.after(treeDeadlineMs, () =>
-      late.abort(
-        new SkepError('Unavailable', `${program} did not finish within ${treeDeadlineMs / 3_600_000} hours`),
-      ),
-    );
     let output = '';
     const onOutput = (chunk: Buffer): void => {
       output += chunk.toString();
     };
-    const options = { clock, signal: AbortSignal.any([signal, late.signal]), onOutput };
-    const { status, stderr } = await runProgram(program, args, options).finally(() => timer.cancel());
+    const { status, stderr } = await runTreeProgram(program, args, { clock, signal, onOutput });
     if (status === 0 || isEnough(output)) return output;
 
     const reason = stderr.trim().split('\n').at(-1) || `${program} exited with status ${status}`;

@@ -1,6 +1,5 @@
 /** Reads and writes the files of a set for backups, exports and imports, with GNU tar and find. */
 import { isUtf8 } from 'node:buffer';
-
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
@@ -12,6 +11,7 @@ import { directoryTree } from './directory-tree.ts';
 import { listDirectory } from './list-directory.ts';
 import { shiftOwners } from './shift-owners.ts';
 import { unpack } from './tar-import.ts';
+import { runTreeProgram } from './tree-program.ts';
 
 type Run = (command: readonly string[], options: Omit<ProgramOptions, 'clock'>) => Promise<void>;
 
@@ -26,7 +26,8 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       // What was marked before must be older than the result.
       await clock.sleep(2 * tickMs, signal);
       const at = clock.now();
-      await run(['sync', '--file-system', folder], { signal });
+      const end = await runTreeProgram('sync', ['--file-system', folder], { clock, signal });
+      if (end.status !== 0) throw programFailure('sync', end);
       return at;
     },
     async markWritten(folder, since, signal) {
