@@ -266,6 +266,7 @@ class RunningCell implements Cell {
     return new Consoles({
       cellId: config.cellId,
       runtime,
+      pauses: this.#cell.volumes.pauses,
       createEmulator,
       hostShell,
       clock,
@@ -303,6 +304,7 @@ class RunningCell implements Cell {
       images: 'serve' in images ? images : undefined,
       pruneImages: (ids) => images.prune(ids),
       volumes: volumeAsks(this.#cell, this.#options),
+      pauses: this.#cell.volumes.pauses,
       consoles: this.#consoles,
       secrets: this.#cell.secrets,
       ...logStreams(this.#cell),

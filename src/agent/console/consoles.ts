@@ -18,6 +18,7 @@ import type { OpenHostShell } from '../host.ts';
 import { drain, sendControl, sendData } from '../links/send.ts';
 import type { ConsoleRequest, StreamService } from '../links/streams.ts';
 import type { Runtime } from '../runtime.ts';
+import type { Pauses } from '../volumes/pauses.ts';
 import { ConsoleClient } from './client.ts';
 import type { ConsoleEvents } from './events.ts';
 import { type ConsolePlace, containerPlace, hostPlace } from './place.ts';
@@ -32,6 +33,7 @@ const oldestNamed = 3;
 export interface ConsolesOptions {
   readonly cellId: string;
   readonly runtime: Runtime;
+  readonly pauses: Pick<Pauses, 'startWhenResumed'>;
   readonly createEmulator: CreateEmulator;
   /** Absent unless the settings of this cell allow shells on its host. */
   readonly hostShell?: OpenHostShell | undefined;
@@ -124,7 +126,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
   }
 
   async #open(request: OpenRequest, signal: AbortSignal): Promise<ConsoleSession> {
-    const place = this.#placeOf(request);
+    const place = this.#placeOf(request, signal);
     this.#mustHaveRoom();
     const { cellId, rng, createEmulator, clock, log } = this.#options;
     const id = `${cellId}.${randomName(rng, nameLength)}`;
@@ -145,15 +147,18 @@ export class Consoles implements StreamService<ConsoleRequest> {
   }
 
   /** Throws why no console can be opened there. */
-  #placeOf({ host, mayEnterHost, instanceGuid, args, user }: OpenRequest): ConsolePlace {
-    const { find, cellId, runtime, clock, hostShell } = this.#options;
+  #placeOf({ host, mayEnterHost, instanceGuid, args, user }: OpenRequest, signal: AbortSignal): ConsolePlace {
+    const { find, cellId, runtime, pauses, clock, hostShell } = this.#options;
     if (host === true) {
       if (hostShell === undefined) throw hostShellIsOff(cellId);
       if (mayEnterHost !== true) throw mayNotEnterHost(cellId);
       return hostPlace(cellId, hostShell);
     }
     const container = find(instanceGuid);
-    if (container?.state === 'running') return containerPlace({ runtime, clock, container, args, user });
+    const exec: Runtime['exec'] = (id, how) =>
+      pauses.startWhenResumed(id, signal, () => runtime.exec(id, how));
+    if (container?.state === 'running')
+      return containerPlace({ runtime, exec, clock, container, args, user });
     throw new SkepError('NotRunning', 'its container is not running', {
       hint: "run 'skep why' for details",
     });

@@ -37,6 +37,7 @@ export interface StartOptions {
 
 export interface ContainerPlaceOptions {
   readonly runtime: Runtime;
+  readonly exec: Runtime['exec'];
   readonly clock: Clock;
   readonly container: Container;
   readonly args: readonly string[];
@@ -45,6 +46,7 @@ export interface ContainerPlaceOptions {
 
 export function containerPlace({
   runtime,
+  exec,
   clock,
   container,
   args,
@@ -58,7 +60,7 @@ export function containerPlace({
     instanceGuid,
     isHost: false,
     args,
-    start: (options) => startProgram({ runtime, containerId, tries: consoleTries(args), user, ...options }),
+    start: (options) => startProgram({ exec, containerId, tries: consoleTries(args), user, ...options }),
     whyEnded: (code) => whyItEnded({ runtime, clock, containerId, code }),
     explain(error) {
       // Only a missing shell is explained here, because there the user can do something.

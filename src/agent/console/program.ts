@@ -15,7 +15,7 @@ const cannotRun = 126;
 const notFound = 127;
 
 interface ProgramOptions {
-  readonly runtime: Runtime;
+  readonly exec: Runtime['exec'];
   readonly containerId: string;
   /** The commands to try, in this order. */
   readonly tries: readonly (readonly string[])[];
@@ -38,13 +38,13 @@ export interface Program {
 
 /** Throws the error of the engine when there is no running container. */
 export async function startProgram(options: ProgramOptions): Promise<Program> {
-  const { runtime, containerId, tries, user, session, signal } = options;
+  const { exec, containerId, tries, user, session, signal } = options;
   const env: readonly EnvVar[] = [
     { name: 'TERM', value: 'xterm-256color' },
     { name: consoleVariable, value: session },
   ];
   const start = (args: readonly string[]): Promise<ProcessStream> =>
-    runtime.exec(containerId, { args, tty: true, stdin: true, env, user, size: options.size(), signal });
+    exec(containerId, { args, tty: true, stdin: true, env, user, size: options.size(), signal });
   let process = await start(tries[0] ?? []);
 
   async function* output(): AsyncGenerator<Uint8Array> {

@@ -27,6 +27,7 @@ import type { ProcessStream, Runtime } from '../runtime.ts';
 import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
 import { serveSinkTest } from '../sinks/follow.ts';
+import type { Pauses } from '../volumes/pauses.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
 import { answerAboutImages } from './serve-image.ts';
 import { answerAboutNetwork, type NetworkParts } from './serve-network.ts';
@@ -41,6 +42,7 @@ const maxStreams = 256;
 
 export interface StreamsOptions extends RebootParts, NetworkParts {
   readonly runtime: Runtime;
+  readonly pauses: Pick<Pauses, 'startWhenResumed'>;
   readonly dial: Dial;
   readonly clock: Clock;
   readonly log: Log;
@@ -287,10 +289,9 @@ async function serveProcess(
   const life = new AbortController();
   const process =
     request.kind === 'exec'
-      ? await options.runtime.exec(target(options, request).id, {
-          ...execOptions(request),
-          signal: life.signal,
-        })
+      ? await options.pauses.startWhenResumed(target(options, request).id, signal, () =>
+          options.runtime.exec(target(options, request).id, { ...execOptions(request), signal: life.signal }),
+        )
       : await (options.clientOf?.(request.instanceGuid)?.join(signal) ??
           options.runtime.attach(target(options, request).id, { stdin: request.stdin, signal: life.signal }));
   let hasEnded = false;

@@ -60,7 +60,7 @@ async function fixture() {
       .map(({ id }) => id);
   const during = (work: (signal: AbortSignal) => Promise<unknown>, limitMs = 5_000) =>
     volumes.whilePaused(['v1'], { limitMs, signal }, work).then(({ result }) => result, messageOf);
-  return { clock, signal, runtime, volumes, agent, paused, during, duties };
+  return { clock, signal, runtime, volumes, agent, paused, during, duties, volumeDirectories };
 }
 
 const never = () => new Promise(() => undefined);
@@ -142,6 +142,19 @@ test('a container that the engine has locked holds no other beyond the limit, an
   expect(paused()).toEqual([]);
   await clock.advance(30_000);
   expect([paused(), await failure]).toMatchObject([[], { pausedMs: 28_000 }]);
+});
+
+test('a slow disk neither counts as paused time nor starts a pause after the limit', async () => {
+  const { clock, signal, runtime, volumes, during, volumeDirectories } = await fixture();
+  volumeDirectories.notePause = (_id, isPaused) => clock.sleep(isPaused ? 3_000 : 14_000, signal);
+  const sync = volumes.whilePaused(['v1'], { limitMs: 5_000, signal }, () => clock.sleep(1_000, signal));
+  await clock.advance(20_000);
+  expect((await sync).pausedMs).toBe(1_000);
+
+  const pause = vi.spyOn(runtime, 'pause');
+  const late = during(never, 2_000);
+  await clock.advance(20_000);
+  expect([await late, pause.mock.calls]).toEqual(['the pause reached its limit of 2 s', []]);
 });
 
 test('work during which a container ran does not count', async () => {

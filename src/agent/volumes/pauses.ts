@@ -7,6 +7,8 @@ import type { VolumeDirectories } from './directories.ts';
 import type { Watchdog } from './watchdog.ts';
 
 const retryMs = 1_000;
+/** A command waits as long as the highest pause limit, that of a backup. */
+const commandWait = { everyMs: 100, maxMs: 3_600_000 };
 /** An answer of the engine that is this old may still show a pause that is over. */
 const echoMs = 2_000;
 /** A container must continue also when the agent is about to stop. Each call of the engine has its own deadline. */
@@ -76,6 +78,26 @@ export class Pauses {
     return this.#times.get(id)?.since !== undefined;
   }
 
+  /** Starts a command once the cell is not pausing its container, because the engine would reject it. */
+  async startWhenResumed<T>(id: string, signal: AbortSignal, start: () => Promise<T>): Promise<T> {
+    const { clock } = this.#options;
+    const giveUpAt = clock.monotonic() + commandWait.maxMs;
+    do {
+      if (this.isPausing(id)) continue;
+      const pausedMs = this.pausedMs(id);
+      try {
+        return await start();
+      } catch (error) {
+        const isRefused = error instanceof SkepError && error.code === 'NotRunning';
+        if (!isRefused || this.pausedMs(id) === pausedMs) throw error;
+      }
+    } while (clock.monotonic() < giveUpAt && (await pause(clock, commandWait.everyMs, signal)));
+    throw new SkepError(
+      'Timeout',
+      'the command did not start, because its instance was paused for a volume copy',
+    );
+  }
+
   /** The container as the rest of the cell should see it. A pause by the cell takes no instance out of service. */
   hide(container: Container): Container {
     const times = this.#times.get(container.id);
@@ -112,14 +134,17 @@ export class Pauses {
     }
     const late = new AbortController();
     const within = AbortSignal.any([signal, late.signal]);
-    const startedAt = clock.monotonic();
     const timer = clock.after(limitMs, () => late.abort(new PauseTooLong(limitMs, limitMs)));
-    const pausing = ours.map((id) => ({ id, paused: this.#pause(id) }));
+    const pausing = ours.map((id) => ({ id, paused: this.#pause(id, within) }));
     // Each continues by itself, so one that the engine has locked holds up no other.
-    const resumeOne = ({ id, paused }: (typeof pausing)[number]) =>
-      paused.catch(() => undefined).then(() => this.#resume(id));
-    let resuming: Promise<unknown> | undefined;
-    const resume = () => (resuming ??= Promise.all(pausing.map(resumeOne)));
+    const resumeOne = async ({ id, paused }: (typeof pausing)[number]): Promise<number> => {
+      const pausedAt = await paused.catch(() => undefined);
+      const resumedAt = await this.#resume(id);
+      return resumedAt - (pausedAt ?? resumedAt);
+    };
+    let resuming: Promise<number> | undefined;
+    const resume = () =>
+      (resuming ??= Promise.all(pausing.map(resumeOne)).then((all) => Math.max(0, ...all)));
     const resumeNow = (): void => void resume();
     within.addEventListener('abort', resumeNow, { once: true });
     try {
@@ -129,12 +154,11 @@ export class Pauses {
       const result = await work(within, containers);
       within.throwIfAborted();
       await this.#requireStillPaused(containers, within);
-      await resume();
-      return { result, at, pausedMs: clock.monotonic() - startedAt };
+      return { result, at, pausedMs: await resume() };
     } catch (error) {
       const cause: unknown = within.aborted ? within.reason : error;
-      await resume();
-      throw cause instanceof PauseTooLong ? new PauseTooLong(limitMs, clock.monotonic() - startedAt) : cause;
+      const pausedMs = Math.max(limitMs, await resume());
+      throw cause instanceof PauseTooLong ? new PauseTooLong(limitMs, pausedMs) : cause;
     } finally {
       timer.cancel();
       within.removeEventListener('abort', resumeNow);
@@ -142,12 +166,16 @@ export class Pauses {
     }
   }
 
-  /** No call is cancelled, because the engine might then pause a container after it was told to continue. */
-  async #pause(id: string): Promise<void> {
-    const { runtime, folders } = this.#options;
+  /** Returns when it asked the engine. That call is never cancelled, or it might take effect after the unpause. */
+  async #pause(id: string, signal: AbortSignal): Promise<number> {
+    const { runtime, folders, clock } = this.#options;
     this.#begin(id);
     await folders?.notePause(id, true);
+    signal.throwIfAborted();
+
+    const askedAt = clock.monotonic();
     await runtime.pause(id, { signal: always });
+    return askedAt;
   }
 
   /** The engine continues a container that it must stop. That one may have written during the work. */
@@ -170,17 +198,20 @@ export class Pauses {
     await Promise.all(ids.map((id) => this.#resume(id)));
   }
 
-  /** Never throws. After a failure it keeps trying in the background. */
-  async #resume(id: string, isFirst = true): Promise<void> {
+  /** Returns when the engine responded. Never throws: after a failure it keeps trying in the background. */
+  async #resume(id: string, isFirst = true): Promise<number> {
     const { runtime, folders, clock, log, signal } = this.#options;
     try {
       await runtime.unpause(id, { signal: always });
     } catch (error) {
       if (isFirst) log.warn('volume.unpause_failed', { container: id, reason: messageOf(error) });
       void pause(clock, retryMs, signal).then((goesOn) => (goesOn ? this.#resume(id, false) : undefined));
-      return;
+      return clock.monotonic();
     }
+
+    const resumedAt = clock.monotonic();
     await folders?.notePause(id, false).catch(() => undefined);
     this.#times.set(id, { totalMs: this.pausedMs(id), endedAt: clock.monotonic() });
+    return resumedAt;
   }
 }

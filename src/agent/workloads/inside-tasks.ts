@@ -158,24 +158,11 @@ export class InsideTasks {
     }
   }
 
-  /** A backup pauses the instance for a moment, often at the same hour. The engine then refuses every command. */
-  async #begin({ id }: Container, stop: AbortSignal, options: ExecOptions): Promise<ProcessStream> {
-    const { runtime, clock, volumes } = this.#cell;
-    const { pauses } = volumes;
-    do {
-      if (pauses.isPausing(id)) continue;
-      const pausedMs = pauses.pausedMs(id);
-      try {
-        return await runtime.exec(id, options);
-      } catch (error) {
-        const isRefused = error instanceof SkepError && error.code === 'NotRunning';
-        if (!isRefused || pauses.pausedMs(id) === pausedMs) throw error;
-      }
-    } while (await pause(clock, retry.firstMs, AbortSignal.any([stop, options.signal])));
-    throw new SkepError(
-      'Timeout',
-      'the command did not start, because its instance was paused for a volume copy',
-    );
+  /** A backup pauses the instance for a moment, often at the same hour. */
+  #begin({ id }: Container, stop: AbortSignal, options: ExecOptions): Promise<ProcessStream> {
+    const { runtime, volumes } = this.#cell;
+    const signal = AbortSignal.any([stop, options.signal]);
+    return volumes.pauses.startWhenResumed(id, signal, () => runtime.exec(id, options));
   }
 
   /** Sends SIGTERM, and kills all its processes after the usual time. */

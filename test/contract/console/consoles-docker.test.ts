@@ -42,6 +42,7 @@ function newConsoles(container = idle): Consoles {
   consoles = new Consoles({
     cellId: 'cell-1',
     runtime,
+    pauses: { startWhenResumed: (_id, _signal, start) => start() },
     createEmulator: xtermEmulator,
     events: { add: (event) => events.push(event), retry: () => undefined, done: Promise.resolve() },
     clock: systemClock,
