@@ -91,7 +91,7 @@ export function cellDrainCommand(host: Host): Command {
 
 async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const cells = await cellsMeant(cli, names, flags);
-  if (flags.plan === true) return await previewDrain(cli, cells);
+  if (flags.plan === true) return await previewDrain(cli, cells, flags.moveVolumes && !flags.force);
   if (flags.monitor === true) return await watchDrain(cli, cells);
   if (flags.force !== true) await offerMoves(cli, cells, flags);
   for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText });

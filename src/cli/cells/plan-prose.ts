@@ -65,10 +65,15 @@ export function planLines(plan: Plan, options: PlanTextOptions): string[] {
   ];
 }
 
-/** The plan is that of a drain that leaves the volumes where they are. */
-function volumeRemedy({ unplaced, volumes = [] }: Plan): string[] {
+/** The instances that could not be scheduled even if the drain moved their volumes. */
+export function unplacedAfterMoves({ unplaced, volumes = [] }: Plan): Plan['unplaced'] {
   const helped = new Set(volumes.flatMap(({ to, instances }) => (to === undefined ? [] : instances)));
-  const count = unplaced.filter(({ guid, index }) => helped.has(instanceName(guid, index))).length;
+  return unplaced.filter(({ guid, index }) => !helped.has(instanceName(guid, index)));
+}
+
+/** The plan is that of a drain that leaves the volumes where they are. */
+function volumeRemedy(plan: Plan): string[] {
+  const count = plan.unplaced.length - unplacedAfterMoves(plan).length;
   const what =
     count === 1 ? '1 of these instances with its volume' : `${count} of these instances with their volumes`;
   return count === 0 ? [] : [`However, draining with --move-volumes would move ${what}.`];

@@ -8,11 +8,14 @@ import { type Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp } from '../lookup.ts';
 import { askPlan, printPlan } from '../prompt.ts';
+import { unplacedAfterMoves } from './plan-prose.ts';
 
-export async function preview(cli: Cli, body: PlanRequest): Promise<number> {
+export async function preview(cli: Cli, body: PlanRequest, movesVolumes = false): Promise<number> {
   const plan = await askPlan(cli, (limits) => cli.client.call('plan', { body }, limits));
   await printPlan(cli, plan);
-  return plan.unplaced.length === 0 ? exitCodes.done : exitCodes.unplaced;
+
+  const unplaced = movesVolumes ? unplacedAfterMoves(plan) : plan.unplaced;
+  return unplaced.length === 0 ? exitCodes.done : exitCodes.unplaced;
 }
 
 export async function previewScale(cli: Cli, name: string, instances: number): Promise<number> {
@@ -20,10 +23,14 @@ export async function previewScale(cli: Cli, name: string, instances: number): P
   return await preview(cli, { kind: 'scale', guid, instances });
 }
 
-export async function previewDrain(cli: Cli, names: readonly string[]): Promise<number> {
+export async function previewDrain(
+  cli: Cli,
+  names: readonly string[],
+  movesVolumes = false,
+): Promise<number> {
   const known = (await presentCells(cli)).map(({ presence }) => presence.cellId);
   const cells = names.map((name) => nameAmong('host', name, known) as CellId);
-  return await preview(cli, { kind: 'drain', cells });
+  return await preview(cli, { kind: 'drain', cells }, movesVolumes);
 }
 
 export function presentCells({ client, signal }: Cli): Promise<CellView[]> {

@@ -284,6 +284,9 @@ test('a drain lists the volumes, and is refused while their instances would stay
   expect((await skep('plan drain a')).out).toMatch(
     /\n.*--move-volumes would move 1 of these instances with its volume/,
   );
+  expect(await skep('host drain a --plan')).toMatchObject({ code: 5 });
+  expect(await skep('host drain a --plan --move-volumes')).toMatchObject({ code: 0 });
+  expect(await skep('host drain a --plan --move-volumes --force')).toMatchObject({ code: 5 });
   await refused('cell drain a -d', 'VOLUME TO MOVE', 'use --move-volumes to move their volumes first');
   expect(state().cellSpecs.size).toBe(0);
 });
