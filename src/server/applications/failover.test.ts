@@ -57,7 +57,7 @@ test('the plan states the loss, the costs and the limits', async () => {
       pause: expect.stringContaining('pauses the containers'),
     })),
   );
-  expect(warnings.join()).toMatch(/skep unfence.*bind mount \/srv\/conf/);
+  expect(warnings.join()).toMatch(/skep unfence.*db cannot fail over.*bind mount \/srv\/conf/);
 });
 
 test.each([

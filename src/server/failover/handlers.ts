@@ -43,6 +43,9 @@ const planFailover: Handler<'planFailover'> = async (context, { params, body }, 
     ],
     warnings: [
       ...(pause.advice ? [`syncs may exceed the pause limit and fail. Try: ${pause.advice.hint}`] : []),
+      ...lrpsMounting(state, group).flatMap(({ guid, placement }) =>
+        placement.sticky ? `${guid} cannot fail over, because it is pinned to its host` : [],
+      ),
       ...leftBehind.map(({ text }) => `after a failover, ${text}`),
       fencingWarning,
     ],

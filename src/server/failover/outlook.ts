@@ -5,6 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { type DataUser, dataPlaces } from '../../model/data-places.ts';
+import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverSetting } from '../../model/volume-failover.ts';
 import { type StandbySetting, standbySettingSchema } from '../../model/volume-standby.ts';
@@ -47,12 +48,15 @@ export function costText(
 
 export const fencingWarning = `if a host can reach neither a quorum of servers nor its standby host for ${spanOf(permitMs)}, it blocks all traffic for services with failover until it reconnects. To override this, run 'skep unfence' on that host`;
 
-export const bindMountWarnings = (users: readonly (Workload & DataUser)[]): string[] =>
+type Service = Workload & DataUser & Pick<DesiredLrpSpec, 'placement'>;
+
+export const bindMountWarnings = (users: readonly Service[]): string[] =>
   users.flatMap((work) =>
     dataPlaces(work)
       .filter(({ kind }) => kind === 'host')
-      .map(
-        ({ source }) =>
-          `failover does not copy the bind mount ${source}. After a failover, ${work.guid} uses whatever the standby host has at that path`,
+      .map(({ source, isWritten }) =>
+        work.placement.sticky && isWritten
+          ? `${work.guid} cannot fail over, because it must stay on the host that has its bind mount ${source}. Use a named volume instead, or make the mount read-only`
+          : `failover does not copy the bind mount ${source}. After a failover, ${work.guid} uses whatever the standby host has at that path`,
       ),
   );

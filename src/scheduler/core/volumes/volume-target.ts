@@ -45,7 +45,9 @@ function workOf(
   return [...(state.actual.get(guid)?.keys() ?? [])].flatMap((index) => {
     const use = volumesOf(lrp, { index }).find((one) => volumes.some((id) => isSameVolume(id, one)));
     if (use === undefined || !isWanted(lrp, index)) return [];
-    const { storage, ...work } = lrpToPlace(state, lrp, index);
+    // A sticky instance does not follow its volume.
+    const pinnedTo = state.actual.get(guid)?.get(index)?.ordinary?.value.home;
+    const { storage, ...work } = lrpToPlace(state, lrp, index, pinnedTo);
     const home = { cellId, volume: volumeText(use), remedy: '' };
     return [{ ...work, storage: storage && { ...storage, home, wait: undefined } }];
   });
