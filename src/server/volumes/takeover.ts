@@ -186,7 +186,14 @@ export async function failOver(
     if (!maySwitch(volume.failover, decided) || copies.length !== group.length)
       throw new SkepError('ResourceConflict', 'the volume changed during the failover');
 
-    const next = switchToCopy(volume, requirePlannedCopy(volume, pairs, lead), now, now);
+    // The new home repeats an interrupted backup, so it is not reported as failed.
+    const end = {
+      at: now,
+      outcome: 'cancelled',
+      text: 'the volume failed over, so the backup will run again',
+    } as const;
+    const idle = volume.job?.kind === 'backup' ? jobEnded(volume, end) : volume;
+    const next = switchToCopy(idle, requirePlannedCopy(volume, pairs, lead), now, now);
     const lostWrites = lostBy(volume);
     return { ...next, sets: next.sets.map((set) => (set.id === volume.data ? { ...set, lostWrites } : set)) };
   };

@@ -86,13 +86,15 @@ function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Stor
 
 /** A record keeps this text, so it names the time of a copy and not its age. */
 const remedyOf = (state: ClusterState, volume: Homed): string =>
-  advice(
-    ...waysWithoutHome(
-      state,
-      volume,
-      (at) => `${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
-    ),
-  ).hint;
+  volume.failover
+    ? `check whether it will fail over automatically: skep volume show ${volumeText(volume)}`
+    : advice(
+        ...waysWithoutHome(
+          state,
+          volume,
+          (at) => `${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
+        ),
+      ).hint;
 
 /** Why the work can start nowhere now, and what would change that. Undefined: its volumes let it start. */
 const waitOf = (state: ClusterState, ids: readonly VolumeId[], records: readonly Volume[]): Storage['wait'] =>

@@ -18,6 +18,7 @@ export function backupDueAt(volume: Volume, now: number): number | undefined {
   if (backup === undefined || volume.isNew === true) return undefined;
   const end = ended?.['backup'];
   if (backup.schedule !== 'never' && isFuture(end?.at ?? backup.since, now)) return now;
+  if (wasInterruptedByFailover(volume, now)) return now;
 
   const from = latestPast(now, backup.since, end?.at);
   if (known.get(volume)?.from === from) return known.get(volume)?.at;
@@ -25,6 +26,15 @@ export function backupDueAt(volume: Volume, now: number): number | undefined {
   const at = next !== undefined && end?.outcome === 'failed' ? Math.min(next, end.at + retryMs) : next;
   known.set(volume, { from, at });
   return at;
+}
+
+/** Whether the last backup ended unfinished between the last sync and an automatic failover. */
+function wasInterruptedByFailover({ ended, sets }: Volume, now: number): boolean {
+  const end = ended?.['backup'];
+  if (end === undefined || end.outcome === 'done') return false;
+  return sets.some(
+    ({ lostWrites: lost }) => lost && lost.from <= end.at && end.at <= lost.until && lost.until <= now,
+  );
 }
 
 /** The volume, and those with backups that are mounted together with it. They share one pause. */
