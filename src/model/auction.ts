@@ -20,6 +20,8 @@ export interface AuctionCell {
   readonly swarmMb?: number | undefined;
   /** Kept free for services that may fail over to this cell. */
   readonly reserved?: Resources | undefined;
+  /** The same including manual standby copies, if it has any. Work that fits nowhere else may use the difference. */
+  readonly softReserved?: Resources | undefined;
   /** MiB of memory that each container needs here on top of its own limit. Absent: none. */
   readonly overheadMemoryMb?: number | undefined;
   /** What all claims on the cell take, with that overhead. */

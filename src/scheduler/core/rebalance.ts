@@ -13,6 +13,8 @@ import { cellWithData } from '../../model/image-data.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { type AuctionOptions, auction } from './auction/auction.ts';
 import { lastResorts } from './auction/last-resort.ts';
+import { freeOn } from './auction/pool.ts';
+import { leavesFree } from './auction/reserve-filter.ts';
 import { auctionCellsSteps } from './auction/usage.ts';
 import {
   cellsById,
@@ -195,7 +197,8 @@ function tryMove(search: Search, from: CellId, guid: ProcessGuid, enough: (gain:
   for (const cell of cells.values()) {
     if (cell.cellId === from) continue;
     const isLastResort = work.lastResort?.has(cell.cellId) === true;
-    const mayImprove = cell.unusable === undefined && !isLastResort && sharesLabel(work, source, cell);
+    const isOpen = cell.unusable === undefined && leavesFree(cell.softReserved, work.resources, freeOn(cell));
+    const mayImprove = isOpen && !isLastResort && sharesLabel(work, source, cell);
     const gain = mayImprove ? balance.gain(work, from, cell.cellId) : undefined;
     const improves = gain !== undefined && gain.pairs <= 0 && gain.unevenness < 0 && enough(gain);
     anyImproves ||= improves;

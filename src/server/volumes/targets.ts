@@ -65,10 +65,15 @@ export function refuseFixed(state: ClusterState, volume: Volume): void {
   );
 }
 
-/** Adds the volumes that would fail over to the host at the same time. Those with lower IDs get its capacity first. */
+/**
+ * Adds the volumes that would fail over to the host at the same time, and get its capacity first: automatic before
+ * manual ones, then by ID.
+ */
 export function withEarlierStandbys(state: ClusterState, group: readonly Volume[], cellId: CellId): Volume[] {
-  const isEarlier = ({ id, home }: Volume) => group.every((own) => id < own.id && home === own.home);
+  const rankOf = ({ failover, id }: Volume) => `${failover ? 0 : 1} ${id}`;
+  const isEarlier = (other: Volume) =>
+    group.every((own) => rankOf(other) < rankOf(own) && other.home === own.home);
   const isReserved = (volume: Volume) =>
-    volume.failover && volume.standby && !volume.standby.obstacle && standbyCopyOf(volume)?.cellId === cellId;
+    volume.standby && !volume.standby.obstacle && standbyCopyOf(volume)?.cellId === cellId;
   return [...group, ...volumesOn(state, cellId).filter((volume) => isEarlier(volume) && isReserved(volume))];
 }

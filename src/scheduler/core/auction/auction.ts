@@ -24,10 +24,10 @@ import { liveFiltersOf } from './filters.ts';
 import { unheardAt } from './last-resort.ts';
 import { classKey, createLayouts, fewLeaves, type Layout, type Layouts } from './layout.ts';
 import { freeDevices, needFilters } from './need-filters.ts';
-import { added, at, createPool, fits, type Pool, reserve } from './pool.ts';
+import { added, at, createPool, fits, freeAt, type Pool, reserve } from './pool.ts';
 import { createPreemptor, type Preemptor } from './preempt.ts';
 import { type Allows, type Best, needKey } from './ranking.ts';
-import { failoverCapacity } from './reserve-filter.ts';
+import { failoverCapacity, leavesFree } from './reserve-filter.ts';
 import { diegoWeights, type ScoreWeights } from './scoring.ts';
 import { createSpread, type ProcessSpread, type Spread } from './spread.ts';
 
@@ -76,6 +76,8 @@ interface Auction {
   readonly unplaced: Unplaced[];
   readonly evictions: Eviction[];
   starting: number;
+  /** A soft reservation has changed a choice. */
+  hasDiverted: boolean;
 }
 
 export function auction(
@@ -107,7 +109,14 @@ export function* auctionSteps(
     if (place > 0 && place % workPerStep === 0) yield;
     placeOne(run, item);
   }
-  return { placements: run.placements, unplaced: run.unplaced, evictions: run.evictions };
+  const result = { placements: run.placements, unplaced: run.unplaced, evictions: run.evictions };
+  if (!run.hasDiverted || run.unplaced.length === 0) return result;
+
+  // Work that avoided a soft reservation may have taken the only room for other work.
+  const unreserved = cells.map((cell) => ({ ...cell, softReserved: undefined }));
+  const plain = yield* auctionSteps(unreserved, work, options, workPerStep);
+  const refused = new Set(run.unplaced.map((one) => one.work));
+  return plain.placements.some((one) => refused.has(one.work)) ? plain : result;
 }
 
 function openAuction(cells: readonly AuctionCell[], work: readonly Work[], options: AuctionOptions): Auction {
@@ -136,6 +145,7 @@ function openAuction(cells: readonly AuctionCell[], work: readonly Work[], optio
     placements: [],
     unplaced: [],
     evictions: [],
+    hasDiverted: false,
     starting: cells.reduce((sum, cell) => sum + cell.startingCount, 0),
   };
 }
@@ -241,7 +251,22 @@ function bestKept(run: Auction, layout: Layout, work: Work, allows: Allows): num
   return bestAllowed(run, layout, work, allows);
 }
 
+/** Uses the capacity that is reserved for manual standby copies only if no other allowed cell has room. */
 function bestAllowed(run: Auction, layout: Layout, work: Work, allows: Allows): number {
+  const { pool } = run;
+  const best = bestScored(run, layout, work, allows);
+  if (best < 0 || pool.cells[best]?.softReserved === undefined) return best;
+
+  const hasRoom = (one: number) =>
+    leavesFree(pool.cells[one]?.softReserved, work.resources, freeAt(pool, one));
+  if (hasRoom(best) || !failoverCapacity.applies(work)) return best;
+
+  const other = bestScored(run, layout, work, (one) => hasRoom(one) && (allows?.(one) ?? true));
+  run.hasDiverted ||= other >= 0;
+  return other < 0 ? best : other;
+}
+
+function bestScored(run: Auction, layout: Layout, work: Work, allows: Allows): number {
   const few = fewCandidates(run, work);
   if (few !== undefined && work.kind === 'lrp') return bestOfFew(run, layout, work, few, allows);
   return work.kind === 'lrp' ? bestForLrp(run, layout, work, allows) : bestForTask(layout, work, allows);

@@ -1,12 +1,17 @@
 /** Keeps workloads that could run elsewhere out of the capacity that a host reserves for failover. */
 import type { Work } from '../../../model/auction.ts';
-import { resourceNames } from '../../../model/resources.ts';
+import { type Resources, resourceNames } from '../../../model/resources.ts';
 import type { Filter } from './filter.ts';
 import { freeOn } from './pool.ts';
 
 const isTiedToHost = (work: Work): boolean =>
   work.storage?.home !== undefined ||
   (work.kind === 'lrp' && (work.home !== undefined || work.ownsRoom === true));
+
+/** Whether the reserved capacity is still free after placing `need`. */
+export const leavesFree = (reserved: Resources | undefined, need: Resources, free: Resources): boolean =>
+  reserved === undefined ||
+  resourceNames.every((name) => need[name] === 0 || need[name] + reserved[name] <= free[name]);
 
 export const failoverCapacity: Filter = {
   name: 'failover reserve',
@@ -18,8 +23,7 @@ export const failoverCapacity: Filter = {
     // A workload that does not fit at all is reported as a plain shortage.
     const free = seat.free?.() ?? freeOn(seat.cell);
     return (
-      resourceNames.some((name) => resources[name] > free[name]) ||
-      resourceNames.every((name) => resources[name] === 0 || resources[name] + reserved[name] <= free[name])
+      resourceNames.some((name) => resources[name] > free[name]) || leavesFree(reserved, resources, free)
     );
   },
   cause: () => ({ code: 'no-room', lacking: [] }),

@@ -72,8 +72,8 @@ export class LateUsage {
 /** The cell shares its sets and maps with the tally, so they change with it. */
 export function auctionCell(state: ClusterState, presence: CellPresence, tally: Tally): AuctionCell {
   const plain = plainCell(state, presence, tally);
-  const reserved = failoverReserve(state, presence.cellId, presence.overheadMemoryMb);
-  const cell = reserved === undefined ? plain : { ...plain, reserved };
+  const reserves = failoverReserve(state, presence.cellId, presence.overheadMemoryMb);
+  const cell = reserves === undefined ? plain : { ...plain, ...reserves };
   if (state.settings?.value.preemption !== true) return cell;
   return { ...cell, evictable: evictableOn(state, presence) };
 }

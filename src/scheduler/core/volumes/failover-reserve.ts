@@ -1,4 +1,6 @@
 /** The capacity that a standby host keeps free, so that other workloads cannot block a failover. */
+
+import type { AuctionCell } from '../../../model/auction.ts';
 import { isWanted } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { addResources, noResources, type Resources, withOverhead } from '../../../model/resources.ts';
@@ -9,11 +11,27 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { lrpsMounting, volumesOn } from '../../../store/core/volumes.ts';
 import { resourcesOf } from '../auction/work.ts';
 
-/** Enough for the failure of any one host. Undefined if nothing is reserved. */
-export function failoverReserve(state: ClusterState, cellId: CellId, overheadMb = 0): Resources | undefined {
+type Reserves = Pick<AuctionCell, 'reserved' | 'softReserved'>;
+
+/** Undefined if nothing is reserved. */
+export function failoverReserve(state: ClusterState, cellId: CellId, overheadMb = 0): Reserves | undefined {
   if (!state.volumes.byCell.has(cellId)) return undefined;
 
-  const expected = volumesOn(state, cellId).filter((volume) => isExpectedOn(volume, cellId));
+  const all = volumesOn(state, cellId).filter((volume) => isExpectedOn(volume, cellId));
+  const automatic = all.filter(({ failover }) => failover !== undefined);
+  const reserved = largestNeed(state, automatic, cellId, overheadMb);
+  const softReserved =
+    all.length > automatic.length ? largestNeed(state, all, cellId, overheadMb) : undefined;
+  return (reserved ?? softReserved) && { reserved, softReserved };
+}
+
+/** Enough for the failure of any one host. */
+function largestNeed(
+  state: ClusterState,
+  expected: readonly Volume[],
+  cellId: CellId,
+  overheadMb: number,
+): Resources | undefined {
   const needs = [...Map.groupBy(expected, ({ home }) => home).values()]
     .map((volumes) => withOverhead(unplacedNeeds(state, volumes, cellId), overheadMb))
     .filter(({ containers }) => containers > 0);
@@ -24,8 +42,9 @@ export function failoverReserve(state: ClusterState, cellId: CellId, overheadMb 
 }
 
 /** A volume has no pair right after a failover, when its instances still have to be scheduled on the new home. */
-function isExpectedOn({ failover, standby, home }: Volume, cellId: CellId): boolean {
-  if (failover === undefined || !standby || standby.obstacle !== undefined) return false;
+function isExpectedOn({ failover, standby, home, sets }: Volume, cellId: CellId): boolean {
+  if (!standby || standby.obstacle !== undefined) return false;
+  if (failover === undefined) return sets.some((set) => set.kind === 'standby' && set.cellId === cellId);
   return (failover.pair?.standby.cellId ?? home) === cellId;
 }
 

@@ -24,7 +24,11 @@ export function* volumeMoves(
     .filter((volume) => !isOfItsCell(state, volume));
   if (volumes.length === 0) return [];
   const freed = work.map((item) => withoutHome(state, item));
-  const open = cells.map((cell) => ({ ...withoutPreemption(cell), reserved: undefined }));
+  const open = cells.map((cell) => ({
+    ...withoutPreemption(cell),
+    reserved: undefined,
+    softReserved: undefined,
+  }));
   const { placements } = yield* auctionSteps(open, freed, settledOptions(state));
   const targets = new Map(
     placements.flatMap(
