@@ -95,7 +95,12 @@ export function refreshed(volume: Volume, copy: Omit<DataSet, 'kind'>, pausedMs:
     sets: [...volume.sets.filter(({ kind }) => kind !== 'standby'), { ...copy, kind: 'standby' }],
     spares,
     bytes: copy.bytes,
-    standby: volume.standby && { ...volume.standby, pause: { at: copy.at, ms: pausedMs }, failed: undefined },
+    standby: volume.standby && {
+      ...volume.standby,
+      pause: { at: copy.at, ms: pausedMs },
+      failed: undefined,
+      ...(old?.cellId !== copy.cellId && { obstacle: undefined }),
+    },
   };
 }
 

@@ -1,4 +1,6 @@
 /** Has a standby host pull images and check bind mounts in advance, so that a failover only has to start containers. */
+
+import { within } from '../../base/clock.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
@@ -6,6 +8,7 @@ import { prepareCell } from '../updates/prepare-cell.ts';
 
 /** Someone may prune an image or fix a missing directory at any time. */
 const recheckMs = { prepared: 300_000, failed: 60_000 };
+const candidateWaitMs = 5_000;
 
 interface Preparation {
   readonly key: string;
@@ -54,6 +57,29 @@ export class StandbyPreparer {
     preparation.result = { failure };
     preparation.dueAt = this.#context.clock.monotonic() + recheckMs[failure ? 'failed' : 'prepared'];
   }
+}
+
+/** The checks of candidate hosts that are still running, for each leadership term. */
+const pendingChecks = new WeakMap<AbortSignal, Set<string>>();
+
+/** Whether a host is ready to start the services. A slow pull continues in the background, for a later sync to find. */
+export async function tryPreparing(
+  context: ApiContext,
+  cellId: CellId,
+  lrps: readonly DesiredLrp[],
+  term: AbortSignal,
+): Promise<boolean> {
+  const pending = pendingChecks.get(term) ?? new Set<string>();
+  const key = [cellId, ...lrps.map(({ guid }) => guid)].join();
+  if (pending.has(key)) return false;
+  pendingChecks.set(term, pending.add(key));
+
+  const checks = lrps.map((lrp) => prepareCell(context, cellId, withoutRepeatedPulls(lrp), term));
+  const all = Promise.all(checks).finally(() => pending.delete(key));
+  return await within(context.clock, candidateWaitMs, () => new Error('still pulling'), all).then(
+    (failures) => failures.every((failure) => failure === undefined),
+    () => false,
+  );
 }
 
 /** Rechecks must not use up a registry's rate limit. */

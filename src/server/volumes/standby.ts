@@ -22,7 +22,8 @@ import type { Volume } from '../../model/volume.ts';
 import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { volumeOf } from '../../store/core/volumes.ts';
+import { lrpsMounting, volumeOf } from '../../store/core/volumes.ts';
+import { tryPreparing } from '../failover/standby-preparer.ts';
 import type { JobKind } from './jobs.ts';
 import { pauseFacts } from './pause-facts.ts';
 import type { RunningJob } from './running-job.ts';
@@ -171,22 +172,31 @@ function announceOldHome(state: ClusterState, volume: Volume) {
 }
 
 /** Chooses the cell for the copy. One that could run the users of the volumes comes first. */
-function chooseCell(
-  { context: { replica, explainer }, volumes }: RunningJob<'copy'>,
-  volume: Volume,
-): CellId {
+async function chooseCell({ context, volumes, call }: RunningJob<'copy'>, volume: Volume): Promise<CellId> {
+  const { replica, explainer } = context;
   const { state } = replica;
   const cells = [...state.cells.values()]
     .filter(({ value }) => mayTake(state, volume, value.cellId))
     .map(({ value: { cellId, zone, volumeDisk } }) => ({ cellId, zone, freeMb: volumeDisk?.freeMb ?? 0 }));
   const ranked = rankCells(volume, (volume.home && state.cells.get(volume.home)?.value.zone) ?? '', cells);
-  const { cell: requested, obstacle } = volume.standby || {};
+
+  const { cell: requested, obstacle, failed } = volume.standby || {};
   const mustMove = volume.failover !== undefined && obstacle !== undefined;
-  const settled = [requested, !mustMove && standbyCopyOf(volume)?.cellId];
-  const isOfUse = (cellId: CellId) =>
-    settled.includes(cellId) ||
-    explainer?.obstacleOn(state, withEarlierStandbys(state, volumes, cellId), cellId) === undefined;
-  const chosen = ranked.slice(0, askedCellsMax).find(isOfUse) ?? ranked[0];
+  const current = ranked.find((cellId) => cellId === standbyCopyOf(volume)?.cellId);
+  // A copy that syncs moves only to a host that has the images. Otherwise a registry outage would keep it moving.
+  const mayStay = volume.failover !== undefined && current !== undefined && failed?.cellId !== current;
+  for (const cellId of ranked.slice(0, askedCellsMax)) {
+    if (cellId === requested || (cellId === current && !mustMove)) return cellId;
+    if (
+      cellId === current ||
+      explainer?.obstacleOn(state, withEarlierStandbys(state, volumes, cellId), cellId)
+    )
+      continue;
+    if (!mayStay || (await tryPreparing(context, cellId, lrpsMounting(state, volumes), call.signal)))
+      return cellId;
+  }
+
+  const chosen = mayStay ? current : ranked[0];
   if (chosen !== undefined) return chosen;
   throw new SkepError('InsufficientResources', 'no other host can store the standby copy', {
     hint: 'see: skep hosts',
@@ -201,7 +211,7 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
   if (lead === undefined || !standby || from === undefined)
     throw new SkepError('Cancelled', 'the standby copy was disabled');
 
-  const to = chooseCell(job, lead);
+  const to = await chooseCell(job, lead);
   await job.save((volume) => ({
     ...(volume.standby === undefined ? withStandby(volume, standby, clock.now()) : volume),
     spares: volume.spares?.filter(({ cellId }) => cellId === to),
