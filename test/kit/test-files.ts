@@ -72,6 +72,8 @@ export const slowFiles: readonly string[] = [
   'test/e2e/volumes/volume-homes',
   'test/e2e/volumes/volume-mounts',
   'test/sim/data/failover',
+  'test/sim/data/failover-features',
+  'test/sim/data/standby-hosts',
   'test/sim/data/writes',
   'test/sim/seeds-odd',
   'test/sim/sim',

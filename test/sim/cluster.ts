@@ -8,6 +8,7 @@ import type { Rng } from '../../src/base/core/rng.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import { wordsOf } from '../../src/model/capabilities.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
+import type { Move } from '../../src/model/recovery.ts';
 import type { Resources } from '../../src/model/resources.ts';
 import type { Git } from '../../src/server/follow/git.ts';
 import { encode } from '../../src/store/core/codec.ts';
@@ -155,11 +156,11 @@ export class Cluster {
   }
 
   /** Stops all servers, restores the backup into a new store, and starts them on it. Cells and disks stay as they are. */
-  async restore(backup: Uint8Array): Promise<void> {
+  async restore(backup: Uint8Array, move?: Move): Promise<void> {
     if (this.ledger !== undefined) throw new Error('the ledger expects that no record ever goes back');
     for (const server of this.servers) server.kill();
     this.world.log.add('store', 'is restored');
-    this.store = await restoreStore(backup, this.#storeProcess.clock);
+    this.store = await restoreStore(backup, this.#storeProcess.clock, move);
     for (const { name } of this.servers) this.#announce(name);
     this.checker.follow(this.store);
     for (const { agent } of this.hosts) if (agent !== undefined) agent.process.seenRevision = 0;

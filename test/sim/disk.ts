@@ -1,7 +1,7 @@
 /** The disk with a host's volumes. It outlives agents. Each call takes time, so an agent can die between any two. */
 
 import type { CellOptions } from '../../src/agent/cell.ts';
-import type { VolumeFiles } from '../../src/agent/volumes/backups/ports.ts';
+import type { OpenRepository, Repositories, VolumeFiles } from '../../src/agent/volumes/backups/ports.ts';
 import type { VolumeDirectories } from '../../src/agent/volumes/directories.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
@@ -76,7 +76,30 @@ export class SimDisk {
       oddLinks: async () => [],
       shiftOwners: lacking,
     };
-    const backupTools = { files, repositories: this.#world.target.volumes };
+    const repositories: Repositories = {
+      open: (repository, _signal, use) => use(this.#withFiles(this.#world.target.openVolume(repository))),
+    };
+    const backupTools = { files, repositories };
     return { volumeDirectories, hostPaths: fakeHostPaths({ writable: ['/srv'] }), copier, backupTools };
+  }
+
+  /** Makes a repository store and restore the files of this disk. */
+  #withFiles(repository: OpenRepository): OpenRepository {
+    const { folders } = this;
+    const { volumeFiles } = this.#world.target;
+    const filesAt = (path: string) =>
+      [...folders.sets.values()].find(({ label }) => folders.pathOf(label.id) === path)?.files;
+
+    return {
+      ...repository,
+      async pass(path, options) {
+        const pass = await repository.pass(path, options);
+        volumeFiles.set(pass.id, new Map(filesAt(path)));
+        return pass;
+      },
+      async restore(id, path) {
+        for (const [name, content] of volumeFiles.get(id) ?? []) filesAt(path)?.set(name, content);
+      },
+    };
   }
 }

@@ -182,6 +182,17 @@ export class SimHost {
     for (const { id } of this.engine.running()) this.engine.exit(id, 137);
   }
 
+  /** Powers the host off, and deletes its containers and volumes. */
+  async wipe(): Promise<void> {
+    const containers = this.engine.running().toReversed();
+    this.lose();
+
+    const { signal } = new AbortController();
+    for (const { id } of containers) await this.engine.remove(id, { signal });
+    this.disk?.folders.sets.clear();
+    this.#runNotes = noNotes;
+  }
+
   #endAgent(how: string, hostIsDead: boolean): void {
     const { world } = this.#options;
     world.log.add(this.name, `agent ${this.#agent?.process.name ?? '(none)'} ${how}`);

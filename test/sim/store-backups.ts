@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { Clock } from '../../src/base/clock.ts';
 import { restoredRecord } from '../../src/daemon/core/restoring.ts';
+import type { Move } from '../../src/model/recovery.ts';
 import { inspectBackup } from '../../src/store/backup-file.ts';
 import { backupBytes } from '../../src/store/backup-writer.ts';
 import type { RecordPage } from '../../src/store/bbs.ts';
@@ -24,7 +25,7 @@ async function* pagesOf(store: MemoryStore): AsyncGenerator<RecordPage> {
 export const saveStore = (store: MemoryStore, at: number): Promise<Uint8Array> =>
   buffer(backupBytes(pagesOf(store), { clusterId, server, version: '0.0.0', at }));
 
-export async function restoreStore(backup: Uint8Array, clock: Clock): Promise<MemoryStore> {
+export async function restoreStore(backup: Uint8Array, clock: Clock, move?: Move): Promise<MemoryStore> {
   const directory = await mkdtemp(join(tmpdir(), 'skep-sim-'));
   try {
     const path = join(directory, 'store.skep-backup');
@@ -38,6 +39,7 @@ export async function restoreStore(backup: Uint8Array, clock: Clock): Promise<Me
       skip: new Set(),
       restored: restoredRecord('backup', { asOf, revision }, clock.now()),
       server,
+      move,
       signal: new AbortController().signal,
     });
     return store;

@@ -31,6 +31,8 @@ interface Stored {
 export class MemoryTarget {
   /** By target. */
   readonly all = new Map<string, Stored>();
+  /** What simulated disks have backed up, by snapshot ID. */
+  readonly volumeFiles = new Map<string, ReadonlyMap<string, string>>();
   /** Each change, such as `write /b/store`. */
   readonly changes: string[] = [];
   /** Called before each use, with a text like those of `changes`. It may throw. */

@@ -61,12 +61,12 @@ export class Shop {
     return shop;
   }
 
-  get #api(): ApiContext {
+  get api(): ApiContext {
     return this.stage.cluster.servers.find(({ running }) => running)?.running?.api as ApiContext;
   }
 
   get state(): ClusterState {
-    return this.#api.replica.state;
+    return this.api.replica.state;
   }
 
   volume(text: string): Volume | undefined {
@@ -75,6 +75,19 @@ export class Shop {
 
   instance(service: string) {
     return this.state.actual.get(`shop_${service}` as ProcessGuid)?.get(0)?.ordinary?.value;
+  }
+
+  host(name: string | undefined): SimHost {
+    return this.stage.cluster.hosts.find((host) => host.name === name) as SimHost;
+  }
+
+  async problemsOf(volume: string): Promise<string[]> {
+    const { problems } = await this.ask('getVolume', { params: volumeIdOf(volume) });
+    return problems.map(({ text }) => text);
+  }
+
+  async untilProtected(volume: string): Promise<void> {
+    await this.stage.until(() => this.volume(volume)?.failover?.isReady === true, 240_000);
   }
 
   /** Calls the real handler, and lets time pass until it has answered. */
@@ -89,7 +102,7 @@ export class Shop {
       'client',
       `${name} ${JSON.stringify([asked.params, asked.query, asked.body]).slice(0, 140)}`,
     );
-    const answer: Promise<unknown> = operations[name](this.#api, Object.fromEntries(parts) as never, call);
+    const answer: Promise<unknown> = operations[name](this.api, Object.fromEntries(parts) as never, call);
     let hasEnded = false;
     void Promise.allSettled([answer]).then(() => (hasEnded = true));
     await this.stage.until(() => hasEnded, 120_000);
