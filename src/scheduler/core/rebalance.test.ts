@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../test/kit/builders.ts';
 import { crowd, shuffledCrowd } from '../../../test/kit/scheduler/plan-world.ts';
+import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import type { AuctionCell } from '../../model/auction.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -29,6 +30,24 @@ describe('moves', () => {
     expect(moves.map(({ from, to }) => `${from}>${to}`)).toEqual(['c1>c2', 'c1>c2', 'c1>c2']);
     expect(before).toBeCloseTo(1);
     expect(after).toBeCloseTo(0);
+  });
+
+  test('nothing into the capacity that is reserved for a manual standby copy', () => {
+    const { memoryMb } = buildCell('c2').capacity;
+    const volume = buildVolume('data', 'c1', {
+      standby: { everyMs: 60_000, pauseLimitMs: 5_000, since: 0 },
+      sets: [{ id: 'copy', kind: 'standby', cellId: 'c2' as CellId, epoch: 1, at: builtAt }],
+    });
+    const state = buildState({
+      desired: [
+        ...definitions(6, 100),
+        buildDesired({ memoryMb: memoryMb - 150, mounts: [mountOf('data')] }),
+      ],
+      actual: [...singles(6, 'c1'), running(0, 'c1')],
+      cells: ['c1', 'c2'],
+      raw: volumeTexts(volume),
+    });
+    expect(rebalance(state, 100, builtAt).moves).toHaveLength(1);
   });
 
   test('apart what lies together, zones first', () => {
