@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { fakeProcess } from '../../../test/kit/cells/fake-process.ts';
+import { fakeRuntime } from '../../../test/kit/cells/fake-runtime.ts';
 import { LogWorld } from '../../../test/kit/logs/log-world.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -12,7 +13,13 @@ import { silentLog } from '../../base/log.ts';
 import type { InstanceGuid } from '../../model/ids.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { Container } from '../runtime.ts';
+import { Pauses } from '../volumes/pauses.ts';
 import { InsideTasks } from './inside-tasks.ts';
+
+function pausesOn(clock = virtualClock()): Pauses {
+  const { signal } = new AbortController();
+  return new Pauses({ runtime: fakeRuntime({ clock }), folders: undefined, clock, log: silentLog, signal });
+}
 
 test('the output of a command is stored as the log of its task, without the secrets of its instance', async () => {
   const world = new LogWorld();
@@ -29,7 +36,7 @@ test('the output of a command is stored as the log of its task, without the secr
     runtime: { exec: async () => ({ output, exitCode: Promise.resolve(0) }) },
     secrets: { hider, errorHider: hider },
     links: { request: async (_method: string, params: object) => reports.push(params) },
-    volumes: { pauses: { isPausing: () => false, pausedMs: () => 0 } },
+    volumes: { pauses: pausesOn() },
   };
   const instances = { hasListed: true, find: () => ({ id: 'c', state: 'running' }) as Container };
   const task = buildTask({ inside: { instance: 'db/0', instanceGuid: 'i' as InstanceGuid } });
@@ -60,7 +67,12 @@ test('a command waits while a backup pauses its instance, also when the pause be
     runtime: { exec },
     secrets: { hider, errorHider: hider },
     links: { request: async (_method: string, params: object) => reports.push(params) },
-    volumes: { pauses: { isPausing: () => clock.now() < pausedUntil, pausedMs: () => pausedUntil } },
+    volumes: {
+      pauses: Object.assign(pausesOn(clock), {
+        isPausing: () => clock.now() < pausedUntil,
+        pausedMs: () => pausedUntil,
+      }),
+    },
   };
   const instances = { hasListed: true, find: () => ({ id: 'c', state: 'running' }) as Container };
   const task = buildTask({ inside: { instance: 'db/0', instanceGuid: 'i' as InstanceGuid } });
@@ -89,7 +101,7 @@ test.each([
       runtime: { exec, inspect: async () => ({ state: 'running' }) },
       secrets: { hider, errorHider: hider },
       links: { request: async (_method: string, params: object) => reports.push(params) },
-      volumes: { pauses: { isPausing: () => false, pausedMs: () => 0 } },
+      volumes: { pauses: pausesOn() },
     };
     const instances = { hasListed: true, find: () => ({ id: 'c', state: 'running' }) as Container };
     const inside = { instance: 'db/0', instanceGuid: 'i' as InstanceGuid };
@@ -118,7 +130,7 @@ test('a command in a sidecar that outlives its time limit, because it cannot be 
     runtime: { exec },
     secrets: { hider, errorHider: hider },
     links: { request: async (_method: string, params: object) => reports.push(params) },
-    volumes: { pauses: { isPausing: () => false, pausedMs: () => 0 } },
+    volumes: { pauses: pausesOn() },
   };
   const inside = { instance: 'db/0', instanceGuid: 'i' as InstanceGuid, sidecar: 'cache' };
   const find = ({ sidecar }: { instanceGuid: string; sidecar?: string }) =>
