@@ -1,6 +1,6 @@
 /** Timers and caps of volumes, their copies, and files that travel. */
 import { lingerMs } from '../../../src/agent/forward/relays.ts';
-import { treeDeadlineMs } from '../../../src/agent/host/volume-directories.ts';
+import { treeDeadlineMs } from '../../../src/agent/host/tree-program.ts';
 import { streamsMax } from '../../../src/agent/links/copy-forward.ts';
 import { deadlineMs as backupCommandMs } from '../../../src/agent/volumes/backups/command.ts';
 import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';

@@ -127,7 +127,7 @@ export class Digests {
   sample(listings: readonly Listing[]): Sample[] {
     const samples: Sample[] = [];
     let chars = 0;
-    for (const directory of listings.values().flatMap((listing) => listing.values())) {
+    for (const directory of listings.flatMap((listing) => [...listing.values()])) {
       for (const file of filesOf(directory)) {
         chars += file.path.length;
         if (chars > sampleChars) return samples;
