@@ -83,6 +83,7 @@ remove() {
   nft delete table inet skep-frames 2>/dev/null
   nft delete table inet skep-front 2>/dev/null
   nft delete table bridge skep-fence 2>/dev/null
+  nft delete table bridge skep-gate 2>/dev/null
   nft delete table ip skep-nudge 2>/dev/null
   while from_host del 2>/dev/null; do :; done
   while unmarked del 2>/dev/null; do :; done

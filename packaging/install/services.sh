@@ -148,6 +148,7 @@ service_unit() {
 # remove_services: when no container needs them any more.
 remove_services() {
   remove_addresses
+  remove_mirror_tunnel
   remove_proxy
   if [ "$INIT" = systemd ] && [ -e "$SHUTDOWN_UNIT" ] && change "remove $SHUTDOWN_UNIT"; then
     systemctl stop skep-shutdown.service >/dev/null 2>&1 || true
@@ -208,6 +209,12 @@ drop_bindings() {
   if [ ! -d "$(network_folder)" ] || grep -qs 'table bridge skep' "$CURRENT/packaging/network.sh"; then return 0; fi
   nft delete table bridge skep 2>/dev/null || true
   nft delete table inet skep-frames 2>/dev/null || true
+}
+
+remove_mirror_tunnel() {
+  if [ ! -d "$(data_folder)/mirror" ] || ! change 'stop the replication tunnel'; then return 0; fi
+  if [ "$INIT" = systemd ]; then systemctl stop skep-mirror.service >/dev/null 2>&1 || true; fi
+  end_started '^/run/skep/mirror/master[.]sock,'
 }
 
 # A keepalived that ends hands its addresses to the other hosts.

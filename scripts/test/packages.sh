@@ -16,7 +16,7 @@ npm_packages() {
 programs='etcd:etcd-server dockerd:docker.io docker:docker.io iptables wg:wireguard-tools wireguard-go shellcheck
   docker-registry pebble lego ps:procps ip:iproute2 nft:nftables dnsmasq:dnsmasq-base conntrack musl-gcc:musl-tools
   ebtables haproxy keepalived rsync mkfs.xfs:xfsprogs restic git promtool:prometheus python3 curl openssl
-  ssh:openssh-client sshd:openssh-server sudo busybox:busybox-static zsh fish'
+  ssh:openssh-client sshd:openssh-server sudo busybox:busybox-static zsh fish psql:postgresql-client'
 
 # A busybox counts only if it is static, because images are made of it.
 has_program() {

@@ -17,8 +17,8 @@ import type { CapacitySettings } from './core/capacity.ts';
 import type { SpecOwner } from './core/container-spec.ts';
 import type { CreateEmulator } from './emulator.ts';
 import type { Engine } from './engine.ts';
-import { type CellFailover } from './failover/cell-failover.ts';
-import { type FailoverPorts } from './failover/ports.ts';
+import type { CellFailover } from './failover/cell-failover.ts';
+import type { FailoverPorts } from './failover/ports.ts';
 import type { Foreign } from './foreign.ts';
 import type {
   Host,
@@ -37,6 +37,8 @@ import type { Links } from './links/links.ts';
 import type { LogSettings } from './logs/archives.ts';
 import type { CellLogs } from './logs/cell-logs.ts';
 import type { MetricFiles } from './metrics/files.ts';
+import type { CellMirrors } from './mirror/cell-mirrors.ts';
+import type { MirrorPorts } from './mirror/ports.ts';
 import type { Rebooter } from './reboots.ts';
 import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
@@ -120,6 +122,8 @@ export interface CellOptions {
   readonly copier?: Copier | undefined;
   /** Absent on a host that cannot fence containers. */
   readonly failoverPorts?: FailoverPorts | undefined;
+  /** Mirrors also need `failoverPorts`. */
+  readonly mirrorPorts?: MirrorPorts | undefined;
   /** Absent: the bytes of its copies go through the leader. */
   readonly directSockets?: DirectSockets | undefined;
   /** Absent: this cell refuses containers with mounts. */
@@ -188,6 +192,7 @@ export interface CellParts {
   readonly logs: CellLogs | undefined;
   readonly volumes: CellVolumes;
   readonly failover: CellFailover;
+  readonly mirrors: CellMirrors | undefined;
   readonly snapshots: UpdateSnapshots;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;

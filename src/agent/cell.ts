@@ -208,6 +208,7 @@ class RunningCell implements Cell {
         this.#requests.take(message);
         this.#cell.imageVolumes.heard();
         this.#cell.failover.onAssignments();
+        this.#cell.mirrors?.wake();
         this.#instances.assign(next);
         this.#tasks.assign(next);
         this.#cell.network.look();

@@ -5,7 +5,7 @@ import type { CellContext } from './cell-context.ts';
 import { CellNetwork, type CellNetworkOptions } from './cell-network.ts';
 import type { CellOptions } from './cell-parts.ts';
 import type { Assigned } from './core/assignments.ts';
-import { type Container } from './core/container.ts';
+import type { Container } from './core/container.ts';
 import { isEngineDiskFull } from './core/host-problems.ts';
 import { CellFailover } from './failover/cell-failover.ts';
 import type { ImageSupply } from './images/exchange.ts';
@@ -13,6 +13,7 @@ import { sharedImages } from './images/pulls.ts';
 import { limit } from './limit.ts';
 import type { Links } from './links/links.ts';
 import { startLogs } from './logs/start-logs.ts';
+import { CellMirrors } from './mirror/cell-mirrors.ts';
 import { CellSecrets } from './secrets/cell-secrets.ts';
 import { CellSteps } from './steps/cell-steps.ts';
 import { AdoptedVolumes } from './volumes/adopted.ts';
@@ -50,6 +51,8 @@ export function createContext(options: CellOptions, images: ImageSupply, running
   const secrets = new CellSecrets({ ...parts, links, units });
   const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
   const volumes = new CellVolumes({ ...options, owner, gather });
+  const shared = sharedImages(images, clock, links);
+  const addressOf = (instanceGuid: string) => cell.network.addressOf(instanceGuid);
   const failover = new CellFailover({
     ...options,
     ports: options.failoverPorts,
@@ -57,9 +60,14 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     links,
     volumes: () => assigned().volumes.records,
     running: containers,
-    addressOf: (instanceGuid) => cell.network.addressOf(instanceGuid),
+    addressOf,
     onPresenceChange: onChange,
   });
+  const { mirrorPorts: ports, failoverPorts: network } = options;
+  const forMirrors = { ...options, ...running, volumes, secrets, addressOf, running: containers };
+  const mirrors = ports && network && new CellMirrors({ ...forMirrors, ports, network, images: shared });
+  const isFenced = (guid: string) => failover.isFenced(guid) || mirrors?.gate.covers(guid) === true;
+
   const cell: CellContext = {
     config,
     runtime,
@@ -69,7 +77,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     metrics,
     signal,
     ...own,
-    images: sharedImages(images, clock, links),
+    images: shared,
     hostPaths: options.hostPaths,
     hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
     devices: new CellDevices({ ...options, engine }, owner),
@@ -78,6 +86,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     logs: startLogs(parts, secrets),
     volumes,
     failover,
+    mirrors,
     snapshots: new UpdateSnapshots({ volumes, clock, rng, log, signal }),
     adopted: new AdoptedVolumes(options.foreign, parts.cell),
     mounts: new CellMounts(parts),
@@ -93,7 +102,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
       witness,
       metrics,
       pauses: volumes.pauses,
-      failover,
+      failover: { isFenced },
     }),
     restoredAt: () => assigned().restoredAt,
     isDiskFull: () => isEngineDiskFull(options.lacks?.troubles ?? []),

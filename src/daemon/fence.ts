@@ -38,9 +38,9 @@ export const failoverFiles = (dataDir: string) => ({
 });
 
 /** Ignores the agent's shutdown, which must not leave a fence half applied. */
-export async function applyFence(addresses: readonly string[]): Promise<void> {
+export async function applyFence(addresses: readonly string[], table?: string): Promise<void> {
   const { signal } = new AbortController();
-  await runTool('nft', ['-f', '-'], { signal, input: fenceText(addresses), deadlineMs: nftTimeoutMs });
+  await runTool('nft', ['-f', '-'], { signal, input: fenceText(addresses, table), deadlineMs: nftTimeoutMs });
 }
 
 /** The names of the services that are fenced on this host, or an empty string. */

@@ -4,7 +4,8 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { problemChecks } from '../agent/core/host-doctor.ts';
 import { findEngine } from '../agent/docker/engine.ts';
-import { type FailoverPorts } from '../agent/failover/ports.ts';
+import type { FailoverPorts } from '../agent/failover/ports.ts';
+import type { MirrorPorts } from '../agent/mirror/ports.ts';
 import { type Check, check } from '../api/status/doctor-shapes.ts';
 import { loopbackText } from '../api/status/status-text.ts';
 import { mayWrite } from '../base/may-write.ts';
@@ -36,6 +37,7 @@ import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { failoverPorts } from './failover.ts';
 import { fencedServices } from './fence.ts';
+import { mirrorPorts } from './mirror.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
 import { checkDnsmasq, checkHaproxy, checkKeepalived } from './program-doctor.ts';
 import { scriptPath } from './script-path.ts';
@@ -56,6 +58,7 @@ interface HostNetwork {
   readonly edge: Edge;
   readonly addresses: Addresses;
   readonly failoverPorts: FailoverPorts;
+  readonly mirrorPorts: MirrorPorts;
 }
 
 /** Undefined when this agent shall leave the kernel of its host alone. */
@@ -117,6 +120,7 @@ export function hostRouter(
     edge: proxy,
     addresses: new AddressKeeper({ ...common, ...here }),
     failoverPorts: failoverPorts({ ...common, config, router, stranded: kernel.stranded }),
+    mirrorPorts: mirrorPorts({ ...common, config, stranded: kernel.stranded }),
   };
 }
 

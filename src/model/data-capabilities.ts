@@ -67,7 +67,10 @@ export const dataCapabilities = {
     cells: 'failover',
     what: 'automatic failover',
     format: 5,
-    fields: { volume: ['failover', 'sets.lostWrites'], revision: ['failover', 'volumes.failover'] },
+    fields: {
+      volume: ['failover', 'mirror', 'sets.lostWrites', 'job.switched.leftBehind'],
+      revision: ['failover', 'volumes.failover'],
+    },
   },
   // Hosts and the leader report these again if an older server drops them.
   standbyChecks: {

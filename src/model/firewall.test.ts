@@ -7,9 +7,9 @@ const words = (needs: Partial<FirewallNeeds>): string[] =>
 test('the ports of the cluster are open to its hosts, and only those of routes to everybody', () => {
   expect(words({ peers: ['10.0.0.2', undefined, 'fd00::3'], routePorts: [443] })).toEqual([
     'tcp,7400-7402,10.0.0.2',
-    'tcp,7404,10.0.0.2',
+    'tcp,7404-7405,10.0.0.2',
     'tcp,7400-7402,fd00::3',
-    'tcp,7404,fd00::3',
+    'tcp,7404-7405,fd00::3',
     'tcp,443,any',
   ]);
 });
@@ -18,7 +18,7 @@ test('ports that the settings move are opened where they are, and none between t
   const ports = { ...usualPorts, api: 8443, etcdClient: 2379, etcdPeer: 2380 };
   expect(words({ ports, peers: ['10.0.0.2'] }).map((word) => word.split(',')[1])).toEqual([
     '2379-2380',
-    '7404',
+    '7404-7405',
     '8443',
   ]);
 });
@@ -34,7 +34,7 @@ test.each([
   expect(words({ peers, mesh: { range, endpoint } })).toEqual([
     ...sources.flatMap((from) => [`udp,7403,${from}`, `tcp,7400,${from}`]),
     `tcp,7400-7402,${range}`,
-    `tcp,7404,${range}`,
+    `tcp,7404-7405,${range}`,
     `udp,7454,${range}`,
     'interface,skepwg',
   ]);

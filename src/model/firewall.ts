@@ -6,6 +6,8 @@ import { alivePort } from './reserved-ports.ts';
 
 /** Copies of volumes go straight to this port of a cell. */
 export const copyPort = 7404;
+/** PostgreSQL mirrors connect to this port on the primary's host. */
+export const mirrorPort = 7405;
 
 export const usualPorts = { ...defaultPorts, mesh: defaultMeshPort } as const;
 export type HostPorts = Readonly<Record<keyof typeof usualPorts, number>>;
@@ -32,7 +34,7 @@ export interface FirewallNeeds {
 /** The ports of containers need no rule: the kernel forwards them before these firewalls look. */
 export function firewallRules({ ports, peers, mesh, routePorts }: FirewallNeeds): FirewallRule[] {
   // Each cell may become a server.
-  const own = portRanges([ports.api, ports.etcdClient, ports.etcdPeer, copyPort]);
+  const own = portRanges([ports.api, ports.etcdClient, ports.etcdPeer, copyPort, mirrorPort]);
   const inside = (from: string): FirewallRule[] => own.map((range) => rule('tcp', range, from));
   const routes = routePorts.map((port) => rule('tcp', port, anywhere));
   if (mesh === undefined) return [...known(peers).flatMap(inside), ...routes];

@@ -1,22 +1,33 @@
 /** Automatic failover to a volume's standby copy: the setting, and the state that the leader keeps with it. */
 import { z } from 'zod';
+import { exactSpan } from '../base/core/words.ts';
 import { cellIdSchema } from './ids.ts';
 
 /** Detecting a failure and fencing the host take up half of this. */
 const maxLossMinMs = 180_000;
 const maxLossMaxMs = 7 * 86_400_000;
 
-export const failoverSettingSchema = z.strictObject({
-  /** The longest period of writes that a failover may lose. */
-  maxLossMs: z
-    .number()
-    .int()
-    .min(maxLossMinMs, 'must be at least 3m')
-    .max(maxLossMaxMs, 'must be at most 7 days'),
-  /** `false` always uses periodic copies, even for a database. */
-  mirror: z.literal(false).optional(),
-});
+export const failoverSettingSchema = z
+  .strictObject({
+    /** The longest period of writes that a failover may lose. 0 requires a PostgreSQL mirror. */
+    maxLossMs: z
+      .number()
+      .int()
+      .max(maxLossMaxMs, 'must be at most 7 days')
+      .refine((ms) => ms === 0 || ms >= maxLossMinMs, 'must be at least 3m'),
+    /** `false` always uses periodic copies, even for a database. */
+    mirror: z.literal(false).optional(),
+  })
+  .refine(
+    ({ maxLossMs, mirror }) => maxLossMs > 0 || mirror !== false,
+    'cannot be lossless without a mirror',
+  );
 export type FailoverSetting = Readonly<z.infer<typeof failoverSettingSchema>>;
+
+export const isLossless = ({ maxLossMs }: FailoverSetting): boolean => maxLossMs === 0;
+
+export const allowsMirror = (setting: FailoverSetting | undefined): boolean =>
+  setting !== undefined && setting.mirror !== false;
 
 /** What a host reports once it stores a volume with failover and is able to fence containers. */
 export const failoverPresenceSchema = z.object({
@@ -65,3 +76,8 @@ export const disarmed = ({ maxLossMs, mirror }: FailoverSetting): FailoverSettin
   maxLossMs,
   ...(mirror === false && { mirror }),
 });
+
+export const lossText = (setting: FailoverSetting, isMirrored = false): string =>
+  isMirrored || isLossless(setting)
+    ? 'losing no confirmed commits'
+    : `losing at most ${exactSpan(setting.maxLossMs)} of writes`;

@@ -35,7 +35,14 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     from: cellIdSchema,
     to: cellIdSchema,
     /** Set when the new home counts: since when the service is away, and how many instances ran until then. */
-    switched: z.object({ awaySince: z.number(), instances: z.number().int() }).optional(),
+    switched: z
+      .object({
+        awaySince: z.number(),
+        instances: z.number().int(),
+        /** Present after a switchover to a mirror: files that are current only in the old copy. */
+        leftBehind: z.array(z.string()).optional(),
+      })
+      .optional(),
   }),
   /** `run`: the backup of the cluster that it is a part of. */
   z.object({ kind: z.literal('backup'), ...jobShape, run: z.string().optional() }),

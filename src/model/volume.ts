@@ -9,6 +9,7 @@ import { cellIdSchema, domainNameSchema } from './ids.ts';
 import { restoredDataSchema, suspendedBackupSchema, volumeBackupSchema } from './volume-backup.ts';
 import { disarmed, failoverSchema } from './volume-failover.ts';
 import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
+import { mirrorSchema, pairedFollower, withoutFollowers } from './volume-mirror.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
 /** Servers and cells say that they know volumes. An older one would start an instance without its data. */
@@ -104,6 +105,8 @@ export const volumeSchema = z.object({
   /** `false`: an operator turned it off. */
   standby: standbySchema.or(z.literal(false)).optional(),
   failover: failoverSchema.optional(),
+  /** Present if failover uses a PostgreSQL mirror instead of the standby copy. */
+  mirror: mirrorSchema.optional(),
   spares: z.array(spareSchema).optional(),
   /** Its size. The home reports it when it has changed by a tenth. */
   bytes: z.number().optional(),
@@ -195,7 +198,7 @@ export function switchData(
   writtenUntil: number,
 ): Volume {
   const { isNew: _new, startsEmpty: _chosen, home, epoch, data: _old, gaps: _gaps, ...rest } = volume;
-  const { standby, spares, failover } = volume;
+  const { standby, spares, failover, mirror } = volume;
 
   // An old copy brings its own gaps. Any other set has those of the data that it was copied from.
   const listed = volume.sets.find(({ id }) => id === next.id);
@@ -212,6 +215,7 @@ export function switchData(
         standby: { ...standby, pause: undefined, failed: undefined, obstacle: undefined },
       }),
     ...(failover && { failover: disarmed(failover) }),
+    ...(mirror && { mirror: withoutFollowers(mirror) }),
     ...(gaps && { gaps }),
     ...(hostnames && { hostnames }),
     home: next.cellId,
@@ -258,3 +262,16 @@ export const discardSchema = z.object({
   at: z.number(),
 });
 export type Discard = Readonly<z.infer<typeof discardSchema>>;
+
+/** The copies that are still being written, and so are not among a volume's `sets`. */
+export const unfinishedCopies = ({ spares = [], mirror }: Volume): Pick<DataSet, 'id' | 'cellId'>[] => [
+  ...spares,
+  ...(mirror?.followers ?? []),
+];
+
+/** The host that is being kept ready to run the volume's services. */
+export const standbyHostOf = ({ mirror, sets }: Volume): DataSet['cellId'] | undefined =>
+  (mirror
+    ? (pairedFollower(mirror) ?? mirror.followers.at(-1))
+    : sets.findLast(({ kind }) => kind === 'standby')
+  )?.cellId;

@@ -9,6 +9,7 @@ import { hasTimeToReturn, isAwaited, lostCellsOf } from '../model/roster.ts';
 import { holdsWork } from '../store/core/claims.ts';
 import { straysOf } from '../store/core/restore-plan.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { mirrorNotes } from './failover/problems.ts';
 import { notesOf } from './status/core/notes.ts';
 import { memberOf, zoneOf } from './views/instances.ts';
 import { imageDataNotes } from './volumes/image-data.ts';
@@ -39,7 +40,7 @@ export function statusNotes(
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
   notes.unshift(...first);
-  notes.push(...oldCopyNotes(state), ...imageDataNotes(state));
+  notes.push(...mirrorNotes(state), ...oldCopyNotes(state), ...imageDataNotes(state));
   const lists = Map.groupBy(notices, ({ code }) =>
     code.startsWith('certificate.') ? 'cert ls' : 'image watched',
   );

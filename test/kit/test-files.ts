@@ -66,6 +66,8 @@ export const slowFiles: readonly string[] = [
   'test/e2e/tasks',
   'test/e2e/tui-jobs',
   'test/e2e/volumes/failover',
+  'test/e2e/volumes/mirror',
+  'test/contract/mirror',
   'test/e2e/volumes/small-restores',
   'test/e2e/volumes/volume-backups',
   'test/e2e/volumes/volume-copies',

@@ -15,6 +15,8 @@ import { lostWithS3, thingsAreLost } from './lost/rows.ts';
 import { smallRestores, smallRestoresFromRelease } from './lost/small-restores.ts';
 import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
+import { mirrorOperations } from './mirror/operations.ts';
+import { mirrorFaultRows } from './mirror/random-faults.ts';
 import { drillRow } from './rehearsals/drill.ts';
 import { rehearsalRow } from './rehearsals/migration.ts';
 import { closedPortsRow, rentedHostsRow } from './rented/rows.ts';
@@ -147,6 +149,7 @@ export const rows: readonly ListedRow[] = [
     securityUpdates,
     ...failoverRows,
     falseAlarms,
+    mirrorOperations,
     manualEtcdUpgrade,
   ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
@@ -155,6 +158,7 @@ export const rows: readonly ListedRow[] = [
     testbeds.sharedVm,
     [vm.installed, vm.upgraded, vm.acknowledged, vm.limits, vm.networkd].map(withInstalledVm),
   ),
+  ...on(testbeds.ownHosts, mirrorFaultRows),
   ...on(testbeds.ownVm, [meshVmRow]),
   ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),
 ];

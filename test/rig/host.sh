@@ -232,6 +232,17 @@ thaw_until_off() {
   fails pid_of "$1"
 }
 
+# Shuts a host's ext4 down without flushing anything, so that its disk keeps only what was synced.
+drop_writes() { # PID
+  python3 -S -c '
+import fcntl, os, struct, sys
+disk = os.open(sys.argv[1], os.O_RDONLY)
+device = os.fstat(disk).st_dev
+assert os.major(device) == 7 and device != os.stat("/").st_dev, "not the loop device of a rig host"
+EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
+fcntl.ioctl(disk, EXT4_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))' "/proc/$1/root/var/lib/docker"
+}
+
 # Power loss. The link goes first: else the kernel would close the sockets and peers would get a FIN or RST, which
 # no power loss sends.
 power_off() {
@@ -243,6 +254,7 @@ power_off() {
   [ -z "$supervisor" ] || on_switch link set "$(port_of "$1")" down 2>/dev/null
   thaw_host "$1"
   if pid=$(pid_of "$1"); then
+    [ "${2:-}" != --drop-writes ] || drop_writes "$pid" || return 1
     kill -s KILL "$pid"
     within 20 thaw_until_off "$1"
   fi

@@ -19,6 +19,7 @@
 #   rig.sh weigh N                   on a busy machine, all hosts together count as N processes and not as one
 #
 #   rig.sh kill HOST                 power loss: silence on the wire, everything dead, the disk stays
+#   rig.sh kill HOST --drop-writes   the same, and the disk loses every write that was not synced
 #   rig.sh start HOST                power on: same disk, same address
 #   rig.sh shutdown HOST             in order
 #   rig.sh reboot HOST [--hard]
@@ -317,7 +318,7 @@ case $command in
       pid) pid_of "$1" || die "$1 is down" ;;
       sock) socket_of "$1" ;;
       root) root_of "$1" ;;
-      kill) lock && power_off "$1" ;;
+      kill) lock && power_off "$@" ;;
       start) lock && power_on "$1" ;;
       shutdown) lock && shut_down "$1" ;;
       reboot)

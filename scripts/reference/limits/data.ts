@@ -2,12 +2,17 @@
 import { lingerMs } from '../../../src/agent/forward/relays.ts';
 import { treeDeadlineMs } from '../../../src/agent/host/tree-program.ts';
 import { streamsMax } from '../../../src/agent/links/copy-forward.ts';
+import { reconnectMs } from '../../../src/agent/mirror/core/primary-step.ts';
+import { inspectEveryMs } from '../../../src/agent/mirror/inspector.ts';
+import { databasesMax } from '../../../src/agent/mirror/postgres/core/queries.ts';
+import { followerTimeoutMs } from '../../../src/agent/mirror/postgres/core/scripts.ts';
 import { deadlineMs as backupCommandMs } from '../../../src/agent/volumes/backups/command.ts';
 import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';
 import { avoidMs, dialDeadlineMs } from '../../../src/agent/volumes/direct-line.ts';
 import { copyWaitMs } from '../../../src/agent/volumes/lease.ts';
 import { draftKeptMs, snapshotPauseMs } from '../../../src/agent/volumes/update-snapshots.ts';
 import { failoverDelayMs, permitMs, rebootDelayMs } from '../../../src/api/failover/rules.ts';
+import { databaseSilenceMs } from '../../../src/api/mirror/rules.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
 import { restFactor } from '../../../src/api/volumes/standby.ts';
 import { pauseBytesPerSecond } from '../../../src/api/volumes/standby-pause.ts';
@@ -45,6 +50,14 @@ export const dataTopics: readonly Topic[] = [
       ['Isolation before a host fences its services', time(permitMs)],
       ['Delay before an automatic failover', time(failoverDelayMs)],
       ['Failover delay after a clean shutdown', time(rebootDelayMs)],
+      ['Silence before a primary continues without its mirror', time(followerTimeoutMs + reconnectMs)],
+      [
+        'Database outage before a failover to its mirror, if the agent is up',
+        time(databaseSilenceMs.agentUp),
+      ],
+      ['The same if only the kernel responds', time(databaseSilenceMs.agentDown)],
+      ['Interval between inspections of a mirrored database', time(inspectEveryMs)],
+      ['Databases in a mirrored server', count(databasesMax)],
       ['Sync delay that triggers a warning', time(graceMs.waiting)],
       ['Delay before replacing a standby host that is down', time(absenceMs)],
       ['Large files per sync deferred until after the pause (XFS and btrfs)', count(clonesMax)],

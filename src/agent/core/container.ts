@@ -41,6 +41,8 @@ export interface ContainerIdentity {
   readonly mac?: string | undefined;
   /** The data of volumes that it mounts. Absent: none. */
   readonly volumes?: readonly MountedSet[] | undefined;
+  /** The ID of the volume that it was started to replicate, as a PostgreSQL primary. */
+  readonly mirrored?: string | undefined;
   /** The `VOLUME`s of its image that lie in a volume above them. Absent: none. */
   readonly joined?: readonly string[] | undefined;
   /** What the cell must know to show its log: values of secrets, or only the passwords that its definition spells out. */

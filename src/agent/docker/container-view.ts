@@ -28,6 +28,7 @@ const names = {
   volumes: 'skep.volumes',
   /** One path in each line. */
   joined: 'skep.joined',
+  mirrored: 'skep.mirrored',
   hides: 'skep.hides',
   secretsStamp: 'skep.secrets-stamp',
   /** `LINES/BYTES`. One of them may be empty. */
@@ -59,6 +60,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.mac === undefined ? {} : { [names.mac]: identity.mac }),
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
     ...(identity.joined === undefined ? {} : { [names.joined]: identity.joined.join('\n') }),
+    ...(identity.mirrored && { [names.mirrored]: identity.mirrored }),
     ...(identity.hides === undefined ? {} : { [names.hides]: identity.hides }),
     ...(identity.secretsStamp === undefined ? {} : { [names.secretsStamp]: identity.secretsStamp }),
     ...(identity.logLimit && {
@@ -148,6 +150,7 @@ export function identityOf(
     ...(/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(mac) ? { mac } : {}),
     ...(volumes ? { volumes: setsOf(volumes) } : {}),
     ...(joined ? { joined: joined.split('\n') } : {}),
+    ...(labels[names.mirrored] && { mirrored: labels[names.mirrored] }),
     ...(hides ? { hides: hides === 'passwords' ? hides : 'secrets' } : {}),
     ...(secretsStamp ? { secretsStamp } : {}),
     ...logLimitIn(labels[names.logLimit]),

@@ -4,7 +4,7 @@ import type { Log } from '../../base/log.ts';
 import type { FailoverPorts, GuardedInstance } from './ports.ts';
 
 export class Fence {
-  readonly #ports: FailoverPorts;
+  readonly #ports: Pick<FailoverPorts, 'fence'>;
   readonly #log: Log;
   readonly #kill: (instanceGuids: readonly string[]) => void;
   #instances: readonly GuardedInstance[] = [];
@@ -12,7 +12,11 @@ export class Fence {
   #isOpen = false;
 
   /** @param kill the last resort if the kernel rejects the fence */
-  constructor(ports: FailoverPorts, log: Log, kill: (instanceGuids: readonly string[]) => void) {
+  constructor(
+    ports: Pick<FailoverPorts, 'fence'>,
+    log: Log,
+    kill: (instanceGuids: readonly string[]) => void,
+  ) {
     this.#ports = ports;
     this.#log = log;
     this.#kill = kill;

@@ -8,6 +8,7 @@ import type { CellOptions } from '../cell-parts.ts';
 import { serveCopy } from '../copy/serve-copy.ts';
 import { Relays } from '../forward/relays.ts';
 import { serveForward } from '../forward/serve-forward.ts';
+import { copyIntoWriter } from '../mirror/writers.ts';
 import { sendControl } from './send.ts';
 import { target } from './stream-target.ts';
 import type { StreamService, StreamsOptions } from './streams.ts';
@@ -45,7 +46,8 @@ export function copyForwardStreams(
     const { remappedTo } = cell.engine.status;
     const copy = { files, socket, clock, spoolDirectory, remappedTo, signal, agentSignal: cell.signal };
     const volumeIds = (container.identity.volumes ?? []).map(({ volumeId }) => volumeId);
-    await cell.volumes.leases.whileCopying(volumeIds, signal, () => serveCopy(copy, request));
+    const run = () => cell.volumes.leases.whileCopying(volumeIds, signal, () => serveCopy(copy, request));
+    await (request.kind === 'copyIn' ? copyIntoWriter(cell.mirrors, container, request.path, run) : run());
   }
 
   return {

@@ -8,6 +8,7 @@ import type { CellOptions } from '../cell-parts.ts';
 import { ownersWarning } from '../core/isolation.ts';
 import { sendData } from '../links/send.ts';
 import type { StreamService } from '../links/streams.ts';
+import { mirrorAnswers } from '../mirror/answers.ts';
 import { BackupService } from './backups/service.ts';
 import { CellCopies } from './cell-copies.ts';
 
@@ -18,6 +19,7 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
     return owner && ownersWarning(owner, cell.engine.status.remappedTo);
   });
   const copies = new CellCopies(cell, options);
+  const answerAboutMirror = mirrorAnswers(cell.mirrors);
   return {
     async serve(socket, ask, signal) {
       switch (ask.action) {
@@ -35,6 +37,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await sendData(socket, (await options.failoverPorts?.probe(ask.address)) === true);
         case 'standby':
           return await sendData(socket, (await cell.failover.guard?.answerLeader(ask)) ?? 'unpaired');
+        case 'mirror':
+          return await sendData(socket, await answerAboutMirror(ask.mirror));
         case 'foreign':
           return await sendData(socket, await cell.adopted.answer(ask.foreign, signal));
         case 'kept':

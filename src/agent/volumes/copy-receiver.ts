@@ -1,19 +1,16 @@
 /** Receives volumes into the sets that the server has named. The sender only chooses among them. */
 import type { ReceiveAsk } from '../../api/volumes/copy-asks.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Listed, Prover } from './copier.ts';
 import type { Copying } from './copy-sender.ts';
 import { tickMs, totalsOf } from './core/listing.ts';
 import type { ReceivingLine } from './direct-line.ts';
+import { requireFreeSpace } from './free-space.ts';
 import { beside } from './nesting.ts';
 
 type Wanted = ReceiveAsk['sets'][number];
 type Target = Wanted & { readonly path: string; readonly prover: Prover; listed?: Listed };
-
-/** A copy must not fill the disk that other volumes live on. */
-const reserveOf = (totalBytes: number): number => Math.min(2 ** 30, totalBytes / 20);
 
 export async function receiveVolumes(
   copying: Copying,
@@ -164,13 +161,7 @@ async function findOrigin(
 
 async function requireRoom({ volumes }: Copying, plans: readonly Plan[]): Promise<void> {
   const needed = plans.reduce((sum, { set, spare }) => sum + Math.max(0, set.bytes - (spare?.bytes ?? 0)), 0);
-  const { freeBytes, totalBytes } = await volumes.folders.disk();
-  if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
-    const message = `only ${sizeText(freeBytes)} is free, but the copy requires ${sizeText(needed)}, and another ${sizeText(reserveOf(totalBytes))} must remain free`;
-    throw new SkepError('InsufficientResources', message, {
-      hint: 'free up disk space, or choose another host',
-    });
-  }
+  await requireFreeSpace(volumes.folders, needed);
 }
 
 /** Begins one set, and returns what it was made from. A spare is used up, while an older set is copied and stays. */

@@ -30,6 +30,7 @@ import type { PartStep } from '../core/sidecar-step.ts';
 import { containersIn, lrpOfPart, networkOwner, startOrder, withSharedNetwork } from '../core/sidecars.ts';
 import { hiddenError, type StartError } from '../core/start-error.ts';
 import { isNoAnswer } from '../engine.ts';
+import { admitWriter } from '../mirror/writers.ts';
 import { SecretAway } from '../secrets/cell-secrets.ts';
 import { DependencyGate } from './dependency-gate.ts';
 import { monitorHealth } from './health-monitor.ts';
@@ -291,7 +292,8 @@ export class InstanceActions {
     };
     try {
       const lrp = definitionFor(instance);
-      const whole = asked.identity.sidecar ? asked : await this.#cell.steps.addTo(asked, lrp, unwanted);
+      const admitted = await admitWriter(this.#cell.mirrors, asked, unwanted);
+      const whole = asked.identity.sidecar ? admitted : await this.#cell.steps.addTo(admitted, lrp, unwanted);
       return await (whole.networkOf ? create(whole) : network.create(whole, lrp, unwanted, create));
     } catch (error) {
       if (error instanceof SkepError && error.code === 'ResourceExists') return undefined;
@@ -308,8 +310,12 @@ export class InstanceActions {
     const { assigned } = instance;
     if (assigned && sidecar === startOrder(assigned.desired)[0]?.name)
       await this.#cell.runs.noteStart(assigned);
-    await runtime.start(id, { signal });
-    sawContainer(part, await runtime.inspect(id, { signal }));
+
+    const start = async (): Promise<void> => {
+      await runtime.start(id, { signal });
+      sawContainer(part, await runtime.inspect(id, { signal }));
+    };
+    await (this.#cell.mirrors?.start(part.container, start) ?? start());
     this.#cell.imageVolumes.saw(part.container);
   }
 

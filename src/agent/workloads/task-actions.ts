@@ -14,6 +14,7 @@ import { isGvisor, refuseRemappedGvisor, refuseRootNeeds, rootlessOf } from '../
 import { hiddenError } from '../core/start-error.ts';
 import { hasLostClient, leftReason, type TaskStep, type TaskView } from '../core/task-step.ts';
 import { isNoAnswer } from '../engine.ts';
+import { admitWriter } from '../mirror/writers.ts';
 import { allowedOn, requireRights } from './instance-actions.ts';
 import { endCause, readLastLines } from './last-lines.ts';
 import type { TaskClient } from './task-client.ts';
@@ -206,9 +207,13 @@ export class TaskActions {
   /** Once the engine was asked, only a later list of containers shows whether there is one. */
   async #create(attempt: TaskAttempt, task: Task, unwanted: AbortSignal): Promise<string> {
     unwanted.throwIfAborted();
-    const { network, runtime, secrets, devices, mounts } = this.#cell;
+    const { network, runtime, secrets, devices, mounts, mirrors } = this.#cell;
     const plain = taskSpec(this.#cell.owner(), task, attempt.attempt);
-    const spec = secrets.addTo(devices.addTo(mounts.addTo(plain)), task);
+    const spec = await admitWriter(
+      mirrors,
+      secrets.addTo(devices.addTo(mounts.addTo(plain)), task),
+      unwanted,
+    );
     return await network.create(
       await this.#cell.steps.addTo(spec, task, unwanted),
       task,

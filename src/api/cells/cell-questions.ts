@@ -13,6 +13,13 @@ import { heldAnswerSchema, imageNewsSchema, registryImageSchema } from '../image
 import { instanceActivitySchema } from '../lrps/instance-activity.ts';
 import { cellHistorySchema, type HistoryAsk } from '../metrics/history-shapes.ts';
 import {
+  followerStatusSchema,
+  logPositionSchema,
+  type MirrorAsk,
+  primaryProbeSchema,
+  primaryStatusSchema,
+} from '../mirror/protocol.ts';
+import {
   connectionsAnswerSchema,
   listeningAnswerSchema,
   openRequestsSchema,
@@ -46,6 +53,11 @@ const ownKind =
 
 const aboutVolume = (ask: VolumeAsk): StreamRequest => ({ kind: 'volume', ask });
 const aboutForeign = (foreign: ForeignAsk): StreamRequest => aboutVolume({ action: 'foreign', foreign });
+
+const aboutMirror =
+  <Action extends MirrorAsk['action']>(action: Action) =>
+  (fields: ActionFields<MirrorAsk, Action>) =>
+    aboutVolume({ action: 'mirror', mirror: { action, ...fields } as unknown as MirrorAsk });
 
 export const cellQuestions = {
   /** What the cell is doing with an instance. An older cell answers with its consoles. */
@@ -125,6 +137,13 @@ export const cellQuestions = {
     request: (ask: ActionFields<VolumeAsk, 'standby'>) => aboutVolume({ action: 'standby', ...ask }),
     answer: standbyAnswerSchema,
   },
+  primaryStatus: { request: aboutMirror('primary'), answer: primaryStatusSchema },
+  primaryShutdown: { request: aboutMirror('shutdown'), answer: logPositionSchema },
+  followerStatus: { request: aboutMirror('follower'), answer: followerStatusSchema },
+  probePrimary: { request: aboutMirror('probe'), answer: primaryProbeSchema },
+  sealFollower: { request: aboutMirror('seal'), answer: logPositionSchema },
+  /** The latest epoch of a volume that the host's disk has seen. */
+  newestEpoch: { request: aboutMirror('epoch'), answer: z.number() },
   isCopying: {
     request: (of: ActionFields<VolumeAsk, 'copying'>) => aboutVolume({ action: 'copying', ...of }),
     answer: z.boolean(),

@@ -18,6 +18,7 @@ export function withStandby(volume: Volume, setting: StandbySetting | false, now
       ...idle,
       standby: false,
       failover: undefined,
+      mirror: undefined,
       sets: sets.filter(({ kind }) => kind !== 'standby'),
     };
   }

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { foreignAskSchema } from '../applications/foreign-shapes.ts';
 import { probeAskSchema, standbyAskSchema } from '../failover/protocol.ts';
+import { mirrorAskSchema } from '../mirror/protocol.ts';
 import { backupAskSchema } from './backup-asks.ts';
 import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
 import { keptAskSchema } from './kept-data.ts';
@@ -28,6 +29,7 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
   }),
   /** Answers whether `skep cp` uses a container that mounts one of the volumes. */
   z.object({ action: z.literal('copying'), volumeIds: z.array(drawnIdSchema) }),
+  z.object({ action: z.literal('mirror'), mirror: mirrorAskSchema }),
   probeAskSchema,
   standbyAskSchema,
   sendAskSchema,

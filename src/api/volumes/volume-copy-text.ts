@@ -33,13 +33,14 @@ export function jobAtLength(volume: VolumeView, now: Millis): string {
 
 export function copyAge(volume: VolumeView, now: Millis): string {
   const copy = standbyCopyOf(volume);
+  if (volume.mirror?.pairedWith !== undefined) return 'mirror';
   if (copy !== undefined) return roughSpan(now - copy.at);
   return volume.standby ? 'none' : '';
 }
 
 export function copyAtLength(volume: VolumeView, now: Millis): string {
   const { standby } = volume;
-  if (!standby) return '';
+  if (!standby || volume.mirror) return '';
   const copy = standbyCopyOf(volume);
   const { pauseLimitMs, pause } = standby;
   const everyMs = Math.min(standby.everyMs, syncIntervalMs(volume.failover?.maxLossMs ?? Infinity));
@@ -50,11 +51,11 @@ export function copyAtLength(volume: VolumeView, now: Millis): string {
   return `${stands}. Every ${spanOf(everyMs)}${next}. ${paused || 'Pause limit'} ${secondsText(pauseLimitMs)}`;
 }
 
-export function protectionText({ failover, failsOverTo, homeState }: VolumeView): string {
+export function protectionText({ failover, mirror, failsOverTo, homeState }: VolumeView): string {
   if (failover === undefined) return '';
 
-  const setting = failoverText(failover);
+  const setting = failoverText(failover, mirror !== undefined);
   if (failsOverTo !== undefined) return `${setting}. Ready to fail over to ${failsOverTo}`;
   if (failover.obstacle !== undefined) return `${setting}. Not ready: ${failover.obstacle.text}`;
-  return `${setting}. ${homeState === 'away' ? 'In progress' : 'Not ready until the standby copy is synced and checked'}`;
+  return `${setting}. ${homeState === 'away' ? 'In progress' : `Not ready until the ${mirror ? 'mirror' : 'standby copy'} is synced and checked`}`;
 }

@@ -1,6 +1,7 @@
 /** How a job on a volume begins and ends. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Discard, Volume } from '../../model/volume.ts';
+import { unfinishedCopies } from '../../model/volume.ts';
 import { type JobEnd, jobLabels, type VolumeJob } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
@@ -61,7 +62,7 @@ export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
 
 /** The standby copies and spares that a change gives up. They never counted, so their cells may delete them. */
 export function copiesGivenUp(before: Volume, after: Volume): Pick<Discard, 'id' | 'cellId' | 'isCopy'>[] {
-  const kept = new Set([after.data, ...[...after.sets, ...(after.spares ?? [])].map(({ id }) => id)]);
-  const copies = [...before.sets.filter(({ kind }) => kind === 'standby'), ...(before.spares ?? [])];
+  const kept = new Set([after.data, ...[...after.sets, ...unfinishedCopies(after)].map(({ id }) => id)]);
+  const copies = [...before.sets.filter(({ kind }) => kind === 'standby'), ...unfinishedCopies(before)];
   return copies.filter(({ id }) => !kept.has(id)).map(({ id, cellId }) => ({ id, cellId, isCopy: true }));
 }

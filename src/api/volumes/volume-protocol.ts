@@ -9,7 +9,9 @@ import {
   volumeDriverSchema,
   volumeNameSchema,
 } from '../../model/volume.ts';
+import { mirrorSchema } from '../../model/volume-mirror.ts';
 import { renewPairsRequest } from '../failover/protocol.ts';
+import { changeMirrorRequest } from '../mirror/protocol.ts';
 
 const volumeReportMax = 256;
 
@@ -34,7 +36,8 @@ const toldVolumeSchema = z.object({
   spares: z.array(drawnIdSchema),
   hasJob: z.boolean(),
   /** Present if failover is enabled. `pairId` is set only for the two hosts of the pair. */
-  failover: z.object({ pairId: z.string().optional() }).optional(),
+  failover: z.object({ pairId: z.string().optional(), allowsMirror: z.boolean().optional() }).optional(),
+  mirror: mirrorSchema.extend({ bytes: z.number().optional() }).optional(),
 });
 export type AssignedVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
 
@@ -93,6 +96,7 @@ export type DiskWriter = Readonly<z.infer<typeof diskWriterSchema>>;
 
 export const volumeRequests = {
   renewPairs: renewPairsRequest,
+  changeMirror: changeMirrorRequest,
   /**
    * Asks a majority of the servers whether this instance or task may start on the volume in this epoch. `first` says
    * what the cell must do before it asks again. `ResourceConflict`: not now.

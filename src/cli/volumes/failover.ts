@@ -1,4 +1,5 @@
 /** `skep volume failover`. */
+
 import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type FailoverSetting, failoverSettingSchema } from '../../model/volume-failover.ts';
@@ -16,33 +17,39 @@ If the volume's host fails, its services restart on the standby host after about
 Writes since the last sync are lost, but never more than the period you specify. If the
 standby copy is too old for that, Skep waits for you to run 'skep volume takeover'.
 
+A PostgreSQL database gets a synchronous mirror instead, which fails over in seconds with
+every confirmed commit. "lossless" rejects a volume that cannot be mirrored.
+
 Failover requires at least three servers. Volumes that are mounted together share the
 setting. See docs/guides/high-availability.md.
 
 Examples:
   $ skep volume failover shop/data 15m
+  $ skep volume failover shop/db lossless
   $ skep volume failover shop/data off`;
 
 export function volumeFailoverCommand(host: Host): Command {
   const command: Command = new Command('failover')
     .summary('enable or disable automatic failover')
-    .description("Enables or disables automatic failover to a volume's standby copy.")
+    .description("Enables or disables automatic failover to a volume's standby copy or mirror.")
     .argument(...volumeArgument)
-    .argument('<max-loss>', 'maximum acceptable data loss, as a duration such as 15m, or "off"')
+    .argument('<max-loss>', 'maximum acceptable data loss, as a duration such as 15m, "lossless" or "off"')
+    .option('--no-mirror', 'use periodic copies even for a PostgreSQL database')
     .details(manual)
     .plannable()
-    .action((volume: string, maxLoss: string) =>
+    .action((volume: string, maxLoss: string, { mirror }: { mirror: boolean }) =>
       runCli(host, command, (cli) =>
         maxLoss === 'off'
           ? disable(cli, parseVolume(volume))
-          : enable(cli, parseVolume(volume), parseSetting(maxLoss)),
+          : enable(cli, parseVolume(volume), parseSetting(maxLoss, mirror)),
       ),
     );
   return withGlobals(command);
 }
 
-function parseSetting(text: string): FailoverSetting {
-  const { data, error } = failoverSettingSchema.safeParse({ maxLossMs: parseDurationMs('MAX-LOSS', text) });
+function parseSetting(text: string, mirror: boolean): FailoverSetting {
+  const maxLossMs = text === 'lossless' ? 0 : Math.max(parseDurationMs('MAX-LOSS', text), 1);
+  const { data, error } = failoverSettingSchema.safeParse({ maxLossMs, ...(!mirror && { mirror }) });
   if (data !== undefined) return data;
 
   throw new SkepError('InvalidRequest', `the maximum data loss ${error?.issues[0]?.message} (got ${text})`);
@@ -67,11 +74,12 @@ async function enable(cli: Cli, params: VolumeId, body: FailoverSetting): Promis
 
 async function disable(cli: Cli, params: VolumeId): Promise<undefined> {
   const name = volumeText(params);
-  const { standby } = await findVolume(cli, name);
+  const { standby, mirror } = await findVolume(cli, name);
 
   const result = await cli.client.call('removeFailover', { params }, cli);
   if (isData(cli)) return await printData(cli, result);
 
   cli.print(`Automatic failover is disabled for ${result.volumes.join(', ')}.`);
-  if (standby) cli.note(`The standby copy is still synced. To delete it: skep volume standby ${name} --off`);
+  const kept = mirror ? 'A periodic standby copy replaces the mirror' : 'The standby copy is still synced';
+  if (standby) cli.note(`${kept}. To delete it: skep volume standby ${name} --off`);
 }

@@ -1,5 +1,6 @@
 /** `skep volume ls` and `skep volume show`. */
 
+import { mirrorText } from '../../api/mirror/text.ts';
 import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts';
@@ -84,6 +85,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ['Volume', volume.text],
     ...volumeFacts.map((fact) => [fact.label, (fact.long ?? fact.cell)(volume, now)]),
     ['Failover', protectionText(volume)],
+    ['PostgreSQL', mirrorText(volume)],
     ['Mounted by', volume.mountedBy.join(', ')],
     ['Locked', hold && `${hold.text}. The volume cannot be mounted right now`],
     // Somebody may be looking at the screen. `-o json` has the password.

@@ -21,6 +21,7 @@ export class StrandedClients {
   readonly #flows = new Map<TcpFlow, number>();
   /** The clients of each fenced container, by its address. */
   readonly #fenced = new Map<string, Promise<TcpFlow[]>>();
+  readonly #blocked: Record<string, readonly string[]> = {};
   #isRunning = false;
 
   constructor(clock: Clock, log: Log) {
@@ -34,7 +35,10 @@ export class StrandedClients {
   }
 
   /** A fenced container cannot close its connections. They are listed early, because Docker deletes them when it stops. */
-  trackFence(addresses: readonly string[], signal: AbortSignal): void {
+  trackFence(blocked: readonly string[], signal: AbortSignal, by: 'fence' | 'gate' = 'fence'): void {
+    this.#blocked[by] = blocked;
+    const addresses = Object.values(this.#blocked).flat();
+
     for (const [address, flows] of this.#fenced) {
       if (addresses.includes(address)) continue;
       this.#fenced.delete(address);

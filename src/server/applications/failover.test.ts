@@ -29,6 +29,7 @@ async function cluster(servers = 3, knows = wordsOf('servers')) {
 test.each([
   ['1h30m', { maxLossMs: 5_400_000 }],
   ['{maxLoss: 3m, mirror: false}', { maxLossMs: 180_000, mirror: false }],
+  ['lossless', { maxLossMs: 0 }],
   ['off', false],
   ['false', false],
 ])('reads failover: %s', (value, setting) => {
@@ -38,7 +39,8 @@ test.each([
 test.each([
   ['15', 'must be a duration such as 15m'],
   ['true', 'must be a duration such as 15m'],
-  ['lossless', 'must be a duration such as 15m'],
+  ['0s', 'at least 3m'],
+  ['{maxLoss: lossless, mirror: false}', 'cannot be lossless without a mirror'],
   ['30s', 'at least 3m'],
   ['{maxLoss: 1m}', 'at least 3m'],
   ['{maxLoss: 15m, mirror: true}', 'failover.mirror'],

@@ -10,8 +10,9 @@ import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { refuseUnfenceable } from '../failover/outlook.ts';
+import { mirrorRefusal, whyNoMirror } from '../mirror/eligibility.ts';
 
-const servicesMounting = ({ services }: Revision, name: string) =>
+export const servicesMounting = ({ services }: Revision, name: string) =>
   services.flatMap(({ lrp }) => (volumeMounts(lrp).some(({ volume }) => volume === name) ? lrp : []));
 
 /** Gives the application's setting to each mounted volume that can fail over and has no setting of its own. */
@@ -58,6 +59,12 @@ export function refuseFailover(
   const users = servicesMounting(target, entry.name);
   refuseUnfenceable(state, users);
 
+  const id = { domain: target.name, name: entry.name };
+  const staysMirrored =
+    volumeOf(state, id)?.mirror?.followers.length && (entry.failover || undefined)?.mirror !== false;
+  const ofMirror = staysMirrored ? whyNoMirror(id, users) : undefined;
+  if (ofMirror !== undefined) throw mirrorRefusal(id, ofMirror);
+
   const isLocal = (name: string) => volumeOf(state, { domain: target.name, name })?.driver === undefined;
   const other = users.flatMap(volumeMounts).find(({ volume }) => isLocal(volume) && !hasFailover(volume));
   if (other !== undefined)
@@ -77,6 +84,12 @@ export function failoverDifferences(
 
   const changed = records.find((volume) => withFailover(volume, failover, 0) !== volume);
   return changed
-    ? [{ field: 'failover', before: failoverText(changed.failover), after: failoverText(failover) }]
+    ? [
+        {
+          field: 'failover',
+          before: failoverText(changed.failover, changed.mirror !== undefined),
+          after: failoverText(failover),
+        },
+      ]
     : [];
 }

@@ -17,7 +17,7 @@ import { leftDataWarning } from '../volumes/data-places.ts';
 import { directoriesAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
-import { failoverWarnings, withFailoverCosts } from './failover-plan.ts';
+import { failoverWarnings, planMirrors, withFailoverCosts } from './failover-plan.ts';
 import { unkept } from './image-volumes.ts';
 import { leftDataOf } from './left-data.ts';
 import { migrationNote } from './migrations.ts';
@@ -31,11 +31,12 @@ export async function planAnswer(
   call: Call,
 ): Promise<ApplicationPlan> {
   const { application, target, services, routes, secrets, differences, basis, hasChanges } = prepared;
-  const [played, outlooks] = await Promise.all([
+  const [databases, played, outlooks] = await Promise.all([
+    planMirrors(context, call, prepared),
     play(context, prepared.state, services, call),
     Promise.all(services.map((service) => outlookOf(context, service, call))),
   ]);
-  const { volumes, warnings: ofPauses } = withPauses(prepared);
+  const { volumes, warnings: ofPauses } = withPauses(prepared, databases);
   const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
   const migrations = services.map((service) => migrationNote(prepared, service, context.clock.now()));
   const of = <T extends { readonly guid: string }>(all: readonly T[] = [], { guid }: ServiceChange): T[] =>
@@ -67,7 +68,7 @@ export async function planAnswer(
     secrets: secrets.flatMap(({ kind, name, change }) =>
       change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
     ),
-    volumes: withFailoverCosts(prepared, volumes),
+    volumes: withFailoverCosts(prepared, volumes, databases),
     differences,
     warnings: [
       ...new Set([
@@ -75,7 +76,7 @@ export async function planAnswer(
         ...prepared.warnings,
         ...migrations.flatMap((one) => one?.warning ?? []),
         ...ofPauses,
-        ...failoverWarnings(prepared),
+        ...failoverWarnings(prepared, databases),
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),

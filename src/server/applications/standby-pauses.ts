@@ -1,4 +1,5 @@
 /** What the plan of an application says about the pauses of the standby copies that it turns on or changes. */
+
 import { withStandby } from '../../api/volumes/standby.ts';
 import { type PauseOutlook, pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
@@ -10,9 +11,14 @@ import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
 /** The volumes of the plan with their estimates, and a warning with the ways on for each pause that may not fit. */
-export function withPauses(prepared: Prepared): { volumes: VolumeChange[]; warnings: string[] } {
+export function withPauses(
+  prepared: Prepared,
+  mirrored: ReadonlyMap<string, unknown>,
+): { volumes: VolumeChange[]; warnings: string[] } {
   const warnings: string[] = [];
   const volumes = prepared.volumes.map((change) => {
+    if (mirrored.has(change.name)) return change;
+
     const { text, advice } = outlookOf(prepared, change) ?? {};
     if (advice !== undefined)
       warnings.push(

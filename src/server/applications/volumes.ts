@@ -23,6 +23,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import { coverVolumes } from '../backups/cover.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { refuseUnfitCluster } from '../failover/outlook.ts';
+import { refuseDroppingMirror } from '../mirror/eligibility.ts';
 import { ensureVolume } from '../volumes/admit.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { put, putEvent, write } from '../write.ts';
@@ -104,6 +105,8 @@ function checkFailover(
   const after = { volumes: volumesAfter(state, target) };
   for (const entry of entries.values()) {
     if (entry.failover && !isEnabled(entry.name)) refuseUnfitCluster(state);
+    for (const volume of recordsOf(state, target, entry.name))
+      if (entry.failover !== undefined) refuseDroppingMirror(state, volume, entry.failover);
     refuseFailover(after, target, entry, willBeEnabled);
   }
 }

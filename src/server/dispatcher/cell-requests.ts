@@ -22,6 +22,7 @@ import { type CellContext, slotOf } from '../cell-report.ts';
 import { renewPairs } from '../failover/permits.ts';
 import { sourcesForCell } from '../images/registry-sources.ts';
 import { refuseMissedStart } from '../lrps/missed-starts.ts';
+import { changeMirror } from '../mirror/requests.ts';
 import { certificateForCell } from '../routes/https/sealed.ts';
 import { requestsForCell } from '../routes/open-requests.ts';
 import { valueForCell } from '../secrets/values.ts';
@@ -90,6 +91,7 @@ const handlers: Handlers = {
   unmetDependency,
   openVolume,
   renewPairs,
+  changeMirror,
   reportVolumes,
   confirm: confirmClaims,
   consoleEvent: (context, params) => recordConsole(context, params).then(empty),

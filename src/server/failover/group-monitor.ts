@@ -1,4 +1,5 @@
 /** Checks that one group of volumes could fail over, and fails it over when its home goes down. */
+
 import type { StandbyAnswer } from '../../api/failover/protocol.ts';
 import { silenceAfterProbe } from '../../api/failover/rules.ts';
 import { neighboursOf } from '../../api/services/neighbours.ts';
@@ -7,10 +8,14 @@ import { messageOf } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
+import { standbyHostOf } from '../../model/volume.ts';
 import type { Failover, FailoverObstacle, FailoverPair } from '../../model/volume-failover.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { askCell, askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { copiesHint } from '../mirror/eligibility.ts';
+import { MirrorMonitor } from '../mirror/monitor.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { failOver } from '../volumes/takeover.ts';
 import { withEarlierStandbys } from '../volumes/targets.ts';
@@ -27,6 +32,7 @@ export class GroupMonitor {
   readonly #context: ApiContext;
   readonly #call: Call;
   readonly #preparer: StandbyPreparer;
+  readonly #mirror: MirrorMonitor;
   /** Kept in memory, so a new leader waits the full time again. */
   #silence: { readonly attempt: string; ms: number; probedAt: number } | undefined;
 
@@ -34,6 +40,7 @@ export class GroupMonitor {
     this.#context = context;
     this.#call = call;
     this.#preparer = new StandbyPreparer(context, call.signal);
+    this.#mirror = new MirrorMonitor(context, call);
   }
 
   /** Returns how long to wait before the next check. */
@@ -42,12 +49,20 @@ export class GroupMonitor {
     const ofHost = await this.#checkStandbyHost(group);
     if (group[0].failover === undefined) return checkEveryMs.manual;
 
+    const [{ mirror }, ...others] = group;
+    if (mirror !== undefined) {
+      await this.#disarm(others, group[0]);
+      return await this.#mirror.check({ ...group[0], mirror, home }, ofHost);
+    }
+
     if (!state.cells.has(home)) {
       await this.#pursueFailover(group, recordedObstacle(state, group, home) ?? ofHost);
       return checkEveryMs.homeDown;
     }
 
     const paired = await this.#renewPairs(group);
+    if (await this.#mirror.detect(paired, home)) return 0;
+
     const obstacle = recordedObstacle(state, paired, home) ?? ofHost;
     const status: Status = obstacle === undefined ? await this.#checkReadiness(paired) : { obstacle };
     await this.#saveStatus(paired, status);
@@ -58,7 +73,7 @@ export class GroupMonitor {
   async #checkStandbyHost(group: Group): Promise<FailoverObstacle | undefined> {
     const { replica, explainer } = this.#context;
     const { state } = replica;
-    const host = standbyCopyOf(group[0])?.cellId;
+    const host = standbyHostOf(group[0]);
     if (host === undefined || host === group[0].home || !state.cells.has(host)) return undefined;
 
     const hint = `for details: skep host show ${host}`;
@@ -74,6 +89,15 @@ export class GroupMonitor {
         : { ...volume, standby: { ...volume.standby, obstacle } },
     );
     return obstacle === undefined ? undefined : { text: obstacle, hint };
+  }
+
+  /** A mirror fails over alone, so nothing that is mounted together with it can follow. */
+  async #disarm([first, ...others]: readonly Volume[], mirrored: Volume): Promise<void> {
+    const obstacle = {
+      text: `it is mounted together with the database in ${volumeText(mirrored)}`,
+      hint: copiesHint(mirrored),
+    };
+    if (first !== undefined) await this.#saveStatus([first, ...others], { obstacle });
   }
 
   /** Cancels any attempt first, because the home is waiting for its permit. */

@@ -1,4 +1,5 @@
 /** Enables and disables automatic failover. */
+
 import { failoverText, withFailover } from '../../api/failover/setting.ts';
 import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { exactSpan } from '../../base/core/words.ts';
@@ -9,13 +10,20 @@ import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { mirrorCostText, mirrorWarnings, planMirror, refuseDroppingMirror } from '../mirror/eligibility.ts';
 import { besideHandlers } from '../volumes/beside.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { existingVolume } from '../volumes/lookup.ts';
 import { pauseFacts } from '../volumes/pause-facts.ts';
 import { refuseFixed, togetherWith } from '../volumes/targets.ts';
 import type { Group } from './obstacles.ts';
-import { costText, fencingWarning, refuseUnfenceable, refuseUnfitCluster } from './outlook.ts';
+import {
+  bindMountWarnings,
+  costText,
+  fencingWarning,
+  refuseUnfenceable,
+  refuseUnfitCluster,
+} from './outlook.ts';
 
 function eligibleGroup(state: ClusterState, id: VolumeId): Group {
   const group = togetherWith(state, existingVolume(state, id));
@@ -25,10 +33,25 @@ function eligibleGroup(state: ClusterState, id: VolumeId): Group {
   return group;
 }
 
+/** Throws for a database that cannot be mirrored, which includes any in a group of several volumes. */
+async function findDatabase(context: ApiContext, call: Call, group: Group, setting: FailoverSetting) {
+  const found = await Promise.all(
+    group.map((id) =>
+      planMirror(context, call, { id, setting, users: lrpsMounting(context.replica.state, [id]) }, id),
+    ),
+  );
+  return found.find(Boolean);
+}
+
 const planFailover: Handler<'planFailover'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
   const group = eligibleGroup(state, params);
   const volumes = group.map(volumeText);
+  const database = await findDatabase(context, call, group, body);
+  if (database !== undefined) {
+    const warnings = [...bindMountWarnings(lrpsMounting(state, group)), ...mirrorWarnings(params, database)];
+    return { volumes, notes: [mirrorCostText], warnings };
+  }
 
   const standby = group[0].standby || standbySettingSchema.parse({});
   const pause = pauseOutlook(pauseFacts(state, group, standby.pauseLimitMs));
@@ -57,16 +80,23 @@ async function saveFailover(
   call: Call,
   volumes: readonly Volume[],
   setting: FailoverSetting | false,
+  isMirrored = false,
 ): Promise<{ volumes: string[] }> {
   await changeVolumes(context, call, volumes, {
-    change: (volume) => withFailover(volume, setting, context.clock.now()),
-    line: { type: 'volume.changed', message: `failover is now ${failoverText(setting)}` },
+    change(volume) {
+      refuseDroppingMirror(context.replica.state, volume, setting);
+      return withFailover(volume, setting, context.clock.now(), isMirrored);
+    },
+    line: { type: 'volume.changed', message: `failover is now ${failoverText(setting, isMirrored)}` },
   });
   return { volumes: volumes.map(volumeText) };
 }
 
-const setFailover: Handler<'setFailover'> = async (context, { params, body }, call) =>
-  await saveFailover(context, call, eligibleGroup(await currentState(context, call.signal), params), body);
+const setFailover: Handler<'setFailover'> = async (context, { params, body }, call) => {
+  const group = eligibleGroup(await currentState(context, call.signal), params);
+  const database = await findDatabase(context, call, group, body);
+  return await saveFailover(context, call, group, body, database !== undefined);
+};
 
 const removeFailover: Handler<'removeFailover'> = async (context, { params }, call) => {
   const state = await currentState(context, call.signal);

@@ -1,4 +1,5 @@
 /** The leader loop that prepares standby hosts and fails volumes over. A slow host delays only its own volumes. */
+
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -100,7 +101,12 @@ class Monitors {
 function groupsOf(state: ClusterState): Map<string, { volumes: Group; home: CellId }> {
   const candidates = [...state.volumes.all.values()]
     .flatMap(({ value }) => (value.standby && value.isNew !== true ? value : []))
-    .sort((a, b) => Number(!a.failover) - Number(!b.failover) || (a.id < b.id ? -1 : 1));
+    .sort(
+      (a, b) =>
+        Number(!a.mirror) - Number(!b.mirror) ||
+        Number(!a.failover) - Number(!b.failover) ||
+        (a.id < b.id ? -1 : 1),
+    );
 
   const groups = new Map<string, { volumes: Group; home: CellId }>();
   const seen = new Set<string>();
@@ -121,6 +127,13 @@ const factsOf = ({ cells, cellSpecs }: ClusterState, group: Group, home: CellId)
     group.map((volume) => {
       const copy = standbyCopyOf(volume);
       const host = copy && [cells.get(copy.cellId)?.value.bootId, cellSpecs.get(copy.cellId)?.revision];
-      return [volume.epoch, volume.failover?.maxLossMs, copy?.id, host];
+      return [
+        volume.epoch,
+        volume.failover?.maxLossMs,
+        volume.mirror?.term,
+        volume.mirror?.followers.at(-1)?.id,
+        copy?.id,
+        host,
+      ];
     }),
   ]);

@@ -117,7 +117,7 @@ function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): Failov
   );
 }
 
-function clusterObstacle(state: ClusterState, home: CellId): FailoverObstacle | undefined {
+export function clusterObstacle(state: ClusterState, home: CellId): FailoverObstacle | undefined {
   if (stormsOf(state.roster?.value).some(({ lost }) => lost.includes(home)))
     return {
       text: 'rescheduling is paused because many hosts failed at once',

@@ -17,7 +17,7 @@ export function withCurrentPair(state: ClusterState, volume: Volume, drawId: () 
 
   const home = peerOf(state, volume.home);
   const standby = peerOf(state, standbyCopyOf(volume)?.cellId);
-  if (!failover || !home || !standby || home.cellId === standby.cellId) return volume;
+  if (!failover || volume.mirror || !home || !standby || home.cellId === standby.cellId) return volume;
 
   // A standby host that has consented refuses the old pair for good.
   const { pair: old } = failover;

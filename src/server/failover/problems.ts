@@ -1,11 +1,14 @@
 /** The problems that automatic failover reports before, during and after a failover. */
 
+import { mirrorText } from '../../api/mirror/text.ts';
 import { withTimes } from '../../api/moments.ts';
 import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
 import { advice, type Way } from '../../base/core/advice.ts';
+import { someLines } from '../../base/core/text.ts';
 import type { Volume } from '../../model/volume.ts';
+import { pairedFollower } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -21,7 +24,7 @@ export function unprotectedProblems(state: ClusterState, volume: Volume): Proble
   if (failoverTarget(state, volume) !== undefined) return [];
 
   const { text, hint } = failover.obstacle ?? {
-    text: 'the standby host has not been checked yet',
+    text: volume.mirror ? 'its mirror is not ready' : 'the standby host has not been checked yet',
     hint: `for details: skep volume show ${volumeText(volume)}`,
   };
   return [{ severity: 'warning', text: `it cannot fail over automatically: ${text}`, hint }];
@@ -38,12 +41,20 @@ export function fencedProblems({ cells }: ClusterState, { home, data }: Volume):
 }
 
 /** Offers the manual options only if failover is not going to handle the failure. */
-export function homeDownProblem({ failover }: Volume, manual: Problems[number]): Problems[number] {
+export function homeDownProblem({ failover, mirror }: Volume, manual: Problems[number]): Problems[number] {
   if (failover === undefined) return manual;
 
   const { obstacle, pair } = failover;
   if (obstacle !== undefined)
     return { ...manual, text: `${manual.text}, and it cannot fail over automatically: ${obstacle.text}` };
+
+  const follower = pairedFollower(mirror);
+  if (follower !== undefined)
+    return {
+      severity: manual.severity,
+      text: manual.text,
+      hint: `wait for the automatic failover to the mirror on ${follower.cellId}`,
+    };
   if (pair === undefined) return manual;
 
   const hint = `wait for the automatic failover to ${pair.standby.cellId}, which takes about a minute`;
@@ -68,3 +79,16 @@ export const lostWriteProblems = (state: ClusterState, volume: Volume): Problems
     const text = `it failed over from ${set.cellId}. Writes ${withTimes(lostPeriodText(set.lostWrites), utcText)} exist only in old copy ${name}`;
     return { severity: 'warning', text, oldCopy: set.id, ...advice(review, discard) };
   });
+
+const notesMax = 5;
+
+/** A mirror that is not ready is reported as a problem instead. */
+export function mirrorNotes(state: ClusterState): readonly string[] {
+  const ready = [...state.volumes.all.values()].flatMap(({ value }) =>
+    value.mirror && failoverTarget(state, value) ? value : [],
+  );
+  return someLines(
+    ready.map((volume) => `volume ${volumeText(volume)}: ${mirrorText(volume)}`),
+    notesMax,
+  );
+}

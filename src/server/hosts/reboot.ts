@@ -10,7 +10,10 @@ import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { Upkeep } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
 import type { CellId } from '../../model/ids.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { failoverTarget, switchesOver } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { volumesOn } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import { changeSpec, isKnown } from '../cells/cells.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
@@ -202,7 +205,7 @@ async function empty(
 ): Promise<string[]> {
   const held = heldOn(state, host);
   const leaving = held.filter(({ staysFor }) => staysFor === undefined).map(({ text }) => text);
-  const waits = [...leaving, ...workWaits(state, host)];
+  const waits = [...leaving, ...workWaits(state, host), ...switchoverWaits(state, host, isAnyway)];
   if (waits.length > 0) return waits;
   const risks = isAnyway ? [] : (await survivalNow(context, state, host, held, call)).risks;
   if (risks.length > 0) return risks.map(({ text }) => text);
@@ -224,6 +227,19 @@ async function empty(
   );
   return held.map(({ record }) => `${record.guid}/${record.index} is stopping`);
 }
+
+/** With `isAnyway`, the reboot does not wait for a mirror to catch up. */
+const switchoverWaits = (state: ClusterState, host: CellId, isAnyway: boolean): string[] =>
+  volumesOn(state, host)
+    .filter((volume) => volume.home === host && switchesOver(state, volume))
+    .filter((volume) => !isAnyway || failoverTarget(state, volume) !== undefined)
+    .map((volume) => {
+      const obstacle = volume.failover?.obstacle?.text;
+      const name = volumeText(volume);
+      return obstacle
+        ? `volume ${name} cannot switch over yet: ${obstacle} (--anyway stops the database instead)`
+        : `volume ${name} is switching over to its mirror`;
+    });
 
 /** Adds to the progress of the reboot, and writes the line of the event log once. */
 async function note(

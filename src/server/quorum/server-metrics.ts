@@ -79,7 +79,7 @@ export function readServer(metrics: Metrics, options: ServerMetricsOptions): voi
 function readStandbys(metrics: Metrics, { replica, clock }: ServerMetricsOptions): void {
   const each = (figure: (volume: Volume, standby: Standby) => number) => () =>
     [...replica.state.volumes.all.values()].flatMap(({ value: volume }) =>
-      volume.standby
+      volume.standby && !volume.mirror
         ? [{ labels: { volume: volumeText(volume) }, value: figure(volume, volume.standby) }]
         : [],
     );

@@ -52,7 +52,7 @@ export async function openVolume(context: CellContext, asked: Asked): Promise<An
     await recordLaterWriters(context, asked, asked.writers);
 
   let answer: Answer = {};
-  await settle(context, asked, false, (volume) => {
+  await settleVolume(context, asked, false, (volume) => {
     const opened = decideOpening(context, volume, asked);
     answer = opened.answer;
     return opened;
@@ -67,7 +67,7 @@ function recordLaterWriters(
   writers: readonly DiskWriter[],
 ): Promise<void> {
   const { replica, cellId, clock } = context;
-  return settle(context, asked, false, (volume) => {
+  return settleVolume(context, asked, false, (volume) => {
     const isOwn = volume?.id === asked.volumeId && volume.home === cellId && volume.data === asked.data;
     return { next: isOwn ? withLaterWriters(replica.state, volume, writers, clock.now()) : volume };
   });
@@ -239,7 +239,7 @@ export async function recordHostname(
   if (lrp === undefined) return;
 
   for (const seen of writtenVolumes(state, lrp, actual)) {
-    await settle(context, seen, true, (volume) => ({
+    await settleVolume(context, seen, true, (volume) => ({
       next: volume?.data === seen.data ? withHostname(volume, lrp, index, hostname) : volume,
     }));
   }
@@ -252,7 +252,7 @@ export async function reportVolumes(
 ): Promise<Record<string, never>> {
   const { cellId, commits } = context;
   for (const { id, bytes, ...names } of sizes) {
-    await settle(context, names, true, (volume) => ({
+    await settleVolume(context, names, true, (volume) => ({
       next: volume?.id === names.volumeId ? withSize(volume, { id, cellId }, bytes) : volume,
     }));
   }
@@ -286,7 +286,7 @@ interface Change {
  * Applies a change to the record of a volume, unless it throws a refusal.
  * @param trustsCache false: a majority confirms the answer, and this server's copy is as new as that answer
  */
-function settle(
+export function settleVolume(
   context: CellContext,
   id: VolumeId,
   trustsCache: boolean,

@@ -2,7 +2,8 @@
 
 import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import type { CellId } from '../../model/ids.ts';
-import { isAsRestored, type Volume } from '../../model/volume.ts';
+import { isAsRestored, unfinishedCopies, type Volume } from '../../model/volume.ts';
+import { allowsMirror } from '../../model/volume-failover.ts';
 import { volumesOf } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
@@ -29,11 +30,11 @@ export function volumesFor(
 }
 
 function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
-  const { domain, name, id: volumeId, driver, home, epoch, data, isNew, bytes, spares = [] } = volume;
+  const { domain, name, id: volumeId, driver, home, epoch, data, isNew, bytes, failover, mirror } = volume;
   const here = <S extends { cellId: CellId }>(sets: readonly S[]) =>
     sets.filter((set) => set.cellId === cellId);
   const sets = [...(home === cellId ? [{ id: data, bytes }] : []), ...here(volume.sets)];
-  const pair = volume.failover?.pair;
+  const pair = failover?.pair;
   const isPaired = pair?.home.cellId === cellId || pair?.standby.cellId === cellId;
   return {
     domain,
@@ -48,8 +49,14 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
     ...(isAsRestored(volume) && { isAsRestored: true }),
     hold: volume.hold?.text,
     sets: sets.map((set) => ({ id: set.id, bytes: set.bytes })),
-    spares: here(spares).map(({ id }) => id),
+    spares: [
+      ...here(unfinishedCopies(volume)).map(({ id }) => id),
+      ...here(mirror?.followers ?? []).flatMap(({ seed }) => seed ?? []),
+    ],
     hasJob: volume.job !== undefined,
-    ...(volume.failover && { failover: { pairId: isPaired ? pair?.id : undefined } }),
+    ...(failover && {
+      failover: { pairId: isPaired ? pair?.id : undefined, allowsMirror: allowsMirror(failover) },
+    }),
+    ...(mirror && { mirror: { ...mirror, bytes } }),
   };
 }

@@ -165,6 +165,11 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
   const volume = existingVolume(state, params);
   const all = togetherWith(state, volume);
   for (const one of all) refuseFixed(state, one);
+  if (now === true && volume.mirror !== undefined)
+    throw refusal(
+      `volume ${volumeText(volume)} has a mirror, which syncs continuously`,
+      `for its status: skep volume show ${volumeText(volume)}`,
+    );
   if (request.cell) requireCell(state, request.cell);
   if (request.cell && request.cell === volume.home)
     throw new SkepError(

@@ -13,6 +13,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import { imagesForMove } from '../../store/core/needed-images.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
+import { switchOver } from '../mirror/switchover.ts';
 import { updatesBeforePause } from '../updates/at-risk.ts';
 import { refuseOlderHome } from './image-data.ts';
 import type { JobKind } from './jobs.ts';
@@ -77,6 +78,7 @@ async function copyAndSwitch(move: Move): Promise<void> {
   await move.save(withoutHold);
   // So that no long copy is made in vain.
   await prepareNextStarts(move);
+  if (await switchOver(move)) return;
 
   const images = imagesForMove(context.replica.state, move.volumes);
   await withTransfer(move, { from, to, images, maySnapshot: false }, async (transfer) => {
@@ -150,7 +152,7 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<Stopped> {
 
 /** Waits until the instances run again, and ends the job. The new home stays, whatever happens here. */
 async function awaitStart(move: Move): Promise<void> {
-  const { from, to, switched: { awaySince = 0, instances = 0 } = {} } = move.job;
+  const { from, to, switched: { awaySince = 0, instances = 0, leftBehind } = {} } = move.job;
   const { clock, replica } = move.context;
   const isBack = await until(move, startWaitMs, (state) => runningOn(state, move, to) >= instances, [
     to,
@@ -158,7 +160,7 @@ async function awaitStart(move: Move): Promise<void> {
   move.signal.throwIfAborted();
 
   const size = sizeText(move.volumes.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
-  const moved = `moved ${size} from ${from} to ${to}`;
+  const moved = `${leftBehind ? 'switched over' : `moved ${size}`} from ${from} to ${to}`;
   if (!isBack) {
     const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances are running there; run 'skep why' for details`;
     const end = { at: clock.now(), outcome: 'failed', text } as const;
@@ -166,5 +168,8 @@ async function awaitStart(move: Move): Promise<void> {
   }
   const away =
     instances === 0 ? 'No instances were running' : `Downtime was ${secondsText(clock.now() - awaySince)}`;
-  await move.finish((volume) => volume, `${moved}. ${away}`);
+  const left = leftBehind?.length
+    ? `. These files are not mirrored, and remain in the old copy: ${leftBehind.join(', ')}`
+    : '';
+  await move.finish((volume) => volume, `${moved}. ${away}${left}`);
 }

@@ -3,7 +3,13 @@
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { inUse, setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type DataSet, type Discard, isAsRestored, type Volume } from '../../model/volume.ts';
+import {
+  type DataSet,
+  type Discard,
+  isAsRestored,
+  unfinishedCopies,
+  type Volume,
+} from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
@@ -44,11 +50,11 @@ export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boole
     refuseInUse(state, volume);
   }
 
-  const { home, data, sets, spares = [] } = withoutJob(volume);
+  const { home, data, sets } = withoutJob(volume);
   const active = home === undefined ? [] : [{ id: data, cellId: home, kind: 'aside' } as const];
   return {
     next: undefined,
-    sets: [...active, ...sets, ...spares].map((set) => discardOf(volume, set)),
+    sets: [...active, ...sets, ...unfinishedCopies(volume)].map((set) => discardOf(volume, set)),
     message: removalText(volume, isLost),
   };
 }
@@ -118,7 +124,7 @@ export function setRemoval(
 function refuseNeededSet(volume: Volume, setId: string): void {
   const isActive = setId === volume.data;
   const isStandby = volume.sets.find(({ id }) => id === setId)?.kind === 'standby';
-  const isSpare = volume.spares?.some(({ id }) => id === setId) === true;
+  const isSpare = unfinishedCopies(volume).some(({ id }) => id === setId);
   if (!isActive && !isStandby && !isSpare) return;
 
   const what = isActive ? 'the active copy' : 'part of the standby copy';

@@ -1,10 +1,12 @@
 /** Decides what a rename changes. Sets keep their ids and their places, so no byte moves. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { disarmed } from '../../model/volume-failover.ts';
 import { jobLabels } from '../../model/volume-job.ts';
+import { newMirror } from '../../model/volume-mirror.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
@@ -101,7 +103,11 @@ export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined)
       .slice(-earlierNamesMax),
     standby: volume.standby ?? taken?.standby,
     ...(taken?.failover &&
-      !volume.failover && { failover: disarmed(taken.failover), standby: volume.standby || taken.standby }),
+      !volume.failover && {
+        failover: disarmed(taken.failover),
+        mirror: taken.mirror && newMirror,
+        standby: volume.standby || taken.standby,
+      }),
     restoredEpoch: undefined,
     backup: backup && { ...backup, runIn },
     suspendedBackup: suspendedBackup && { ...suspendedBackup, runIn },

@@ -49,7 +49,7 @@ class PauseDeclined extends SkepError {
 export const standbyKind: JobKind<'copy'> = {
   atOnce: 4,
   due(state, volume, now) {
-    if (!volume.standby) return undefined;
+    if (!volume.standby || volume.mirror) return undefined;
     const volumes = copiedTogether(state, volume);
     const at = dueAt(state, volume, leadOf(volumes)?.standby.cell);
     if (at === undefined) return undefined;
@@ -265,7 +265,7 @@ async function failForPause(
 /** A copy that is missing, out of reach or older than promised. A lost home is another problem, and the worse one. */
 export function standbyProblems(state: ClusterState, volume: Volume, now: Millis): VolumeView['problems'] {
   const { standby, home, isNew } = volume;
-  if (!standby || home === undefined || isNew === true || !state.cells.has(home)) return [];
+  if (!standby || volume.mirror || home === undefined || isNew === true || !state.cells.has(home)) return [];
   const copy = standbyCopyOf(volume);
   const warn = (text: string, ...ways: Way[]) => [{ severity: 'warning' as const, text, ...advice(...ways) }];
   const stands =

@@ -1,9 +1,9 @@
 /** What must be true of a cell that is to hold a volume. */
 
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
+import { standbyHostOf } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { linkedVolumes, usersOf, volumeOf, volumesOn } from '../../store/core/volumes.ts';
@@ -74,6 +74,6 @@ export function withEarlierStandbys(state: ClusterState, group: readonly Volume[
   const isEarlier = (other: Volume) =>
     group.every((own) => rankOf(other) < rankOf(own) && other.home === own.home);
   const isReserved = (volume: Volume) =>
-    volume.standby && !volume.standby.obstacle && standbyCopyOf(volume)?.cellId === cellId;
+    volume.standby && !volume.standby.obstacle && standbyHostOf(volume) === cellId;
   return [...group, ...volumesOn(state, cellId).filter((volume) => isEarlier(volume) && isReserved(volume))];
 }

@@ -24,6 +24,8 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
   );
   return {
     ...volume,
+    // The superuser's name may come from a secret.
+    ...(volume.mirror && { mirror: { ...volume.mirror, database: undefined } }),
     text: volumeText(volume),
     ...homeState(state, volume),
     ...(disk && volume.adopted?.set !== volume.data && { folder: `${disk.folder}/${volume.data}/data` }),

@@ -1,5 +1,6 @@
 /** What volumes add to the answer of `skep why`. */
 
+import { mirrorText } from '../../api/mirror/text.ts';
 import { atText } from '../../api/moments.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
@@ -17,6 +18,7 @@ export function homesText(state: ClusterState, guid: string): string {
   const uses = lrp === undefined || lrp.removedAt !== undefined ? [] : volumesOf(lrp);
   const shared = uses.filter(({ mount }) => mount.each !== true).flatMap((use) => volumeOf(state, use) ?? []);
   const homed = shared.find(({ home }) => home !== undefined);
+  if (homed?.mirror !== undefined) return `volume ${volumeText(homed)} has its ${mirrorText(homed)}`;
   if (homed !== undefined) {
     const copy = standbyCopyOf(homed);
     const none = homed.standby ? '. It has no standby copy yet' : '';

@@ -1,13 +1,25 @@
 /** Whether a volume is protected by automatic failover, for the status and for plans. */
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
+import { pairedFollower } from '../../model/volume-mirror.ts';
 import type { ClusterState } from './state.ts';
+import { lrpsMounting } from './volumes.ts';
 
 /** The host that would take over if the volume's home failed now. */
 export function failoverTarget(state: ClusterState, volume: Volume | undefined): CellId | undefined {
   const { isReady, pair } = volume?.failover ?? {};
-  if (isReady !== true || pair === undefined) return undefined;
+  const target = (volume?.mirror ? pairedFollower(volume.mirror) : pair?.standby)?.cellId;
+  const areBothUp = [volume?.home, target].every((host) => host !== undefined && state.cells.has(host));
+  return isReady === true && areBothUp ? target : undefined;
+}
 
-  const areBothUp = [pair.home, pair.standby].every(({ cellId }) => state.cells.has(cellId));
-  return areBothUp ? pair.standby.cellId : undefined;
+/** Whether draining the volume's host moves it to its mirror, once that is in sync. A failed move is not repeated. */
+export function switchesOver(state: ClusterState, volume: Volume | undefined): boolean {
+  const target = volume?.mirror?.followers.at(-1)?.cellId;
+  if (volume?.home === undefined || target === undefined || !state.cells.has(target)) return false;
+
+  const drainedAt = state.cellSpecs.get(volume.home)?.value.drain?.at ?? Infinity;
+  const last = volume.ended?.['move'];
+  const hasFailed = last !== undefined && last.outcome !== 'done' && last.at >= drainedAt;
+  return !hasFailed && lrpsMounting(state, [volume]).some(({ instances }) => instances > 0);
 }

@@ -1,6 +1,6 @@
 /** Which images the cluster still needs. Cells ask before they remove any. */
 
-import { type Defined } from '../../model/definition.ts';
+import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
@@ -56,7 +56,8 @@ export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
   );
   const tasks = [...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value);
   const coming = volumesOn(state, cellId).filter(
-    ({ job, sets }) =>
+    ({ job, sets, mirror }) =>
+      mirror?.followers.some((follower) => follower.cellId === cellId) === true ||
       (job?.kind === 'move' && job.to === cellId) ||
       sets.some((set) => set.kind === 'standby' && set.cellId === cellId),
   );

@@ -16,6 +16,7 @@ import type { Schedule } from '../../model/schedule.ts';
 import { failTask, type Task } from '../../model/task.ts';
 import type { Volume } from '../../model/volume.ts';
 import { disarmed } from '../../model/volume-failover.ts';
+import { withoutFollowers } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { kindOf } from './backup-format.ts';
 import { decode, encode } from './codec.ts';
@@ -99,6 +100,7 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
     ...kept,
     sets: [],
     ...(kept.failover && { failover: disarmed(kept.failover) }),
+    ...(kept.mirror && { mirror: withoutFollowers(kept.mirror) }),
     ...(standby && { standby: { ...standby, cell: heirOf(moving.heirs, standby.cell), failed: undefined } }),
     ...(backup && { backup: { ...backup, localTo: undefined } }),
   };

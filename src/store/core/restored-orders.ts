@@ -2,6 +2,7 @@
  * An order in a restored store may have been carried out, or taken back, since that state was written. So it ends or
  * pauses, and a person gives it again.
  */
+
 import type { Application, Step } from '../../model/application-record.ts';
 import type { Millis } from '../../model/ids.ts';
 import { type Rehearsal, withResult } from '../../model/rehearsal.ts';
@@ -10,6 +11,7 @@ import { failTask, type Task } from '../../model/task.ts';
 import type { Volume } from '../../model/volume.ts';
 import { disarmed } from '../../model/volume-failover.ts';
 import type { VolumeJob } from '../../model/volume-job.ts';
+import { mirrorAfterRestore } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { decode, encode } from './codec.ts';
 import { parseKey } from './keys.ts';
@@ -86,6 +88,7 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   volume: (volume, now) => ({
     ...cancelJob(volume, now),
     ...(volume.failover && { failover: disarmed(volume.failover) }),
+    ...(volume.mirror && { mirror: mirrorAfterRestore(volume.mirror) }),
     restoredEpoch: volume.epoch,
   }),
   // The cell then keeps what containers have written to, and reports it.

@@ -1,6 +1,7 @@
 /** The records of volumes, with indexes that find them by cell and find their users. */
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Discard, Volume } from '../../model/volume.ts';
+import { unfinishedCopies } from '../../model/volume.ts';
 import { hasMounts, volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { setOrDelete } from './sorted-keys.ts';
 
@@ -59,7 +60,7 @@ class Namers<Guid extends string> {
 const cellsOf = (volume: Volume | undefined): CellId[] =>
   volume === undefined
     ? []
-    : [volume.home ?? [], [...volume.sets, ...(volume.spares ?? [])].map(({ cellId }) => cellId)].flat();
+    : [volume.home ?? [], [...volume.sets, ...unfinishedCopies(volume)].map(({ cellId }) => cellId)].flat();
 
 /** What decides whether, where and on which data the users of a volume run. */
 const termsOf = (volume: Volume | undefined): string =>
@@ -71,6 +72,7 @@ const termsOf = (volume: Volume | undefined): string =>
         volume.epoch,
         volume.isNew,
         volume.failover?.isReady,
+        volume.mirror?.pairedWith,
         volume.hostnames,
         volume.hold,
       ]);

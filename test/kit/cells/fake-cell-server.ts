@@ -336,6 +336,7 @@ export class FakeServers {
       mayStart: () => ({}),
       unmetDependency: () => ({ reason: this.unmetDependency }),
       openVolume: () => ({}),
+      changeMirror: () => ({}),
       renewPairs: () => [],
       reportVolumes: () => ({}),
     };

@@ -29,10 +29,13 @@ export interface NetworkHosts extends HostCluster, Spots {
 export async function networkHosts({
   servers,
   count = 3,
+  isDurable = false,
   bundle = skepProgram.at(-1) ?? '',
 }: {
   readonly servers: number;
   readonly count?: number;
+  /** etcd syncs its writes, which a test with real power cuts needs. */
+  readonly isDurable?: boolean;
   readonly bundle?: string | undefined;
 }): Promise<NetworkHosts> {
   const hosts = Array.from({ length: count }, (_, index) => `h${index + 1}`);
@@ -49,7 +52,7 @@ export async function networkHosts({
     for (const host of hosts) {
       const root = rig.rootOf(host) ?? '';
       cpSync(dirname(bundle), join(root, installed), { recursive: true });
-      writeFileSync(join(root, 'usr/local/sbin/etcd'), hastyEtcd, { mode: 0o755 });
+      if (!isDurable) writeFileSync(join(root, 'usr/local/sbin/etcd'), hastyEtcd, { mode: 0o755 });
     }
     const isOld = existsSync(join(rig.rootOf('h1') ?? '', 'etc/skep/agent.yaml'));
     const cluster = isOld ? await renewed(options) : await foundCluster(options);

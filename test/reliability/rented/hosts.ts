@@ -70,7 +70,7 @@ export function atTerminal(notes: Notes, line: string, status = 0): Promise<stri
 export async function openPorts(host: string): Promise<string> {
   const listed = await rig.must(
     host,
-    `seq 7400 7404; seq 7453 7456; ss -Hltn | awk '{ sub(".*:", "", $4); print $4 }'
+    `seq 7400 7405; seq 7453 7456; ss -Hltn | awk '{ sub(".*:", "", $4); print $4 }'
     nft list table ip skep | grep -oE '\\<[23][0-9]{4}\\>'`,
   );
   const ports = [...new Set(listed.trim().split('\n'))].join(' ');

@@ -21,6 +21,8 @@ export const setLabelSchema = z.object({
   docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
   /** This directory below its data is getting the files of an image. Empty: the data itself. */
   filling: z.string().optional(),
+  /** It was a mirror's follower, and must never connect to that primary again. */
+  isSealed: z.boolean().optional(),
   writtenBy: z.array(diskWriterSchema).optional(),
   /** When this file was written, in ms since 1970. A new name of the volume does not change it. */
   at: z.number(),

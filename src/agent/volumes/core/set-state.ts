@@ -14,7 +14,10 @@ import type { SetLabel } from './set-label.ts';
 const settleMs = 60_000;
 
 export type Stamp = Partial<
-  Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling' | 'writtenBy'>
+  Pick<
+    SetLabel,
+    'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling' | 'writtenBy' | 'isSealed'
+  >
 >;
 
 /** Whether a stamp leaves the time in the label alone. People choose data by that time. */

@@ -1,6 +1,14 @@
 /** What `skep host add` says about ports and firewalls. */
+
 import { plural, someOf } from '../../../base/core/text.ts';
-import { anywhere, copyPort, firewallRules, portRanges, sourcesOf } from '../../../model/firewall.ts';
+import {
+  anywhere,
+  copyPort,
+  firewallRules,
+  mirrorPort,
+  portRanges,
+  sourcesOf,
+} from '../../../model/firewall.ts';
 import { alivePort, chosenPorts, isChosen } from '../../../model/reserved-ports.ts';
 import { renderTable } from '../../core/table.ts';
 import { isClosed, needsOf, type Peer, type Tried } from './ports.ts';
@@ -111,6 +119,7 @@ export function providerLines({ peers, range, absent }: Network): string[] {
     return [
       [listOf(own), from, 'the API and etcd'],
       [`${copyPort}/tcp`, from, 'volume transfers'],
+      [`${mirrorPort}/tcp`, from, 'PostgreSQL mirrors'],
       [`${alivePort}/tcp`, from, 'failure detection'],
       [`${chosen}/tcp, ${chosen}/udp`, from, 'services'],
     ];

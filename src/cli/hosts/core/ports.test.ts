@@ -105,8 +105,8 @@ test('the plan lists the new rules of each firewall, and warns of a port that ma
   expect(networkLines(network).join('\n')).toMatchInlineSnapshot(`
     "Skep will add these firewall rules (skip with --no-firewall) and update them as hosts and routes change:
       HOST    FIREWALL   ALLOWS                           FROM
-      member  firewalld  7400-7402/tcp, 7404/tcp          10.0.0.2
-      b       ufw        7400-7402/tcp, 7404/tcp          10.0.0.3, 10.0.0.1
+      member  firewalld  7400-7402/tcp, 7404-7405/tcp     10.0.0.2
+      b       ufw        7400-7402/tcp, 7404-7405/tcp     10.0.0.3, 10.0.0.1
       b       ufw        route ports, such as 80 and 443  anywhere
     Warning: member, a cannot reach 7404/tcp on b (10.0.0.2): no packets arrive, so volume transfers will be slower.
     Ports not tested on: away. Run 'skep doctor' afterwards.
@@ -114,6 +114,7 @@ test('the plan lists the new rules of each firewall, and warns of a port that ma
       PORTS                             ON            FROM           FOR
       7400-7402/tcp                     member, a, b  cluster hosts  the API and etcd
       7404/tcp                          member, a, b  cluster hosts  volume transfers
+      7405/tcp                          member, a, b  cluster hosts  PostgreSQL mirrors
       7454/tcp                          member, a, b  cluster hosts  failure detection
       20000-32767/tcp, 20000-32767/udp  member, a, b  cluster hosts  services
       80/tcp, 443/tcp                   member, a, b  anywhere       routes

@@ -5,12 +5,12 @@
 
 import { SkepError, unreachable } from '../../../base/core/errors.ts';
 import { allAtOnce, mapSteps } from '../../../base/core/steps.ts';
-import { exactSpan } from '../../../base/core/words.ts';
 import type { AuctionCell, LrpWork, Work } from '../../../model/auction.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import { majorityOf } from '../../../model/quorum.ts';
 import { type RosterMember, stormsOf } from '../../../model/roster.ts';
+import { lossText } from '../../../model/volume-failover.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { refuseAutoscale } from '../../../store/core/autoscale.ts';
 import { lrpToStart } from '../../../store/core/definitions.ts';
@@ -25,7 +25,7 @@ import { auctionCellsSteps } from '../auction/usage.ts';
 import { withItsCells } from '../every-cell.ts';
 import { rebalanceSteps } from '../rebalance.ts';
 import { volumeMoves } from '../volumes/plan-volumes.ts';
-import { afterLoss, lrpToPlace } from '../volumes/storage.ts';
+import { afterLoss, afterSwitchover, lrpToPlace } from '../volumes/storage.ts';
 import { type ApplicationQuestion, planApplication } from './plan-application.ts';
 import { cellsById, settledOptions, withLeaving, withoutInstance } from './plan-cells.ts';
 import {
@@ -151,7 +151,7 @@ function* planDrain({ state, heed }: World, cellIds: ReadonlySet<CellId>): Gener
     const isGone = record?.value.state === 'CLAIMED';
     cells.set(from, isGone ? withoutInstance(cell, work) : withLeaving(cell, work));
   }
-  const leaving = yield* mapSteps(instances, ({ work }) => heed(work));
+  const leaving = yield* mapSteps(instances, ({ work }) => heed(afterSwitchover(state, work, cellIds)));
   const played = yield* play(state, [...cells.values()], leaving, yield* origins(instances));
   const volumes = yield* volumeMoves(state, cellIds, [...cells.values()], leaving);
   const tasks = pendingTasks.length + runningTasks;
@@ -192,7 +192,7 @@ function failoverTexts(state: ClusterState, lost: ReadonlySet<CellId>): string[]
 
     const to = failoverTarget(state, volume);
     return to !== undefined && !lost.has(to) && hasQuorum
-      ? `volume ${volumeText(volume)} would fail over to ${to}, losing at most ${exactSpan(volume.failover.maxLossMs)} of writes`
+      ? `volume ${volumeText(volume)} would fail over to ${to}, ${lossText(volume.failover, volume.mirror !== undefined)}`
       : `volume ${volumeText(volume)} would not fail over`;
   });
 }

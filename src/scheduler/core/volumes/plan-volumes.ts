@@ -8,6 +8,7 @@ import { linkedVolumes, volumeOf, volumesOn } from '../../../store/core/volumes.
 import { auctionSteps } from '../auction/auction.ts';
 import { settledOptions, withoutPreemption } from '../plan/plan-cells.ts';
 import type { PlannedVolume } from '../plan/plan-text.ts';
+import { leavesWithDrain } from './storage.ts';
 
 /**
  * @param cells with the drained ones unusable
@@ -21,7 +22,7 @@ export function* volumeMoves(
 ): Generator<void, PlannedVolume[]> {
   const volumes = [...drained]
     .flatMap((cellId) => volumesOn(state, cellId).filter(({ home }) => home === cellId))
-    .filter((volume) => !isOfItsCell(state, volume));
+    .filter((volume) => !isOfItsCell(state, volume) && !leavesWithDrain(state, volume, drained));
   if (volumes.length === 0) return [];
   const freed = work.map((item) => withoutHome(state, item));
   const open = cells.map((cell) => ({

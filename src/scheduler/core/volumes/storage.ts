@@ -18,7 +18,7 @@ import {
   volumeText,
 } from '../../../model/volume-use.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
-import { failoverTarget } from '../../../store/core/failover.ts';
+import { failoverTarget, switchesOver } from '../../../store/core/failover.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { waysWithoutHome } from '../../../store/core/volume-ways.ts';
@@ -184,6 +184,16 @@ export function afterLoss(state: ClusterState, work: LrpWork): LrpWork {
   const old = storage && state.actual.get(work.guid)?.get(work.index)?.ordinary?.value;
   return old === undefined ? work : waitForOldWriter(state, work, old, true);
 }
+
+/** Whether a drain of these hosts would move the volume to its mirror right away. */
+export function leavesWithDrain(state: ClusterState, id: VolumeId, drained: ReadonlySet<CellId>): boolean {
+  const volume = volumeOf(state, id);
+  const target = failoverTarget(state, volume);
+  return target !== undefined && !drained.has(target) && switchesOver(state, volume);
+}
+
+export const afterSwitchover = (state: ClusterState, work: LrpWork, drained: ReadonlySet<CellId>): LrpWork =>
+  work.storage?.volumes.some((id) => leavesWithDrain(state, id, drained)) ? afterLoss(state, work) : work;
 
 /** Lets the work wait if the old instance writes to one of its volumes. */
 function waitForOldWriter(state: ClusterState, work: LrpWork, old: ActualLrp, isAway: boolean): LrpWork {

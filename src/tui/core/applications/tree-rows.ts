@@ -7,6 +7,7 @@ import type {
 } from '../../../api/applications/application-shapes.ts';
 import { commitCell } from '../../../api/follow/follow-text.ts';
 import { sidecarCounts } from '../../../api/lrps/sidecar-text.ts';
+import { mirrorSummary } from '../../../api/mirror/text.ts';
 import { routeProblemText } from '../../../api/routes/route-text.ts';
 import { scheduleProblemText } from '../../../api/schedules/schedule-text.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
@@ -127,7 +128,7 @@ function partsOf(applications: readonly ApplicationRow[], context: RowsContext):
     const copy = standbyCopyOf(volume);
     const calm = joined(
       bytes !== undefined && row.values['SIZE'],
-      copy && `copy on ${copy.cellId}`,
+      mirrorSummary(volume) || (copy && `copy on ${copy.cellId}`),
       !backup?.last && 'no backup',
     );
     const why =

@@ -1,5 +1,6 @@
 /** What pages and panes say about a volume. */
 
+import { mirrorText } from '../../../api/mirror/text.ts';
 import { protectionText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { volumeFacts } from '../../../api/volumes/volume-text.ts';
@@ -26,6 +27,7 @@ export function volumeDetails(volume: VolumeView, context: PageContext): TextLin
   const facts = [
     ...volumeFacts,
     { title: 'FAILOVER', label: 'Failover', cell: protectionText, long: protectionText },
+    { title: 'POSTGRESQL', label: 'PostgreSQL', cell: mirrorText, long: mirrorText },
   ].map((fact) => ({ ...fact, text: (fact.long ?? fact.cell)(volume, context.now) }));
   const short = facts.filter(({ long }) => long === undefined).map(({ label, text }) => `${label}: ${text}`);
   const lines: TextLine[] = [

@@ -1,0 +1,174 @@
+/** Builds one follower on this host, keeps it replaying, and seals it for a failover. */
+
+import type { FollowerStatus, WalPosition } from '../../api/mirror/protocol.ts';
+import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
+import { exactBackoffMs } from '../../base/core/backoff.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { mirrorPort } from '../../model/firewall.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { limit } from '../limit.ts';
+import type { SetLabel } from '../volumes/core/set-label.ts';
+import { requireFreeSpace } from '../volumes/free-space.ts';
+import type { MirrorHost } from './ports.ts';
+import { PostgresReplica, type ReplicaSetup } from './postgres/replica.ts';
+
+const checkEveryMs = { cloning: 500, following: 2_000, sealed: 60_000 };
+const retryDelay = { firstMs: 1_000, maxMs: 300_000 };
+/** A follower that has run for this long without an error starts over with the shortest delay. */
+const recoveredMs = 60_000;
+
+export class FollowerRole {
+  readonly #host: MirrorHost;
+  readonly #id: string;
+  readonly #replica: PostgresReplica;
+  readonly #turn = limit(1);
+  #status: FollowerStatus = { phase: 'cloning' };
+  #config: { wanted?: string | undefined; copied?: string | undefined } = {};
+  #image: string | undefined;
+  #failures = { count: 0, at: 0 };
+  #dueAt = 0;
+  #sealing: Promise<WalPosition> | undefined;
+
+  constructor(host: MirrorHost, id: string) {
+    this.#host = host;
+    this.#id = id;
+    this.#replica = new PostgresReplica(host, id);
+  }
+
+  get status(): FollowerStatus {
+    return { ...this.#status, configHash: this.#config.copied };
+  }
+
+  expectConfig(hash: string | undefined): void {
+    this.#config.wanted = hash ?? this.#config.wanted;
+  }
+
+  /** Never throws. */
+  async supervise(record: AssignedVolume): Promise<void> {
+    const { clock, log, signal } = this.#host;
+    if (clock.monotonic() < this.#dueAt || record.mirror?.isInDoubt === true) return;
+
+    try {
+      // Neither a pull nor a request to a dead primary may delay a seal, so both stay outside the turn.
+      await this.#pullImage(record);
+      this.#status = await this.#turn.run(() => this.#advance(record), signal);
+      await this.#copyConfig();
+
+      const { phase } = this.#status;
+      if (phase === 'following' && clock.monotonic() - this.#failures.at > recoveredMs)
+        this.#failures.count = 0;
+      this.#dueAt = clock.monotonic() + checkEveryMs[phase];
+    } catch (error) {
+      const reason = messageOf(error);
+      log.warn('mirror.follower_failed', { volume: volumeText(record), reason });
+      this.#status = { phase: this.#status.phase, error: reason };
+      this.#image = undefined;
+      this.#failures = { count: this.#failures.count + 1, at: clock.monotonic() };
+      this.#dueAt = clock.monotonic() + exactBackoffMs(retryDelay, this.#failures.count);
+    }
+  }
+
+  /** Resolves once the copy is durable, and can never confirm a commit again. */
+  seal(record: AssignedVolume): Promise<WalPosition> {
+    this.#sealing ??= this.#turn
+      .run(() => this.#seal(record), this.#host.signal)
+      .catch((error: unknown) => {
+        this.#sealing = undefined;
+        throw error;
+      });
+    return this.#sealing;
+  }
+
+  async #seal(record: AssignedVolume): Promise<WalPosition> {
+    const { volumes, signal } = this.#host;
+    const setup = this.#setupOf(record);
+
+    // The volume's turn keeps a repeated request from touching a copy that the service has started on.
+    return await volumes.inTurn(record.volumeId, signal, async () => {
+      const label = await volumes.folders.read(this.#id);
+      if (setup === undefined || label?.isComplete !== true || label.hasCounted === true)
+        throw new SkepError('ResourceNotFound', 'the mirror is missing or incomplete');
+
+      await volumes.folders.stamp(this.#id, { isSealed: true });
+      this.#status = { phase: 'sealed' };
+      return await this.#replica.seal(setup);
+    });
+  }
+
+  #setupOf({ mirror }: AssignedVolume): ReplicaSetup | undefined {
+    const { ports, volumes } = this.#host;
+    const { container, database } = mirror ?? {};
+    const paths = { root: volumes.folders.pathOf(this.#id), source: ports.tunnel.socketDirectory(this.#id) };
+    return container && database && { ...container, database, ...paths };
+  }
+
+  async #pullImage({ mirror }: AssignedVolume): Promise<void> {
+    const image = mirror?.container?.image;
+    if (image !== undefined && image !== this.#image)
+      await this.#host.images.ensure(image, { signal: this.#host.signal });
+    this.#image = image;
+  }
+
+  async #advance(record: AssignedVolume): Promise<FollowerStatus> {
+    const { ports, volumes, signal } = this.#host;
+    const label = (await volumes.folders.read(this.#id)) ?? (await this.#adoptSeed(record));
+    if (label?.isSealed === true || label?.hasCounted === true) return { phase: 'sealed' };
+
+    const setup = this.#setupOf(record);
+    if (setup === undefined || label === undefined) await this.#replica.remove();
+    if (setup === undefined || record.mirror?.primary === undefined)
+      return { phase: label?.isComplete ? 'following' : 'cloning' };
+
+    if (label?.isComplete !== true) {
+      if (this.#status.percent === undefined && !(await ports.tunnel.probe(this.#id)))
+        return { phase: 'cloning', error: `it cannot connect to TCP port ${mirrorPort} on ${record.home}` };
+
+      const percent = await this.#replica.clone(setup, () => this.#createDirectory(record, setup));
+      if (percent !== 'done') return { phase: 'cloning', percent };
+      await volumes.folders.complete(this.#id, { signal });
+    }
+    return { phase: 'following', error: await this.#replica.follow(setup) };
+  }
+
+  async #createDirectory(record: AssignedVolume, { root, database }: ReplicaSetup): Promise<void> {
+    const { ports, volumes, engine, signal } = this.#host;
+    await volumes.folders.remove(this.#id, { signal });
+    await requireFreeSpace(volumes.folders, record.mirror?.bytes || 1);
+    await volumes.folders.begin({ ...record, id: this.#id });
+
+    const { uid = 0, gid = 0 } = engine.status.remappedTo ?? {};
+    await ports.databaseFiles.create(root, database.subpath, {
+      uid: uid + database.uid,
+      gid: gid + database.gid,
+    });
+  }
+
+  /** Turns the previous primary's data into this follower. The leader has checked that it has nothing the new one lacks. */
+  async #adoptSeed({ volumeId, epoch, mirror }: AssignedVolume): Promise<SetLabel | undefined> {
+    const { volumes, signal } = this.#host;
+    const { folders } = volumes;
+    const seed = mirror?.followers.find(({ id }) => id === this.#id)?.seed;
+    if (seed === undefined) return undefined;
+
+    return await volumes.whileStopped(volumeId, signal, async () => {
+      const label = await folders.read(seed);
+      if (label?.volumeId !== volumeId || label.epoch >= epoch) return undefined;
+
+      await folders.stamp(seed, { hasCounted: false });
+      await folders.rename(seed, this.#id);
+      await folders.complete(this.#id, { signal });
+      return await folders.read(this.#id);
+    });
+  }
+
+  async #copyConfig(): Promise<void> {
+    const { wanted, copied } = this.#config;
+    if (wanted === copied || this.#status.phase !== 'following' || this.#image === undefined) return;
+
+    await this.#replica.copyConfig().then(
+      () => (this.#config.copied = wanted),
+      (error: unknown) =>
+        (this.#status.error ??= `it cannot copy the configuration files: ${messageOf(error)}`),
+    );
+  }
+}

@@ -1,0 +1,89 @@
+/** What mirrors need from the host. */
+import { z } from 'zod';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { SpecOwner } from '../core/container-spec.ts';
+import type { EngineStatus } from '../engine.ts';
+import type { Images } from '../images/pulls.ts';
+import type { Links } from '../links/links.ts';
+import type { Runtime } from '../runtime.ts';
+import type { CellVolumes } from '../volumes/cell-volumes.ts';
+import type { ImageDefaults } from './postgres/core/command.ts';
+import type { DataDirectory } from './postgres/core/qualify.ts';
+
+/** Survives a restart of the agent, but not of the host. */
+export const savedPrimarySchema = z.object({
+  awaited: z.string().optional(),
+  isGateOpen: z.boolean(),
+  /** The user's configuration file, which Skep's includes. */
+  configFile: z.string(),
+  /** Identifies the run of the server for which the gate was opened. */
+  startedAt: z.string().optional(),
+});
+export type SavedPrimary = Readonly<z.infer<typeof savedPrimarySchema>>;
+
+/** A primary's files are outside its volume, so that any copy of the volume starts without Skep. */
+export interface PrimaryFiles {
+  load(key: string): SavedPrimary | undefined;
+  save(key: string, state: SavedPrimary, config: string): Promise<void>;
+  /** Creates an empty socket directory, and returns the directories to mount. */
+  prepare(key: string): Promise<{ readonly config: string; readonly socket: string }>;
+  prune(isKept: (key: string) => boolean): Promise<void>;
+}
+
+export interface TunnelRoutes {
+  readonly incoming: readonly {
+    readonly follower: string;
+    readonly certificate: string;
+    readonly primaryKey: string;
+    readonly port: number;
+  }[];
+  readonly outgoing: readonly {
+    readonly follower: string;
+    readonly certificate: string;
+    readonly address: string;
+  }[];
+}
+
+/** Carries replication between hosts, and keeps running without the agent. */
+export interface MirrorTunnel {
+  certificate(): Promise<string>;
+  apply(routes: TunnelRoutes): Promise<void>;
+  /** The directory with the socket that leads to a follower's primary. */
+  socketDirectory(follower: string): string;
+  /** Whether the primary server responds through the tunnel. */
+  probe(follower: string): Promise<boolean>;
+}
+
+export interface DatabaseFiles {
+  /** Whether a server has run on a data directory near the top of a volume. */
+  hasDatabase(root: string): Promise<boolean>;
+  /** Undefined unless a server is running on this directory. */
+  describe(root: string, subpath: string): Promise<DataDirectory | undefined>;
+  create(root: string, subpath: string, owner: Pick<DataDirectory, 'uid' | 'gid'>): Promise<void>;
+}
+
+export interface MirrorPorts {
+  /** Whether an earlier agent may have left containers, files or rules behind. */
+  readonly wasUsed: boolean;
+  readonly primaryFiles: PrimaryFiles;
+  readonly databaseFiles: DatabaseFiles;
+  readonly tunnel: MirrorTunnel;
+  /** Drops all traffic to and from exactly these container addresses. */
+  readonly gate: (addresses: readonly string[]) => Promise<void>;
+  imageDefaults(image: string, signal: AbortSignal): Promise<ImageDefaults>;
+}
+
+/** The parts of a cell that mirrors use. */
+export interface MirrorHost {
+  readonly ports: MirrorPorts;
+  readonly runtime: Runtime;
+  readonly volumes: CellVolumes;
+  readonly images: Pick<Images, 'ensure'>;
+  readonly links: Pick<Links, 'request'>;
+  readonly engine: { readonly status: Pick<EngineStatus, 'remappedTo'> };
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  owner(): SpecOwner;
+}

@@ -1,0 +1,17 @@
+/** Checks that a new copy of a volume fits on the disk. */
+import { sizeText } from '../../api/volumes/volume-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { VolumeDirectories } from './directories.ts';
+
+/** A copy must not fill the disk that other volumes live on. */
+const reserveOf = (totalBytes: number): number => Math.min(2 ** 30, totalBytes / 20);
+
+export async function requireFreeSpace(folders: VolumeDirectories, needed: number): Promise<void> {
+  const { freeBytes, totalBytes } = await folders.disk();
+  if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
+    const message = `only ${sizeText(freeBytes)} is free, but the copy requires ${sizeText(needed)}, and another ${sizeText(reserveOf(totalBytes))} must remain free`;
+    throw new SkepError('InsufficientResources', message, {
+      hint: 'free up disk space, or choose another host',
+    });
+  }
+}

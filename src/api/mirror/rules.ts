@@ -1,0 +1,51 @@
+/** The store's side of a mirror's safety rules. None of them depends on a clock. */
+
+import { type Mirror, withoutFollowers } from '../../model/volume-mirror.ts';
+import type { MirrorRequest, PrimaryProbe, WalPosition } from './protocol.ts';
+
+/** Returns undefined if the request is refused. The caller has checked that it comes from the current primary. */
+export function mirrorAfterRequest(mirror: Mirror, request: MirrorRequest, now: number): Mirror | undefined {
+  if (mirror.isInDoubt === true) return undefined;
+
+  // The term rises even if nothing else changes, because an earlier `pair` may still be in transit.
+  const next = { ...mirror, term: mirror.term + 1 };
+  switch (request.kind) {
+    case 'start':
+      return next;
+    case 'reset':
+      return withoutFollowers(mirror);
+    case 'unpair': {
+      const followers = mirror.followers.map((one) =>
+        one.id === mirror.pairedWith ? { ...one, syncedUntil: now } : one,
+      );
+      return { ...next, followers, pairedWith: undefined, lagMb: undefined };
+    }
+    case 'pair': {
+      const isCurrent =
+        request.term === mirror.term && mirror.followers.some(({ id }) => id === request.follower);
+      return isCurrent ? { ...next, pairedWith: request.follower } : undefined;
+    }
+  }
+}
+
+/** Whether a follower that has been sealed may become the active copy. */
+export const mayPromote = (mirror: Mirror | undefined, sealed: string): boolean =>
+  mirror?.pairedWith === sealed;
+
+/**
+ * Whether the previous primary's data can follow the new one without a clone.
+ * @param shutdown its last checkpoint, if it shut down cleanly
+ * @param fork where the new primary's timeline begins
+ */
+export const mayRejoin = (shutdown: WalPosition, fork: WalPosition): boolean =>
+  shutdown !== null && shutdown.timeline === fork?.timeline && shutdown.lsn < fork.lsn;
+
+/** How long a database may be unreachable while its host's kernel, or its agent too, still responds. */
+export const databaseSilenceMs = { agentDown: 20_000, agentUp: 60_000 } as const;
+
+/** A failover is safe at any time, so this only avoids needless ones. */
+export function isPrimaryLost(probe: PrimaryProbe, isAgentUp: boolean, silentMs: number): boolean {
+  if (probe === 'database') return false;
+  if (isAgentUp) return silentMs >= databaseSilenceMs.agentUp;
+  return probe === 'nothing' || silentMs >= databaseSilenceMs.agentDown;
+}

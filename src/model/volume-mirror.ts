@@ -1,0 +1,79 @@
+/** The synchronous mirror of a volume that holds a PostgreSQL database. See docs/internals/mirror.md. */
+import { z } from 'zod';
+import { cellIdSchema } from './ids.ts';
+
+const pathSchema = z.string().max(1_024);
+export const mirrorCertificateSchema = z.string().max(4_096);
+
+/** What a follower must know about the primary server. */
+export const mirroredDatabaseSchema = z.object({
+  /** Changes when the data directory is initialised again. */
+  systemId: z.string().max(32),
+  /** The data directory, as the container sees it. */
+  directory: pathSchema,
+  /** The same directory, relative to the root of the volume. */
+  subpath: pathSchema.refine((path) => !path.split('/').includes('..')),
+  superuser: z.string().max(64),
+  uid: z.number().int().min(0),
+  gid: z.number().int().min(0),
+  port: z.number().int(),
+  /** The settings that replay depends on, as `NAME=VALUE`. */
+  settings: z.array(z.string().regex(/^\w{1,64}=\w{1,32}$/)).max(16),
+});
+export type MirroredDatabase = Readonly<z.infer<typeof mirroredDatabaseSchema>>;
+
+/** A copy of the volume that replays the primary's write-ahead log. */
+const followerSchema = z.object({
+  id: z.string().regex(/^[a-z0-9]{1,32}$/),
+  cellId: cellIdSchema,
+  /** Its host's certificate for the replication tunnel. */
+  certificate: mirrorCertificateSchema.optional(),
+  /** The previous primary's copy, which replaces the clone after a clean switchover. */
+  seed: z.string().optional(),
+  /** When it stopped being synchronous. It has every commit that was confirmed before then. */
+  syncedUntil: z.number().optional(),
+});
+export type MirrorFollower = Readonly<z.infer<typeof followerSchema>>;
+
+export const mirrorSchema = z.object({
+  /** Rises with every request that is granted to the primary, which invalidates any that are still in transit. */
+  term: z.number().int(),
+  /** The ID of the follower that has every confirmed commit. */
+  pairedWith: z.string().optional(),
+  /** At most two. The first is kept until the second is in sync. */
+  followers: z.array(followerSchema),
+  /** The cluster state was restored, and may have forgotten a failover to one of the followers. */
+  isInDoubt: z.boolean().optional(),
+  /** Skep has restarted the database to enable replication, and will not do so again. */
+  hasRestarted: z.boolean().optional(),
+  database: mirroredDatabaseSchema.optional(),
+  primary: z.object({ address: z.string(), certificate: mirrorCertificateSchema }).optional(),
+  /** How followers run. Absent while no service uses the volume. */
+  container: z.object({ image: z.string(), memoryMb: z.number() }).optional(),
+  /** An upper bound on the log that the paired follower has yet to replay. */
+  lagMb: z.number().optional(),
+  /** Data in the volume that replication does not cover. */
+  notMirrored: z.array(z.string()).optional(),
+});
+export type Mirror = Readonly<z.infer<typeof mirrorSchema>>;
+
+export const newMirror: Mirror = { term: 0, followers: [] };
+
+export const pairedFollower = (mirror: Mirror | undefined): MirrorFollower | undefined =>
+  mirror?.followers.find(({ id }) => id === mirror.pairedWith);
+
+/** Gives up the followers, because the primary's data changed in a way that replication cannot carry. */
+export const withoutFollowers = ({ term, database, container }: Mirror): Mirror => ({
+  term: term + 1,
+  followers: [],
+  database,
+  container,
+});
+
+export const mirrorAfterRestore = ({ pairedWith: _outdated, ...mirror }: Mirror): Mirror => ({
+  ...mirror,
+  isInDoubt: true,
+});
+
+/** Skep mounts its own directory there, to connect the tunnel. */
+export const isSocketDirectory = (path: string): boolean => /^(\/var)?\/run\/postgresql\/?$/.test(path);

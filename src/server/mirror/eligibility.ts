@@ -1,0 +1,155 @@
+/** Which volumes get a mirror, and what prevents one. */
+
+import type { PrimaryStatus } from '../../api/mirror/protocol.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import type { Volume } from '../../model/volume.ts';
+import { allowsMirror, type FailoverSetting, isLossless } from '../../model/volume-failover.ts';
+import { isSocketDirectory } from '../../model/volume-mirror.ts';
+import {
+  type VolumeId,
+  type VolumeMount,
+  volumeMounts,
+  volumeText,
+  type WithMounts,
+} from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { lrpsMounting } from '../../store/core/volumes.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext, Call } from '../context.ts';
+import type { Workload } from '../failover/obstacles.ts';
+import { hasSet } from '../volumes/targets.ts';
+
+const inspectionTimeoutMs = 20_000;
+
+export type DatabaseUser = Workload & Pick<DesiredLrpSpec, 'instances' | 'placement'>;
+
+export const copiesHint = (volume: VolumeId): string =>
+  `fix that, or use periodic copies instead: set "failover: {maxLoss: 15m, mirror: false}" in x-skep, or run 'skep volume failover ${volumeText(volume)} 15m --no-mirror'`;
+
+export const noDatabaseText =
+  'it does not contain a PostgreSQL database, which "failover: lossless" requires';
+
+export const mirrorCostText =
+  'PostgreSQL gets a synchronous mirror on another host, so a failover loses no confirmed commit. Each commit waits for one more network round trip and disk flush. The database may restart once.';
+
+export const mirrorWarning =
+  'a mirrored database blocks its clients while it can reach neither its mirror nor a quorum of servers. After a failover, files in other volumes, such as uploads, may be older than the database';
+
+const mountsOf = (work: WithMounts, { name }: VolumeId): VolumeMount[] =>
+  volumeMounts(work).filter(({ volume, each }) => volume === name || (each && name.startsWith(`${volume}.`)));
+
+const writes = (work: WithMounts, id: VolumeId): boolean =>
+  mountsOf(work, id).some(({ readOnly }) => !readOnly);
+
+export const databaseService = (state: ClusterState, volume: Volume): DesiredLrp | undefined =>
+  lrpsMounting(state, [volume]).find((lrp) => writes(lrp, volume));
+
+/** What the definitions of the services that mount a volume rule out. */
+export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): string | undefined {
+  const [service, ...others] = users.filter((one) => writes(one, id));
+  if (service === undefined) return undefined;
+
+  const { guid, instances, sidecars = [], mounts = [], placement } = service;
+  if (others.length > 0) return `both ${guid} and ${others[0]?.guid} mount it with write access`;
+  if (sidecars.some((sidecar) => writes(sidecar, id)))
+    return `a sidecar of ${guid} mounts it with write access`;
+  if (instances > 1) return `${guid} has more than one instance`;
+  if (placement.runtime !== undefined) return `${guid} uses a custom container runtime`;
+  if (mounts.some(({ path }) => isSocketDirectory(path)))
+    return `${guid} has a mount at its socket directory`;
+
+  const [second] = users.flatMap((one) =>
+    volumeMounts(one).filter((mount) => !mountsOf(one, id).includes(mount)),
+  );
+  return second && `it is mounted together with volume ${second.volume}`;
+}
+
+/**
+ * Whether enabling failover would mirror a volume. Throws if it should have a mirror but cannot.
+ * @param volume undefined to judge by the definitions alone
+ */
+export async function planMirror(
+  context: ApiContext,
+  { signal }: Call,
+  wanted: {
+    readonly id: VolumeId;
+    readonly setting: FailoverSetting;
+    readonly users: readonly DatabaseUser[];
+  },
+  volume: Volume | undefined,
+): Promise<PrimaryStatus | undefined> {
+  const { id, setting, users } = wanted;
+  if (setting.mirror === false) return undefined;
+
+  // A new volume has no server to inspect yet, so the leader checks it once it runs.
+  const isLikely = users
+    .flatMap((one) => mountsOf(one, id))
+    .some(({ path }) => /^\/var\/lib\/postgresql(\/|$)|pgdata/.test(path));
+  const guess: PrimaryStatus = { state: isLikely ? 'stopped' : 'absent' };
+  const status = (volume && (await inspectDatabase(context, volume, signal))) ?? guess;
+  if (status.state === 'absent' && !isLossless(setting)) return undefined;
+
+  const ofServer =
+    status.state === 'unsupported' || status.state === 'unresponsive' ? status.reason : undefined;
+  const reason = status.state === 'absent' ? noDatabaseText : (whyNoMirror(id, users) ?? ofServer);
+  if (reason !== undefined) throw mirrorRefusal(id, reason);
+  return status;
+}
+
+export const mirrorRefusal = (id: VolumeId, reason: string): SkepError =>
+  new SkepError('InvalidRequest', `volume ${volumeText(id)} cannot be mirrored: ${reason}`, {
+    hint: copiesHint(id),
+  });
+
+/** Undefined if the volume has no data within reach. */
+export async function inspectDatabase(
+  context: ApiContext,
+  { id: volumeId, home, isNew }: Volume,
+  signal: AbortSignal,
+): Promise<PrimaryStatus | undefined> {
+  if (home === undefined || isNew === true || !context.replica.state.cells.has(home)) return undefined;
+  return await askCell(
+    context,
+    home,
+    'primaryStatus',
+    { volumeId, isFresh: true },
+    signal,
+    inspectionTimeoutMs,
+  );
+}
+
+export const notMirroredIn = ({ hasUnloggedTables, otherFiles = [] }: PrimaryStatus): string[] => [
+  ...(hasUnloggedTables ? ['unlogged tables'] : []),
+  ...otherFiles,
+];
+
+export function mirrorWarnings(id: VolumeId, status: PrimaryStatus): string[] {
+  const [name, gaps] = [volumeText(id), notMirroredIn(status)];
+  const unchecked = `Skep checks whether volume ${name} can be mirrored once PostgreSQL is running. For the result: skep volume show ${name}`;
+  return [
+    ...(status.state === 'stopped' ? [unchecked] : []),
+    ...(gaps.length > 0 ? [`the mirror of volume ${name} does not protect: ${gaps.join(', ')}`] : []),
+    mirrorWarning,
+  ];
+}
+
+/** While the primary's data is unreachable, the mirror may be all that is left. */
+export function refuseDroppingMirror(
+  state: ClusterState,
+  volume: Volume,
+  setting: FailoverSetting | false,
+): void {
+  const { home, data, mirror } = volume;
+  if (allowsMirror(setting || undefined) || home === undefined || !mirror?.followers.length) return;
+  if (mirror.isInDoubt !== true && hasSet(state, { cellId: home, id: data })) return;
+
+  const name = volumeText(volume);
+  throw new SkepError(
+    'InvalidStateTransition',
+    `the mirror of volume ${name} may be its only current copy, so it cannot be disabled now`,
+    {
+      hint: `for details: skep volume show ${name}`,
+    },
+  );
+}

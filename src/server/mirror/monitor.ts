@@ -1,0 +1,304 @@
+/** The leader's side of one mirror: places its followers, records its status, and fails over when the primary is lost. */
+
+import { routes } from '../../api/endpoints.ts';
+import type { FollowerStatus, PrimaryStatus } from '../../api/mirror/protocol.ts';
+import { isPrimaryLost } from '../../api/mirror/rules.ts';
+import { exactBackoffMs } from '../../base/core/backoff.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import type { CellId } from '../../model/ids.ts';
+import { type Volume, volumeSchema } from '../../model/volume.ts';
+import {
+  allowsMirror,
+  disarmed,
+  type Failover,
+  type FailoverObstacle,
+  isLossless,
+} from '../../model/volume-failover.ts';
+import { type Mirror, newMirror, pairedFollower, withoutFollowers } from '../../model/volume-mirror.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { failoverTarget, switchesOver } from '../../store/core/failover.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { askCell, askCells, toEach } from '../ask-cell.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { clusterObstacle, type Group } from '../failover/obstacles.ts';
+import { restartHandlers } from '../updates/restarts.ts';
+import { changeVolumes } from '../volumes/change.ts';
+import { copyHandlers } from '../volumes/copy-handlers.ts';
+import { databaseService } from './eligibility.ts';
+import { chooseFollowerHost, withFollowerOn } from './placement.ts';
+import { failOverToMirror, offerOutdatedFollower, whileHostIsUp } from './promotion.ts';
+import { type MirrorReports, mirrorObstacle, whyUnsupported, withReports, writingTask } from './status.ts';
+import { askFollower } from './switchover.ts';
+
+const askTimeoutMs = 10_000;
+const checkEveryMs = { primaryDown: 500, unready: 1_000, ready: 5_000 };
+/** How long a follower may keep failing before another replaces it. It doubles until one is in sync. */
+const patience = { firstMs: 30_000, maxMs: 30 * 60_000 };
+/** Sealing a follower that is out of sync costs a clone if the primary returns. */
+const offerAfterMs = 60_000;
+
+type Mirrored = Volume & { readonly mirror: Mirror; readonly home: CellId };
+
+export class MirrorMonitor {
+  readonly #context: ApiContext;
+  readonly #call: Call;
+  /** When each condition that currently holds began. */
+  readonly #since = new Map<string, { readonly subject: unknown; readonly at: number }>();
+  #replacements = 0;
+
+  constructor(context: ApiContext, call: Call) {
+    this.#context = context;
+    this.#call = call;
+  }
+
+  /** Gives a mirror to any of these volumes that turns out to hold a database. Returns whether it did. */
+  async detect(group: Group, home: CellId): Promise<boolean> {
+    for (const volume of group.filter(({ failover }) => allowsMirror(failover))) {
+      const status = await this.#askPrimary(volume, home).catch(() => undefined);
+      if (status === undefined || status.state === 'absent') continue;
+
+      await this.#change(volume, (stored) =>
+        stored.failover && allowsMirror(stored.failover)
+          ? { ...stored, failover: disarmed(stored.failover), mirror: stored.mirror ?? newMirror }
+          : stored,
+      );
+      return true;
+    }
+    return false;
+  }
+
+  /**
+   * Returns how long to wait before the next check.
+   * @param ofHost why the follower's host could not run the service
+   */
+  async check(volume: Mirrored, ofHost: FailoverObstacle | undefined): Promise<number> {
+    const isUp = this.#context.replica.state.cells.has(volume.home);
+    const downMs = this.#duration('down', !isUp && volume.epoch);
+    if (volume.mirror.isInDoubt === true) return await this.#resolveDoubt(volume);
+    if (isUp) return await this.#checkPrimary(volume, ofHost);
+
+    await this.#saveStatus(volume, { obstacle: await this.#failOverIfLost(volume) });
+    if (volume.mirror.pairedWith === undefined && downMs >= offerAfterMs)
+      await offerOutdatedFollower(this.#context, this.#call, volume);
+    return checkEveryMs.primaryDown;
+  }
+
+  async #checkPrimary(volume: Mirrored, ofHost: FailoverObstacle | undefined): Promise<number> {
+    const { replica } = this.#context;
+    const reports = await this.#collectReports(volume);
+    const { state } = replica;
+    if (!state.cells.has(volume.home)) return 0;
+
+    const next = await this.#change(volume, this.#reconciler(volume, reports));
+    if (next.mirror === undefined) return 0;
+    const obstacle = mirrorObstacle(state, next, reports) ?? ofHost ?? clusterObstacle(state, volume.home);
+    await this.#saveStatus(next, obstacle ? { obstacle } : { isReady: true });
+
+    const isQuiet = isUndisturbed(state, next);
+    if (isQuiet && reports.primary.streams === undefined) await this.#failOverIfLost(volume);
+    else this.#since.delete('silent');
+
+    const needsRestart =
+      reports.primary.state === 'unprepared' && !whyUnsupported(state, next, reports.primary);
+    if (isQuiet && needsRestart) await this.#restartOnce(next);
+    await moveOffDrainedHost(this.#context, this.#call, next);
+    return obstacle || next.mirror.followers.length > 1 ? checkEveryMs.unready : checkEveryMs.ready;
+  }
+
+  async #collectReports(volume: Mirrored): Promise<MirrorReports> {
+    const primary = await this.#askPrimary(volume, volume.home).catch(
+      (error: unknown): PrimaryStatus => ({ state: 'unresponsive', reason: messageOf(error) }),
+    );
+
+    const followers = new Map<string, FollowerStatus>();
+    for (const follower of volume.mirror.followers) {
+      const status = await askFollower(this.#context, volume, follower, primary, this.#call.signal);
+      if (status !== undefined) followers.set(follower.id, status);
+    }
+    return { primary, followers };
+  }
+
+  #askPrimary({ id: volumeId }: Volume, home: CellId): Promise<PrimaryStatus> {
+    return whileHostIsUp(this.#context, home, this.#call.signal, (signal) =>
+      askCell(this.#context, home, 'primaryStatus', { volumeId }, signal, askTimeoutMs),
+    );
+  }
+
+  #reconciler(volume: Mirrored, reports: MirrorReports): (stored: Volume) => Volume {
+    const { replica, rng } = this.#context;
+    const { primary } = reports;
+    const hasFailed = this.#hasNewestFailed(volume.mirror, reports);
+    const id = randomName(rng, 16);
+
+    return (stored) => {
+      const { failover, job } = stored;
+      if (stored.mirror?.term !== volume.mirror.term || failover === undefined) return stored;
+      if (primary.state === 'absent' && !isLossless(failover))
+        return { ...stored, failover: disarmed(failover), mirror: undefined };
+
+      const mirror = withReports(replica.state, stored, stored.mirror, reports);
+      const isBlocked = whyUnsupported(replica.state, stored, primary) ?? writingTask(replica.state, stored);
+      const mayPlace = primary.state === 'running' && !isBlocked && job?.kind !== 'move';
+      const host = mayPlace ? chooseFollowerHost(this.#context, { ...stored, mirror }, hasFailed) : undefined;
+
+      const next = { ...stored, mirror: host ? withFollowerOn(mirror, host, id) : mirror };
+      if (mirror.pairedWith === undefined || job !== undefined) return next;
+      return { ...next, spares: undefined, sets: stored.sets.filter(({ kind }) => kind !== 'standby') };
+    };
+  }
+
+  #hasNewestFailed({ followers, pairedWith }: Mirror, reports: MirrorReports): boolean {
+    const id = followers.at(-1)?.id ?? '';
+    const { phase, error } = reports.followers.get(id) ?? {};
+    const isMissing = id !== pairedWith && reports.primary.streams?.every((one) => one.id !== id) === true;
+    if (id === pairedWith) this.#replacements = 0;
+
+    const failingMs = this.#duration('failing', isMissing && error !== undefined && id);
+    if (failingMs < exactBackoffMs(patience, this.#replacements + 1)) return isMissing && phase === 'sealed';
+    this.#replacements += 1;
+    return true;
+  }
+
+  /** Returns what prevents a failover. */
+  async #failOverIfLost(volume: Mirrored): Promise<FailoverObstacle | undefined> {
+    const context = this.#context;
+    const { state } = context.replica;
+    const { home, id: volumeId } = volume;
+    const follower = pairedFollower(volume.mirror);
+    const hint = `bring ${home} back online`;
+
+    const blocker = follower
+      ? context.explainer?.obstacleOn(state, [volume], follower.cellId)
+      : 'its mirror was not in sync';
+    const text =
+      blocker ?? (databaseService(state, volume)?.instances ? undefined : 'its service is stopped');
+    if (follower === undefined || text !== undefined) {
+      this.#since.delete('silent');
+      return { text: text ?? '', hint };
+    }
+
+    try {
+      const ask = { volumeId, follower: follower.id };
+      const probe = await askCell(
+        context,
+        follower.cellId,
+        'probePrimary',
+        ask,
+        this.#call.signal,
+        askTimeoutMs,
+      );
+      const silentMs = this.#duration('silent', probe !== 'database' && follower.id);
+      if (probe === 'database')
+        return { text: `PostgreSQL is still running on ${home}`, hint: `restart the agent on ${home}` };
+
+      if (isPrimaryLost(probe, context.replica.state.cells.has(home), silentMs))
+        await failOverToMirror(context, this.#call, volume, follower);
+      return undefined;
+    } catch (error) {
+      return { text: `could not promote the mirror on ${follower.cellId}: ${messageOf(error)}`, hint };
+    }
+  }
+
+  /** After a restore, only the followers' hosts know whether one of them took over. Forgetting a host settles it too. */
+  async #resolveDoubt(volume: Mirrored): Promise<number> {
+    const { replica } = this.#context;
+    const hosts = volume.mirror.followers
+      .map(({ cellId }) => cellId)
+      .filter(
+        (host) => replica.state.cells.has(host) || replica.state.roster?.value.cells[host] !== undefined,
+      );
+    const questions = toEach(hosts, { volumeId: volume.id });
+    const { answers, silent } = await askCells(
+      this.#context,
+      'newestEpoch',
+      questions,
+      this.#call.signal,
+      askTimeoutMs,
+    );
+
+    const host = (silent[0] ?? answers.find(({ answer }) => answer > volume.epoch))?.cellId;
+    if (host === undefined) {
+      await this.#change(volume, (stored) => ({
+        ...stored,
+        mirror: stored.mirror && withoutFollowers(stored.mirror),
+      }));
+      return 0;
+    }
+
+    const text = `the cluster state was restored, and the database may have failed over to ${host} since then`;
+    const hint = silent[0]
+      ? `bring ${host} back online. If it is permanently lost: skep host forget ${host}`
+      : `choose the active copy: skep volume use ${volumeText(volume)}`;
+    await this.#saveStatus(volume, { obstacle: { text, hint } });
+    return checkEveryMs.unready;
+  }
+
+  async #restartOnce(volume: Volume): Promise<void> {
+    const guid = databaseService(this.#context.replica.state, volume)?.guid;
+    if (guid === undefined || volume.mirror?.hasRestarted === true) return;
+
+    const body = routes.restart.body.parse({ lrps: [{ guid }] });
+    await restartHandlers.restart(this.#context, { body }, { ...this.#call, actor: 'mirror setup' });
+    await this.#change(volume, (stored) => ({
+      ...stored,
+      mirror: stored.mirror && { ...stored.mirror, hasRestarted: true },
+    }));
+  }
+
+  /** How long a condition has held for the same subject. `false` means that it does not hold. */
+  #duration(condition: string, subject: string | number | false): number {
+    const now = this.#context.clock.monotonic();
+    const known = this.#since.get(condition);
+    if (subject !== false && known?.subject === subject) return now - known.at;
+
+    this.#since.set(condition, { subject, at: now });
+    return 0;
+  }
+
+  async #saveStatus(volume: Volume, status: Pick<Failover, 'isReady' | 'obstacle'>): Promise<void> {
+    await this.#change(volume, (stored) =>
+      stored.failover && stored.mirror
+        ? { ...stored, failover: { ...disarmed(stored.failover), ...status } }
+        : stored,
+    );
+  }
+
+  /** A finding applies only to the epoch that was checked. Skips the store if the cached record needs no change. */
+  async #change(volume: Volume, apply: (stored: Volume) => Volume): Promise<Volume> {
+    const change = (stored: Volume): Volume => {
+      const next = stored.id === volume.id && stored.epoch === volume.epoch ? apply(stored) : stored;
+      return canonical(next) === canonical(stored) ? stored : next;
+    };
+    if (change(volume) === volume) return volume;
+
+    const [changed = volume] = await changeVolumes(this.#context, this.#call, [volume], { change });
+    return changed;
+  }
+}
+
+const canonical = (volume: Volume): string => JSON.stringify(volumeSchema.parse(volume));
+
+/** No deployment, update or volume operation is in progress, any of which may stop or pause the database. */
+function isUndisturbed(state: ClusterState, volume: Volume): boolean {
+  const service = databaseService(state, volume);
+  const apply = state.applications.get(volume.domain)?.value.apply;
+  const isDeploying = apply !== undefined && apply.endedAt === undefined;
+  return (
+    service !== undefined &&
+    !isDeploying &&
+    (activeRollout(state, service.guid) ?? volume.job ?? volume.hold) === undefined
+  );
+}
+
+/** Starts one move per drain. */
+async function moveOffDrainedHost(context: ApiContext, call: Call, volume: Volume): Promise<void> {
+  const { state } = context.replica;
+  const drain = volume.home && state.cellSpecs.get(volume.home)?.value.drain;
+  const cell = failoverTarget(state, volume);
+  if (drain === undefined || cell === undefined || volume.job !== undefined || !switchesOver(state, volume))
+    return;
+
+  await copyHandlers.moveVolume(context, { params: volume, body: { cell } }, { ...call, actor: drain.by });
+}

@@ -1,0 +1,92 @@
+/** Makes a follower the active copy, in a failover or a switchover. It is always sealed first. */
+
+import { mayPromote } from '../../api/mirror/rules.ts';
+import { jobEnded } from '../../api/volumes/volume-jobs.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import { switchData, type Volume } from '../../model/volume.ts';
+import { type MirrorFollower, withoutFollowers } from '../../model/volume-mirror.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { changeVolumes } from '../volumes/change.ts';
+
+/** A follower may have a long backlog to replay. */
+const sealTimeoutMs = 30 * 60_000;
+
+/** Stops waiting for a host as soon as it is marked as down. */
+export async function whileHostIsUp<T>(
+  { replica }: ApiContext,
+  host: CellId,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const down = new AbortController();
+  const check = (): void => {
+    if (!replica.state.cells.has(host)) down.abort(new SkepError('Unavailable', `host ${host} is down`));
+  };
+
+  const unsubscribe = replica.subscribe(check);
+  check();
+  return await work(AbortSignal.any([signal, down.signal])).finally(unsubscribe);
+}
+
+export const sealFollower = (
+  context: ApiContext,
+  volume: Volume,
+  { id, cellId }: MirrorFollower,
+  signal: AbortSignal,
+) =>
+  whileHostIsUp(context, cellId, signal, (inner) =>
+    askCell(context, cellId, 'sealFollower', { volumeId: volume.id, follower: id }, inner, sealTimeoutMs),
+  );
+
+/** Throws if the primary was allowed to continue alone in the meantime. */
+export function promoted(volume: Volume, sealed: MirrorFollower, now: number): Volume {
+  if (mayPromote(volume.mirror, sealed.id)) return { ...switchData(volume, sealed, now), hold: undefined };
+
+  throw new SkepError('ResourceConflict', `the mirror on ${sealed.cellId} is no longer in sync`);
+}
+
+export async function failOverToMirror(
+  context: ApiContext,
+  call: Call,
+  volume: Volume,
+  follower: MirrorFollower,
+): Promise<void> {
+  await sealFollower(context, volume, follower, call.signal);
+
+  const at = context.clock.now();
+  const end = { at, outcome: 'cancelled', text: 'the volume failed over to its mirror' } as const;
+  await changeVolumes(context, call, [volume], {
+    change: (stored) => promoted(jobEnded(stored, end), follower, at),
+    line: {
+      type: 'volume.takeover',
+      message: `failed over automatically from ${volume.home} to its mirror on ${follower.cellId}, with every confirmed commit. The previous data is retained as ${volumeText(volume)}@${volume.epoch}`,
+    },
+  });
+}
+
+/** Turns a follower that is out of sync into a standby copy, so that a person can accept the loss and take it over. */
+export async function offerOutdatedFollower(context: ApiContext, call: Call, volume: Volume): Promise<void> {
+  const follower = volume.mirror?.followers.findLast(
+    ({ syncedUntil, cellId }) => syncedUntil !== undefined && context.replica.state.cells.has(cellId),
+  );
+  if (follower?.syncedUntil === undefined) return;
+  await sealFollower(context, volume, follower, call.signal);
+
+  const { id, cellId, syncedUntil: at } = follower;
+  await changeVolumes(context, call, [volume], {
+    change(stored) {
+      const { mirror, epoch, bytes } = stored;
+      if (mirror?.pairedWith !== undefined || !mirror?.followers.some((one) => one.id === id)) return stored;
+
+      const others = stored.sets.filter(({ kind }) => kind !== 'standby');
+      return {
+        ...stored,
+        mirror: withoutFollowers(mirror),
+        sets: [...others, { id, kind: 'standby', cellId, epoch, at, bytes }],
+      };
+    },
+  });
+}

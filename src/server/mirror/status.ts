@@ -1,0 +1,139 @@
+/** Turns what a mirror's hosts report into its record, and into the reason why it could not fail over. */
+
+import type { FollowerStatus, PrimaryStatus } from '../../api/mirror/protocol.ts';
+import { imageToRun } from '../../model/image-name.ts';
+import type { Volume } from '../../model/volume.ts';
+import type { FailoverObstacle } from '../../model/volume-failover.ts';
+import { type Mirror, pairedFollower, withoutFollowers } from '../../model/volume-mirror.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { lrpsMounting, mountersOf } from '../../store/core/volumes.ts';
+import { unfenceableOn } from '../failover/obstacles.ts';
+import { copiesHint, databaseService, noDatabaseText, notMirroredIn, whyNoMirror } from './eligibility.ts';
+
+/** A failover must first replay the backlog. */
+export const replayLagMaxMb = 1_024;
+
+export interface MirrorReports {
+  readonly primary: PrimaryStatus;
+  /** By follower ID. A host that is down has no entry. */
+  readonly followers: ReadonlyMap<string, FollowerStatus>;
+}
+
+export function whyUnsupported(
+  state: ClusterState,
+  volume: Volume,
+  primary: PrimaryStatus,
+): string | undefined {
+  if (primary.state === 'absent') return noDatabaseText;
+
+  const ofServices = unfenceableOn(state, volume)[0] ?? whyNoMirror(volume, lrpsMounting(state, [volume]));
+  return ofServices ?? (primary.state === 'unsupported' ? primary.reason : undefined);
+}
+
+export const writingTask = (state: ClusterState, volume: Volume): string | undefined =>
+  mountersOf(state, volume).find(({ instance, readOnly }) => instance === undefined && !readOnly)?.guid;
+
+export function withReports(
+  state: ClusterState,
+  volume: Volume,
+  stored: Mirror,
+  reports: MirrorReports,
+): Mirror {
+  const { primary } = reports;
+  const { database = stored.database, certificate, streams } = primary;
+  const isSameData =
+    database?.systemId === stored.database?.systemId && database?.subpath === stored.database?.subpath;
+  const isUsable =
+    isSameData && primary.state !== 'unprepared' && whyUnsupported(state, volume, primary) === undefined;
+  const mirror = isUsable || stored.followers.length === 0 ? stored : withoutFollowers(stored);
+
+  const service = databaseService(state, volume);
+  const address = volume.home && state.cells.get(volume.home)?.value.address;
+  const lagBytes = streams?.find(({ id }) => id === mirror.pairedWith)?.lagBytes;
+  const isSettled = mirror.followers.at(-1)?.id === mirror.pairedWith;
+  return {
+    ...mirror,
+    database,
+    hasRestarted: primary.state === 'running' ? undefined : mirror.hasRestarted,
+    primary: address && certificate ? { address, certificate } : mirror.primary,
+    container: service && { image: imageToRun(service), memoryMb: service.memoryMb },
+    followers: mirror.followers
+      .slice(isSettled ? -1 : 0)
+      .map((one) => ({ ...one, certificate: reports.followers.get(one.id)?.certificate ?? one.certificate })),
+    // Rounding up to a power of four spares the store most writes.
+    lagMb:
+      lagBytes === undefined
+        ? undefined
+        : 4 ** Math.max(0, Math.floor(Math.log2(Math.max(lagBytes, 1) / 2 ** 20) / 2) + 1),
+    notMirrored: primary.database ? notMirroredIn(primary) : mirror.notMirrored,
+  };
+}
+
+/** Undefined if the mirror has every commit and could be sealed promptly. */
+export function mirrorObstacle(
+  state: ClusterState,
+  volume: Volume,
+  reports: MirrorReports,
+): FailoverObstacle | undefined {
+  const { primary } = reports;
+  const { mirror } = volume;
+  const unsupported = whyUnsupported(state, volume, primary);
+  if (unsupported !== undefined) return { text: unsupported, hint: copiesHint(volume) };
+
+  const paired = pairedFollower(mirror);
+  const ofServer = paired && primary.state !== 'running' ? undefined : serverObstacle(state, volume, primary);
+  if (ofServer !== undefined) return ofServer;
+
+  const follower = paired ?? mirror?.followers.at(-1);
+  if (follower === undefined)
+    return {
+      text: 'no other host can store the mirror',
+      hint: 'add or undrain a host with the same CPU architecture',
+    };
+
+  const report = reports.followers.get(follower.id);
+  const hint = `for details: skep host show ${follower.cellId}`;
+  const about = (text: string) => `the mirror on ${follower.cellId} ${text}`;
+  if (report === undefined) return { text: about('is unreachable'), hint };
+  if (paired === undefined)
+    return { text: about(progressOf(report)), hint: report.error ? hint : waitHint(volume) };
+  if ((mirror?.lagMb ?? 0) > replayLagMaxMb) return { text: about('is replaying changes too slowly'), hint };
+
+  const isOutdated = primary.configHash !== undefined && report.configHash !== primary.configHash;
+  return isOutdated && report.error ? { text: about(progressOf(report)), hint } : undefined;
+}
+
+const waitHint = (volume: Volume): string => `to follow its progress: skep volume show ${volumeText(volume)}`;
+
+export function progressOf({ phase, percent, error }: FollowerStatus): string {
+  if (error !== undefined) return `is failing: ${error}`;
+  if (phase === 'sealed') return 'has to be rebuilt';
+  return phase === 'cloning' ? `is being built (${percent ?? 0}%)` : 'is catching up';
+}
+
+function serverObstacle(
+  state: ClusterState,
+  volume: Volume,
+  primary: PrimaryStatus,
+): FailoverObstacle | undefined {
+  const service = databaseService(state, volume)?.guid;
+  const hint =
+    service === undefined ? 'start a service that uses the volume' : `for details: skep why ${service}`;
+  if (primary.state === 'stopped') return { text: 'PostgreSQL is not running', hint };
+  if (primary.state === 'unresponsive')
+    return { text: `Skep cannot query PostgreSQL: ${primary.reason}`, hint };
+  if (primary.state === 'unprepared')
+    return {
+      text: 'PostgreSQL has not restarted with its replication settings yet',
+      hint: `if this persists, check service networking with 'skep doctor', then run: skep restart ${service}`,
+    };
+  if (primary.reason !== undefined) return { text: primary.reason, hint: copiesHint(volume) };
+
+  const task = writingTask(state, volume);
+  if (task === undefined) return undefined;
+  return {
+    text: `task ${task} has write access to the volume`,
+    hint: 'Skep rebuilds the mirror when the task finishes',
+  };
+}

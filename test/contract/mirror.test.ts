@@ -1,0 +1,104 @@
+/**
+ * The behaviour of PostgreSQL that mirrors rely on, for the fake and for real servers. SKEP_TEST_POSTGRES lists local
+ * images to test instead of Debian's version, separated by commas.
+ */
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { mayRejoin } from '../../src/api/mirror/rules.ts';
+import { run } from '../kit/e2e-cluster.ts';
+import { buildPostgresImage, postgresImage } from '../kit/mirror/database.ts';
+import { fakePair, RealPair } from '../kit/mirror/pairs.ts';
+import { eventually, until } from '../kit/wait.ts';
+
+const images = process.env['SKEP_TEST_POSTGRES']?.split(',') ?? [postgresImage];
+const timeout = 900_000;
+
+beforeAll(async () => {
+  if (images.includes(postgresImage))
+    await run('docker', ['load', '-i', await buildPostgresImage()], { deadlineMs: timeout });
+}, timeout);
+
+async function startPair(image: string): Promise<RealPair> {
+  const pair = new RealPair();
+  onTestFinished(() => pair.remove(), timeout);
+  await pair.start(image);
+  return pair;
+}
+
+test.for(['fake', ...images])('%s replicates as the safety rules assume', { timeout }, async (image) => {
+  const pair = image === 'fake' ? fakePair() : await startPair(image);
+
+  // A follower is reported as synchronous before the checkpointer makes commits wait.
+  await pair.follow();
+  await pair.stallCheckpointer(true);
+  await pair.waitForFollower(true);
+  await until(async () => (await pair.stream())?.isSynchronous);
+  await pair.killFollower();
+
+  let proof: number | undefined;
+  const proving = pair.prove().then((lsn) => (proof = lsn));
+  expect([await pair.commit(), proof]).toEqual([true, undefined]);
+
+  // After the proof, commits wait. A restart reveals them all the same.
+  await pair.stallCheckpointer(false);
+  const position = await proving;
+  expect([await pair.commit(), await pair.visibleRows()]).toEqual([false, 1]);
+  await pair.crashPrimary();
+  expect(await pair.visibleRows()).toBe(2);
+
+  await pair.follow();
+  await until(async () => ((await pair.stream())?.replayed ?? -1) >= position);
+  expect(await pair.commit()).toBe(true);
+
+  // Sealing works after a crash and can be repeated. From then on, the follower confirms nothing.
+  await pair.killFollower();
+  await pair.seal();
+  await pair.seal();
+  expect([await pair.commit(), await pair.rowsOfSealed()]).toEqual([false, 3]);
+
+  await pair.waitForFollower(false);
+  await eventually(async () => expect(await pair.visibleRows()).toBe(4));
+});
+
+const unsupported = [
+  ['alter role postgres set synchronous_commit = off', 'alter role postgres reset all', 'synchronous_commit'],
+  [
+    "alter system set synchronous_standby_names = ''",
+    'alter system reset all',
+    'its own synchronous_standby_names',
+  ],
+  ['alter system set full_page_writes = off', 'alter system reset all', 'full_page_writes'],
+  [
+    "select pg_create_physical_replication_slot('s')",
+    "select pg_drop_replication_slot('s')",
+    'replication slots',
+  ],
+] as const;
+
+describe.for(images)('%s', (image) => {
+  test('is inspected, switches over, and leaves nothing of Skep in either copy', { timeout }, async () => {
+    const pair = await startPair(image);
+    for (const [change, undo, reason] of unsupported) {
+      await pair.sql(change).then(() => pair.server.reload());
+      await eventually(async () => expect(await pair.server.check()).toContain(reason));
+      await pair.sql(undo).then(() => pair.server.reload());
+    }
+
+    await pair.sql(`create database "host=x ' \\ é"`);
+    await pair.sql('create extension pg_trgm; create unlogged table cache ()');
+    expect(await pair.server.check()).toMatchObject({
+      hasUnloggedTables: true,
+      extensions: expect.arrayContaining(['pg_trgm']),
+    });
+
+    await pair.follow();
+    await pair.waitForFollower(true);
+    await pair.sql("alter system set work_mem = '7MB'");
+    await pair.copyConfig();
+    expect(mayRejoin(await pair.stopPrimary(), await pair.seal())).toBe(true);
+
+    const write =
+      "insert into rows default values returning current_setting('work_mem'), (select count(*) from pg_replication_slots)";
+    for (const which of ['primary', 'copy'] as const)
+      expect(await pair.sqlWithoutSkep(which, write)).toBe('7MB|0');
+  });
+});
