@@ -11,7 +11,6 @@ import { writeDurably } from '../base/durable.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import { isUnderSystemd } from '../base/systemd.ts';
 import { replacedFilesIn } from '../router/core/running-program.ts';
-import { isUp } from '../router/kernel/address-probe.ts';
 import { runTool } from '../router/kernel/program.ts';
 import { HaproxyProcess } from '../router/routes/proxy/haproxy-process.ts';
 
@@ -19,7 +18,7 @@ interface Options {
   readonly lasting: string;
   readonly volatile: string;
   readonly sockets: string;
-  readonly address: string;
+  listenAddress(): string;
   /** The name of a primary's directory in `sockets`. */
   socketOf(primaryKey: string): Promise<string>;
   readonly clock: Clock;
@@ -129,13 +128,12 @@ export class HaproxyTunnel implements MirrorTunnel {
   }
 
   async #layoutOf({ incoming, outgoing }: TunnelRoutes): Promise<TunnelLayout> {
-    const { volatile, sockets, address } = this.#options;
+    const { volatile, sockets } = this.#options;
     return {
       folder: volatile,
       chroot: sockets,
       keyFile: this.#keyFile,
-      // Behind 1:1 NAT, the host's address is on none of its interfaces.
-      address: isUp(address) ? address : '0.0.0.0',
+      address: this.#options.listenAddress(),
       incoming: await Promise.all(
         incoming.map(async ({ follower, certificate, primaryKey: key, port }) => ({
           follower,

@@ -14,6 +14,7 @@ import {
 } from '../agent/mirror/ports.ts';
 import { readJson } from '../base/core/read-json.ts';
 import { writeDurably } from '../base/durable.ts';
+import { isUp } from '../router/kernel/address-probe.ts';
 import type { StrandedClients } from '../router/kernel/stranded-clients.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
@@ -30,12 +31,14 @@ export function mirrorPorts({ config, clock, log, signal, stranded }: Options): 
   const directories = mirrorDirectories(config);
   const primaryFiles = new PrimaryDirectories(directories);
   const socketOf = (key: string) => primaryFiles.socketName(key);
+  // Behind 1:1 NAT, the host's address is on none of its interfaces.
+  const listenAddress = () => (config.mesh || isUp(config.address) ? config.address : '0.0.0.0');
 
   return {
     wasUsed: existsSync(directories.lasting),
     primaryFiles,
     databaseFiles,
-    tunnel: new HaproxyTunnel({ ...directories, address: config.address, socketOf, clock, signal }),
+    tunnel: new HaproxyTunnel({ ...directories, listenAddress, socketOf, clock, signal }),
     async gate(addresses) {
       await applyFence(addresses, 'skep-gate');
       stranded.trackFence(addresses, signal, 'gate');

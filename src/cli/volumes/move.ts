@@ -19,6 +19,8 @@ that are mounted together move together. If a step fails, the volume stays on th
 The original data remains on the old host as VOLUME@EPOCH until you remove it. The move
 continues if you press Ctrl-C; use 'skep volume cancel' to stop it.
 
+A mirrored PostgreSQL database switches over instead. See docs/reference/mirror.md.
+
 Example:
   $ skep volume move data host-b`;
 
@@ -85,9 +87,16 @@ export async function moveVolume(
     if (!hasMoved) cli.warn(`The volume is still using its data on ${from}. No writes were lost.`);
   }
   if (!hasMoved) return exitCodes.failed;
-  const asides = after.map((one) => `${one.text}@${one.epoch - 1}`);
-  cli.note(
-    `The original data is retained on ${from}. To delete it when you no longer need it: skep volume rm ${asides.join(' ')}`,
-  );
+  // After a switchover, the original data usually becomes the mirror.
+  const asides = after
+    .filter(
+      ({ mirror, sets, epoch }) =>
+        !mirror || sets.some((set) => set.kind === 'aside' && set.epoch === epoch - 1),
+    )
+    .map((one) => `${one.text}@${one.epoch - 1}`);
+  if (asides.length > 0)
+    cli.note(
+      `The original data is retained on ${from}. To delete it when you no longer need it: skep volume rm ${asides.join(' ')}`,
+    );
   return end.outcome === 'done' ? exitCodes.done : exitCodes.partial;
 }

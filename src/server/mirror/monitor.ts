@@ -1,11 +1,13 @@
 /** The leader's side of one mirror: places its followers, records its status, and fails over when the primary is lost. */
 
 import { routes } from '../../api/endpoints.ts';
+import { rebootDelayMs } from '../../api/failover/rules.ts';
 import type { FollowerStatus, PrimaryStatus } from '../../api/mirror/protocol.ts';
 import { isPrimaryLost } from '../../api/mirror/rules.ts';
 import { exactBackoffMs } from '../../base/core/backoff.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Volume, volumeSchema } from '../../model/volume.ts';
 import {
@@ -26,6 +28,7 @@ import { clusterObstacle, type Group } from '../failover/obstacles.ts';
 import { restartHandlers } from '../updates/restarts.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { copyHandlers } from '../volumes/copy-handlers.ts';
+import { hasSet } from '../volumes/targets.ts';
 import { databaseService } from './eligibility.ts';
 import { chooseFollowerHost, withFollowerOn } from './placement.ts';
 import { failOverToMirror, offerOutdatedFollower, whileHostIsUp } from './promotion.ts';
@@ -74,13 +77,20 @@ export class MirrorMonitor {
    * @param ofHost why the follower's host could not run the service
    */
   async check(volume: Mirrored, ofHost: FailoverObstacle | undefined): Promise<number> {
-    const isUp = this.#context.replica.state.cells.has(volume.home);
-    const downMs = this.#duration('down', !isUp && volume.epoch);
+    const { state } = this.#context.replica;
+    const isLost = !hasSet(state, { cellId: volume.home, id: volume.data });
+    const lostMs = this.#duration('lost', isLost && volume.epoch);
     if (volume.mirror.isInDoubt === true) return await this.#resolveDoubt(volume);
-    if (isUp) return await this.#checkPrimary(volume, ofHost);
+    if (!isLost) return await this.#checkPrimary(volume, ofHost);
 
-    await this.#saveStatus(volume, { obstacle: await this.#failOverIfLost(volume) });
-    if (volume.mirror.pairedWith === undefined && downMs >= offerAfterMs)
+    const mayWait = !databaseService(state, volume)?.instances && lostMs < rebootDelayMs;
+    const stopped = {
+      text: `its service is stopped, so Skep waits ${spanOf(rebootDelayMs)} first`,
+      hint: `bring ${volume.home} back online`,
+    };
+    await this.#saveStatus(volume, { obstacle: mayWait ? stopped : await this.#failOverIfLost(volume) });
+
+    if (volume.mirror.pairedWith === undefined && lostMs >= offerAfterMs)
       await offerOutdatedFollower(this.#context, this.#call, volume);
     return checkEveryMs.primaryDown;
   }
@@ -169,14 +179,10 @@ export class MirrorMonitor {
     const follower = pairedFollower(volume.mirror);
     const hint = `bring ${home} back online`;
 
-    const blocker = follower
-      ? context.explainer?.obstacleOn(state, [volume], follower.cellId)
-      : 'its mirror was not in sync';
-    const text =
-      blocker ?? (databaseService(state, volume)?.instances ? undefined : 'its service is stopped');
+    const text = follower && context.explainer?.obstacleOn(state, [volume], follower.cellId);
     if (follower === undefined || text !== undefined) {
       this.#since.delete('silent');
-      return { text: text ?? '', hint };
+      return { text: text ?? 'its mirror was not in sync', hint };
     }
 
     try {
@@ -280,13 +286,14 @@ export class MirrorMonitor {
 
 const canonical = (volume: Volume): string => JSON.stringify(volumeSchema.parse(volume));
 
-/** No deployment, update or volume operation is in progress, any of which may stop or pause the database. */
+/** The database should be running, and no deployment, update or volume operation may be stopping or pausing it. */
 function isUndisturbed(state: ClusterState, volume: Volume): boolean {
   const service = databaseService(state, volume);
   const apply = state.applications.get(volume.domain)?.value.apply;
   const isDeploying = apply !== undefined && apply.endedAt === undefined;
   return (
     service !== undefined &&
+    service.instances > 0 &&
     !isDeploying &&
     (activeRollout(state, service.guid) ?? volume.job ?? volume.hold) === undefined
   );

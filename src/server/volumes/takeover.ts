@@ -80,6 +80,12 @@ function requireCopy(state: ClusterState, volume: Volume, named: Volume): DataSe
   const text = volumeText(volume);
   const subject =
     volume === named ? `volume ${text}` : `volume ${text}, which is mounted with ${volumeText(named)},`;
+  if (volume.mirror?.pairedWith !== undefined)
+    throw refusal(
+      `${subject} has a mirror, which takes over automatically`,
+      `for its status: skep volume show ${text}`,
+    );
+
   const copy = standbyCopyOf(volume);
   if (copy === undefined)
     throw refusal(

@@ -2,6 +2,7 @@
 import type { Way } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
+import { pairedFollower } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from './state.ts';
 import { linkedVolumes, volumeOf } from './volumes.ts';
@@ -18,6 +19,23 @@ export function waysWithoutHome(
 ): Way[] {
   const name = volumeText(volume);
   const ways: Way[] = [{ text: `bring host ${volume.home} back` }];
+
+  // Every other option would discard the mirror.
+  const follower = pairedFollower(volume.mirror);
+  if (follower !== undefined) {
+    const { cellId } = follower;
+    const text = state.cells.has(cellId)
+      ? `let it fail over to its mirror on ${cellId}`
+      : `bring back host ${cellId}, which has its mirror`;
+    return [...ways, { text }];
+  }
+  if (
+    volume.mirror?.followers.some(
+      ({ syncedUntil, cellId }) => syncedUntil !== undefined && state.cells.has(cellId),
+    )
+  )
+    return [...ways, { text: 'wait a minute for Skep to offer its outdated mirror for a manual failover' }];
+
   const copy = volume.sets.findLast(({ kind }) => kind === 'standby');
   const holder = copy && state.cells.get(copy.cellId)?.value;
   if (copy && holder && !holder.volumeDisk?.missing?.includes(copy.id))

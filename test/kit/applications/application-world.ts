@@ -12,6 +12,7 @@ import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
 import type { HeldImage, ImageNews } from '../../../src/api/images/image-shapes.ts';
 import type { InstanceActivity } from '../../../src/api/lrps/instance-activity.ts';
+import type { MirrorAsk } from '../../../src/api/mirror/protocol.ts';
 import type { KeptData } from '../../../src/api/volumes/kept-data.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -125,6 +126,8 @@ export class ApplicationWorld {
   listensDelayMs = 0;
   /** What the hosts say they are doing with any instance. */
   activity: Partial<InstanceActivity> = { phase: 'running' };
+  /** How the hosts respond to questions about mirrors. */
+  answerAboutMirror: (cellId: CellId, ask: MirrorAsk) => unknown = () => ({ state: 'absent' });
   readonly git = new FakeGit();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
@@ -156,11 +159,17 @@ export class ApplicationWorld {
                   hostname: cellId,
                   volumes: cellId === 'a' ? this.dockerVolumes : [],
                 };
+        const ofMirror =
+          request.kind === 'volume' && request.ask.action === 'mirror'
+            ? await this.answerAboutMirror(cellId, request.ask.mirror)
+            : undefined;
         await right.send(
           packFrame(
             'stdout',
             Buffer.from(
-              JSON.stringify(this.#fromRegistry(request) ?? this.#keptOn(cellId, request) ?? answer),
+              JSON.stringify(
+                ofMirror ?? this.#fromRegistry(request) ?? this.#keptOn(cellId, request) ?? answer,
+              ),
             ),
           ),
         );

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { intBetween, type Rng } from '../../../src/base/core/rng.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { MirroredShop } from './database.ts';
+import { ledgerPassword } from './ledger.ts';
 
 interface Roles {
   readonly primary: string;
@@ -12,6 +13,9 @@ interface Roles {
 
 const ballast = '/var/lib/docker/ballast';
 const containerOf = (label: string): string => `$(docker ps -q --filter label=${label})`;
+
+/** The log's segments are allocated in advance, so a full disk is noticed only when it needs another. */
+const growLog = `yes 'select txid_current(), pg_switch_wal();' | head -n 4 | timeout 3 psql "host=$(hostname) user=postgres password=${ledgerPassword}"`;
 
 export class MirrorFaults {
   readonly #shop: MirroredShop;
@@ -39,7 +43,7 @@ export class MirrorFaults {
     'full disk': ({ any }) =>
       this.#run(
         any,
-        `fallocate -l $(df -B1 --output=avail /var/lib/docker | tail -n 1) ${ballast}; cat /dev/zero >>${ballast}`,
+        `fallocate -l $(df -B1 --output=avail /var/lib/docker | tail -n 1) ${ballast}; cat /dev/zero >>${ballast}; ${growLog}`,
         `rm ${ballast}`,
       ),
     'database crash': ({ primary }) => this.#run(primary, `docker kill ${containerOf('skep.mirrored')}`),

@@ -1,0 +1,139 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import type { MirrorRequest } from '../../api/mirror/protocol.ts';
+import { silentLog } from '../../base/log.ts';
+import type { Container, ContainerSpec } from '../core/container.ts';
+import { MountWait } from '../volumes/mount-wait.ts';
+import type { MirrorOptions } from './cell-mirrors.ts';
+import { CellMirrors } from './cell-mirrors.ts';
+import { PostgresServer } from './postgres/server.ts';
+import { admitWriter, copyIntoWriter } from './writers.ts';
+
+const set = { volumeId: 'v', setId: 'd', epoch: 1, isReadOnly: false };
+const identity = { kind: 'lrp', guid: 'db', instanceGuid: 'i', volumes: [set] };
+const spec = { identity, image: 'db', args: [], env: [] } as unknown as ContainerSpec;
+const stream = {
+  id: 'f',
+  isStreaming: true,
+  isSynchronous: true,
+  replayed: 5,
+  unflushedBytes: 0,
+  lagBytes: 0,
+};
+
+/** A host whose volume is paired with follower `f`, with a scripted server and quorum. */
+async function startPrimary() {
+  const [clock, life] = [virtualClock(), new AbortController()];
+  const mirror = { term: 1, pairedWith: 'f', followers: [{ id: 'f', cellId: 'b' }] };
+  const record = {
+    volumeId: 'v',
+    data: 'd',
+    epoch: 1,
+    home: 'a',
+    sets: [],
+    failover: { allowsMirror: true },
+    mirror,
+  };
+  const scene = { config: '', isBlocked: false, hasQuorum: true, streams: [stream], steps: [] as string[] };
+  const running: Container[] = [];
+
+  const server = PostgresServer.prototype;
+  const facts = { startedAt: '1', isListening: true, standbyNames: '', unsafeSettings: [], configHash: '' };
+  const spies = [
+    vi.spyOn(server, 'observe').mockImplementation(async () => ({ ...facts, streams: scene.streams })),
+    vi.spyOn(server, 'reload').mockResolvedValue(),
+    vi.spyOn(server, 'prove').mockImplementation(() => clock.sleep(2_000, life.signal).then(() => 5)),
+  ];
+  onTestFinished(() => {
+    life.abort();
+    for (const spy of spies) spy.mockRestore();
+  });
+
+  const nothing = async () => [];
+  const desired = { mounts: [{ kind: 'volume', path: '/pg' }] };
+  const mirrors = new CellMirrors({
+    clock,
+    log: silentLog,
+    signal: life.signal,
+    owner: () => ({ cellId: 'a' }),
+    running: () => running,
+    assigned: () => ({
+      revision: 1,
+      lrps: new Map([['i', { desired }]]),
+      volumes: { records: [record], discards: [] },
+    }),
+    network: { canFence: () => true },
+    volumes: { mounting: nothing, folders: { disk: async () => ({ freeBytes: 2 ** 40 }) } },
+    runtime: { list: nothing, kill: async () => scene.steps.push(`kill, blocked: ${scene.isBlocked}`) },
+    links: {
+      async request(_method: string, { request }: { request: MirrorRequest }) {
+        if (!scene.hasQuorum) throw new Error('no quorum');
+        scene.steps.push(request.kind);
+        return { pairedWith: 'f' };
+      },
+    },
+    ports: {
+      gate: async (addresses: string[]) => (scene.isBlocked = addresses.length > 0),
+      tunnel: { apply: nothing },
+      imageDefaults: async () => ({ args: ['postgres'], env: ['PGDATA=/pg'] }),
+      primaryFiles: {
+        load: () => undefined,
+        prepare: nothing,
+        prune: nothing,
+        save: async (...args: string[]) => (scene.config = args[2] ?? ''),
+      },
+    },
+  } as unknown as MirrorOptions);
+
+  const admit = (asked: ContainerSpec) => admitWriter(mirrors, asked, life.signal);
+  const container = { id: 'c', identity: (await admit(spec)).identity, ipAddress: '10.0.0.2' } as Container;
+  await mirrors.start(container, async () => {
+    scene.steps.push(`run, blocked: ${scene.isBlocked}`);
+    running.push(container);
+  });
+
+  const after = (ms: number) =>
+    clock.advance(ms).then(() => ({ isBlocked: scene.isBlocked, waits: scene.config.includes('skep_f') }));
+  return { scene, record, mirrors, container, admit, after };
+}
+
+test('a paired server starts behind the gate, which opens after the proof', async () => {
+  const { scene, after } = await startPrimary();
+
+  expect(scene.steps).toEqual(['start', 'run, blocked: true']);
+  expect(await after(1_000)).toEqual({ isBlocked: true, waits: true });
+  expect(await after(3_000)).toEqual({ isBlocked: false, waits: true });
+});
+
+test('without its follower, it keeps waiting until a quorum responds, whatever its own record says', async () => {
+  const { scene, record, after } = await startPrimary();
+  await after(4_000);
+  Object.assign(scene, { streams: [], hasQuorum: false });
+  Object.assign(record, { mirror: undefined });
+  expect(await after(600_000)).toEqual({ isBlocked: true, waits: true });
+
+  scene.hasQuorum = true;
+  expect(await after(1_000)).toEqual({ isBlocked: false, waits: false });
+});
+
+test('a server that was replaced is killed behind the gate', async () => {
+  const { scene, record, after } = await startPrimary();
+  await after(4_000);
+  Object.assign(record, { epoch: 2, data: 'f', home: 'b' });
+  await after(1_000);
+
+  expect(scene.steps[2]).toBe('kill, blocked: true');
+});
+
+test('other writers reset the mirror first, and only the server restarts without a quorum', async () => {
+  const { scene, mirrors, container, admit } = await startPrimary();
+  const copy = async () => void scene.steps.push('copy');
+  await copyIntoWriter(mirrors, container, '/tmp/dump.sql', copy);
+  await copyIntoWriter(mirrors, container, '/tmp/../pg/file', copy);
+  expect(scene.steps.slice(2)).toEqual(['copy', 'reset', 'copy', 'reset']);
+
+  scene.hasQuorum = false;
+  await expect(admit({ ...spec, args: ['pg_resetwal'] })).rejects.toThrow(MountWait);
+  await expect(admit({ ...spec, identity: { ...spec.identity, kind: 'task' } })).rejects.toThrow(MountWait);
+  expect((await admit(spec)).args).toContain('restart_after_crash=off');
+});

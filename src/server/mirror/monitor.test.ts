@@ -1,0 +1,201 @@
+import { describe, expect, test } from 'vitest';
+import { databaseSpec, MirrorWorld } from '../../../test/kit/mirror/mirror-world.ts';
+import { failoverReserve } from '../../scheduler/core/volumes/failover-reserve.ts';
+import { volumeKey } from '../../store/core/keys.ts';
+import { restoredValue } from '../../store/core/restored-orders.ts';
+import { mirrorNotes } from '../failover/problems.ts';
+import { standbyKind } from '../volumes/standby.ts';
+import { homesText } from '../volumes/why.ts';
+
+describe('the plan', () => {
+  test('states the cost, and what the mirror does not protect', async () => {
+    const world = await MirrorWorld.begin();
+    world.primary = { ...world.primary, hasUnloggedTables: true, otherFiles: ['dump.sql'] };
+
+    const { volumes, warnings } = await world.app.plan(databaseSpec('15m'));
+    expect(volumes[0]).toMatchObject({
+      failover: expect.stringContaining('round trip'),
+      differences: [{ after: 'automatic, losing no confirmed commits' }],
+    });
+    expect(warnings.join()).toMatch(/unlogged tables, dump\.sql.*uploads, may be older/);
+  });
+
+  test.for([
+    ['15m', { state: 'unsupported', reason: 'fsync is off' }, {}, 'fsync is off'],
+    ['15m', { state: 'unresponsive', reason: 'timed out' }, {}, 'timed out'],
+    ['lossless', { state: 'absent' }, {}, 'does not contain a PostgreSQL database'],
+    [
+      '15m',
+      { state: 'running' },
+      { others: 'job: {image: "j:1", volumes: ["data:/d"]}' },
+      'with write access',
+    ],
+    [
+      '15m',
+      { state: 'running' },
+      { others: 'job: {image: "j:1", volumes: ["data:/d:ro", "more:/m"]}' },
+      'together with volume more',
+    ],
+  ] as const)('with %s stops for %j %j', async ([setting, status, parts, reason]) => {
+    const world = await MirrorWorld.begin();
+    world.primary = status;
+
+    await expect(world.app.plan(databaseSpec(setting, parts))).rejects.toMatchObject({
+      message: expect.stringContaining(reason),
+      hint: expect.stringContaining('mirror: false'),
+    });
+    expect((await world.app.plan(databaseSpec('{maxLoss: 15m, mirror: false}', parts))).hasChanges).toBe(
+      true,
+    );
+  });
+});
+
+describe('a running primary', () => {
+  test('is restarted only once, even if that does not help', async () => {
+    const world = await MirrorWorld.begin();
+    world.primary.state = 'unprepared';
+    await world.app.up(databaseSpec('15m'));
+    await world.app.pass(120_000);
+
+    expect(world.app.started).toHaveLength(2);
+    expect(await world.problems()).toContain('has not restarted with its replication settings');
+  });
+
+  test('is shown with its mirror and lag, but not its superuser', async () => {
+    const { world, app, home, mirror } = await MirrorWorld.paired();
+    const view = await app.call('getVolume', { params: world.params });
+
+    expect([view.failsOverTo, view.problems]).toEqual([mirror, []]);
+    expect(JSON.stringify(view)).not.toContain('owner');
+    for (const text of [mirrorNotes(app.state).join(), homesText(app.state, 'shop_db')])
+      expect(text).toContain(`primary on ${home}, mirror on ${mirror}, lag <1M`);
+    expect(failoverReserve(app.state, mirror)?.reserved?.containers).toBe(1);
+
+    world.primary.streams = [{ id: world.followers[0]?.id ?? '', lagBytes: 2 ** 31 }];
+    await app.pass(6_000);
+    expect(await world.problems()).toContain('too slowly');
+  });
+
+  test('that stops qualifying is unprotected, and gets no periodic copies', async () => {
+    const { world, app } = await MirrorWorld.paired();
+    world.primary = { state: 'unsupported', reason: 'it has additional tablespaces' };
+    await app.pass(10_000);
+
+    expect(await world.problems()).toMatch(/additional tablespaces.*mirror: false/);
+    expect([world.followers, standbyKind.due?.(app.state, world.volume, 0)]).toEqual([[], undefined]);
+  });
+
+  test('gets a new mirror, and keeps the lost one until that is in sync', async () => {
+    const { world, app, mirror, third } = await MirrorWorld.paired();
+    await world.setHost(mirror, false);
+    await world.request({ kind: 'unpair' });
+    world.follower = { phase: 'cloning', percent: 40 };
+    await app.pass(130_000);
+
+    expect(world.followers.map(({ cellId }) => cellId)).toEqual([mirror, third]);
+    expect(await world.problems()).toContain(`the mirror on ${third} is being built (40%)`);
+    await world.pair();
+    expect([world.followers.length, app.state.volumes.discards.has(mirror)]).toEqual([1, true]);
+  });
+});
+
+describe('a lost primary', () => {
+  test('fails over only once its database is silent too, and can then no longer unpair', async () => {
+    const { world, app, home, mirror } = await MirrorWorld.paired();
+    const before = world.volume;
+    await world.setHost(home, false);
+    await app.pass(90_000);
+    expect(world.sealed).toEqual([]);
+    expect(await world.problems()).not.toContain('--lost');
+    await expect(app.call('removeFailover', { params: world.params })).rejects.toThrow('only current copy');
+
+    world.probe = 'nothing';
+    await app.until(() => app.instance('db')?.cellId === mirror);
+    expect(world.volume).toMatchObject({ data: world.sealed[0], sets: [{ id: before.data, kind: 'aside' }] });
+    expect(await world.request({ kind: 'unpair' }, before)).toBe('ResourceConflict');
+  });
+
+  test('stays the primary if it unpairs during the seal', async () => {
+    const { world, app, home } = await MirrorWorld.paired();
+    world.probe = 'nothing';
+    world.onSeal = () => world.request({ kind: 'unpair' });
+    await world.setHost(home, false);
+    await app.pass(30_000);
+
+    expect([world.sealed.length, world.volume.home]).toEqual([1, home]);
+  });
+
+  test('without a mirror in sync waits for a person, who can take the outdated one', async () => {
+    const { world, app, home, mirror } = await MirrorWorld.paired();
+    await world.request({ kind: 'unpair' });
+    world.probe = 'nothing';
+    await world.setHost(home, false);
+    await app.pass(300_000);
+
+    expect(await world.problems()).toMatch(/its mirror was not in sync.*skep volume takeover/);
+    expect(await app.call('getTakeover', { params: world.params })).toMatchObject({ from: home, to: mirror });
+  });
+
+  test('on a healthy host fails over after a minute', async () => {
+    const { world, app, mirror } = await MirrorWorld.paired();
+    world.primary = { state: 'stopped' };
+    world.probe = 'kernel';
+    await app.pass(50_000);
+    expect(world.sealed).toEqual([]);
+
+    await app.until(() => world.volume.home === mirror);
+  });
+});
+
+describe('a switchover', () => {
+  test.for([
+    ['reuses the old data', {}, 5, 0],
+    ['keeps old data that has other files', { otherFiles: ['dump.sql'] as string[] }, 5, 1],
+    ['keeps old data that is ahead of the fork', {}, 9, 1],
+  ] as const)('in a drain %s', async ([, found, lsn, oldCopies]) => {
+    const { world, app, home, mirror } = await MirrorWorld.paired();
+    world.primary = { ...world.primary, ...found };
+    world.shutdown = { timeline: 1, lsn };
+    const plan = await app.call('plan', { body: { kind: 'drain', cells: [home] } });
+    expect([plan.moves[0]?.to, plan.unplaced, plan.volumes]).toEqual([mirror, [], undefined]);
+
+    await app.call('drainCell', { params: { id: home }, body: {} });
+    await app.until(() => world.volume.ended?.['move'] !== undefined);
+    expect(world.volume.ended?.['move']?.text).toContain(`switched over from ${home} to ${mirror}`);
+    expect(world.volume.sets).toHaveLength(oldCopies);
+  });
+
+  test('to a third host stops nothing until a mirror there is in sync', async () => {
+    const { world, app, third } = await MirrorWorld.paired();
+    await app.call('moveVolume', { params: world.params, body: { cell: third } });
+    await app.pass(30_000);
+    expect([world.followers.length, app.stopped]).toEqual([2, []]);
+
+    await world.pair();
+    await app.until(() => app.instance('db')?.cellId === third);
+  });
+
+  test('is not used for a database with unlogged tables', async () => {
+    const { world, app, mirror } = await MirrorWorld.paired();
+    world.primary.hasUnloggedTables = true;
+    await app.call('moveVolume', { params: world.params, body: { cell: mirror } });
+    await app.pass(30_000);
+
+    expect(world.sealed).toEqual([]);
+  });
+});
+
+test("a restored record grants nothing until the mirror's host confirms that it did not take over", async () => {
+  const { world, app } = await MirrorWorld.paired();
+  const [key, old] = [volumeKey(world.params), world.followers[0]];
+  world.newestEpoch = 2;
+  await app.server.put(key, restoredValue(key, JSON.stringify(world.volume), 0));
+  await app.pass(20_000);
+  expect(await world.request({ kind: 'unpair' })).toBe('ResourceConflict');
+  expect(await world.problems()).toContain('skep volume use');
+
+  world.newestEpoch = 1;
+  await app.pass(5_000);
+  expect(await world.request({ kind: 'unpair' })).toBe('');
+  expect(world.followers.map(({ id }) => id)).not.toContain(old?.id);
+});
