@@ -30,10 +30,20 @@ const followerSchema = z.object({
   certificate: mirrorCertificateSchema.optional(),
   /** The previous primary's copy, which replaces the clone after a clean switchover. */
   seed: z.string().optional(),
-  /** When it stopped being synchronous. It has every commit that was confirmed before then. */
+  /** When it was last paired or unpaired. It has every commit that was confirmed before then. */
   syncedUntil: z.number().optional(),
 });
 export type MirrorFollower = Readonly<z.infer<typeof followerSchema>>;
+
+const containerSchema = z.object({ image: z.string(), memoryMb: z.number() });
+
+/** A former follower, with what is needed to seal it. */
+const retiredSchema = followerSchema.extend({
+  database: mirroredDatabaseSchema.optional(),
+  container: containerSchema.optional(),
+  /** The primary now runs another database, so only a person may delete this copy. */
+  isLastCopy: z.boolean().optional(),
+});
 
 export const mirrorSchema = z.object({
   /** Rises with every request that is granted to the primary, which invalidates any that are still in transit. */
@@ -42,14 +52,18 @@ export const mirrorSchema = z.object({
   pairedWith: z.string().optional(),
   /** At most two. The first is kept until the second is in sync. */
   followers: z.array(followerSchema),
+  /** The last follower that was in sync before all were given up. It is kept until another is in sync. */
+  retired: retiredSchema.optional(),
   /** The cluster state was restored, and may have forgotten a failover to one of the followers. */
   isInDoubt: z.boolean().optional(),
   /** Skep has restarted the database to enable replication, and will not do so again. */
   hasRestarted: z.boolean().optional(),
   database: mirroredDatabaseSchema.optional(),
   primary: z.object({ address: z.string(), certificate: mirrorCertificateSchema }).optional(),
-  /** How followers run. Absent while no service uses the volume. */
-  container: z.object({ image: z.string(), memoryMb: z.number() }).optional(),
+  /** How followers run. */
+  container: containerSchema.optional(),
+  /** No service uses the volume, so followers are stopped. */
+  isUnused: z.boolean().optional(),
   /** An upper bound on the log that the paired follower has yet to replay. */
   lagMb: z.number().optional(),
   /** Data in the volume that replication does not cover. */
@@ -62,7 +76,7 @@ export const newMirror: Mirror = { term: 0, followers: [] };
 export const pairedFollower = (mirror: Mirror | undefined): MirrorFollower | undefined =>
   mirror?.followers.find(({ id }) => id === mirror.pairedWith);
 
-/** Gives up the followers, because the primary's data changed in a way that replication cannot carry. */
+/** The mirror of a volume whose active copy has been replaced. */
 export const withoutFollowers = ({ term, database, container }: Mirror): Mirror => ({
   term: term + 1,
   followers: [],
@@ -70,10 +84,32 @@ export const withoutFollowers = ({ term, database, container }: Mirror): Mirror 
   container,
 });
 
-export const mirrorAfterRestore = ({ pairedWith: _outdated, ...mirror }: Mirror): Mirror => ({
+export function asUnpaired(mirror: Mirror, now: number): Mirror {
+  const followers = mirror.followers.map((one) =>
+    one.id === mirror.pairedWith ? { ...one, syncedUntil: now } : one,
+  );
+  return { ...mirror, followers, pairedWith: undefined, lagMb: undefined };
+}
+
+/** The best copy that an unpaired mirror has, in case the primary is lost. */
+export const outdatedFollower = (mirror: Mirror | undefined): MirrorFollower | undefined =>
+  mirror?.followers.findLast(({ syncedUntil }) => syncedUntil !== undefined) ?? mirror?.retired;
+
+/** Gives up the followers, because they may lack something that replication cannot carry. */
+export function withFollowersRetired(mirror: Mirror, now: number): Mirror {
+  const { database, container } = mirror;
+  const last = outdatedFollower(asUnpaired(mirror, now));
+  return { ...withoutFollowers(mirror), retired: last && { database, container, ...last } };
+}
+
+export const mirrorAfterRestore = (mirror: Mirror): Mirror => ({
   ...mirror,
+  pairedWith: undefined,
   isInDoubt: true,
 });
 
 /** Skep mounts its own directory there, to connect the tunnel. */
 export const isSocketDirectory = (path: string): boolean => /^(\/var)?\/run\/postgresql\/?$/.test(path);
+
+export const isServerCommand = (word = ''): boolean => /(^|\/)postgres$/.test(word);
+export const wrongCommandText = 'its command must be "postgres", followed only by options';

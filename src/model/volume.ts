@@ -263,10 +263,11 @@ export const discardSchema = z.object({
 });
 export type Discard = Readonly<z.infer<typeof discardSchema>>;
 
-/** The copies that are still being written, and so are not among a volume's `sets`. */
+/** The copies that are not ready to be used, and so are not among a volume's `sets`. */
 export const unfinishedCopies = ({ spares = [], mirror }: Volume): Pick<DataSet, 'id' | 'cellId'>[] => [
   ...spares,
   ...(mirror?.followers ?? []),
+  ...(mirror?.retired ? [mirror.retired] : []),
 ];
 
 /** The host that is being kept ready to run the volume's services. */

@@ -1,15 +1,21 @@
 /** Looks at PostgreSQL's data directory from the host. It opens no files, since a container controls them. */
 import { chmod, chown, lstat, mkdir, opendir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { errnoOf } from '../../base/core/errno.ts';
 import type { DatabaseFiles } from '../mirror/ports.ts';
 import { isServerFile } from '../mirror/postgres/core/qualify.ts';
 
 /** The search runs for every volume with failover, so it must stay cheap on a large one. */
 const search = { directories: 64, entries: 100, depth: 3 };
 const otherFilesMax = 5;
-const shellHistories = ['.bash_history', '.ash_history', '.psql_history'];
+/** Skep recreates its own marker when the container starts. */
+const ignoredFiles = ['.skep-joined', '.bash_history', '.ash_history', '.psql_history'];
 
-const statOf = (...parts: string[]) => lstat(join(...parts)).catch(() => undefined);
+const statOf = (...parts: string[]) =>
+  lstat(join(...parts)).catch((error: unknown) => {
+    if (errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR') return undefined;
+    throw error;
+  });
 
 async function firstEntries(path: string) {
   const entries = [];
@@ -33,8 +39,8 @@ export const databaseFiles: DatabaseFiles = {
 
   async describe(root, subpath) {
     const path = join(await realpath(root), subpath);
-    const lock = await statOf(path, 'postmaster.pid');
-    if (lock === undefined || (await realpath(path)) !== path) return undefined;
+    const options = await statOf(path, 'postmaster.opts');
+    if (options === undefined || (await realpath(path)) !== path) return undefined;
 
     const parts = subpath.split('/').filter(Boolean);
     const otherFiles: string[] = [];
@@ -43,14 +49,14 @@ export const databaseFiles: DatabaseFiles = {
       const isExpected = (name: string) =>
         depth < parts.length ? name === parts[depth] : isServerFile(name);
       for (const { name } of await firstEntries(join(root, ...parent)))
-        if (!isExpected(name) && !shellHistories.includes(name)) otherFiles.push(join(...parent, name));
+        if (!isExpected(name) && !ignoredFiles.includes(name)) otherFiles.push(join(...parent, name));
     }
 
     const log = await Promise.all([statOf(path, 'pg_wal'), statOf(path, 'pg_wal/archive_status')]);
     const containsLog = log.every((one) => one?.isDirectory());
     return {
-      uid: lock.uid,
-      gid: lock.gid,
+      uid: options.uid,
+      gid: options.gid,
       containsLog,
       otherFiles: otherFiles.sort().slice(0, otherFilesMax),
     };

@@ -34,7 +34,7 @@ export function mirrorAnswers(mirrors: CellMirrors | undefined): (ask: MirrorAsk
     if (ask.action === 'epoch') return await newestEpoch(mirrors.host, ask.volumeId);
 
     const record = mirrors.recordOf(ask.volumeId);
-    const isListed = !('follower' in ask) || record?.mirror?.followers.some(({ id }) => id === ask.follower);
+    const isListed = !('follower' in ask) || record?.spares.includes(ask.follower);
     if (record === undefined || !isListed)
       throw new SkepError('ResourceNotFound', "the host has not received the volume's configuration yet");
 

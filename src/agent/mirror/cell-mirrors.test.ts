@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { MirrorRequest } from '../../api/mirror/protocol.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
 import type { Container, ContainerSpec } from '../core/container.ts';
 import { MountWait } from '../volumes/mount-wait.ts';
@@ -24,7 +25,7 @@ const stream = {
 /** A host whose volume is paired with follower `f`, with a scripted server and quorum. */
 async function startPrimary() {
   const [clock, life] = [virtualClock(), new AbortController()];
-  const mirror = { term: 1, pairedWith: 'f', followers: [{ id: 'f', cellId: 'b' }] };
+  const mirror = { term: 1, pairedWith: 'f', followers: [{ id: 'f', cellId: 'b' }], database: {} };
   const record = {
     volumeId: 'v',
     data: 'd',
@@ -34,7 +35,14 @@ async function startPrimary() {
     failover: { allowsMirror: true },
     mirror,
   };
-  const scene = { config: '', isBlocked: false, hasQuorum: true, streams: [stream], steps: [] as string[] };
+  const scene = {
+    config: '',
+    isBlocked: false,
+    hasQuorum: true,
+    hasData: true,
+    streams: [stream],
+    steps: [] as string[],
+  };
   const running: Container[] = [];
 
   const server = PostgresServer.prototype;
@@ -63,7 +71,7 @@ async function startPrimary() {
       volumes: { records: [record], discards: [] },
     }),
     network: { canFence: () => true },
-    volumes: { mounting: nothing, folders: { disk: async () => ({ freeBytes: 2 ** 40 }) } },
+    volumes: { mounting: nothing, folders: { pathOf: String, disk: async () => ({ freeBytes: 2 ** 40 }) } },
     runtime: { list: nothing, kill: async () => scene.steps.push(`kill, blocked: ${scene.isBlocked}`) },
     links: {
       async request(_method: string, { request }: { request: MirrorRequest }) {
@@ -74,6 +82,7 @@ async function startPrimary() {
     },
     ports: {
       gate: async (addresses: string[]) => (scene.isBlocked = addresses.length > 0),
+      databaseFiles: { describe: async () => scene.hasData },
       tunnel: { apply: nothing },
       imageDefaults: async () => ({ args: ['postgres'], env: ['PGDATA=/pg'] }),
       primaryFiles: {
@@ -136,4 +145,21 @@ test('other writers reset the mirror first, and only the server restarts without
   await expect(admit({ ...spec, args: ['pg_resetwal'] })).rejects.toThrow(MountWait);
   await expect(admit({ ...spec, identity: { ...spec.identity, kind: 'task' } })).rejects.toThrow(MountWait);
   expect((await admit(spec)).args).toContain('restart_after_crash=off');
+});
+
+test.for([
+  ['InvalidConfig', false],
+  ['Unavailable', true],
+] as const)('a server whose sessions fail with %s stays blocked: %s', async ([code, isBlocked]) => {
+  const { after } = await startPrimary();
+  vi.spyOn(PostgresServer.prototype, 'observe').mockRejectedValue(new SkepError(code, 'no'));
+
+  expect(await after(60_000)).toEqual({ isBlocked, waits: isBlocked });
+});
+
+test('a paired server does not start on an emptied directory', async () => {
+  const { scene, admit } = await startPrimary();
+  scene.hasData = false;
+
+  await expect(admit(spec)).rejects.toThrow('missing or empty');
 });

@@ -61,7 +61,7 @@ export class FollowerRole {
     } catch (error) {
       const reason = messageOf(error);
       log.warn('mirror.follower_failed', { volume: volumeText(record), reason });
-      this.#status = { phase: this.#status.phase, error: reason };
+      this.#status = { phase: this.#status.phase, error: reason, isDown: true };
       this.#image = undefined;
       this.#failures = { count: this.#failures.count + 1, at: clock.monotonic() };
       this.#dueAt = clock.monotonic() + exactBackoffMs(retryDelay, this.#failures.count);
@@ -71,7 +71,7 @@ export class FollowerRole {
   /** Resolves once the copy is durable, and can never confirm a commit again. */
   seal(record: AssignedVolume): Promise<WalPosition> {
     this.#sealing ??= this.#turn
-      .run(() => this.#seal(record), this.#host.signal)
+      .run(() => this.#host.volumes.using(this.#id, () => this.#seal(record)), this.#host.signal)
       .catch((error: unknown) => {
         this.#sealing = undefined;
         throw error;
@@ -97,13 +97,13 @@ export class FollowerRole {
 
   #setupOf({ mirror }: AssignedVolume): ReplicaSetup | undefined {
     const { ports, volumes } = this.#host;
-    const { container, database } = mirror ?? {};
+    const { container, database } = (mirror?.retired?.id === this.#id ? mirror.retired : mirror) ?? {};
     const paths = { root: volumes.folders.pathOf(this.#id), source: ports.tunnel.socketDirectory(this.#id) };
     return container && database && { ...container, database, ...paths };
   }
 
   async #pullImage({ mirror }: AssignedVolume): Promise<void> {
-    const image = mirror?.container?.image;
+    const image = mirror?.isUnused ? undefined : mirror?.container?.image;
     if (image !== undefined && image !== this.#image)
       await this.#host.images.ensure(image, { signal: this.#host.signal });
     this.#image = image;
@@ -114,7 +114,7 @@ export class FollowerRole {
     const label = (await volumes.folders.read(this.#id)) ?? (await this.#adoptSeed(record));
     if (label?.isSealed === true || label?.hasCounted === true) return { phase: 'sealed' };
 
-    const setup = this.#setupOf(record);
+    const setup = record.mirror?.isUnused ? undefined : this.#setupOf(record);
     if (setup === undefined || label === undefined) await this.#replica.remove();
     if (setup === undefined || record.mirror?.primary === undefined)
       return { phase: label?.isComplete ? 'following' : 'cloning' };

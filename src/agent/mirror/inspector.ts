@@ -5,11 +5,12 @@ import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { imageToRun } from '../../model/image-name.ts';
+import { outdatedFollower, wrongCommandText } from '../../model/volume-mirror.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { Container } from '../core/container.ts';
 import type { MirrorHost } from './ports.ts';
 import { mirrorConfigFile, serverArgs, userConfigFile } from './postgres/core/command.ts';
-import { subpathOf } from './postgres/core/qualify.ts';
+import { subpathOf, uncopiedConfigFiles } from './postgres/core/qualify.ts';
 import { PostgresServer } from './postgres/server.ts';
 
 export const inspectEveryMs = 30_000;
@@ -38,7 +39,9 @@ export class DatabaseInspector {
   ): Promise<PrimaryStatus> {
     const { ports, volumes, clock } = this.#host;
     const root = await volumes.dataPath({ ...record, id: record.volumeId });
-    const isKnown = instance?.container.identity.mirrored === record.volumeId;
+    // A database that has vanished from its primary must not take its mirror with it.
+    const isKnown =
+      instance?.container.identity.mirrored === record.volumeId || outdatedFollower(record.mirror);
     if (!isKnown && !(await ports.databaseFiles.hasDatabase(root))) return { state: 'absent' };
     if (instance === undefined) return { state: 'stopped' };
 
@@ -60,7 +63,7 @@ export class DatabaseInspector {
     const { ports, engine, signal } = this.#host;
     const image = await ports.imageDefaults(imageToRun(lrp), signal);
     const args = serverArgs({ args: lrp.action.args, entrypoint: lrp.entrypoint }, image);
-    if (args === undefined) return unsupported('its command must be "postgres", followed only by options');
+    if (args === undefined) return unsupported(wrongCommandText);
 
     const facts = await new PostgresServer(this.#host, container.id).check();
     if (typeof facts === 'string') return unsupported(facts);
@@ -70,9 +73,15 @@ export class DatabaseInspector {
     if (facts.configFile !== (isPrepared ? mirrorConfigFile : userConfigFile(args, directory)))
       return unsupported("its entrypoint does not pass the command's options to postgres unchanged");
 
-    const [subpath] = volumeMounts({ mounts: lrp.mounts }).flatMap(
-      (mount) => subpathOf(directory, mount) ?? [],
-    );
+    const inVolume = (path: string) =>
+      volumeMounts({ mounts: lrp.mounts }).flatMap((mount) => subpathOf(path, mount) ?? [])[0];
+    const uncopied = uncopiedConfigFiles(facts).find((path) => inVolume(path) !== undefined);
+    if (uncopied !== undefined)
+      return unsupported(
+        `it needs ${uncopied}, which a mirror would not keep up to date. Move that file outside the volume, as a config or secret`,
+      );
+
+    const subpath = inVolume(directory);
     const files = subpath === undefined ? undefined : await ports.databaseFiles.describe(root, subpath);
     if (subpath === undefined || files === undefined)
       return unsupported('its data directory is outside the volume');

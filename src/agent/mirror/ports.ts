@@ -58,7 +58,7 @@ export interface MirrorTunnel {
 export interface DatabaseFiles {
   /** Whether a server has run on a data directory near the top of a volume. */
   hasDatabase(root: string): Promise<boolean>;
-  /** Undefined unless a server is running on this directory. */
+  /** Undefined unless a server has run on this directory. */
   describe(root: string, subpath: string): Promise<DataDirectory | undefined>;
   create(root: string, subpath: string, owner: Pick<DataDirectory, 'uid' | 'gid'>): Promise<void>;
 }

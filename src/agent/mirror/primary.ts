@@ -39,6 +39,7 @@ export class MirrorPrimary {
   #state: SavedPrimary | undefined;
   #server: PostgresServer | undefined;
   #failures = { count: 0, retryAt: 0 };
+  #rejections = 0;
   #loadedConfig: string | undefined;
   #closedAt: number | undefined;
   /** Its position is infinite until the checkpoints have finished. */
@@ -98,6 +99,7 @@ export class MirrorPrimary {
     this.#server?.close();
     this.#server = undefined;
     this.observation = undefined;
+    this.#rejections = 0;
     this.#failures = { count: 0, retryAt: 0 };
   }
 
@@ -105,7 +107,8 @@ export class MirrorPrimary {
   async #step(server: PostgresServer, record: AssignedVolume): Promise<boolean> {
     const seen = await this.#observe(server);
     const state = this.#state;
-    if (seen === undefined || state === undefined) return false;
+    if (state === undefined) return false;
+    if (seen === undefined) return await this.#releaseIfLockedOut(server, state, record);
 
     const now = this.#host.clock.monotonic();
     const change = (fields: Partial<SavedPrimary>) =>
@@ -150,10 +153,35 @@ export class MirrorPrimary {
     if (clock.monotonic() < this.#failures.retryAt) return undefined;
 
     // The inspection reports why a server is not responding.
-    this.observation = await server.observe().catch(() => undefined);
+    let isRejected = false;
+    this.observation = await server.observe().catch((error: unknown) => {
+      isRejected = error instanceof SkepError && error.code === 'InvalidConfig';
+      return undefined;
+    });
+    this.#rejections = isRejected ? this.#rejections + 1 : 0;
+
     const count = this.observation ? 0 : this.#failures.count + 1;
     this.#failures = { count, retryAt: count > quickRetries ? clock.monotonic() + slowRetryMs : 0 };
     return this.observation;
+  }
+
+  /** A server that keeps rejecting Skep's session cannot be supervised, so it continues without its follower. */
+  async #releaseIfLockedOut(
+    server: PostgresServer,
+    state: SavedPrimary,
+    record: AssignedVolume,
+  ): Promise<false> {
+    if (this.#rejections < quickRetries) return false;
+
+    const released = { ...state, awaited: undefined, isGateOpen: true };
+    const config = this.#config(record, released);
+    if (state.isGateOpen && config === this.#loadedConfig) return false;
+
+    if (state.awaited !== undefined) await requestMirrorChange(this.#host, record, { kind: 'unpair' });
+    await this.#save(released, record);
+    await server.signalReload();
+    this.#loadedConfig = config;
+    return false;
   }
 
   /** Runs in the background, because the gate must still close during a long checkpoint. */

@@ -7,7 +7,9 @@ import { isSocketDirectory } from '../../model/volume-mirror.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { Container, ContainerIdentity, ContainerSpec } from '../core/container.ts';
 import { MountWait } from '../volumes/mount-wait.ts';
+import { onDisk } from '../volumes/open.ts';
 import type { CellMirrors } from './cell-mirrors.ts';
+import type { MirrorHost } from './ports.ts';
 import { asPrimary, declaredDataDirectory, serverArgs, userConfigFile } from './postgres/core/command.ts';
 import { requestMirrorChange } from './primary.ts';
 
@@ -21,6 +23,8 @@ export async function admitWriter(
 
   const [record, ...others] = writtenRecords(mirrors, spec.identity);
   const server = record && others.length === 0 ? await serverOn(mirrors, record, spec) : undefined;
+  if (record !== undefined && server !== undefined) await requireDatabase(mirrors.host, record);
+
   try {
     if (record === undefined || server === undefined) {
       await resetMirrors(mirrors, spec.identity);
@@ -65,6 +69,20 @@ const writtenRecords = (mirrors: CellMirrors, { volumes = [] }: ContainerIdentit
 async function resetMirrors(mirrors: CellMirrors, identity: ContainerIdentity): Promise<void> {
   for (const record of writtenRecords(mirrors, identity))
     if (record.mirror?.followers.length) await requestMirrorChange(mirrors.host, record, { kind: 'reset' });
+}
+
+/** The image would create an empty database. Waiting instead lets the mirror take over. */
+async function requireDatabase(
+  { ports, volumes }: MirrorHost,
+  { data, mirror }: AssignedVolume,
+): Promise<void> {
+  if (mirror?.pairedWith === undefined || mirror.database === undefined) return;
+
+  const { subpath } = mirror.database;
+  if (await onDisk(() => ports.databaseFiles.describe(volumes.folders.pathOf(data), subpath))) return;
+  throw new MountWait(
+    "PostgreSQL's data directory is missing or empty, so Skep will fail over to its mirror",
+  );
 }
 
 async function serverOn({ host }: CellMirrors, record: AssignedVolume, spec: ContainerSpec) {

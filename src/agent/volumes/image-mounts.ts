@@ -2,6 +2,7 @@
 
 import type { DiskWriter, VolumeOpener } from '../../api/volumes/volume-protocol.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
+import { isWithin } from '../../model/host-mounts.ts';
 import type { Mounted } from '../../model/image-data.ts';
 import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import type { Mounting } from '../../model/volume-use.ts';
@@ -106,7 +107,16 @@ async function joinVolume(mounting: ImageMounting, target: string, left: NotedVo
   const owner = ownerName(mounting);
   const hasJoined = mark !== undefined && (mark.owner === owner || user.kind === 'task');
   const isJoining = left?.joins !== undefined;
-  if (!hasJoined && !isJoining && !isSoleUser(assigned, user, use, cell.config.cellId)) return false;
+  // A mirror has the database, but not the mark beside it.
+  const database = assigned.volumes.records.find(({ volumeId }) => volumeId === use.volumeId)?.mirror
+    ?.database;
+  const isMirrored =
+    database !== undefined &&
+    isWithin(database.directory, target) &&
+    user.kind === 'lrp' &&
+    !above.isReadOnly;
+  if (!hasJoined && !isJoining && !isMirrored && !isSoleUser(assigned, user, use, cell.config.cellId))
+    return false;
 
   const hasDataToCopy = left !== undefined && left.sets.includes(use.setId) && (!hasJoined || isJoining);
   if (hasDataToCopy) {

@@ -60,6 +60,8 @@ export type PrimaryStatus = z.infer<typeof primaryStatusSchema>;
 export const followerStatusSchema = z.object({
   phase: z.enum(['cloning', 'following', 'sealed']),
   percent: z.number().optional(),
+  /** The error is its own, rather than a failure to reach the primary. */
+  isDown: z.boolean().optional(),
   error: sentence.optional(),
   certificate: mirrorCertificateSchema.optional(),
   /** Identifies the configuration files that it last copied from the primary. */

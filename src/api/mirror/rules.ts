@@ -1,6 +1,7 @@
 /** The store's side of a mirror's safety rules. None of them depends on a clock. */
 
-import { type Mirror, withoutFollowers } from '../../model/volume-mirror.ts';
+import type { Mirror } from '../../model/volume-mirror.ts';
+import { asUnpaired, withFollowersRetired } from '../../model/volume-mirror.ts';
 import type { MirrorRequest, PrimaryProbe, WalPosition } from './protocol.ts';
 
 /** Returns undefined if the request is refused. The caller has checked that it comes from the current primary. */
@@ -13,17 +14,17 @@ export function mirrorAfterRequest(mirror: Mirror, request: MirrorRequest, now: 
     case 'start':
       return next;
     case 'reset':
-      return withoutFollowers(mirror);
-    case 'unpair': {
-      const followers = mirror.followers.map((one) =>
-        one.id === mirror.pairedWith ? { ...one, syncedUntil: now } : one,
-      );
-      return { ...next, followers, pairedWith: undefined, lagMb: undefined };
-    }
+      return withFollowersRetired(mirror, now);
+    case 'unpair':
+      return asUnpaired(next, now);
     case 'pair': {
       const isCurrent =
         request.term === mirror.term && mirror.followers.some(({ id }) => id === request.follower);
-      return isCurrent ? { ...next, pairedWith: request.follower } : undefined;
+      const followers = mirror.followers.map((one) =>
+        one.id === request.follower ? { ...one, syncedUntil: now } : one,
+      );
+      const retired = mirror.retired?.isLastCopy ? mirror.retired : undefined;
+      return isCurrent ? { ...next, followers, retired, pairedWith: request.follower } : undefined;
     }
   }
 }

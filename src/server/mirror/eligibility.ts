@@ -5,7 +5,12 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { Volume } from '../../model/volume.ts';
 import { allowsMirror, type FailoverSetting, isLossless } from '../../model/volume-failover.ts';
-import { isSocketDirectory } from '../../model/volume-mirror.ts';
+import {
+  isServerCommand,
+  isSocketDirectory,
+  outdatedFollower,
+  wrongCommandText,
+} from '../../model/volume-mirror.ts';
 import {
   type VolumeId,
   type VolumeMount,
@@ -22,7 +27,7 @@ import { hasSet } from '../volumes/targets.ts';
 
 const inspectionTimeoutMs = 20_000;
 
-export type DatabaseUser = Workload & Pick<DesiredLrpSpec, 'instances' | 'placement'>;
+export type DatabaseUser = Workload & Pick<DesiredLrpSpec, 'instances' | 'placement' | 'action'>;
 
 export const copiesHint = (volume: VolumeId): string =>
   `fix that, or use periodic copies instead: set "failover: {maxLoss: 15m, mirror: false}" in x-skep, or run 'skep volume failover ${volumeText(volume)} 15m --no-mirror'`;
@@ -51,9 +56,11 @@ export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): strin
   if (service === undefined) return undefined;
 
   const { guid, instances, sidecars = [], mounts = [], placement } = service;
+  const [command = 'postgres'] = service.action.args;
   if (others.length > 0) return `both ${guid} and ${others[0]?.guid} mount it with write access`;
   if (sidecars.some((sidecar) => writes(sidecar, id)))
     return `a sidecar of ${guid} mounts it with write access`;
+  if (!isServerCommand(command) && !command.startsWith('-')) return wrongCommandText;
   if (instances > 1) return `${guid} has more than one instance`;
   if (placement.runtime !== undefined) return `${guid} uses a custom container runtime`;
   if (mounts.some(({ path }) => isSocketDirectory(path)))
@@ -141,7 +148,8 @@ export function refuseDroppingMirror(
   setting: FailoverSetting | false,
 ): void {
   const { home, data, mirror } = volume;
-  if (allowsMirror(setting || undefined) || home === undefined || !mirror?.followers.length) return;
+  if (allowsMirror(setting || undefined) || home === undefined || !mirror || !outdatedFollower(mirror))
+    return;
   if (mirror.isInDoubt !== true && hasSet(state, { cellId: home, id: data })) return;
 
   const name = volumeText(volume);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { databaseSpec, MirrorWorld } from '../../../test/kit/mirror/mirror-world.ts';
+import { databaseSpec, MirrorWorld, sampleDatabase } from '../../../test/kit/mirror/mirror-world.ts';
 import { failoverReserve } from '../../scheduler/core/volumes/failover-reserve.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import { restoredValue } from '../../store/core/restored-orders.ts';
@@ -198,4 +198,51 @@ test("a restored record grants nothing until the mirror's host confirms that it 
   await app.pass(5_000);
   expect(await world.request({ kind: 'unpair' })).toBe('');
   expect(world.followers.map(({ id }) => id)).not.toContain(old?.id);
+});
+
+describe('the last mirror that was in sync', () => {
+  test.for(['restore', 'reset'])('survives a %s, and is offered if the primary is lost', async (cause) => {
+    const { world, app, home, mirror } = await MirrorWorld.paired();
+    const [key, id] = [volumeKey(world.params), world.followers[0]?.id];
+    if (cause === 'reset') await world.request({ kind: 'reset' });
+    else await app.server.put(key, restoredValue(key, JSON.stringify(world.volume), 0));
+    await world.setHost(home, false);
+    await app.pass(90_000);
+
+    expect(await app.call('getTakeover', { params: world.params })).toMatchObject({
+      to: mirror,
+      copies: [{ id }],
+    });
+  });
+
+  test('is sealed and never deleted if the primary runs another database', async () => {
+    const { world, app } = await MirrorWorld.paired();
+    const id = world.followers[0]?.id;
+    world.primary.database = { ...sampleDatabase, systemId: '2' };
+    await app.pass(10_000);
+    await world.pair();
+    await app.pass(60_000);
+
+    expect([world.sealed, world.volume.mirror?.retired, app.state.volumes.discards.size]).toEqual([
+      [id],
+      undefined,
+      0,
+    ]);
+  });
+
+  test('is not reported as ready if it breaks while the primary is stopped', async () => {
+    const { world, app } = await MirrorWorld.paired();
+    world.primary = { state: 'stopped' };
+    world.follower = { phase: 'following', isDown: true, error: 'bad checksum' };
+    await app.pass(10_000);
+
+    expect(await world.problems()).toContain('bad checksum');
+  });
+
+  test('is not given up for a command that the plan can reject', async () => {
+    const { app } = await MirrorWorld.paired();
+    await expect(app.plan(databaseSpec('15m', { db: 'command: sh -c postgres' }))).rejects.toThrow(
+      'its command must be',
+    );
+  });
 });

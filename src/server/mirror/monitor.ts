@@ -17,7 +17,7 @@ import {
   type FailoverObstacle,
   isLossless,
 } from '../../model/volume-failover.ts';
-import { type Mirror, newMirror, pairedFollower, withoutFollowers } from '../../model/volume-mirror.ts';
+import { type Mirror, newMirror, pairedFollower, withFollowersRetired } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget, switchesOver } from '../../store/core/failover.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
@@ -31,8 +31,15 @@ import { copyHandlers } from '../volumes/copy-handlers.ts';
 import { hasSet } from '../volumes/targets.ts';
 import { databaseService } from './eligibility.ts';
 import { chooseFollowerHost, withFollowerOn } from './placement.ts';
-import { failOverToMirror, offerOutdatedFollower, whileHostIsUp } from './promotion.ts';
-import { type MirrorReports, mirrorObstacle, whyUnsupported, withReports, writingTask } from './status.ts';
+import { failOverToMirror, offerOutdatedFollower, sealFollower, whileHostIsUp } from './promotion.ts';
+import {
+  type MirrorReports,
+  mirrorObstacle,
+  whyUnsupported,
+  withReports,
+  withService,
+  writingTask,
+} from './status.ts';
 import { askFollower } from './switchover.ts';
 
 const askTimeoutMs = 10_000;
@@ -41,6 +48,7 @@ const checkEveryMs = { primaryDown: 500, unready: 1_000, ready: 5_000 };
 const patience = { firstMs: 30_000, maxMs: 30 * 60_000 };
 /** Sealing a follower that is out of sync costs a clone if the primary returns. */
 const offerAfterMs = 60_000;
+const sealRetryMs = 30_000;
 
 type Mirrored = Volume & { readonly mirror: Mirror; readonly home: CellId };
 
@@ -81,8 +89,13 @@ export class MirrorMonitor {
     const isLost = !hasSet(state, { cellId: volume.home, id: volume.data });
     const lostMs = this.#duration('lost', isLost && volume.epoch);
     if (volume.mirror.isInDoubt === true) return await this.#resolveDoubt(volume);
+    await this.#releaseLastCopy(volume);
     if (!isLost) return await this.#checkPrimary(volume, ofHost);
 
+    await this.#change(volume, (stored) => ({
+      ...stored,
+      mirror: stored.mirror && withService(state, stored, stored.mirror),
+    }));
     const mayWait = !databaseService(state, volume)?.instances && lostMs < rebootDelayMs;
     const stopped = {
       text: `its service is stopped, so Skep waits ${spanOf(rebootDelayMs)} first`,
@@ -137,7 +150,7 @@ export class MirrorMonitor {
   }
 
   #reconciler(volume: Mirrored, reports: MirrorReports): (stored: Volume) => Volume {
-    const { replica, rng } = this.#context;
+    const { replica, rng, clock } = this.#context;
     const { primary } = reports;
     const hasFailed = this.#hasNewestFailed(volume.mirror, reports);
     const id = randomName(rng, 16);
@@ -148,7 +161,7 @@ export class MirrorMonitor {
       if (primary.state === 'absent' && !isLossless(failover))
         return { ...stored, failover: disarmed(failover), mirror: undefined };
 
-      const mirror = withReports(replica.state, stored, stored.mirror, reports);
+      const mirror = withReports(replica.state, stored, stored.mirror, reports, clock.now());
       const isBlocked = whyUnsupported(replica.state, stored, primary) ?? writingTask(replica.state, stored);
       const mayPlace = primary.state === 'running' && !isBlocked && job?.kind !== 'move';
       const host = mayPlace ? chooseFollowerHost(this.#context, { ...stored, mirror }, hasFailed) : undefined;
@@ -177,7 +190,7 @@ export class MirrorMonitor {
     const { state } = context.replica;
     const { home, id: volumeId } = volume;
     const follower = pairedFollower(volume.mirror);
-    const hint = `bring ${home} back online`;
+    const hint = `bring ${home} back online${follower ? `, or fix the problem on ${follower.cellId}` : ''}`;
 
     const text = follower && context.explainer?.obstacleOn(state, [volume], follower.cellId);
     if (follower === undefined || text !== undefined) {
@@ -228,7 +241,7 @@ export class MirrorMonitor {
     if (host === undefined) {
       await this.#change(volume, (stored) => ({
         ...stored,
-        mirror: stored.mirror && withoutFollowers(stored.mirror),
+        mirror: stored.mirror && withFollowersRetired(stored.mirror, this.#context.clock.now()),
       }));
       return 0;
     }
@@ -239,6 +252,23 @@ export class MirrorMonitor {
       : `choose the active copy: skep volume use ${volumeText(volume)}`;
     await this.#saveStatus(volume, { obstacle: { text, hint } });
     return checkEveryMs.unready;
+  }
+
+  /** Seals the copy of a database that the primary no longer has. Its host then reports it, and a person decides. */
+  async #releaseLastCopy(volume: Mirrored): Promise<void> {
+    const { retired } = volume.mirror;
+    if (
+      this.#duration('last copy', retired?.isLastCopy === true && retired.id) < sealRetryMs ||
+      retired === undefined
+    )
+      return;
+
+    this.#since.delete('last copy');
+    await sealFollower(this.#context, volume, retired, this.#call.signal);
+    await this.#change(volume, (stored) => ({
+      ...stored,
+      mirror: stored.mirror && { ...stored.mirror, retired: undefined },
+    }));
   }
 
   async #restartOnce(volume: Volume): Promise<void> {

@@ -5,7 +5,7 @@ import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { switchData, type Volume } from '../../model/volume.ts';
-import { type MirrorFollower, withoutFollowers } from '../../model/volume-mirror.ts';
+import { type MirrorFollower, outdatedFollower, withoutFollowers } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
@@ -69,17 +69,16 @@ export async function failOverToMirror(
 
 /** Turns a follower that is out of sync into a standby copy, so that a person can accept the loss and take it over. */
 export async function offerOutdatedFollower(context: ApiContext, call: Call, volume: Volume): Promise<void> {
-  const follower = volume.mirror?.followers.findLast(
-    ({ syncedUntil, cellId }) => syncedUntil !== undefined && context.replica.state.cells.has(cellId),
-  );
-  if (follower?.syncedUntil === undefined) return;
+  const follower = outdatedFollower(volume.mirror);
+  if (volume.mirror?.retired?.isLastCopy && follower === volume.mirror.retired) return;
+  if (follower?.syncedUntil === undefined || !context.replica.state.cells.has(follower.cellId)) return;
   await sealFollower(context, volume, follower, call.signal);
 
   const { id, cellId, syncedUntil: at } = follower;
   await changeVolumes(context, call, [volume], {
     change(stored) {
       const { mirror, epoch, bytes } = stored;
-      if (mirror?.pairedWith !== undefined || !mirror?.followers.some((one) => one.id === id)) return stored;
+      if (!mirror || mirror.pairedWith !== undefined || outdatedFollower(mirror)?.id !== id) return stored;
 
       const others = stored.sets.filter(({ kind }) => kind !== 'standby');
       return {

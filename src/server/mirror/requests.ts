@@ -47,6 +47,6 @@ function eventText(before: Mirror, after: Mirror, { kind }: MirrorRequest): stri
   if (before.pairedWith === after.pairedWith) return undefined;
   if (kind === 'pair') return `the mirror on ${pairedFollower(after)?.cellId} is in sync`;
   if (kind === 'reset')
-    return "the mirror will be rebuilt, because another container or 'skep cp' had write access to the volume";
+    return 'the mirror will be rebuilt, because something other than PostgreSQL had write access to the volume';
   return `commits no longer wait for the mirror on ${pairedFollower(before)?.cellId}`;
 }

@@ -4,7 +4,7 @@ import type { FollowerStatus, PrimaryStatus } from '../../api/mirror/protocol.ts
 import { imageToRun } from '../../model/image-name.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverObstacle } from '../../model/volume-failover.ts';
-import { type Mirror, pairedFollower, withoutFollowers } from '../../model/volume-mirror.ts';
+import { type Mirror, pairedFollower, withFollowersRetired } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting, mountersOf } from '../../store/core/volumes.ts';
@@ -34,11 +34,30 @@ export function whyUnsupported(
 export const writingTask = (state: ClusterState, volume: Volume): string | undefined =>
   mountersOf(state, volume).find(({ instance, readOnly }) => instance === undefined && !readOnly)?.guid;
 
+/** Followers run the service's current image, so an update reaches them first. */
+export function withService(state: ClusterState, volume: Volume, mirror: Mirror): Mirror {
+  const service = databaseService(state, volume);
+  if (service === undefined) return { ...mirror, isUnused: true };
+  return {
+    ...mirror,
+    isUnused: undefined,
+    container: { image: imageToRun(service), memoryMb: service.memoryMb },
+  };
+}
+
+/** Rounding up to a power of four spares the store most writes. */
+function roundedLagMb(bytes: number): number {
+  let mb = 1;
+  while (mb * 2 ** 20 <= bytes) mb *= 4;
+  return mb;
+}
+
 export function withReports(
   state: ClusterState,
   volume: Volume,
   stored: Mirror,
   reports: MirrorReports,
+  now: number,
 ): Mirror {
   const { primary } = reports;
   const { database = stored.database, certificate, streams } = primary;
@@ -46,26 +65,22 @@ export function withReports(
     database?.systemId === stored.database?.systemId && database?.subpath === stored.database?.subpath;
   const isUsable =
     isSameData && primary.state !== 'unprepared' && whyUnsupported(state, volume, primary) === undefined;
-  const mirror = isUsable || stored.followers.length === 0 ? stored : withoutFollowers(stored);
+  const mirror = isUsable || stored.followers.length === 0 ? stored : withFollowersRetired(stored, now);
 
-  const service = databaseService(state, volume);
   const address = volume.home && state.cells.get(volume.home)?.value.address;
   const lagBytes = streams?.find(({ id }) => id === mirror.pairedWith)?.lagBytes;
   const isSettled = mirror.followers.at(-1)?.id === mirror.pairedWith;
   return {
-    ...mirror,
+    ...withService(state, volume, mirror),
+    retired: mirror.retired && !isSameData ? { ...mirror.retired, isLastCopy: true } : mirror.retired,
     database,
     hasRestarted: primary.state === 'running' ? undefined : mirror.hasRestarted,
     primary: address && certificate ? { address, certificate } : mirror.primary,
-    container: service && { image: imageToRun(service), memoryMb: service.memoryMb },
+
     followers: mirror.followers
       .slice(isSettled ? -1 : 0)
       .map((one) => ({ ...one, certificate: reports.followers.get(one.id)?.certificate ?? one.certificate })),
-    // Rounding up to a power of four spares the store most writes.
-    lagMb:
-      lagBytes === undefined
-        ? undefined
-        : 4 ** Math.max(0, Math.floor(Math.log2(Math.max(lagBytes, 1) / 2 ** 20) / 2) + 1),
+    lagMb: lagBytes === undefined ? undefined : roundedLagMb(lagBytes),
     notMirrored: primary.database ? notMirroredIn(primary) : mirror.notMirrored,
   };
 }
@@ -96,7 +111,7 @@ export function mirrorObstacle(
   const hint = `for details: skep host show ${follower.cellId}`;
   const about = (text: string) => `the mirror on ${follower.cellId} ${text}`;
   if (report === undefined) return { text: about('is unreachable'), hint };
-  if (paired === undefined)
+  if (paired === undefined || report.phase === 'cloning' || report.isDown)
     return { text: about(progressOf(report)), hint: report.error ? hint : waitHint(volume) };
   if ((mirror?.lagMb ?? 0) > replayLagMaxMb) return { text: about('is replaying changes too slowly'), hint };
 

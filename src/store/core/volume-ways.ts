@@ -2,7 +2,7 @@
 import type { Way } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { pairedFollower } from '../../model/volume-mirror.ts';
+import { outdatedFollower, pairedFollower } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from './state.ts';
 import { linkedVolumes, volumeOf } from './volumes.ts';
@@ -21,20 +21,16 @@ export function waysWithoutHome(
   const ways: Way[] = [{ text: `bring host ${volume.home} back` }];
 
   // Every other option would discard the mirror.
-  const follower = pairedFollower(volume.mirror);
-  if (follower !== undefined) {
-    const { cellId } = follower;
-    const text = state.cells.has(cellId)
-      ? `let it fail over to its mirror on ${cellId}`
-      : `bring back host ${cellId}, which has its mirror`;
+  const paired = pairedFollower(volume.mirror);
+  const mirrorHost = (paired ?? outdatedFollower(volume.mirror))?.cellId;
+  if (mirrorHost !== undefined && state.cells.has(mirrorHost)) {
+    const text = paired
+      ? `let it fail over to its mirror on ${mirrorHost}`
+      : 'wait a minute for Skep to offer its outdated mirror for a manual failover';
     return [...ways, { text }];
   }
-  if (
-    volume.mirror?.followers.some(
-      ({ syncedUntil, cellId }) => syncedUntil !== undefined && state.cells.has(cellId),
-    )
-  )
-    return [...ways, { text: 'wait a minute for Skep to offer its outdated mirror for a manual failover' }];
+  if (mirrorHost !== undefined && state.roster?.value.cells[mirrorHost] !== undefined)
+    ways.push({ text: `reconnect host ${mirrorHost}, which has its mirror` });
 
   const copy = volume.sets.findLast(({ kind }) => kind === 'standby');
   const holder = copy && state.cells.get(copy.cellId)?.value;

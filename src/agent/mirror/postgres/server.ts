@@ -45,6 +45,8 @@ export class PostgresServer {
       if (/password|authentication|pg_hba\.conf/.test(message)) return untrustedSocketText;
       if (/^role .* (does not exist|is not permitted)/.test(message))
         return 'POSTGRES_USER does not name a superuser';
+      if (message.startsWith('database "postgres"'))
+        return 'its "postgres" database is missing or refuses connections';
       throw error;
     }
   }
@@ -55,6 +57,11 @@ export class PostgresServer {
 
   async reload(): Promise<void> {
     await this.#session.query(reloadQuery);
+  }
+
+  /** Works without a session. */
+  async signalReload(): Promise<void> {
+    await this.#host.runtime.kill(this.containerId, 'SIGHUP', { signal: this.#host.signal });
   }
 
   /** Returns a log position after which every commit waits for the follower. */

@@ -26,7 +26,10 @@ export class PsqlSession {
     this.#containerId = containerId;
   }
 
-  /** Runs one query at a time. Any failure ends the session, and the next query opens a new one. */
+  /**
+   * Runs one query at a time. Any failure ends the session, and the next query opens a new one.
+   * Throws `InvalidConfig` if a running server or its container rejects the session.
+   */
   async query<T>({ sql, schema }: SqlQuery<T>, timeoutMs = queryTimeoutMs): Promise<T> {
     const late = () => new SkepError('Timeout', `a query timed out after ${spanOf(timeoutMs)}`);
     try {
@@ -76,5 +79,7 @@ async function* responses({ output }: ProcessStream): AsyncGenerator<string, nev
   }
 
   const reason = /(?:FATAL|ERROR): +(.*)/.exec(errors)?.[1] ?? errors.trim().split('\n')[0];
-  throw new SkepError('Unavailable', reason || 'psql exited unexpectedly');
+  const isTransient =
+    !reason || /database system|terminating|no server socket|Connection refused|server closed/.test(errors);
+  throw new SkepError(isTransient ? 'Unavailable' : 'InvalidConfig', reason || 'psql exited unexpectedly');
 }

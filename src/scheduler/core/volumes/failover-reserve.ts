@@ -5,6 +5,7 @@ import { isWanted } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { addResources, noResources, type Resources, withOverhead } from '../../../model/resources.ts';
 import type { Volume } from '../../../model/volume.ts';
+import { standbyHostOf } from '../../../model/volume.ts';
 import { isSameVolume, volumesOf } from '../../../model/volume-use.ts';
 import { claimant } from '../../../store/core/claims.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -42,10 +43,11 @@ function largestNeed(
 }
 
 /** A volume has no pair right after a failover, when its instances still have to be scheduled on the new home. */
-function isExpectedOn({ failover, standby, home, sets }: Volume, cellId: CellId): boolean {
+function isExpectedOn(volume: Volume, cellId: CellId): boolean {
+  const { failover, mirror, standby, home } = volume;
   if (!standby || standby.obstacle !== undefined) return false;
-  if (failover === undefined) return sets.some((set) => set.kind === 'standby' && set.cellId === cellId);
-  return (failover.pair?.standby.cellId ?? home) === cellId;
+  if (failover === undefined) return standbyHostOf(volume) === cellId;
+  return ((mirror ? standbyHostOf(volume) : failover.pair?.standby.cellId) ?? home) === cellId;
 }
 
 function unplacedNeeds(state: ClusterState, volumes: readonly Volume[], cellId: CellId): Resources {

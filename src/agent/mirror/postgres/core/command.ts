@@ -1,6 +1,6 @@
 /** Adds Skep's settings to the command that starts a primary server. */
 
-import { isSocketDirectory } from '../../../../model/volume-mirror.ts';
+import { isServerCommand, isSocketDirectory } from '../../../../model/volume-mirror.ts';
 import type { ContainerSpec } from '../../../core/container.ts';
 
 export const socketDirectory = '/var/run/postgresql';
@@ -15,8 +15,6 @@ export interface ImageDefaults {
   readonly env: readonly string[];
 }
 
-const isServer = (word = ''): boolean => /(^|\/)postgres$/.test(word);
-
 /** The container's arguments, if they start `postgres` and more options can follow them. */
 export function serverArgs(
   { args, entrypoint }: Pick<ContainerSpec, 'args' | 'entrypoint'>,
@@ -24,7 +22,7 @@ export function serverArgs(
 ): readonly string[] | undefined {
   const defaults = entrypoint === undefined ? image.args : [];
   const words = args.length > 0 ? args : defaults;
-  return isServer(words[0]?.startsWith('-') ? defaults[0] : words[0]) ? words : undefined;
+  return isServerCommand(words[0]?.startsWith('-') ? defaults[0] : words[0]) ? words : undefined;
 }
 
 /** The configuration file that the server reads when Skep adds nothing. */

@@ -73,3 +73,9 @@ export function subpathOf(directory: string, { path, subpath = '' }: Pick<Volume
   const parts = `${subpath}/${directory.slice(target.length)}`.split('/').filter(Boolean);
   return isWithin(directory, target) && !parts.includes('..') ? parts.join('/') : undefined;
 }
+
+/** The files that the server needs in order to start, apart from those that a follower copies. */
+export const uncopiedConfigFiles = ({ neededFiles, directory }: PostgresFacts): string[] =>
+  neededFiles
+    .map((path) => (path.startsWith('/') ? path : `${directory}/${path}`))
+    .filter((path) => !configFiles.some((name) => path === `${directory}/${name}`));

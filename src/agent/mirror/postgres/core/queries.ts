@@ -92,6 +92,11 @@ export const serverQuery = query(
           or starts_with(name, 'recovery_target') then setting <> boot_val
       end
     ) as "unsupportedSettings",
+    array(
+      select sourcefile from pg_file_settings where sourcefile is not null
+      union select setting from pg_settings where setting <> '' and (name in ('hba_file', 'ident_file')
+        or name like 'ssl%file' and current_setting('ssl') = 'on')
+    ) as "neededFiles",
     (
       select coalesce(bool_and(auth_method = 'trust') and bool_or('replication' = any(database)), false)
       from pg_hba_file_rules where type = 'local'
@@ -111,6 +116,7 @@ export const serverQuery = query(
     port: z.number(),
     settings: names,
     unsupportedSettings: names,
+    neededFiles: names,
     trustsSocket: z.boolean(),
     hasReplication: z.boolean(),
     hasTablespaces: z.boolean(),
