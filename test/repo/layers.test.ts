@@ -97,7 +97,7 @@ const packageName = (spec: string): string =>
 
 /** These put a process together, so they may import anything. */
 const isRoot = (path: string): boolean =>
-  /^src\/(cli\/(run\/|main\.ts)|daemon\/(agent|agent-config-file|cell|explain|failover|fence|firewall|program-doctor|reload|router|server|server-doctor|watchdog-program)\.ts)/.test(
+  /^src\/(cli\/(run\/|main\.ts)|daemon\/(agent|agent-config-file|cell|explain|failover|fence|firewall|mirror|mirror-tunnel|program-doctor|reload|router|server|server-doctor|watchdog-program)\.ts)/.test(
     path,
   );
 

@@ -104,3 +104,14 @@ test('data that is renamed onto an unused volume inherits its setting', async ()
     failover: { maxLossMs: 900_000 },
   });
 });
+
+test('an application user can enable failover, which does not widen their grants', async () => {
+  const world = await cluster();
+  const ci = { kind: 'user', name: 'ci', roles: ['deployer'], application: 'shop' } as never;
+  const plan = (text: string) =>
+    world.call('planApplication', { params: { name: 'shop' }, body: { spec: specOf(translated(text)) } }, ci);
+
+  await expect(plan(file())).rejects.toThrow('/srv/conf');
+  const { volumes } = await plan(file().replace(', "/srv/conf:/conf"', ''));
+  expect(volumes[0]?.differences).toMatchObject([{ field: 'failover' }]);
+});

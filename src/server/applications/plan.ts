@@ -29,10 +29,12 @@ export async function planAnswer(
   context: ApiContext,
   prepared: Prepared,
   call: Call,
+  { isRestore = false } = {},
 ): Promise<ApplicationPlan> {
   const { application, target, services, routes, secrets, differences, basis, hasChanges } = prepared;
   const [databases, played, outlooks] = await Promise.all([
-    planMirrors(context, call, prepared),
+    // A restore replaces the databases, so the state of the running ones must not block it.
+    isRestore ? new Map<string, never>() : planMirrors(context, call, prepared),
     play(context, prepared.state, services, call),
     Promise.all(services.map((service) => outlookOf(context, service, call))),
   ]);

@@ -10,7 +10,6 @@ import { Ledger, ledgerPassword } from './ledger.ts';
 
 export const postgresImage = 'skep-test/postgres:1';
 const volumeId = { domain: 'shop', name: 'data' };
-const limits = () => ({ signal: AbortSignal.timeout(10_000) });
 
 export const databaseFile = (failover: string): string => `name: shop
 x-skep: {failover: ${failover}}
@@ -56,10 +55,14 @@ export class MirroredShop {
   }
 
   /** Asks whichever server responds first. */
-  volume(): Promise<VolumeView> {
-    const running = this.cluster.hosts.filter((host) => this.rig.rootOf(host) !== undefined);
+  volume(hosts = this.cluster.hosts, timeoutMs = 10_000): Promise<VolumeView> {
+    const running = hosts.filter((host) => this.rig.rootOf(host) !== undefined);
     return Promise.any(
-      running.map((host) => this.cluster.api(host).call('getVolume', { params: volumeId }, limits())),
+      running.map((host) =>
+        this.cluster
+          .api(host)
+          .call('getVolume', { params: volumeId }, { signal: AbortSignal.timeout(timeoutMs) }),
+      ),
     );
   }
 

@@ -23,6 +23,8 @@ export class MirrorFaults {
   readonly #repairs = new Map<string, string[]>();
   /** How often the power was cut while a clone was running. */
   interruptedClones = 0;
+  /** A fault does not count if an earlier one has already removed its target. */
+  #hits = 0;
 
   readonly all = {
     'power cut on the primary': ({ primary }) => this.#cutPower(primary),
@@ -31,8 +33,8 @@ export class MirrorFaults {
       Promise.all([primary, mirror].map((host) => this.#cutPower(host))),
     'isolated primary': ({ primary }) => this.#isolate(primary),
     'isolated mirror': ({ mirror }) => this.#isolate(mirror),
-    'broken link': ({ primary, mirror }) => this.#shop.rig.run(['partition', primary, mirror]),
-    'one-way link': ({ primary, mirror }) => this.#shop.rig.run(['partition', mirror, primary, '--oneway']),
+    'broken link': ({ primary, mirror }) => this.#partition(primary, mirror),
+    'one-way link': ({ primary, mirror }) => this.#partition(mirror, primary, '--oneway'),
     'dead agent': ({ any }) => this.#run(any, 'kill -KILL $(cat /run/agent.pid)'),
     'lost quorum': ({ any }) =>
       Promise.all(
@@ -43,7 +45,7 @@ export class MirrorFaults {
     'full disk': ({ any }) =>
       this.#run(
         any,
-        `fallocate -l $(df -B1 --output=avail /var/lib/docker | tail -n 1) ${ballast}; cat /dev/zero >>${ballast}; ${growLog}`,
+        `fallocate -l $(df -B1 --output=avail /var/lib/docker | tail -n 1) ${ballast}; cat /dev/zero >>${ballast}; ${growLog}; test -s ${ballast}`,
         `rm ${ballast}`,
       ),
     'database crash': ({ primary }) => this.#run(primary, `docker kill ${containerOf('skep.mirrored')}`),
@@ -65,12 +67,22 @@ export class MirrorFaults {
 
     // A clone needs a healthy cluster, so that fault only ever opens a round.
     const openers = [...others, ...takeovers, ...takeovers, ...takeovers, clone, clone] as const;
-    const names = Array.from({ length: count }, (_, turn) => pick(turn === 0 ? openers : others));
+    const names: string[] = [];
 
-    const { primary, mirror } = await this.#shop.protected();
-    for (const name of names) {
-      await this.all[name]({ primary, mirror, any: pick([primary, mirror]) });
-      await sleep(intBetween(rng, 0, takeovers.some((one) => one === name) ? 20_000 : 7_000));
+    let { primary, mirror } = await this.#shop.protected();
+    for (let tries = 0; names.length < count && tries < 4 * count; tries++) {
+      const name = pick(tries === 0 ? openers : others);
+      const hits = this.#hits;
+      if (!names.includes(name)) await this.all[name]({ primary, mirror, any: pick([primary, mirror]) });
+      if (this.#hits === hits) continue;
+
+      names.push(name);
+      await sleep(intBetween(rng, 0, takeovers.some((one) => one === name) ? 18_000 : 6_000));
+
+      // After a failover, the next faults hit the new primary and the host of its clone.
+      const third = this.#othersThan(primary).find((host) => host !== mirror) ?? '';
+      const volume = await this.#shop.volume([mirror], 500).catch(() => undefined);
+      if (volume?.home === mirror) [primary, mirror] = [mirror, volume.mirror?.followers[0]?.cellId ?? third];
     }
     return names;
   }
@@ -108,7 +120,8 @@ export class MirrorFaults {
   async #run(host: string, command: string, repair?: string): Promise<void> {
     if (!this.#isOn(host)) return;
     if (repair !== undefined) this.#repairs.set(host, [...(this.#repairs.get(host) ?? []), repair]);
-    await this.#shop.rig.shell(host, command, 20_000).catch(() => undefined);
+    const result = await this.#shop.rig.shell(host, command, 20_000).catch(() => undefined);
+    if (result?.code === 0) this.#hits += 1;
   }
 
   async #undo(host: string): Promise<void> {
@@ -123,11 +136,17 @@ export class MirrorFaults {
     // The rig cannot boot from a full disk.
     await this.#undo(host);
     await this.#shop.rig.run(['kill', host, '--drop-writes']);
+    this.#hits += 1;
   }
 
   /** Clients can still reach the host. */
   async #isolate(host: string): Promise<void> {
-    for (const other of this.#othersThan(host)) await this.#shop.rig.run(['partition', host, other]);
+    for (const other of this.#othersThan(host)) await this.#partition(host, other);
+  }
+
+  async #partition(from: string, to: string, ...flags: string[]): Promise<void> {
+    if (this.#isOn(from) && this.#isOn(to)) this.#hits += 1;
+    await this.#shop.rig.run(['partition', from, to, ...flags]);
   }
 
   /** The cluster may be in no state to accept the request. */
@@ -138,7 +157,10 @@ export class MirrorFaults {
     await this.#shop.cluster
       .api(host)
       .call('moveVolume', input, { signal: AbortSignal.timeout(3_000) })
-      .catch(() => undefined);
+      .then(
+        () => (this.#hits += 1),
+        () => undefined,
+      );
   }
 
   /** A move to the third host begins with a clone, which a slow link keeps from finishing. */

@@ -23,7 +23,7 @@ export const mirrorFaultRows: Playable[] = [1, 2, 3, 4, 5, 6].map((batch) => ({
   async play(notes, seed) {
     const hosts = ['h1', 'h2', 'h3'];
     await usualRig.run(['up', String(hosts.length)]);
-    await usualRig.run(['weigh', '8']);
+    await usualRig.run(['weigh', '3']);
     const built = mkdtempSync(join(tmpdir(), 'skep-'));
     await buildProgram(built);
     for (const host of hosts) cpSync(built, fileOn(host, 'opt/skep'), { recursive: true });

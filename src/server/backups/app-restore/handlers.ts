@@ -185,8 +185,12 @@ const planAppRestore: Handler<'planAppRestore'> = async (context, input, call) =
 
   const { projected, prepared, stops } = await planInPlace(context, call, found);
   plan.warnings.push(...inPlaceWarnings(context.replica.state, found, prepared, stops));
-  const deployment = await planAnswer(projected, prepared, call);
-  const remaining = deployment.warnings.filter((warning) => !isFixedByLoading(found, warning));
+  const deployment = await planAnswer(projected, prepared, call, { isRestore: true });
+  // A restored volume keeps its previous data as an old copy, so it needs no snapshot.
+  const isMoot = (warning: string) => plan.volumes.length > 0 && warning.startsWith('no snapshot of ');
+  const remaining = deployment.warnings.filter(
+    (warning) => !isFixedByLoading(found, warning) && !isMoot(warning),
+  );
   return { ...plan, deployment: { ...deployment, warnings: remaining } };
 };
 
