@@ -50,6 +50,10 @@ const writes = (work: WithMounts, id: VolumeId): boolean =>
 export const databaseService = (state: ClusterState, volume: Volume): DesiredLrp | undefined =>
   lrpsMounting(state, [volume]).find((lrp) => writes(lrp, volume));
 
+/** Options that the running server would be rejected for. Finding them in the command stops an update in time. */
+const unsupportedOption =
+  /^(--|-c ?)?((fsync|full.page.writes|synchronous.commit)=(off|false|no|0|local|remote_write)|archive.mode=(on|always)|wal.level=minimal|synchronous.standby.names=.+)$/;
+
 /** What the definitions of the services that mount a volume rule out. */
 export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): string | undefined {
   const [service, ...others] = users.filter((one) => writes(one, id));
@@ -57,10 +61,12 @@ export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): strin
 
   const { guid, instances, sidecars = [], mounts = [], placement } = service;
   const [command = 'postgres'] = service.action.args;
+  const option = service.action.args.find((word) => unsupportedOption.test(word));
   if (others.length > 0) return `both ${guid} and ${others[0]?.guid} mount it with write access`;
   if (sidecars.some((sidecar) => writes(sidecar, id)))
     return `a sidecar of ${guid} mounts it with write access`;
   if (!isServerCommand(command) && !command.startsWith('-')) return wrongCommandText;
+  if (option !== undefined) return `its command sets ${option.split('=')[0]} to an unsupported value`;
   if (instances > 1) return `${guid} has more than one instance`;
   if (placement.runtime !== undefined) return `${guid} uses a custom container runtime`;
   if (mounts.some(({ path }) => isSocketDirectory(path)))
@@ -106,7 +112,10 @@ export async function planMirror(
 
 export const mirrorRefusal = (id: VolumeId, reason: string): SkepError =>
   new SkepError('InvalidRequest', `volume ${volumeText(id)} cannot be mirrored: ${reason}`, {
-    hint: copiesHint(id),
+    hint:
+      reason === noDatabaseText
+        ? 'if PostgreSQL is starting for the first time, try again once it is ready. For other data, use a loss limit such as 15m'
+        : copiesHint(id),
   });
 
 /** Undefined if the volume has no data within reach. */

@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { databaseSpec, MirrorWorld, sampleDatabase } from '../../../test/kit/mirror/mirror-world.ts';
+import { drivePage } from '../../../test/kit/tui/page-driver.ts';
 import { failoverReserve } from '../../scheduler/core/volumes/failover-reserve.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import { restoredValue } from '../../store/core/restored-orders.ts';
+import { volumePage } from '../../tui/core/volumes/volume-pages.ts';
 import { mirrorNotes } from '../failover/problems.ts';
 import { standbyKind } from '../volumes/standby.ts';
 import { homesText } from '../volumes/why.ts';
@@ -42,11 +44,20 @@ describe('the plan', () => {
 
     await expect(world.app.plan(databaseSpec(setting, parts))).rejects.toMatchObject({
       message: expect.stringContaining(reason),
-      hint: expect.stringContaining('mirror: false'),
+      hint: expect.stringContaining(status.state === 'absent' ? 'loss limit' : 'mirror: false'),
     });
     expect((await world.app.plan(databaseSpec('{maxLoss: 15m, mirror: false}', parts))).hasChanges).toBe(
       true,
     );
+  });
+
+  test('stops an update whose command would disable the mirror', async () => {
+    const { app } = await MirrorWorld.paired();
+    const plan = (options: string) => app.plan(databaseSpec('15m', { db: `command: "postgres ${options}"` }));
+
+    for (const options of ['-c fsync=off', '--synchronous-commit=local', '-carchive_mode=on'])
+      await expect(plan(options)).rejects.toThrow('unsupported value');
+    expect((await plan('-c fsync=on -c wal_level=logical')).hasChanges).toBe(true);
   });
 });
 
@@ -67,7 +78,11 @@ describe('a running primary', () => {
 
     expect([view.failsOverTo, view.problems]).toEqual([mirror, []]);
     expect(JSON.stringify(view)).not.toContain('owner');
-    for (const text of [mirrorNotes(app.state).join(), homesText(app.state, 'shop_db')])
+
+    const page = drivePage(volumePage(world.params));
+    page.send({ kind: 'shown' });
+    page.send({ kind: 'answer', id: 'volume', value: view });
+    for (const text of [mirrorNotes(app.state).join(), homesText(app.state, 'shop_db'), page.screen()])
       expect(text).toContain(`primary on ${home}, mirror on ${mirror}, lag <1M`);
     expect(failoverReserve(app.state, mirror)?.reserved?.containers).toBe(1);
 
