@@ -107,6 +107,7 @@ test('data that is renamed onto an unused volume inherits its setting', async ()
 
 test('an application user can enable failover, which does not widen their grants', async () => {
   const world = await cluster();
+  await world.call('changeGrants', { params: { name: 'shop' }, body: { add: { images: ['*'] } } });
   const ci = { kind: 'user', name: 'ci', roles: ['deployer'], application: 'shop' } as never;
   const plan = (text: string) =>
     world.call('planApplication', { params: { name: 'shop' }, body: { spec: specOf(translated(text)) } }, ci);

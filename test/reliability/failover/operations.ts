@@ -1,7 +1,7 @@
 /** Everyday operations on an application with failover. Each must leave it protected. */
 import { attempt, type } from '../hosts/laptop.ts';
 import type { Notes } from '../notes.ts';
-import { addViewer } from '../upkeep/world.ts';
+import { addSshViewer } from '../upkeep/world.ts';
 import { waitUntilProtected } from './shop.ts';
 
 const commands = [
@@ -23,7 +23,7 @@ export async function operate(notes: Notes): Promise<void> {
     );
   }
 
-  await addViewer();
+  await addSshViewer();
   const { code, output } = await attempt(notes, 'skep volume failover shop/sqlite off --context viewer');
   notes.holds('a viewer cannot disable failover', code === 8, output);
 }

@@ -8,7 +8,7 @@ import { attempt, laptop, type } from '../hosts/laptop.ts';
 import { fileOn, must, rig, shell, usualRig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { enableFirewall } from '../rented/hosts.ts';
-import { addViewer, allowReboot, hosts, makeHosts } from '../upkeep/world.ts';
+import { addSshViewer, allowReboot, hosts, makeHosts } from '../upkeep/world.ts';
 
 export const mirrorOperations: Playable = {
   id: 180,
@@ -61,7 +61,7 @@ export async function enable(notes: Notes, shop: MirroredShop): Promise<void> {
   )?.length;
   notes.holds('the database restarted once', starts === 2, `${starts} starts`);
 
-  await addViewer();
+  await addSshViewer();
   for (const command of ['status', 'why shop_db', 'volume show shop/data']) {
     const { output: shown } = await attempt(notes, `skep ${command} --context viewer`);
     notes.holds(

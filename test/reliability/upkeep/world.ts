@@ -55,6 +55,12 @@ export const addViewer = (): Promise<string> =>
     `skep user add viewer --role viewer --file user.json && skep ctx add user.json --name viewer && skep ctx use default`,
   );
 
+/** A firewall closes the API port to the client, so this viewer connects over SSH. */
+export async function addSshViewer(): Promise<void> {
+  await addViewer();
+  await rig.must('client', 'skep ctx set viewer --ssh root@h1 --ssh root@h2 --ssh root@h3');
+}
+
 export async function makeHosts(count: number, kind = rig): Promise<void> {
   await kind.run(['up', String(count)], 1_200_000);
   await rig.run(['weigh', '16']);
