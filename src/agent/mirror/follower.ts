@@ -16,6 +16,8 @@ const checkEveryMs = { cloning: 500, following: 2_000, sealed: 60_000 };
 const retryDelay = { firstMs: 1_000, maxMs: 300_000 };
 /** A follower that has run for this long without an error starts over with the shortest delay. */
 const recoveredMs = 60_000;
+/** The primary refuses connections until it has received the follower's certificate. */
+const tunnelSetupMs = 20_000;
 
 export class FollowerRole {
   readonly #host: MirrorHost;
@@ -27,6 +29,7 @@ export class FollowerRole {
   #image: string | undefined;
   #failures = { count: 0, at: 0 };
   #dueAt = 0;
+  #firstRefusedAt: number | undefined;
   #sealing: Promise<WalPosition> | undefined;
 
   constructor(host: MirrorHost, id: string) {
@@ -121,13 +124,20 @@ export class FollowerRole {
 
     if (label?.isComplete !== true) {
       if (this.#status.percent === undefined && !(await ports.tunnel.probe(this.#id)))
-        return { phase: 'cloning', error: `it cannot connect to TCP port ${mirrorPort} on ${record.home}` };
+        return { phase: 'cloning', error: this.#connectionError(record) };
 
       const percent = await this.#replica.clone(setup, () => this.#createDirectory(record, setup));
       if (percent !== 'done') return { phase: 'cloning', percent };
       await volumes.folders.complete(this.#id, { signal });
     }
     return { phase: 'following', error: await this.#replica.follow(setup) };
+  }
+
+  #connectionError({ home }: AssignedVolume): string | undefined {
+    const now = this.#host.clock.monotonic();
+    this.#firstRefusedAt ??= now;
+    if (now - this.#firstRefusedAt < tunnelSetupMs) return undefined;
+    return `it cannot connect to TCP port ${mirrorPort} on ${home}`;
   }
 
   async #createDirectory(record: AssignedVolume, { root, database }: ReplicaSetup): Promise<void> {

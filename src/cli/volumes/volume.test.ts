@@ -147,7 +147,7 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
   await fixture.seed({ cells: [volumeCell('a', disk(12))] });
   const status = (await skep('status')).out;
   expect(status).toContain('volume data: the disk on its host a is full: 12M free');
-  expect(status).toContain('old volume copies are retained until you delete them: data@1 on b');
+  expect(status).toContain("until you delete them with 'skep volume rm': data@1 on b");
   await refused('volume show dat', 'did you mean');
 });
 

@@ -72,6 +72,15 @@ describe('a running primary', () => {
     expect(await world.problems()).toContain('has not restarted with its replication settings');
   });
 
+  test('is not paused for a periodic sync that began before it was detected', async () => {
+    const { world, app } = await MirrorWorld.paired();
+    const job = { id: 'a'.repeat(16), kind: 'copy', since: 0 } as const;
+    await world.store({ ...world.volume, mirror: undefined, job });
+    await app.pass(6_000);
+
+    expect(world.volume.job?.cancelledBy).toBe('mirror setup');
+  });
+
   test('is shown with its mirror and lag, but not its superuser', async () => {
     const { world, app, home, mirror } = await MirrorWorld.paired();
     const view = await app.call('getVolume', { params: world.params });

@@ -49,6 +49,7 @@ const patience = { firstMs: 30_000, maxMs: 30 * 60_000 };
 /** Sealing a follower that is out of sync costs a clone if the primary returns. */
 const offerAfterMs = 60_000;
 const sealRetryMs = 30_000;
+const setupActor = 'mirror setup';
 
 type Mirrored = Volume & { readonly mirror: Mirror; readonly home: CellId };
 
@@ -70,11 +71,14 @@ export class MirrorMonitor {
       const status = await this.#askPrimary(volume, home).catch(() => undefined);
       if (status === undefined || status.state === 'absent') continue;
 
-      await this.#change(volume, (stored) =>
-        stored.failover && allowsMirror(stored.failover)
-          ? { ...stored, failover: disarmed(stored.failover), mirror: stored.mirror ?? newMirror }
-          : stored,
-      );
+      await this.#change(volume, (stored) => {
+        const { failover, mirror = newMirror, job } = stored;
+        if (failover === undefined || !allowsMirror(failover)) return stored;
+
+        // A periodic sync may have just begun. It would pause the database and delay the mirror.
+        const next = { ...stored, failover: disarmed(failover), mirror };
+        return job?.kind === 'copy' ? { ...next, job: { ...job, cancelledBy: setupActor } } : next;
+      });
       return true;
     }
     return false;
@@ -276,7 +280,7 @@ export class MirrorMonitor {
     if (guid === undefined || volume.mirror?.hasRestarted === true) return;
 
     const body = routes.restart.body.parse({ lrps: [{ guid }] });
-    await restartHandlers.restart(this.#context, { body }, { ...this.#call, actor: 'mirror setup' });
+    await restartHandlers.restart(this.#context, { body }, { ...this.#call, actor: setupActor });
     await this.#change(volume, (stored) => ({
       ...stored,
       mirror: stored.mirror && { ...stored.mirror, hasRestarted: true },

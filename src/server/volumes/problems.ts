@@ -303,5 +303,7 @@ export function oldCopyNotes(state: ClusterState): string[] {
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
   if (aside.length === 0) return [];
-  return [`old volume copies are retained until you delete them: ${someOf(aside, shownMax)}`];
+  return [
+    `old volume copies are retained until you delete them with 'skep volume rm': ${someOf(aside, shownMax)}`,
+  ];
 }

@@ -6,7 +6,7 @@ import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
 import { foundCluster } from '../../kit/host-cluster.ts';
 import { MirroredShop } from '../../kit/mirror/database.ts';
 import { MirrorFaults } from '../../kit/mirror/faults.ts';
-import { buildProgram } from '../../kit/program.ts';
+import { copyProgram } from '../../kit/program.ts';
 import type { Playable } from '../definition.ts';
 import { fileOn, usualRig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
@@ -25,7 +25,7 @@ export const mirrorFaultRows: Playable[] = [1, 2, 3, 4, 5, 6].map((batch) => ({
     await usualRig.run(['up', String(hosts.length)]);
     await usualRig.run(['weigh', '3']);
     const built = mkdtempSync(join(tmpdir(), 'skep-'));
-    await buildProgram(built);
+    copyProgram(built);
     for (const host of hosts) cpSync(built, fileOn(host, 'opt/skep'), { recursive: true });
     rmSync(built, { recursive: true });
 
