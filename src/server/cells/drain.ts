@@ -5,6 +5,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Drain } from '../../model/cell-spec.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
+import { lrpsMounting } from '../../store/core/volumes.ts';
 import { awayCells } from '../away-cells.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
@@ -26,6 +27,10 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
   for (const { slot, guid } of claims) left[state.everyCellLrps.has(guid) ? 'ordinary' : slot] += 1;
   claims.sort((a, b) => (a.guid === b.guid ? a.index - b.index : a.guid < b.guid ? -1 : 1));
   const rows = claims.slice(0, rowsMax).flatMap((ref) => rowOf(state, cellId, ref));
+  const switching = switchoverRows(state, cellId);
+  rows.push(
+    ...switching.filter(({ guid, index }) => !rows.some((row) => row.guid === guid && row.index === index)),
+  );
   const now = context.clock.now();
   const updates = updatesBeforeDrain(state, cellId);
   return {
@@ -37,7 +42,7 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
     rows,
     ...(spec?.drain === undefined ? {} : paceOf(spec.drain, claims.length, rows, now)),
     ...(updates.length > 0 && { updates }),
-    done: spec?.drain !== undefined && claims.length === 0 && left.tasks === 0,
+    done: spec?.drain !== undefined && rows.length === 0 && claims.length === 0 && left.tasks === 0,
   };
 };
 
@@ -52,6 +57,23 @@ function rowOf(state: ClusterState, cellId: CellId, { guid, index, slot }: Actua
   const last = state.everyCellLrps.has(guid) ? { isLast: true } : {};
   const isQueued = (limit !== undefined || last.isLast === true) && !hasBegun;
   return [{ guid, index, ...(isQueued ? { state: 'queued' } : progressOf(mine, other)), ...last }];
+}
+
+/** A mirrored database stops before its mirror takes over, so the drain follows it until the switchover ends. */
+function switchoverRows(state: ClusterState, cellId: CellId): DrainRow[] {
+  return [...state.volumes.all.values()].flatMap(({ value: volume }) => {
+    const { job, mirror } = volume;
+    if (mirror === undefined || job?.kind !== 'move' || job.from !== cellId) return [];
+
+    return lrpsMounting(state, [volume]).flatMap(({ guid, instances }) =>
+      Array.from({ length: instances }, (_, index): DrainRow => {
+        const hasCrashed = state.actual.get(guid)?.get(index)?.ordinary?.value.state === 'CRASHED';
+        return job.switched && !hasCrashed
+          ? { guid, index, state: 'starting', to: job.to }
+          : { guid, index, state: 'stopping', why: `its volume is moving to ${job.to}` };
+      }),
+    );
+  });
 }
 
 /** How long the rest takes at the speed so far. Undefined when everything that is left is stuck. */

@@ -189,6 +189,18 @@ describe('a switchover', () => {
     expect(world.volume.sets).toHaveLength(oldCopies);
   });
 
+  test('keeps the drain open after the database has stopped', async () => {
+    const { world, app, home } = await MirrorWorld.paired();
+    const drain = () => app.call('getDrain', { params: { id: home } });
+    let whileSealing: unknown;
+    world.onSeal = async () => (whileSealing = await drain());
+
+    await app.call('drainCell', { params: { id: home }, body: {} });
+    await app.until(() => world.volume.ended?.['move'] !== undefined);
+    expect(whileSealing).toMatchObject({ done: false, rows: [{ guid: 'shop_db', state: 'stopping' }] });
+    expect(await drain()).toMatchObject({ done: true });
+  });
+
   test('to a third host stops nothing until a mirror there is in sync', async () => {
     const { world, app, third } = await MirrorWorld.paired();
     await app.call('moveVolume', { params: world.params, body: { cell: third } });
