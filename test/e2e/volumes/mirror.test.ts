@@ -12,9 +12,13 @@ test('no confirmed commit is lost in a switchover, a power cut or a partition', 
   await shop.deploy();
   await shop.ledger.start();
 
-  const { mirror } = await shop.protected();
+  const { primary, mirror } = await shop.protected();
   await shop.ledger.sql("alter system set work_mem = '7MB'");
-  expect(await hosts.insist(['volume', 'move', 'shop/data', mirror, '--yes'])).toMatch(/switched over/i);
+  await hosts.insist(['host', 'drain', primary]);
+  expect(await hosts.insist(['volume', 'show', 'shop/data'])).toContain(
+    `switched over from ${primary} to ${mirror}`,
+  );
+  await hosts.insist(['host', 'undrain', primary]);
   expect(await shop.ledger.sql('show work_mem')).toBe('7MB');
   expect((await shop.volume()).sets.filter(({ kind }) => kind === 'aside')).toEqual([]);
 
