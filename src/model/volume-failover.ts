@@ -1,6 +1,5 @@
 /** Automatic failover to a volume's standby copy: the setting, and the state that the leader keeps with it. */
 import { z } from 'zod';
-import { exactSpan } from '../base/core/words.ts';
 import { cellIdSchema } from './ids.ts';
 
 /** Detecting a failure and fencing the host take up half of this. */
@@ -76,8 +75,3 @@ export const disarmed = ({ maxLossMs, mirror }: FailoverSetting): FailoverSettin
   maxLossMs,
   ...(mirror === false && { mirror }),
 });
-
-export const lossText = (setting: FailoverSetting, isMirrored = false): string =>
-  isMirrored || isLossless(setting)
-    ? 'losing no confirmed commits'
-    : `losing at most ${exactSpan(setting.maxLossMs)} of writes`;

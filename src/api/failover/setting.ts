@@ -1,13 +1,8 @@
 /** Applies the failover setting to a volume record, and describes it. */
 
+import { exactSpan } from '../../base/core/words.ts';
 import type { Volume } from '../../model/volume.ts';
-import {
-  allowsMirror,
-  disarmed,
-  type FailoverSetting,
-  isLossless,
-  lossText,
-} from '../../model/volume-failover.ts';
+import { allowsMirror, disarmed, type FailoverSetting, isLossless } from '../../model/volume-failover.ts';
 import { newMirror } from '../../model/volume-mirror.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { withStandby } from '../volumes/standby.ts';
@@ -33,5 +28,9 @@ export function withFailover(
 
 export function failoverText(setting: FailoverSetting | false | undefined, isMirrored = false): string {
   if (!setting) return 'off';
-  return `automatic, ${lossText(setting, isMirrored)}${setting.mirror === false ? ', without a mirror' : ''}`;
+  const loss =
+    isMirrored || isLossless(setting)
+      ? 'no confirmed commits'
+      : `at most ${exactSpan(setting.maxLossMs)} of writes`;
+  return `automatic, losing ${loss}${setting.mirror === false ? ', without a mirror' : ''}`;
 }

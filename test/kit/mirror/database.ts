@@ -48,10 +48,11 @@ export class MirroredShop {
     await rig.run(['load', await buildPostgresImage(`unix://${rig.rootOf('h1')}/run/docker.sock`)], 600_000);
     writeFileSync(`${rig.rootOf('h1')}/root/compose.yaml`, databaseFile('lossless'));
 
-    // A power cut must not take the installation with it.
-    for (const host of cluster.hosts) await rig.must(host, 'sync -f /var/lib/docker');
     await cluster.insist(['up', '--yes', '-f', '/root/compose.yaml']);
     await this.protected();
+
+    // A power cut must not drop the installation, or the settings that the image's entrypoint wrote.
+    for (const host of cluster.hosts) await rig.must(host, 'sync -f /var/lib/docker');
   }
 
   /** Asks whichever server responds first. */

@@ -1,5 +1,6 @@
 /** The HAProxy configuration that connects a Unix socket on a follower's host to the primary's, over mutual TLS. */
 
+import { withPort } from '../../../model/address.ts';
 import { mirrorPort } from '../../../model/firewall.ts';
 import { quoted } from '../../../router/routes/core/haproxy-text.ts';
 
@@ -39,7 +40,7 @@ export function tunnelConfig(layout: TunnelLayout, mark: string): string {
     `ssl ssl-min-ver TLSv1.3 no-tls-tickets crt ${quoted(keyFile)} ca-file ${quoted(caFile)} verify required tcp-ut 30s`;
 
   const listener = section('frontend followers', [
-    `bind ${layout.address}:${mirrorPort} ${tls(`${folder}/followers.pem`)}`,
+    `bind ${withPort(layout.address, mirrorPort)} ${tls(`${folder}/followers.pem`)}`,
     ...incoming.map(
       ({ follower, fingerprint }) =>
         `use_backend in-${follower} if { ssl_fc_sni -i ${follower}.${tunnelDomain} } { ssl_c_der,sha2,hex -m str -i ${fingerprint} }`,
@@ -72,7 +73,7 @@ export function tunnelConfig(layout: TunnelLayout, mark: string): string {
     ...outgoing.map(({ follower, address, socket, caFile }) =>
       section(`listen out-${follower}`, [
         `bind ${quoted(`unix@${socket}`)} mode 666`,
-        `server primary ${quoted(`${address}:${mirrorPort}`)} ${tls(caFile)} no-ssl-reuse sni str(${follower}.${tunnelDomain})`,
+        `server primary ${quoted(withPort(address, mirrorPort))} ${tls(caFile)} no-ssl-reuse sni str(${follower}.${tunnelDomain})`,
       ]),
     ),
   ].join('');

@@ -5,12 +5,12 @@
 
 import { SkepError, unreachable } from '../../../base/core/errors.ts';
 import { allAtOnce, mapSteps } from '../../../base/core/steps.ts';
+import { exactSpan } from '../../../base/core/words.ts';
 import type { AuctionCell, LrpWork, Work } from '../../../model/auction.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import { majorityOf } from '../../../model/quorum.ts';
 import { type RosterMember, stormsOf } from '../../../model/roster.ts';
-import { lossText } from '../../../model/volume-failover.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { refuseAutoscale } from '../../../store/core/autoscale.ts';
 import { lrpToStart } from '../../../store/core/definitions.ts';
@@ -191,8 +191,11 @@ function failoverTexts(state: ClusterState, lost: ReadonlySet<CellId>): string[]
     if (volume.failover === undefined) return [];
 
     const to = failoverTarget(state, volume);
+    const loss = volume.mirror
+      ? 'no confirmed commits'
+      : `at most ${exactSpan(volume.failover.maxLossMs)} of writes`;
     return to !== undefined && !lost.has(to) && hasQuorum
-      ? `volume ${volumeText(volume)} would fail over to ${to}, ${lossText(volume.failover, volume.mirror !== undefined)}`
+      ? `volume ${volumeText(volume)} would fail over to ${to}, losing ${loss}`
       : `volume ${volumeText(volume)} would not fail over`;
   });
 }
