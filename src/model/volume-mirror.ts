@@ -56,6 +56,8 @@ export const mirrorSchema = z.object({
   retired: retiredSchema.optional(),
   /** The cluster state was restored, and may have forgotten a failover to one of the followers. */
   isInDoubt: z.boolean().optional(),
+  /** The old copy that the last failover left behind. */
+  failedCopy: z.string().optional(),
   /** Skep has restarted the database to enable replication, and will not do so again. */
   hasRestarted: z.boolean().optional(),
   database: mirroredDatabaseSchema.optional(),

@@ -84,11 +84,16 @@ const notesMax = 5;
 
 /** A mirror that is not ready is reported as a problem instead. */
 export function mirrorNotes(state: ClusterState): readonly string[] {
-  const ready = [...state.volumes.all.values()].flatMap(({ value }) =>
-    value.mirror && failoverTarget(state, value) ? value : [],
-  );
-  return someLines(
-    ready.map((volume) => `volume ${volumeText(volume)}: ${mirrorText(volume)}`),
-    notesMax,
-  );
+  const notes = [...state.volumes.all.values()].flatMap(({ value: volume }) => {
+    const { mirror, sets, home } = volume;
+    if (mirror === undefined) return [];
+
+    const name = `volume ${volumeText(volume)}`;
+    const failed = sets.find(({ id }) => id === mirror.failedCopy);
+    return [
+      ...(failed ? [`${name} failed over from ${failed.cellId} to ${home} with every confirmed commit`] : []),
+      ...(failoverTarget(state, volume) ? [`${name}: ${mirrorText(volume)}`] : []),
+    ];
+  });
+  return someLines(notes, notesMax);
 }

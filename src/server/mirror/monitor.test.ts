@@ -137,6 +137,7 @@ describe('a lost primary', () => {
     await app.until(() => app.instance('db')?.cellId === mirror);
     expect(world.volume).toMatchObject({ data: world.sealed[0], sets: [{ id: before.data, kind: 'aside' }] });
     expect(await world.request({ kind: 'unpair' }, before)).toBe('ResourceConflict');
+    expect(mirrorNotes(app.state).join()).toContain(`failed over from ${home} to ${mirror}`);
   });
 
   test('stays the primary if it unpairs during the seal', async () => {

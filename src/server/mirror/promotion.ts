@@ -59,7 +59,10 @@ export async function failOverToMirror(
   const at = context.clock.now();
   const end = { at, outcome: 'cancelled', text: 'the volume failed over to its mirror' } as const;
   await changeVolumes(context, call, [volume], {
-    change: (stored) => promoted(jobEnded(stored, end), follower, at),
+    change(stored) {
+      const next = promoted(jobEnded(stored, end), follower, at);
+      return { ...next, mirror: next.mirror && { ...next.mirror, failedCopy: stored.data } };
+    },
     line: {
       type: 'volume.takeover',
       message: `failed over automatically from ${volume.home} to its mirror on ${follower.cellId}, with every confirmed commit. The previous data is retained as ${volumeText(volume)}@${volume.epoch}`,

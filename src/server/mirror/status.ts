@@ -122,6 +122,8 @@ export function mirrorObstacle(
 const waitHint = (volume: Volume): string => `to follow its progress: skep volume show ${volumeText(volume)}`;
 
 export function progressOf({ phase, percent, error }: FollowerStatus): string {
+  // The tunnel closes connections while the primary is restarting or unreachable.
+  if (error?.includes('server closed the connection')) return 'cannot connect to the primary database';
   if (error !== undefined) return `is failing: ${error}`;
   if (phase === 'sealed') return 'has to be rebuilt';
   return phase === 'cloning' ? `is being built (${percent ?? 0}%)` : 'is catching up';
