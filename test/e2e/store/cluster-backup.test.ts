@@ -86,7 +86,7 @@ test('one command backs up the store, the volumes of one moment and an image tha
   await skep('backup off --yes');
   const again = withHostKey.replace(' --keep last=100', '');
   expect(await skep(`${again} --plan`)).toContain('Retention: last=100');
-  expect(await skep(`${again} --keep last=1 --plan`)).toContain('deletes at least 1 of the 1');
+  expect(await skep(`${again} --keep last=1 --plan`)).toContain('deletes about 1 of the 1');
 
   const server = cluster.agentNamed('cell-1');
   const wal = readFileSync(execFileSync('find', [server.folder, '-name', '*.wal']).toString().trim());
