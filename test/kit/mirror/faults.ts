@@ -98,7 +98,7 @@ export class MirrorFaults {
       }
       await this.#undo(host);
 
-      // As systemd would, this also restarts an agent that exited by itself.
+      // As systemd would, this also restarts an agent that crashed.
       const isDead = (await rig.shell(host, 'grep -q agent /proc/$(cat /run/agent.pid)/cmdline')).code !== 0;
       if (isDead) await rig.run(['spawn', host, 'agent', '/etc/rig-boot.d/agent']);
     }

@@ -51,7 +51,7 @@ export function asPrimary(
 ): ContainerSpec {
   return {
     ...spec,
-    // A server that restarted by itself would show commits that its follower lacks.
+    // A server that restarted automatically would show commits that its follower lacks.
     args: [...args, '-c', `config_file=${mirrorConfigFile}`, '-c', 'restart_after_crash=off'],
     mounts: [
       ...(spec.mounts ?? []),
