@@ -59,6 +59,7 @@ import {
 } from './rows/store.ts';
 import { storedLogs } from './rows/stored-logs.ts';
 import { badUpdates, replaced } from './rows/updates.ts';
+import { soakRow } from './scale/soak.ts';
 import { withCluster } from './session.ts';
 import { sinksRow } from './sinks/rows.ts';
 import * as testbeds from './testbeds.ts';
@@ -151,6 +152,7 @@ export const rows: readonly ListedRow[] = [
     falseAlarms,
     mirrorOperations,
     manualEtcdUpgrade,
+    soakRow,
   ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),

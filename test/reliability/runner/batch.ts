@@ -16,8 +16,8 @@ export interface BatchOptions {
   onPlayed(row: ListedRow, played: Played): void;
 }
 
-/** It ends a row that hangs, and judges nothing. The long run is allowed 90 minutes. */
-const rowDeadlineMs = 100 * 60_000;
+/** Only ends a row that hangs. The longest, the soak test, takes over two hours. */
+const rowDeadlineMs = 150 * 60_000;
 const testbedFile = join(rigDirectory, 'testbed');
 
 /** Plays at least the first row, unless it is interrupted. Throws when the hosts cannot be made. */
