@@ -1,8 +1,9 @@
 /** Exports a volume as a tar, and fills a new set from one. */
 
 import { PassThrough } from 'node:stream';
-import { packFrame } from '../../../api/cells/stream-frames.ts';
+import { framePacker } from '../../../api/cells/stream-frames.ts';
 import { type AskOf, dataOf } from '../../../api/volumes/backup-asks.ts';
+import { free } from '../../../base/buffers.ts';
 import { within } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { incoming } from '../../../base/incoming.ts';
@@ -15,9 +16,15 @@ import { fillSet, type Work } from './work.ts';
 /** The other end may be a slow pipe. */
 const clientDeadlineMs = 10 * 60_000;
 
+/** Frees each chunk, so that memory use does not depend on garbage collection. Await each write before the next. */
 export function clientWriter({ cell }: Work, socket: Socket): (chunk: Uint8Array) => Promise<void> {
   const late = () => new SkepError('Timeout', 'the client has not read any data for 10 minutes');
-  return (chunk) => within(cell.clock, clientDeadlineMs, late, socket.send(packFrame('stdout', chunk)));
+  const pack = framePacker('stdout');
+
+  return async (chunk) => {
+    await within(cell.clock, clientDeadlineMs, late, socket.send(pack(chunk)));
+    free(chunk);
+  };
 }
 
 /** Sends a tar of a copy of the volume, so a slow client never lengthens the pause. */
