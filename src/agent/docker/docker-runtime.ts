@@ -33,6 +33,7 @@ import { PauseGate } from './pause-gate.ts';
 import type { CreateHelper } from './podman-mounts.ts';
 import { testSource } from './registry-sources.ts';
 import { RegistryTags } from './registry-tags.ts';
+import { stopStagger } from './stop-stagger.ts';
 import { besideSwarm } from './swarm-share.ts';
 
 /** On a busy disk, the engine needs long to create a container. */
@@ -51,12 +52,13 @@ export interface DockerRuntimeOptions {
 export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions): Runtime {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   const swarm = besideSwarm(engine);
-  const { info, noteName } = rememberedInfo(engine);
+  const { info, noteName, engineName } = rememberedInfo(engine);
   const known = new KnownContainers();
   const kills = new MemoryKills();
   const ports = new ExposedPorts(engine);
   const tags = new RegistryTags(engine);
   const gate = new PauseGate(engine);
+  const stagger = stopStagger(clock, engineName);
   return {
     ...swarm,
     ...copying(engine),
@@ -92,7 +94,7 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
       // The engine counts in whole seconds. A process never gets less time than it was promised.
       const t = Math.ceil(graceMs / 1_000);
       const call = { what: 'stop', id, signal, deadlineMs: t * 1_000 + callDeadlineMs, harmless: [304, 404] };
-      return onContainer(engine, call, (c, abortSignal) => c.stop({ t, abortSignal }));
+      return stagger(() => onContainer(engine, call, (c, abortSignal) => c.stop({ t, abortSignal })), signal);
     },
     kill: (id, name, { signal }) =>
       onContainer(engine, { what: 'signal', id, signal, harmless: [404, 409] }, (c, abortSignal) =>
@@ -103,7 +105,8 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
       }),
     pause: (id, { signal }) => gate.pause(id, signal, () => pauseContainer(engine, id, signal)),
     unpause: (id, { signal }) => unpauseContainer(engine, id, signal),
-    remove: (id, { signal, keepsVolumes = false }) => removeContainer(engine, id, !keepsVolumes, signal),
+    remove: (id, { signal, keepsVolumes = false }) =>
+      stagger(() => removeContainer(engine, id, !keepsVolumes, signal), signal),
     volumes: engineVolumes(engine, info),
     events: (owner, onEvent) => followEvents(engine, owner, onEvent),
     logs: (id, logOptions) => readLogs(engine, id, logOptions, info),
@@ -199,6 +202,7 @@ function rememberedInfo(engine: Engine) {
         known = undefined;
         throw error;
       })),
+    engineName: () => name,
     /** Another version of the engine may need other options for a container. */
     noteName: <T extends { readonly name: string }>(now: T): T => {
       if (name !== undefined && name !== now.name) known = undefined;
