@@ -52,6 +52,8 @@ export interface Kernel {
   hasRules(binds: boolean, options: Options): Promise<boolean>;
   /** True when the Docker that runs has had rules, and somebody has flushed them. */
   hasDockerLostRules(options: Options): Promise<boolean>;
+  /** Starts a restart of Docker, but only if its containers would keep running. Returns whether it did. */
+  restartDockerIfSafe(options: Options): Promise<boolean>;
   /** The claims that the kernel has: those of interfaces that exist, and the others. */
   claims(options: Options): Promise<{ readonly present: readonly Claim[]; readonly gone: readonly Claim[] }>;
   /** Makes the kernels of these containers send something. */

@@ -307,6 +307,20 @@ test('leaves the newest rules for the next start of the host', async () => {
   expect(kernel.saved).not.toContain('10.0.0.2 . 30001');
 });
 
+test('restarts Docker after a flush, at most once in ten minutes', async () => {
+  let restarts = 0;
+  kernel.restartDockerIfSafe = async () => ++restarts > 0;
+  await running();
+  expect(restarts).toBe(0);
+
+  kernel.hasDockerLostRules = async () => true;
+  kernel.flush();
+  await clock.advance(9 * 60_000);
+  expect(restarts).toBe(1);
+  await clock.advance(5 * 60_000);
+  expect(restarts).toBe(2);
+});
+
 test('reports the flushed rules of Docker until that has restarted', async () => {
   const router = await running();
   const heard: string[][] = [];

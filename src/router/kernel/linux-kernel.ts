@@ -65,6 +65,7 @@ export function linuxKernel(options: KernelOptions): Kernel & { readonly strande
     refusal,
     hasRules,
     hasDockerLostRules: (run) => hasDockerLostRules(join(folder, 'docker-with-rules'), run),
+    restartDockerIfSafe,
     claims: async (run) => {
       const all = readClaims(await runTool('nft', ['list', 'set', 'bridge', 'skep', 'claims'], run));
       const present = all.filter(({ port }) => existsSync(`/sys/class/net/${port}`));
@@ -176,6 +177,17 @@ async function hasDockerLostRules(notePath: string, run: RunOptions): Promise<bo
   if (!(await hasDockerChains(run))) return hadRules;
   if (!hadRules) await writeDurably(notePath, start);
   return false;
+}
+
+async function restartDockerIfSafe(run: RunOptions): Promise<boolean> {
+  if (!existsSync('/run/systemd/system')) return false;
+
+  // Ask the running daemon, because daemon.json may have changed since it started.
+  const query = ['--host=unix:///run/docker.sock', 'info', '--format={{.LiveRestoreEnabled}}'];
+  if ((await runTool('docker', query, run)).trim() !== 'true') return false;
+
+  await runTool('systemctl', ['try-restart', '--no-block', 'docker.service'], run);
+  return true;
 }
 
 /** Undefined: `iptables -S` has not listed the chain. */

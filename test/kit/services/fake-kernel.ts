@@ -32,6 +32,7 @@ export class FakeKernel implements Kernel {
   obstacle = async (): Promise<string | undefined> => this.missing;
   foreignRoutes = async (): Promise<readonly string[]> => this.routes;
   hasDockerLostRules = async (): Promise<boolean> => false;
+  restartDockerIfSafe = async (): Promise<boolean> => false;
   hasRules = async (): Promise<boolean> => !this.#isFlushed;
   connectionsTo = async (): Promise<number> => this.openToEach;
   connections = async (): Promise<ReadonlyMap<string, number>> => this.open;

@@ -50,6 +50,7 @@ export function kernelThere(space: Namespace, folder: string): Kernel {
     prepare: ask('prepare'),
     load: ask('load'),
     hasDockerLostRules: async () => false,
+    restartDockerIfSafe: async () => false,
     hasRules: ask('hasRules'),
     save: ask('save'),
     refusal: ask('refusal'),

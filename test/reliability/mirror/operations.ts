@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { hostCluster } from '../../kit/host-cluster.ts';
 import { databaseFile, MirroredShop, postgresImage } from '../../kit/mirror/database.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { loadImage } from '../hosts/images.ts';
 import { attempt, laptop, type } from '../hosts/laptop.ts';
@@ -14,7 +15,7 @@ export const mirrorOperations: Playable = {
   id: 180,
   name: 'mirror-operations',
   fault:
-    'An existing PostgreSQL gets a mirror, in a mesh behind ufw. Then agent restarts, an update, a task, a reboot, a drain, a power cut, a restore and a data rollback',
+    'An existing PostgreSQL gets a mirror, in a mesh behind ufw. Then agent restarts, an update, a task, a reboot, a drain, a power cut, a restore, a data rollback and a firewall flush',
   outcome:
     'Enabling the mirror restarts the database once. It is protected after each step, and no confirmed row is lost',
   packages: ['postgresql-client'],
@@ -28,7 +29,7 @@ export const mirrorOperations: Playable = {
       usualRig,
       hostCluster({ rig: usualRig, hosts, servers: 3, program: ['skep'] }),
     );
-    for (const step of [enable, restartAgents, update, switchHosts, replaceData, disable])
+    for (const step of [enable, restartAgents, update, switchHosts, replaceData, disable, flushFirewall])
       await step(notes, shop);
   },
 };
@@ -172,4 +173,17 @@ export async function disable(notes: Notes, shop: MirroredShop): Promise<void> {
     );
     notes.holds(`${host} runs no follower or tunnel`, stdout === '', stdout);
   }
+}
+
+/** Without a mirror, the database can only restart on its own host. */
+export async function flushFirewall(notes: Notes, shop: MirroredShop): Promise<void> {
+  const [{ home = '' }, before] = [await shop.volume(), await startedAt(shop)];
+  await must(home, 'nft flush ruleset');
+  await eventually("Docker's rules are back", () =>
+    must(home, 'sleep 1; iptables -t nat -S DOCKER && docker info'),
+  );
+  notes.holds('the database survives the restart of Docker', (await startedAt(shop)) === before);
+
+  await must(home, 'docker kill $(docker ps -q --filter label=skep.guid=shop_db)');
+  notes.holds('it restarts after a crash', (await startedAt(shop)) !== before);
 }
