@@ -59,6 +59,12 @@ export const dataCapabilities = {
       rehearsal: ['purpose=restore'],
     },
   },
+  // Hosts report this again if an older server drops it.
+  anonymousStarts: {
+    what: 'the start history of anonymous volumes',
+    format: 1,
+    fields: { presence: ['lastStarts.withAnonymousVolume'] },
+  },
   volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
   // The record of the recovery keeps older releases away.
   recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },

@@ -27,6 +27,8 @@ export type WrittenPlace = Readonly<z.infer<typeof writtenPlaceSchema>>;
 export const lastStartSchema = z.object({
   guid: processGuidSchema,
   places: z.array(writtenPlaceSchema).max(placesMax),
+  /** The definition that ran, if its container had an anonymous volume. No other definition inherits that data. */
+  withAnonymousVolume: z.string().optional(),
   /** By the clock of the cell. */
   at: z.number(),
   /** When the store that knew of it was restored. 0: never. */
@@ -53,12 +55,13 @@ export function withStart(
   starts: readonly LastStart[],
   lrp: DesiredLrp,
   idOf: IdOf,
-  times: Pick<LastStart, 'at' | 'restoredAt'>,
+  start: Omit<LastStart, 'guid' | 'places'>,
 ): readonly LastStart[] {
   // The runs of one-shot services have notes of their own.
   if (lrp.completes === 'must' || lrp.rehearsal !== undefined) return starts;
   const places = writtenPlaces(lrp, idOf).slice(0, placesMax);
   const others = starts.filter(({ guid }) => guid !== lrp.guid);
-  if (places.length === 0 && others.length === starts.length) return starts;
-  return [...others, { guid: lrp.guid, places, ...times }].slice(-lastStartsMax);
+  const hasData = places.length > 0 || start.withAnonymousVolume !== undefined;
+  if (!hasData && others.length === starts.length) return starts;
+  return [...others, { guid: lrp.guid, places, ...start }].slice(-lastStartsMax);
 }

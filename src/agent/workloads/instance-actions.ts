@@ -171,6 +171,7 @@ export class InstanceActions {
       reached.ports.map((port) => port.hostPort),
     );
     void this.#cell.runs.saveHostname(assigned, reached);
+    if (adopted === undefined) void this.#cell.runs.noteAnonymousVolumes(assigned, container);
 
     const isReachable =
       part === instance && desired.networkMode !== 'none' && this.#cell.engine.status.isRootless !== true;

@@ -74,12 +74,22 @@ export class RunNotes {
   }
 
   /** Call it before the first container of an instance starts. */
-  async noteStart(assigned: AssignedLrp): Promise<void> {
+  async noteStart(assigned: AssignedLrp, withAnonymousVolume?: string): Promise<void> {
     const { restoredAt, volumes } = this.#options.assigned();
     const idOf = (id: VolumeId) => volumes.records.find((one) => isSameVolume(one, id))?.volumeId;
-    const times = { at: this.#options.clock.now(), restoredAt };
-    const lastStarts = withStart(this.#notes.lastStarts, assigned.desired, idOf, times);
+    const start = { at: this.#options.clock.now(), restoredAt, withAnonymousVolume };
+    const lastStarts = withStart(this.#notes.lastStarts, assigned.desired, idOf, start);
     if (lastStarts !== this.#notes.lastStarts) await this.#save(assigned.actual.guid, { lastStarts });
+  }
+
+  /** Anonymous volumes are known only once the container exists. */
+  async noteAnonymousVolumes(
+    assigned: AssignedLrp,
+    { imageVolumes = [], identity }: Container,
+  ): Promise<void> {
+    const last = this.#notes.lastStarts.find(({ guid }) => guid === identity.guid);
+    if (imageVolumes.length > 0 && last?.withAnonymousVolume !== identity.definition)
+      await this.noteStart(assigned, identity.definition);
   }
 
   hostnameOf({ actual: { guid, index } }: AssignedLrp): string | undefined {

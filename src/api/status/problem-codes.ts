@@ -52,7 +52,7 @@ const kinds = {
     ...lrp,
     error: 'restored services may not match their data',
     means:
-      "after the restored backup was taken, the service's mounts changed, or a newer image used its bind mount. Skep does not start the service with its older, restored configuration",
+      "after the restored backup was taken, the service's mounts or anonymous volumes changed, or a newer image used its bind mount. Skep does not start the service with its older, restored configuration",
   },
   'update.waiting': {
     ...lrp,

@@ -8,7 +8,7 @@ import { type Advice, advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { capabilities } from '../../model/capabilities.ts';
-import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
+import { type DesiredLrp, definitionOf, wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import { pathIn } from '../../model/image-data.ts';
 import { withoutDigest } from '../../model/image-name.ts';
@@ -69,7 +69,10 @@ export function missedStart(
     if (wanted?.source === used.source && goesBack('image') && !hasLabel(state, lrp, used))
       return olderImage(lrp, used);
   }
-  return undefined;
+
+  const known = restored.map(definitionOf);
+  const hasNewerData = last.withAnonymousVolume !== undefined && !known.includes(last.withAnonymousVolume);
+  return hasNewerData && known.includes(definitionOf(lrp)) ? newerAnonymousVolume(lrp) : undefined;
 }
 
 /** The volume has that data under its restored name, and its own problem says so. */
@@ -87,6 +90,17 @@ const otherMount = (lrp: DesiredLrp, used: WrittenPlace): MissedStart => ({
   text: `the cluster state was restored from a backup taken before ${lrp.guid} wrote to ${used.volume === undefined ? 'host directory' : 'volume'} ${used.source} at ${pathIn(used)}. Skep will not start the service without that data`,
   ...advice(
     { text: "rerun the 'skep up' or 'skep update' command that added this mount" },
+    keepRestored(lrp),
+  ),
+});
+
+const newerAnonymousVolume = (lrp: DesiredLrp): MissedStart => ({
+  text: `the cluster state was restored from a backup taken before ${lrp.guid} was updated and got a new anonymous volume. Skep will not start the service without that data`,
+  ...advice(
+    {
+      text: 'once the newer container has stopped, convert its data to a named volume within 7 days',
+      command: ['volume', 'kept'],
+    },
     keepRestored(lrp),
   ),
 });

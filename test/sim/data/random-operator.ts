@@ -2,9 +2,7 @@
 
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
-import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
-import { isBusy } from '../../../src/server/follow/core/view.ts';
 import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/volumes/found.ts';
 import type { Shop } from './shop.ts';
 import { type Database, databases } from './shop-file.ts';
@@ -130,8 +128,6 @@ export class RandomOperator {
     const shop = this.#shop;
     if (this.#isTrue(0.5)) return await shop.up();
     await shop.push();
-    // Skep says that another change must end first. That may take ten minutes, and `skep up` takes over from it.
-    if (isBusy(shop.state, 'shop')) return await shop.up();
     return shop.state.follows.get('shop')?.value.head?.state === 'waiting' && (await shop.approve());
   }
 
@@ -203,13 +199,8 @@ export class RandomOperator {
   async #restore(): Promise<void> {
     const shop = this.#shop;
     if (this.#backup === undefined) return;
-    const cacheNow = () => shop.state.desired.get('shop_cache' as ProcessGuid)?.value;
-    const before = cacheNow();
     await shop.stage.cluster.restore(this.#backup);
     await shop.stage.until(() => shop.state.restored !== undefined, 5_000);
-    // The command says that definitions go back, and the data in a `VOLUME` belongs to one definition.
-    const after = cacheNow();
-    if (before?.epoch !== after?.epoch || before?.image !== after?.image) shop.writes.agreeToLeave('cache');
     await shop.stage.advance(4_000);
   }
 

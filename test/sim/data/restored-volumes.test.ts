@@ -253,3 +253,19 @@ test('an instance gets the data in the VOLUME of its unknown container', async (
   await shop.stage.advance(70_000);
   expect([shop.instance('cache')?.state, shop.writes.reads]).toEqual(['RUNNING', reads + 1]);
 });
+
+test('a service does not start without the anonymous volume of a missed update', async () => {
+  const shop = await Shop.open(1, { hasCache: true });
+  const backup = await shop.save();
+  shop.writes.agreeToLeave('cache');
+  await shop.ask('startUpdate', { params: { guid: 'shop_cache' }, body: { change: { image: 'cache:2' } } });
+  await shop.settle();
+
+  await shop.restore(backup);
+  await shop.restart('cache');
+  await shop.stage.advance(70_000);
+  expect(shop.instance('cache')?.state).toBe('CLAIMED');
+  expect(missedStartProblems(shop.state, shop.stage.now)).toMatchObject([
+    { hint: expect.stringContaining('skep volume kept') },
+  ]);
+});
