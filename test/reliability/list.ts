@@ -59,6 +59,7 @@ import {
 } from './rows/store.ts';
 import { storedLogs } from './rows/stored-logs.ts';
 import { badUpdates, replaced } from './rows/updates.ts';
+import { manyHostsRow } from './scale/many-hosts.ts';
 import { soakRow } from './scale/soak.ts';
 import { withCluster } from './session.ts';
 import { sinksRow } from './sinks/rows.ts';
@@ -160,7 +161,7 @@ export const rows: readonly ListedRow[] = [
     testbeds.sharedVm,
     [vm.installed, vm.upgraded, vm.acknowledged, vm.limits, vm.networkd].map(withInstalledVm),
   ),
-  ...on(testbeds.ownHosts, mirrorFaultRows),
+  ...on(testbeds.ownHosts, [...mirrorFaultRows, manyHostsRow]),
   ...on(testbeds.ownVm, [meshVmRow]),
   ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),
 ];

@@ -10,7 +10,7 @@ import type { Notes } from '../notes.ts';
 export async function useInstalledRelease(): Promise<void> {
   await must(
     laptop,
-    'rm /usr/local/bin/skep; ssh h1 tar -cC / opt/skep usr/local/bin/skep | tar -xC / && skep --version',
+    'rm /usr/local/bin/skep; ssh h1 tar -chC / opt/skep usr/local/bin/skep | tar -xC / && skep --version',
   );
 }
 

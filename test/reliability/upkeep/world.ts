@@ -12,8 +12,8 @@ import { bareRig as rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 
 export const hosts = ['h1', 'h2', 'h3'];
-const publicAddress = '10.0.0.100';
-const site = 'shop.example.com';
+export const publicAddress = '10.0.0.100';
+export const site = 'shop.example.com';
 const ask = `curl -fsSk --resolve ${site}:443:${publicAddress} https://${site}`;
 const beside = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -108,7 +108,7 @@ export async function underLoad(notes: Notes, work: () => Promise<unknown>): Pro
 
 /** A line for each container, with the time of its start. */
 export async function containers(on: readonly string[]): Promise<string> {
-  const list = "docker inspect -f '{{.Name}} {{.State.StartedAt}}' $(docker ps -q | sort)";
+  const list = "docker ps -q | sort | xargs -r docker inspect -f '{{.Name}} {{.State.StartedAt}}'";
   return (await Promise.all(on.map((host) => rig.must(host, list)))).join('').trim();
 }
 
