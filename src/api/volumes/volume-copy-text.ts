@@ -28,7 +28,7 @@ export function jobAtLength(volume: VolumeView, now: Millis): string {
     return `${jobText(volume)}, running for ${calmSpan(now - job.since)}: ${progressText(job)}`;
   const move = ended?.['move'];
   if (move === undefined) return '';
-  return `none. ${calmSpan(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'a move did not complete: '}${move.text}`;
+  return `none. Last move, ${calmSpan(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'did not complete: '}${move.text}`;
 }
 
 export function copyAge(volume: VolumeView, now: Millis): string {

@@ -8,6 +8,7 @@ import type { ExportQuery, ImportQuery } from '../../api/volumes/backup-routes.t
 import { oldCopyText } from '../../api/volumes/backup-text.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { untilAborted } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { incoming } from '../../base/incoming.ts';
@@ -53,7 +54,11 @@ function follow(cli: Cli, socket: Socket) {
 const fileError = (file: string, cause: unknown): unknown =>
   cause instanceof SkepError
     ? cause
-    : new SkepError('InvalidRequest', `${file}: ${messageOf(cause)}`, { cause });
+    : new SkepError(
+        'InvalidRequest',
+        `${file}: ${errnoOf(cause) === 'ENOENT' ? 'no such file or directory' : messageOf(cause)}`,
+        { cause },
+      );
 
 export function volumeExportCommand(host: Host): Command {
   const command: Command = new Command('export')

@@ -30,7 +30,7 @@ const inspectionTimeoutMs = 20_000;
 export type DatabaseUser = Workload & Pick<DesiredLrpSpec, 'instances' | 'placement' | 'action'>;
 
 export const copiesHint = (volume: VolumeId): string =>
-  `fix that, or use periodic copies instead: set "failover: {maxLoss: 15m, mirror: false}" in x-skep, or run 'skep volume failover ${volumeText(volume)} 15m --no-mirror'`;
+  `fix the cause, or use periodic copies instead: set "failover: {maxLoss: 15m, mirror: false}" in x-skep, or run 'skep volume failover ${volumeText(volume)} 15m --no-mirror'`;
 
 export const noDatabaseText =
   'it does not contain a PostgreSQL database, which "failover: lossless" requires';
@@ -132,7 +132,13 @@ export async function inspectDatabase(
     { volumeId, isFresh: true },
     signal,
     inspectionTimeoutMs,
-  );
+  ).catch((cause: unknown) => {
+    if (!(cause instanceof SkepError) || cause.code !== 'Timeout') throw cause;
+    throw new SkepError('Timeout', `cannot inspect the database on ${home}: ${cause.message}`, {
+      cause,
+      hint: `check the host's load with 'skep host show ${home}', then try again`,
+    });
+  });
 }
 
 export const notMirroredIn = ({ hasUnloggedTables, otherFiles = [] }: PrimaryStatus): string[] => [
