@@ -6,18 +6,19 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { revertedSettings } from '../api/volumes/backup-text.ts';
 import { randomName } from '../base/core/rng.ts';
 import { renameDurably } from '../base/durable.ts';
 import { silentLog } from '../base/log.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
-import { type MeshHost, meshHostSchema } from '../model/mesh.ts';
 import type { Move } from '../model/recovery.ts';
 import type { Restored } from '../model/restored.ts';
 import { readBackup, type VerifiedBackup, verifyBackup } from '../store/backup-file.ts';
 import type { Bbs } from '../store/bbs.ts';
-import { encode } from '../store/core/codec.ts';
+import { decode, encode } from '../store/core/codec.ts';
 import { eventKey, parseKey } from '../store/core/keys.ts';
+import type { Kind, RecordOf } from '../store/core/kinds.ts';
 import { type RestoredRecords, restoreRecords } from '../store/restore-records.ts';
 import { keysFor, type SecretOptions, secretsIn } from './backup-secrets.ts';
 import type { AgentConfig } from './core/agent-config.ts';
@@ -60,7 +61,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
   const { config, signal, say } = request;
   const backup = await verifyBackup(request.file, signal);
   checkBackup(backup, readClusterId(config.dataDir), request);
-  const meshHosts = request.move === undefined ? await meshHostsIn(backup) : [];
+  const meshHosts = request.move === undefined ? await recordsIn(backup, 'meshHost') : [];
   if (request.move === undefined) checkRestoredMesh(config, meshHosts);
 
   const lock = await holdServer(config, 'restore');
@@ -69,6 +70,8 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const secrets = await secretsIn(backup);
     const keys = secrets && (await keysFor(secrets, config.dataDir, request));
     const place = await restoredPlace(config, meshHosts, backup.header.clusterId);
+    if ((await recordsIn(backup, 'clusterBackup')).length === 0)
+      for (const line of revertedSettings(await recordsIn(backup, 'volume'))) say(`Not restored for ${line}`);
     await request.confirm(backup, existsSync(folder));
 
     if (await endLeftEtcd(config, folder)) say('Stopped the etcd process left running by the agent.');
@@ -103,15 +106,16 @@ async function clearStaging(config: AgentConfig, folder: string): Promise<string
   return staging;
 }
 
-async function meshHostsIn(backup: VerifiedBackup): Promise<MeshHost[]> {
-  const hosts: MeshHost[] = [];
+async function recordsIn<K extends Kind>(backup: VerifiedBackup, kind: K): Promise<RecordOf<K>[]> {
+  const records: RecordOf<K>[] = [];
   for await (const portion of readBackup(backup)) {
     for (const { key, value } of portion) {
-      if (parseKey(key)?.kind !== 'meshHost' || backup.corrupt.some((one) => one.key === key)) continue;
-      hosts.push(meshHostSchema.parse(JSON.parse(value)));
+      if (parseKey(key)?.kind !== kind || backup.corrupt.some((one) => one.key === key)) continue;
+      const record = decode(kind, value);
+      if (record.ok) records.push(record.value);
     }
   }
-  return hosts;
+  return records;
 }
 
 interface Building {

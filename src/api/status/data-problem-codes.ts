@@ -39,6 +39,11 @@ export const volumeKinds = {
     ...volumeWarning,
     means: "the volume's backup is an hour overdue, or six hours overdue if a backup is in progress",
   },
+  'volume.backup-settings': {
+    ...volumeWarning,
+    means:
+      "the volume's backup settings come from a restored cluster state. No backups are deleted until you confirm them",
+  },
   'volume.backup-target': {
     ...volumeWarning,
     means: "the volume's backups are unreachable, or are stored on the same host as the volume",

@@ -6,7 +6,7 @@ import { parseTarget } from '../../model/backup-target.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { Volume } from '../../model/volume.ts';
-import type { Backup, Retention, Writer } from '../../model/volume-backup.ts';
+import type { Backup, BackupSettings, Retention, Writer } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { atText, sinceText } from '../moments.ts';
 import type { VolumeProblem } from './volume-routes.ts';
@@ -28,6 +28,18 @@ export const keepText = (keep: Retention): string =>
   Object.entries(keep)
     .flatMap(([unit, count]) => (count ? [`${unit}=${count}`] : []))
     .join(',');
+
+/** Leaves out the command itself, which viewers may not read. */
+export const settingsSummary = ({ keep, before }: BackupSettings): string =>
+  `retention ${keepText(keep)}, ${before ? 'with a' : 'no'} dump command`;
+
+/** What a restore loses if there is no cluster backup target to remember later settings. */
+export const revertedSettings = (volumes: readonly Volume[]): string[] =>
+  volumes.flatMap((volume) =>
+    volume.backup === undefined
+      ? []
+      : `volume ${volumeText(volume)}: backup settings changed after its last backup (saved: ${settingsSummary(volume.backup)})`,
+  );
 
 export function backupLine({ backup, noBackup, drill, lastDrill }: Volume, now: number): string {
   if (backup === undefined) return noBackup === true ? 'off' : '';

@@ -99,6 +99,34 @@ test.each([true, false])(
   },
 );
 
+test.each(['0.3.0', '0.4.0'])(
+  'restored settings from %s delete nothing until they are confirmed',
+  async (release) => {
+    const world = await shop();
+    await ownTarget(world, { keep: { last: 1 } });
+    await backUpVolume(world);
+    const { backup = expect.unreachable(), ...saved } = world.volume('data') ?? {};
+    await world.call('setVolumeBackup', { params: data, body: { keep: { last: 50 }, before: 'dump' } });
+    const backups = () => world.target.all.get('/own/data')?.snapshots;
+    const problems = async () =>
+      (await world.call('getVolume', { params: data })).problems.map(({ text }) => text).join();
+
+    await world.addVolume('data', 'a', {
+      ...saved,
+      backup: { ...backup, ...(release === '0.3.0' && { setBy: undefined }) },
+    });
+    await markRestored(world);
+    expect(await problems()).toContain('retention last=1, no dump command');
+    await backUpVolume(world);
+    expect(backups()).toHaveLength(2);
+
+    await world.call('setVolumeBackup', { params: data, body: { keep: { last: 1 } } });
+    await backUpVolume(world);
+    expect(await problems()).not.toContain('retention');
+    expect(backups()).toHaveLength(1);
+  },
+);
+
 test('restored settings that are newer than the latest backup are kept', async () => {
   const world = await shop();
   await ownTarget(world);

@@ -64,7 +64,3 @@ export async function adoptVolumeSettings(
     if (change(volume) !== volume)
       await changeVolumes(context, call, [volume], { change, line: reappliedLine });
 }
-
-/** Without a cluster target, nothing remembers whether the retention changed after the volume's last backup. */
-export const isUnconfirmed = (context: ApiContext, { setBy }: VolumeBackup): boolean =>
-  context.replica.state.clusterBackup === undefined && setBy !== undefined && setBy !== writerOf(context);

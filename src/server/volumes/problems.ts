@@ -22,6 +22,7 @@ import {
   lostWriteProblems,
   unprotectedProblems,
 } from '../failover/problems.ts';
+import { restoredSettingsProblems } from './backups/restored-settings.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
@@ -193,6 +194,7 @@ function codedProblems(
     ...coded('volume.standby', standbyProblems(state, volume, now)),
     ...coded('volume.drill', drillProblems(volume)),
     ...coded('volume.backup-late', lateBackupProblems(volume, now)),
+    ...coded('volume.backup-settings', restoredSettingsProblems(state, volume)),
     ...backupProblems(volume, address).map(
       (one) => [one.severity === 'error' ? 'volume.backup' : 'volume.backup-target', one] as const,
     ),
@@ -267,6 +269,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.backup': (volume) => `backup of ${volume} failed`,
   'volume.drill': (volume) => `restore drill for ${volume} failed`,
   'volume.backup-late': (volume) => `backup of ${volume} is overdue`,
+  'volume.backup-settings': (volume) => `${volume} has unconfirmed backup settings`,
   'volume.backup-target': (volume) => `${volume} needs another backup target`,
   'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
   'volume.fenced': (volume) => `${volume} is fenced`,

@@ -144,6 +144,10 @@ export const volumeScenarios = {
     records: [volume('a', { backup: { ...backup, since: 0 } })],
     advises: ['volume show data'],
   },
+  'volume.backup-settings': {
+    records: [restored, volume('a', { backup: { ...backup, keep: { last: 3 } } })],
+    advises: ['volume show data', 'volume backup data --keep last=3'],
+  },
   'volume.backup-target': {
     records: [volume('a', { backup: { ...backup, localTo: a } })],
     advises: ['volume backup data --to TARGET'],

@@ -1,5 +1,6 @@
 /** Reads from a backup of the store what the plan of a restore tells. */
 import { z } from 'zod';
+import { revertedSettings } from '../../../api/volumes/backup-text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import { splitPort, withPort } from '../../../model/address.ts';
@@ -241,6 +242,7 @@ export function factsIn(records: SavedRecords, now: number) {
     siteNames: [...new Set(records.all('route').flatMap(({ host }) => host || []))],
     edgeHosts: records.all('edgeSettings')[0]?.hosts ?? [],
     publicAddresses: records.all('publicAddresses').flatMap(({ all }) => all.map(({ address }) => address)),
+    revertedSettings: records.all('clusterBackup').length === 0 ? revertedSettings(volumesIn(records)) : [],
     follows: records.all('follow').map(({ name }) => name),
   } satisfies Partial<Saved>;
 }

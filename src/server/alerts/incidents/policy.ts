@@ -42,6 +42,7 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'lrp.memory': advice,
   'volume.failed-over': { afterMs: 10 * second },
   'volume.standby': advice,
+  'volume.backup-settings': advice,
   'volume.backup-target': advice,
   'backup.local': advice,
   'volume.incomplete': advice,

@@ -26,13 +26,13 @@ import { pauseLimitOf, withClusterTarget } from '../../backups/core/coverage.ts'
 import { dueGroup } from '../../backups/core/run.ts';
 import { recordDamage } from '../../backups/faults.ts';
 import { changeClusterBackup, ensureRepository } from '../../backups/target.ts';
-import { isUnconfirmed } from '../../backups/volume-settings.ts';
 import type { ApiContext } from '../../context.ts';
 import { sidecarService } from '../../lookup.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
 import { sparedBackups, syncWithTarget } from './ownership.ts';
 import { askAboutBackups, homeWithData, storedRepository, writersOf } from './repository.ts';
+import { isUnconfirmed } from './restored-settings.ts';
 import { sealSettings } from './saved-settings.ts';
 import { backupDueAt, backupGroup } from './schedule.ts';
 
@@ -301,7 +301,7 @@ async function applyRetention(
   if (spared === undefined)
     return "; old backups were kept because the cluster's backup target is not responding";
 
-  const keepsAll = isUnconfirmed(context, settings);
+  const keepsAll = isUnconfirmed(context.replica.state, settings);
   const order = {
     volume: ask.volume,
     repository: ask.repository,

@@ -67,6 +67,7 @@ function plan(change: Partial<Saved>, more: Partial<PlanInput> = {}) {
     siteNames: ['shop.example.com'],
     edgeHosts: [],
     publicAddresses: [],
+    revertedSettings: [],
     follows: [],
     ...change,
   };

@@ -66,6 +66,7 @@ export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
     ...saved.lostImages.map((image) => `image ${image}: not in any registry or backup`),
     ...saved.closedSecrets.map((name) => `${name}: cannot be decrypted`),
     ...volumes.flatMap(({ data }) => ('backup' in data ? backupCaveats(data.backup) : [])),
+    ...saved.revertedSettings,
     ...saved.uncovered,
     "logs, metrics and the old hosts' settings in /etc/skep",
   ];

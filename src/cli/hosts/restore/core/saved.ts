@@ -63,6 +63,8 @@ export interface Saved {
   /** Empty: the servers took the clients. */
   readonly edgeHosts: readonly string[];
   readonly publicAddresses: readonly string[];
+  /** A line for each volume whose backup settings may be outdated. */
+  readonly revertedSettings: readonly string[];
   /** The applications that follow a repository. */
   readonly follows: readonly string[];
 }

@@ -1,0 +1,37 @@
+/** Without a cluster target, a restored state may have outdated backup settings, so the user must confirm them. */
+
+import { keepText, settingsSummary } from '../../../api/volumes/backup-text.ts';
+import type { VolumeProblem } from '../../../api/volumes/volume-routes.ts';
+import { advice } from '../../../base/core/advice.ts';
+import type { Volume } from '../../../model/volume.ts';
+import type { VolumeBackup } from '../../../model/volume-backup.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+
+/** `setBy` comes from `writerOf`, which ends with the time of the last restore. Older releases do not set it. */
+export const isUnconfirmed = (
+  { clusterBackup, restored }: ClusterState,
+  { setBy = '' }: VolumeBackup,
+): boolean =>
+  clusterBackup === undefined && restored !== undefined && !setBy.endsWith(`-${restored.value.at}`);
+
+export function restoredSettingsProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
+  const { backup } = volume;
+  if (backup === undefined || backup.ofCluster !== undefined || !isUnconfirmed(state, backup)) return [];
+
+  const name = volumeText(volume);
+  return [
+    {
+      severity: 'warning',
+      text: `its backup settings were restored and may be outdated (${settingsSummary(backup)})`,
+      ...advice(
+        { text: 'review them', command: ['volume', 'show', name] },
+        {
+          text: 'confirm them',
+          command: ['volume', 'backup', name, '--keep', keepText(backup.keep)],
+          loses: 'backups outside that retention policy',
+        },
+      ),
+    },
+  ];
+}
