@@ -27,8 +27,8 @@ const hostGauges = `${processGauges('agent', '$(systemctl show -P MainPID skep)'
   echo $(docker volume ls -q | wc -l) Docker volumes
   echo $(docker images -aq | wc -l) images
   for path in /var/lib/skep/*/ /var/lib/docker/containers/ /run/skep/ /tmp/ /var/tmp/; do
-    echo $(du -skx --exclude='*.heapsnapshot' $path 2>/dev/null) KiB
-    echo $(find $path -xdev 2>/dev/null | wc -l) $path files
+    echo $(du -sk --exclude='*.heapsnapshot' $path 2>/dev/null) KiB
+    echo $(find $path 2>/dev/null | wc -l) $path files
   done`;
 
 async function storeGauges(hosts: readonly string[]): Promise<string> {

@@ -1,8 +1,13 @@
 // Preloaded into a process under test. On SIGURG it collects garbage and writes its live memory to /run.
 const { writeFileSync } = require('node:fs');
+const { getHeapSpaceStatistics } = require('node:v8');
 
 process.on('SIGURG', () => {
   globalThis.gc();
-  const { heapUsed, external } = process.memoryUsage();
-  writeFileSync(`/run/skep/heap-${process.pid}`, String(heapUsed + external));
+
+  // V8 keeps compiling and discarding code, which says nothing about leaks.
+  const bytes = getHeapSpaceStatistics()
+    .filter((space) => !/code|trusted/.test(space.space_name))
+    .reduce((sum, space) => sum + space.space_used_size, process.memoryUsage().external);
+  writeFileSync(`/run/skep/heap-${process.pid}`, String(bytes));
 });

@@ -48,7 +48,9 @@ export const activities: Record<string, Activity> = {
   deployments: (_, round) =>
     runAll(...['a', 'b'].map((part) => `EDITION=${round}${part} skep up --yes -f site.yaml`)),
   jobs: () => runAll('skep task run --like site_web -- date', 'skep schedule run site_web_tick'),
-  'syncs and backups': () => runAll('skep volume standby site/files --now', 'skep backup now'),
+  // A backup takes as much CPU as several rounds of everything else.
+  'syncs and backups': (_, round) =>
+    runAll('skep volume standby site/files --now', ...(round % 3 === 1 ? ['skep backup now'] : [])),
   async consoles({ ui }, round) {
     await runAll('skep exec site_files -- ls /data', 'skep logs site_web --tail 100');
     await press(

@@ -92,9 +92,20 @@ export async function runSoak(notes: Notes): Promise<void> {
   checkGrowth(notes, samples);
 }
 
+/** These grow by design, up to a documented limit that two hours may not reach. */
+const retentionLimits: readonly [RegExp, string][] = [
+  [/^store event /, 'the maximum number of events'],
+  [/skep\/(logs|metrics)\//, 'its disk quota'],
+  [/skep\/backups\//, 'the backups.newest and backups.days settings'],
+  [/skep\/restic-/, 'the weekly prune'],
+  [/skep\/network\//, "the cleanup of removed containers' resolv.conf files"],
+];
+
 function checkGrowth(notes: Notes, samples: readonly Sample[]): void {
   for (const gauge of new Set(samples.flatMap((sample) => Object.keys(sample)))) {
     const { before, after, limit } = growthOf(samples, gauge);
-    notes.count(`${gauge}, from ${before}`, after, limit);
+    const retention = retentionLimits.find(([pattern]) => pattern.test(gauge))?.[1];
+    if (retention !== undefined) notes.say(`${gauge}: ${before} to ${after}, bounded by ${retention}`);
+    else notes.count(`${gauge}, from ${before}`, after, limit);
   }
 }
