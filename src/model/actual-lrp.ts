@@ -3,7 +3,7 @@
  * next record, or a refusal that is named as in Diego.
  */
 import { z } from 'zod';
-import { type CrashCause, crashCauseSchema, recordedCause } from './crash-cause.ts';
+import { type CrashCause, crashCauseSchema, recordedCause, wentDownWithHost } from './crash-cause.ts';
 import { crashHistorySchema, withCrash } from './crash-history.ts';
 import { definitionNumberSchema, type RestartPolicy } from './definition.ts';
 import {
@@ -315,7 +315,9 @@ export function crash(
 ): ActualMove {
   const alive = lrp.state === 'CLAIMED' || lrp.state === 'RUNNING';
   if (!alive || !ownedBy(lrp, key)) return refused('ActualLRPCannotBeCrashed');
-  const crashCount = nextCrashCount(lrp.crashCount, lrp.state === 'RUNNING', lrp.since, now, policy);
+  // As in Docker, a reboot resets the backoff.
+  const earlier = wentDownWithHost(cause) ? 0 : lrp.crashCount;
+  const crashCount = nextCrashCount(earlier, lrp.state === 'RUNNING', lrp.since, now, policy);
   const pauseMs = crashBackoffMs(crashCount, policy) ?? null;
   const state = pauseMs === 0 ? 'UNCLAIMED' : 'CRASHED';
   const pause = policy === undefined || pauseMs === 0 ? {} : { pauseMs };

@@ -62,7 +62,7 @@ export const crashCauseSchema = z.object({
   afterMs: z.number().optional(),
   /** Text of the process, of its checks or of the engine. */
   said: z.string().optional(),
-  /** `true`: it ended while the cell did not watch its engine. Only for an LRP with `completes`. */
+  /** `true`: it ended while the cell did not watch its engine. */
   isUnseen: z.boolean().optional(),
   /** The one line of its output that says why it ended. Absent: there is none, or the cell is older. */
   line: z.string().max(400).optional(),
@@ -91,6 +91,16 @@ export const saysOutput = ({ code }: CrashCause): boolean => code === 'exited' |
 /** The program ended without an error. Such a program should be a task and not an LRP. */
 export const endedByItself = (cause: CrashCause | undefined): boolean =>
   cause?.code === 'exited' && cause.status === 0;
+
+/** After SIGKILL or SIGTERM, and what an engine reports after a power cut. */
+const shutdownStatuses: readonly number[] = [137, 143, 255, -1];
+
+/** With any other status, the container failed by itself while the agent was down. */
+export const wentDownWithHost = ({
+  status,
+  isUnseen,
+}: Pick<CrashCause, 'status' | 'isUnseen'> = {}): boolean =>
+  isUnseen === true && (status === undefined || shutdownStatuses.includes(status));
 
 /** The field for a record, cut to the length that a reason may have. Older cells send no cause. */
 export function recordedCause(cause: CrashCause | undefined): { readonly crashCause?: CrashCause } {

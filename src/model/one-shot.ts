@@ -1,6 +1,6 @@
 /** Instances that may end for good: those of an LRP with `completes`. */
 import { type ActualLrp, awaitingHome, withDefinition } from './actual-lrp.ts';
-import { type CrashCause, hasStarted } from './crash-cause.ts';
+import { type CrashCause, hasStarted, wentDownWithHost } from './crash-cause.ts';
 import type { Defined } from './definition.ts';
 import type { Millis } from './ids.ts';
 
@@ -12,12 +12,7 @@ type Ending = 'completed' | 'failed';
 
 type Cause = Pick<CrashCause, 'code' | 'status' | 'isUnseen' | 'sidecar'>;
 
-/** After SIGKILL or SIGTERM, and what an engine says after a power cut. */
-const shutdownStatuses: readonly number[] = [137, 143, 255, -1];
-
-/** With another status it has failed by itself while the agent was away. */
-const isStoppedFromOutside = ({ code, status, isUnseen }: Cause): boolean =>
-  code === 'vanished' || (isUnseen === true && (status === undefined || shutdownStatuses.includes(status)));
+const isStoppedFromOutside = (cause: Cause): boolean => cause.code === 'vanished' || wentDownWithHost(cause);
 
 export function endingOf(
   lrp: Pick<Defined, 'completes' | 'restart' | 'noRestart'> | undefined,

@@ -12,7 +12,7 @@ import {
   rightsOf,
   rightText,
 } from '../../model/container-rights.ts';
-import type { KnownCause } from '../../model/crash-cause.ts';
+import { type KnownCause, wentDownWithHost } from '../../model/crash-cause.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { endingOf } from '../../model/one-shot.ts';
@@ -211,9 +211,7 @@ export class InstanceActions {
       : await this.#cell.steps.failureOf(container, instance.desired, cause);
     const end = (instance.health?.verdict === undefined && ofSteps) || { reason, cause };
     const isUnseen =
-      instance.desired?.completes !== undefined &&
-      container.state === 'exited' &&
-      (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
+      container.state === 'exited' && (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
     const texts = lines.flatMap(({ text }) => (text === end.reason ? [] : text));
     const { finishedAt: endedAt } = container;
     const reported = { ...end.cause, ...(isUnseen && { isUnseen }), ...(endedAt && { endedAt }) };
@@ -417,7 +415,7 @@ export class InstanceActions {
       reason,
       cause,
       at,
-      count: crashCountAt(instance, at),
+      count: wentDownWithHost(cause) ? 1 : crashCountAt(instance, at),
       ...(ending && { isLast: true }),
     };
     instance.launchedAt = undefined;

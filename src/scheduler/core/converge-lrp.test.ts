@@ -8,6 +8,7 @@ import {
   builtAt,
   type ClusterRecords,
 } from '../../../test/kit/builders.ts';
+import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId, InstanceGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -285,4 +286,18 @@ describe('claims', () => {
     const actual = [buildActual({ state: 'CLAIMED', cellId: 'a', retire })];
     expect(words(run({ desired: [web(1)], actual, cells: ['a'] }, late))).toEqual([]);
   });
+});
+
+test.each([
+  ['a', []],
+  ['b', ['restart 0']],
+])('after crashes on a, the backoff of an instance whose volume is on %s', (home, expected) => {
+  const crashes = [{ cellId: 'a' as CellId, at: builtAt }];
+  const result = run({
+    desired: [buildDesired({ instances: 1, mounts: [mountOf('data')] })],
+    actual: [buildActual({ state: 'CRASHED', crashCount: 6, crashes })],
+    cells: ['a', 'b'],
+    raw: volumeTexts(buildVolume('data', home)),
+  });
+  expect(words(result)).toEqual(expected);
 });

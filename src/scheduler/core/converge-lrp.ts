@@ -9,11 +9,13 @@ import { takesOver } from '../../model/instance-problem.ts';
 import { andLost, type MoveCause } from '../../model/move-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { containersOf, stopTimeMs } from '../../model/sidecar-use.ts';
+import { volumesOf } from '../../model/volume-use.ts';
 import { nextDefinition, runsOnce } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots, Versioned } from '../../store/core/versioned.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
 import { isLost } from './cell-watch.ts';
 import type { LrpDecision } from './decision.ts';
 import { earlyStartOf } from './dependants.ts';
@@ -269,11 +271,21 @@ function recover(suspect: Actual, ordinary: Actual | undefined): LrpDecision {
   return { kind: 'recover', suspect, ordinary, because };
 }
 
+/** The old host may have caused the crashes, so a failover or a move ends the backoff. */
+function hasVolumeMoved(state: ClusterState, actual: ActualLrp, desired: DesiredLrp): boolean {
+  const crashedOn = actual.crashes?.at(-1)?.cellId;
+  const homes = volumesOf(desired, actual).flatMap((use) => volumeOf(state, use)?.home ?? []);
+  return crashedOn !== undefined && homes.length > 0 && !homes.includes(crashedOn);
+}
+
 function crashed({ state, now }: ConvergeContext, record: Actual, desired: DesiredLrp): IndexConvergence {
   const { crashCount, since } = record.value;
   const dueAt = Math.min(nextStartOf(record.value) ?? Infinity, earlyStartOf(state, record, desired));
   if (dueAt === Infinity) return nothing;
-  if (dueAt > now && since <= now + defaults.clockErrorMs) return { decisions: [], unclaimed: false, dueAt };
+
+  const isWaiting = dueAt > now && since <= now + defaults.clockErrorMs;
+  if (isWaiting && !hasVolumeMoved(state, record.value, desired))
+    return { decisions: [], unclaimed: false, dueAt };
   return decided({ kind: 'restart', record, because: { code: 'crashed', count: crashCount } });
 }
 
