@@ -57,6 +57,7 @@ The schemas validate names, types and ranges. Skep also checks for invalid addre
 | \`pki/\` | This host's certificates and keys |
 | \`volumes/\` | [Volume data](volumes.md#on-disk), unless you set \`cell.volumeDir\` |
 | \`backups/\` | [Cluster state backups](backups.md#cluster-state-files) |
+| \`restic-cache/\`, \`restic-store-cache/\` | Cached backup metadata, which shrinks after the weekly prune |
 | \`explain.jsonl\`, \`explain.jsonl.1\` | The [decision trace](placement.md#decision-trace), up to 16 MB each |
 | \`cluster.json\`, \`servers.json\`, \`serving.json\` | The cluster ID, server addresses and this host's role |
 | \`flags.json\` | The flags that the agent last started with, used by \`skep doctor\` |
