@@ -3,6 +3,7 @@
  * wrong with a change of one record, or nothing. Source: reference/diego.md 1.2, 1.3 and 1.9.
  */
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
+import { wentDownWithHost } from '../../src/model/crash-cause.ts';
 import { defaults } from '../../src/model/defaults.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
 import type { Task } from '../../src/model/task.ts';
@@ -99,6 +100,9 @@ function movedFault(
     case 'CLAIMED → UNCLAIMED':
     case 'RUNNING → UNCLAIMED':
       if (after.crashCount !== before.crashCount) return undefined;
+      // A reboot resets the count, so only the history shows a second one.
+      if (wentDownWithHost(after.crashCause) && after.crashes?.at(-1)?.at !== before.crashes?.at(-1)?.at)
+        return undefined;
       // An instance with data on its cell keeps a record when it has stopped, which names that cell.
       if (before.retire !== undefined && (after.home ?? after.imageData?.cellId) === before.cellId)
         return undefined;

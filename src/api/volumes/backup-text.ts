@@ -38,7 +38,7 @@ export const revertedSettings = (volumes: readonly Volume[]): string[] =>
   volumes.flatMap((volume) =>
     volume.backup === undefined
       ? []
-      : `volume ${volumeText(volume)}: backup settings changed after its last backup (saved: ${settingsSummary(volume.backup)})`,
+      : `volume ${volumeText(volume)}: any changes to its backup settings since its last backup. Saved settings: ${settingsSummary(volume.backup)}`,
   );
 
 export function backupLine({ backup, noBackup, drill, lastDrill }: Volume, now: number): string {

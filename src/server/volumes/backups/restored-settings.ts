@@ -25,7 +25,7 @@ export function restoredSettingsProblems(state: ClusterState, volume: Volume): V
       severity: 'warning',
       text: `its backup settings were restored and may be outdated (${settingsSummary(backup)})`,
       ...advice(
-        { text: 'review them', command: ['volume', 'show', name] },
+        { text: 'review them', command: ['volume', 'show', name], onlyReads: true },
         {
           text: 'confirm them',
           command: ['volume', 'backup', name, '--keep', keepText(backup.keep)],
