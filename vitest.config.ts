@@ -54,6 +54,8 @@ const longest = [
   'sim/sim',
   // It keeps Docker busy for a minute. The next files have engines of their own, so no test waits behind it.
   'e2e/tasks',
+  'e2e/volumes/mirror',
+  'e2e/volumes/failover',
   'e2e/install/release',
   'e2e/shared-cluster',
   'e2e/applications/parity',
