@@ -17,6 +17,7 @@
 #   rig.sh ip|pid|sock|root HOST     address; PID 1; DOCKER_HOST and the root folder, seen from this machine
 #   rig.sh hosts                     the names of those with Docker
 #   rig.sh weigh N                   on a busy machine, all hosts together count as N processes and not as one
+#   rig.sh weigh N HOST              that host gets the CPU share of N hosts
 #
 #   rig.sh kill HOST                 power loss: silence on the wire, everything dead, the disk stays
 #   rig.sh kill HOST --drop-writes   the same, and the disk loses every write that was not synced
@@ -287,7 +288,7 @@ case $command in
   leftovers) leftovers ;;
   status) status ;;
   hosts) docker_hosts ;;
-  weigh) weigh_hosts "${1:?weigh needs a number}" ;;
+  weigh) weigh_hosts "${1:?weigh needs a number}" "${2:-}" ;;
   heal) heal "$@" ;;
   capture) exec ip netns exec "$switch" tcpdump -i br0 -n -U -Z root -B 32768 -w - "$@" ;;
   load)

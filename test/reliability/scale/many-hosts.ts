@@ -53,6 +53,8 @@ async function runOperations(notes: Notes, count: number) {
   const hosts = Array.from({ length: count }, (_, index) => `h${index + 1}`);
   await usualRig.run(['up', String(count)], 1_200_000);
   await usualRig.run(['weigh', '16']);
+  // With an equal share, a server would have a twenty-fifth of a core.
+  for (const server of hosts.slice(0, 3)) await usualRig.run(['weigh', String(count / 5), server]);
 
   const seconds = new Map<string, number>();
   let agentMb = 0;
