@@ -95,7 +95,7 @@ export const endedByItself = (cause: CrashCause | undefined): boolean =>
 /** After SIGKILL or SIGTERM, and what an engine reports after a power cut. */
 const shutdownStatuses: readonly number[] = [137, 143, 255, -1];
 
-/** With any other status, the container failed by itself while the agent was down. */
+/** With any other status, the container crashed while the agent was down. */
 export const wentDownWithHost = ({
   status,
   isUnseen,

@@ -1,5 +1,5 @@
 /**
- * Docker before 20.10.27, which Debian 12 ships, can deadlock when two containers leave a network at the same moment
+ * Docker before 20.10.27, including Debian 12's, can deadlock when two containers leave a network at the same moment
  * (https://github.com/moby/moby/issues/46661). On those versions, stops and removals take turns.
  */
 

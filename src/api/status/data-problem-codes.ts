@@ -42,7 +42,7 @@ export const volumeKinds = {
   'volume.backup-settings': {
     ...volumeWarning,
     means:
-      "the volume's backup settings come from a restored cluster state. No backups are deleted until you confirm them",
+      "the volume's backup settings come from a restored cluster state. No backups are deleted until you confirm the settings",
   },
   'volume.backup-target': {
     ...volumeWarning,

@@ -98,7 +98,7 @@ const newerAnonymousVolume = (lrp: DesiredLrp): MissedStart => ({
   text: `the cluster state was restored from a backup taken before ${lrp.guid} was updated and got a new anonymous volume. Skep will not start the service without that data`,
   ...advice(
     {
-      text: 'once the newer container has stopped, convert its data to a named volume within 7 days',
+      text: `if the newer container is still running, stop it with 'docker stop' on its host. Then convert the newest entry for ${lrp.guid} to a named volume within 7 days`,
       command: ['volume', 'kept'],
     },
     keepRestored(lrp),

@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
+import { buildVolume } from '../../../../../test/kit/volumes/volume-play.ts';
+import { revertedSettings } from '../../../../api/volumes/backup-text.ts';
 import type { CellId } from '../../../../model/ids.ts';
+import { backupDefaults } from '../../../../model/volume-backup.ts';
 import { drillFaultLines, drillReportLines } from './drill-prose.ts';
 import { type NewHost, ordersOf, type PlanInput, planRestore } from './plan.ts';
 import { choreLines, consequenceLines, faultLines, restoreLines } from './prose.ts';
@@ -280,4 +283,12 @@ test('the plan names skipped backups, and the order protects them', () => {
   const made = plan({ volumes: [volume('data', 1, { data: { from, backup, skipped } })] });
   expect(made.text).toContain('volume data: beef0001 (1970-01-01 03:00:00 UTC)');
   expect(ordersOf(made)).toMatchObject([{ skipped: ['beef0001'] }]);
+});
+
+test('the plan lists the backup settings that a volume reverts to', () => {
+  const backup = { ...backupDefaults, target: '/backups', keep: { last: 1 }, since: 0 };
+  const { text } = plan({ revertedSettings: revertedSettings([buildVolume('data', 'a', { backup })]) });
+  expect(text.replaceAll(/\s+/g, ' ')).toMatch(
+    /Will not be restored: volume data: .*retention last=1, no dump command/,
+  );
 });
