@@ -40,6 +40,9 @@ const untilServing = (name: string) =>
     expect(await skep(`exec ${name}_web -- wget -qO- 127.0.0.1:8000`)).toMatchObject({ code: 0 }),
   );
 
+const waitForEvent = (text: string) =>
+  eventually(`an event says "${text}"`, async () => expect((await skep('events')).stdout).toContain(text));
+
 test(
   'skep up fails and restores the previous version',
   async () => {
@@ -56,7 +59,7 @@ test(
 );
 
 test(
-  'the check also applies behind docker-proxy, and if the host is too busy to list the old ports',
+  'the check also applies behind docker-proxy, and if the host is unresponsive until the update has ended',
   async () => {
     const ports = [{ target: 8000, published: await freePort('127.0.0.2'), mode: 'host' }];
     expect(await up('busy', ports, 8000)).toMatchObject({ code: 0 });
@@ -66,10 +69,13 @@ test(
     const change = { action: { kind: 'run' as const, args: httpd(8001) } };
     const input = { params: { guid: 'busy_web' }, body: { ...pace, change, timeoutMs: failAfterMs } };
     host?.kill('SIGSTOP');
-    await cluster
-      .client()
-      .call('startUpdate', input, { signal: AbortSignal.timeout(caseMs) })
-      .finally(() => host?.kill('SIGCONT'));
+    try {
+      await waitForEvent('busy_web/0: cannot be scheduled');
+      await cluster.client().call('startUpdate', input, { signal: AbortSignal.timeout(caseMs) });
+      await waitForEvent('0 of 1 instances replaced');
+    } finally {
+      host?.kill('SIGCONT');
+    }
 
     await eventually('the update has failed', async () =>
       expect((await skep('history busy_web -o json')).stdout).toContain('must listen on 0.0.0.0:8000'),

@@ -21,11 +21,12 @@ import {
 } from '../../../model/rollout.ts';
 import { lrpAt } from '../../../store/core/definitions.ts';
 import { rolloutKey } from '../../../store/core/keys.ts';
-import { activeRollout, rolloutCounts, takesPart } from '../../../store/core/rollouts.ts';
+import { activeRollout, rolloutCounts } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { pauseUpdate, returnUpdate, type UpdateStep } from '../../../store/core/updates.ts';
 import type { ActualSlots, Versioned } from '../../../store/core/versioned.ts';
 import type { DecisionOf, LrpDecision } from '../decision.ts';
+import { isUntested, missedUpdate } from './missed-update.ts';
 import { isReady, type Moment, type ReplacementHealth, stopGently } from './replacement.ts';
 import { stepCommand } from './rollout-command.ts';
 import { nextTurns } from './rollout-turns.ts';
@@ -61,6 +62,7 @@ export function stepRollout(state: ClusterState, guid: ProcessGuid, now: Millis)
   if (record === undefined) return noTurns;
   const rollout = record.value;
   if (rollout.ended !== undefined) {
+    if (isUntested(state, rollout)) return noTurns;
     const dueAt = rollout.ended.at + defaults.rolloutKeptMs;
     return dueAt <= now ? decided(state, record, undefined) : { turns: [], dueAt };
   }
@@ -81,27 +83,6 @@ export function stepRollout(state: ClusterState, guid: ProcessGuid, now: Millis)
   };
   if (progressOf(changed) !== progressOf(rollout)) return decided(state, record, { next: changed });
   return { turns: rollout.turns.map(({ index }) => index), dueAt: next.dueAt ?? command.dueAt };
-}
-
-/**
- * An update for instances that an earlier one could not reach. They were on a lost or drained cell until it had ended,
- * and now they count again.
- */
-function missedUpdate(state: ClusterState, desired: DesiredLrp, now: Millis): Rollout | undefined {
-  const { guid, generation, epoch } = desired;
-  // Most LRPs were never updated.
-  if (!state.definitions.has(guid)) return undefined;
-  const isMissed = [...(state.actual.get(guid) ?? [])].some(([index, { ordinary }]) => {
-    const { state: phase, retire, definition = 1 } = ordinary?.value ?? {};
-    const isOld =
-      (phase === 'RUNNING' || phase === 'COMPLETED') && retire === undefined && definition !== generation;
-    return isOld && takesPart(state, desired, index);
-  });
-  if (!isMissed) return undefined;
-  const { updateSteadyMs: steadyMs, updateWatchMs: watchMs, updateTimeoutMs: timeoutMs } = defaults;
-  const change = { from: generation, to: generation, steadyMs, watchMs, stopFirst: true };
-  const id = `${epoch}-${generation}-${now}`;
-  return { v: 1, guid, id, kind: 'update', by: 'brain', at: now, atOnce: 1, timeoutMs, turns: [], change };
 }
 
 const progressOf = ({ turns, crowdedSince, stopsFirst, change }: Rollout): string =>

@@ -311,3 +311,35 @@ test('an instance that was away until the update had ended is replaced when it i
   expect([phase(play), play.slots(2).evacuating?.value.cellId]).toEqual(['replacing', 'c2']);
   expect(running(finish(play, { least: 3 }))).toEqual([2, 2, 2, 2]);
 });
+
+describe('an update that reached no instance because the host was down', () => {
+  function missUpdates(count: number, downMs: number): LrpPlay {
+    const play = new LrpPlay({ room: { c1: 1, c2: 0, c3: 0 }, on: ['c1'] });
+    play.lose('c1');
+    for (let missed = 0; missed < count; missed++) {
+      play.decide().update({ awaitedPorts: [80] }, { timeoutMs: 20_000 });
+      expect(finish(play).rollout?.ended).toMatchObject({ done: 0, skipped: 1 });
+    }
+
+    play.after(downMs).decide().back('c1');
+    return play.decide();
+  }
+
+  test.each([
+    [1, 3_000],
+    [1, 86_400_000],
+    [2, 3_000],
+  ])('keeps its checks and can roll back (%i missed, down for %i ms)', (count, downMs) => {
+    const play = missUpdates(count, downMs);
+    expect(play.rollout).toMatchObject({ timeoutMs: 20_000, change: { awaitedPorts: [80] } });
+
+    finish(play, { bad: count + 1 });
+    expect([phase(play), problem(play)?.code, running(play)]).toEqual(['ended', 'crashed', [1]]);
+  });
+
+  test('finishes when the host returns, and its record expires', () => {
+    const play = finish(missUpdates(1, 3_000));
+    expect([problem(play), running(play)]).toEqual([undefined, [2]]);
+    expect(play.after(defaults.rolloutKeptMs).decide().rollout).toBeUndefined();
+  });
+});
