@@ -3,7 +3,6 @@
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
 import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
-import { isBusy } from '../../../src/server/follow/core/view.ts';
 import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/volumes/found.ts';
 import type { Shop } from './shop.ts';
 import { type Database, databases } from './shop-file.ts';
@@ -129,8 +128,6 @@ export class RandomOperator {
     const shop = this.#shop;
     if (this.#isTrue(0.5)) return await shop.up();
     await shop.push();
-    // Skep says that another change must end first. That may take ten minutes, and `skep up` takes over from it.
-    if (isBusy(shop.state, 'shop')) return await shop.up();
     return shop.state.follows.get('shop')?.value.head?.state === 'waiting' && (await shop.approve());
   }
 

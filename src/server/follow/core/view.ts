@@ -7,6 +7,7 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Baseline, Follow } from '../../../model/follow.ts';
 import { automaticUpdate } from '../../../model/image-watch.ts';
 import type { Rehearsal } from '../../../model/rehearsal.ts';
+import { phaseOf, type Rollout } from '../../../model/rollout.ts';
 import { changedFields } from '../../../model/same-meaning.ts';
 import { mapUses } from '../../../model/secret-use.ts';
 import { historyOf, lrpAt } from '../../../store/core/definitions.ts';
@@ -104,12 +105,22 @@ export function isBusy(state: ClusterState, name: string): boolean {
   if (application === undefined) return false;
   const isUpdated = application.services.some(({ guid }) => {
     const rollout = activeRollout(state, guid);
-    if (rollout === undefined) return false;
+    if (rollout === undefined || isDownSinceRestore(state, application, rollout)) return false;
     // A restored update or restart may be stuck until its timeout, and whoever resumes following wants the commit.
     if (rollout.change === undefined) return rollout.at > (state.restored?.value.at ?? -Infinity);
     return rollout.change.pause?.problem?.code !== 'restored';
   });
   return application.apply.endedAt === undefined || isUpdated;
+}
+
+/** A restored service may be unable to start until it is deployed again, so its update would only time out. */
+function isDownSinceRestore(state: ClusterState, { apply }: Application, rollout: Rollout): boolean {
+  const isRestored = apply.at <= (state.restored?.value.at ?? -Infinity);
+  const instances = [...(state.actual.get(rollout.guid)?.values() ?? [])];
+  const isRunning = instances.some(
+    ({ ordinary, evacuating }) => (evacuating ?? ordinary)?.value.state === 'RUNNING',
+  );
+  return isRestored && !isRunning && phaseOf(rollout) !== 'preparing';
 }
 
 /** The rehearsal that the newest commit waits for. */
