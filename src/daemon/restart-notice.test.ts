@@ -6,10 +6,10 @@ let notice: RestartNotice | undefined;
 afterEach(() => notice?.close());
 
 /** A cell whose servers answer when told to, and the steps of what happens. */
-function world() {
+function world(jobs = '') {
   const steps: string[] = [];
   const known = Promise.withResolvers<void>();
-  notice = restartNotice();
+  notice = restartNotice(async () => jobs);
   notice.concerns({
     async stayFor(ttlMs) {
       steps.push(`stay ${ttlMs}`);
@@ -46,6 +46,16 @@ it('ends at once when nobody told of a restart', async () => {
   const { steps, ended } = world();
   await ended();
   expect(steps).toEqual(['ended']);
+});
+
+it.each([
+  ['restart', ['stay 90000', 'known', 'ended']],
+  ['stop', ['ended']],
+])('systemctl %s leads to %j', async (verb, expected) => {
+  const { steps, known, ended } = world(`412 skep.service ${verb} running`);
+  known.resolve();
+  await ended();
+  expect(steps).toEqual(expected);
 });
 
 it('lets an agent end that has no cell, and one that is told no more', async () => {

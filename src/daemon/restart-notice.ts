@@ -29,12 +29,17 @@ export interface RestartNotice {
   close(): void;
 }
 
-export function restartNotice(): RestartNotice {
+export function restartNotice(query = querySystemd): RestartNotice {
   let cell: StayingCell | undefined;
   let staying: Promise<void> | undefined;
   const heed = (): void => {
     staying = cell?.stayFor(defaults.upgradePresenceTtlMs);
   };
+  const isRestarting = async (): Promise<boolean> =>
+    /\srestart\s/.test(await query(['list-jobs', '--no-legend', 'skep.service']));
+  const isHostShuttingDown = async (): Promise<boolean> =>
+    (await query(['show', '--value', '--property=SystemState'])) === 'stopping';
+
   process.on('SIGURG', heed);
   return {
     concerns(next) {
@@ -43,6 +48,8 @@ export function restartNotice(): RestartNotice {
     async mayEnd() {
       // If both signals wait for a busy process, the kernel delivers SIGTERM first.
       await new Promise(setImmediate);
+      // `systemctl restart` sends no notice.
+      if (cell !== undefined && (await isRestarting())) heed();
       await staying;
       if (cell?.failover !== undefined && (await isHostShuttingDown())) await cell.failover.announceReboot();
     },
@@ -54,14 +61,12 @@ export function restartNotice(): RestartNotice {
   };
 }
 
-async function isHostShuttingDown(): Promise<boolean> {
-  if (!isUnderSystemd()) return false;
+/** Returns an empty string if systemd is absent or does not respond. */
+async function querySystemd(args: string[]): Promise<string> {
+  if (!isUnderSystemd()) return '';
 
-  const query = runShortProgram('systemctl', ['show', '--value', '--property=SystemState'], {
-    deadlineMs: 10_000,
-  });
-  return await query.then(
-    ({ stdout }) => stdout.trim() === 'stopping',
-    () => false,
+  return await runShortProgram('systemctl', args, { deadlineMs: 10_000 }).then(
+    ({ stdout }) => stdout.trim(),
+    () => '',
   );
 }
