@@ -315,3 +315,18 @@ function randomContainer(rng: Rng, at: number): HostContainer {
     ...(rng.next() < 0.5 ? { mayReach: [`app${intBetween(rng, 1, 3)}`] } : {}),
   });
 }
+
+test('replacing one of 50 instances leaves the rules of the others alone', () => {
+  const others = Array.from({ length: 49 }, (_, at) => instance(at + 1, far));
+  const [old, next] = [instance(0, there), instance(99, there, { index: 0 })];
+  const publish = [{ hostPort: 8080, containerPort: 5432, protocol: 'tcp' as const }];
+  const rules = new HostRules();
+  const apply = (...first: ListedInstance[]) =>
+    change(rules, facts([db([...first, ...others], { publish })]));
+
+  apply(old);
+  for (const text of [apply(old, next), apply(next)]) {
+    expect(text).toContain('10.0.0.2 . 30099');
+    expect(text).not.toContain('10.0.0.3');
+  }
+});

@@ -76,12 +76,7 @@ export const groupsOf = ({ application, networks = [], innerNetworks = [] }: Lis
 /** The address of the service, and those of its instances. */
 export function serviceElements(service: ListedService, view: HostView): Elements {
   const all = new Map<string, string>();
-  serve(
-    all,
-    service.address,
-    service.instances.filter((one) => one.ready),
-    view,
-  );
+  serve(all, service.address, readyInSlotOrder(service), view);
   const addresses = new Set([service.address]);
   for (const { address } of service.instances) {
     if (address === undefined || addresses.has(address)) continue;
@@ -95,6 +90,15 @@ export function serviceElements(service: ListedService, view: HostView): Element
     for (const address of addresses) if (isIpv4(address)) all.set(`${caller} . ${address}`, '');
   }
   return all;
+}
+
+/** The second instance of an index goes last, so that a replacement does not shift every later slot on every host. */
+function readyInSlotOrder({ instances }: ListedService): ListedInstance[] {
+  const ready = instances.filter((one) => one.ready);
+  const { first = [], extra = [] } = Object.groupBy(ready, ({ index }, at) =>
+    ready[at - 1]?.index === index ? 'extra' : 'first',
+  );
+  return [...first, ...extra];
 }
 
 function serve(
@@ -155,7 +159,7 @@ export function publishedElements(port: PublishedPort, service: ListedService, v
         .filter((one) => one.containerPort === port.containerPort && one.protocol === port.protocol)
         .flatMap((one) => targetOf(instance, one, view) ?? []),
     );
-  const ready = service.instances.filter((one) => one.ready);
+  const ready = readyInSlotOrder(service);
   // Only an instance of this host can see the address of the client.
   const here = targetsOf(ready.filter(({ cell }) => cell === view.cellId));
   const targets = here.length > 0 ? here : targetsOf(ready);

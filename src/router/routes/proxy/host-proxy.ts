@@ -61,6 +61,9 @@ const settleMs = 3_000;
 const pollMs = 25;
 const stillLoading = 'HAProxy is still loading the routes';
 
+const addressesOf = (targets: readonly Target[]): string =>
+  JSON.stringify(targets.map(({ at, loginAt }) => [at, loginAt]));
+
 export class HostProxy implements Edge, ProxyState {
   readonly #options: HostProxyOptions;
   readonly #haproxy: HaproxyProcess;
@@ -79,6 +82,8 @@ export class HostProxy implements Edge, ProxyState {
   /** The LRPs of the routes. True: HAProxy knows their instances. */
   readonly #guids = new Map<string, boolean>();
   #seen: KnownServices | undefined;
+  /** The service addresses that the last pass gave HAProxy. */
+  #addresses: string | undefined;
   #isStale = true;
   /** Of the worker that was right after the last pass. */
   #pid: number | undefined;
@@ -186,7 +191,16 @@ export class HostProxy implements Edge, ProxyState {
     if (this.#loops === undefined) return;
     const touched = [...services].flatMap((guid) => this.#guids.get(guid) ?? []);
     if (touched.includes(true)) this.behind ??= before ?? { revision: 0, epoch: 0 };
-    if (touched.length > 0 || cells || range) this.#wake();
+    if (touched.includes(true) || cells || range) this.#wake();
+    else if (touched.length > 0) this.#followTargets();
+  }
+
+  /** Without slots, HAProxy knows only the service addresses, so a change of instances affects just the metrics. */
+  #followTargets(): void {
+    const [list, known] = [this.#list, this.#options.services.current];
+    const targets = list && known && targetsOf(list.routes, known);
+    if (targets === undefined || addressesOf(targets) !== this.#addresses) this.#wake();
+    else this.#meter.follow(targets);
   }
 
   #wake(): void {
@@ -314,7 +328,10 @@ export class HostProxy implements Edge, ProxyState {
   async #apply(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<boolean> {
     const { folder, holdMs } = this.#options;
     const targets = targetsOf(list.routes, known);
+    this.#addresses = addressesOf(targets);
     this.#meter.follow(targets);
+    // The list may have changed since this pass began.
+    if (known !== this.#options.services.current) this.#followTargets();
     const stats = worker && (await this.#moveServers(targets, worker));
     const ports = await this.#freePorts(list, stats);
     if (await this.#hasOtherWorker(worker)) return false;
