@@ -12,7 +12,7 @@ export const probeOptions =
 
 /** Each script prints lines of "VALUE NAME". */
 const processGauges = (name: string, pid: string): string => `pid=${pid}; heap=/run/skep/heap-$pid
-  rm -f $heap; kill -URG $pid && timeout 60 sh -c "until [ -s $heap ]; do sleep 0.1; done" || exit 1
+  rm -f $heap; kill -VTALRM $pid && timeout 60 sh -c "until [ -s $heap ]; do sleep 0.1; done" || exit 1
   echo $(($(cat $heap) / 1024)) ${name} heap KiB
   awk '/RssAnon/ { print $2, "${name} resident KiB" }' /proc/$pid/status
   echo $(ls /proc/$pid/fd | wc -l) ${name} open files

@@ -1,8 +1,8 @@
-// Preloaded into a process under test. On SIGURG it collects garbage and writes its live memory to /run.
+// Preloaded into a process under test. On SIGVTALRM it collects garbage and writes its live memory to /run.
 const { writeFileSync } = require('node:fs');
 const { getHeapSpaceStatistics } = require('node:v8');
 
-process.on('SIGURG', () => {
+process.on('SIGVTALRM', () => {
   globalThis.gc();
 
   // V8 keeps compiling and discarding code, which says nothing about leaks.
