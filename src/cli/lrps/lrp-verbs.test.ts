@@ -278,3 +278,18 @@ describe('stop and rm', () => {
     );
   });
 });
+
+test('stop reports containers that the restored state does not know', async () => {
+  const [at, cellId] = [Date.now(), 'h2' as CellId];
+  const restored = { v: 1, from: 'backup', at, asOf: 0, revision: 1, keepUntil: at + 3_600_000 } as const;
+  const instances = [{ guid: 'web' as ProcessGuid, index: 0, instanceGuid: 'newer' as InstanceGuid }];
+  await skep(['run', 'web', 'busybox', '--detach']);
+  await fixture.api.seed({
+    puts: [
+      { key: restoredKey, value: encode('restored', restored) },
+      { key: straysKey(cellId), value: encode('strays', { v: 1, cellId, epoch: at, instances, tasks: [] }) },
+    ],
+  });
+
+  expect((await skep(['stop', 'web'])).err).toContain('are still running: web/0 on h2');
+});

@@ -14,7 +14,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { parseTarget } from '../core/target.ts';
 import { defaultTimeoutMs, type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp, requireWholeName } from '../lookup.ts';
+import { findLrp, placesOf, requireWholeName, straysOf } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
@@ -139,5 +139,17 @@ async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: W
   const ways = isSame ? back : `skep start ${guid}, or to restore the previous instance count: ${back}`;
   cli.note(`The configuration of ${guid} was kept. To start the service again: ${ways}`);
   if (flags.detach === true) return exitCodes.done;
-  return await awaitLrp(cli, { guid, wanted: 0, desired, timeoutMs: flags.timeout, takeBack: back });
+
+  const code = await awaitLrp(cli, { guid, wanted: 0, desired, timeoutMs: flags.timeout, takeBack: back });
+  if (code === exitCodes.done) await warnAboutUnknownContainers(cli, guid);
+  return code;
+}
+
+async function warnAboutUnknownContainers(cli: Cli, guid: string): Promise<void> {
+  const unknown = await straysOf(cli, guid);
+  if (unknown.length === 0) return;
+
+  cli.warn(
+    `Containers that are newer than the restored cluster state are still running: ${placesOf(unknown)}. To remove them together with the service: skep rm ${guid}`,
+  );
 }
