@@ -62,9 +62,10 @@ async function runOperations(notes: Notes, count: number) {
     const start = performance.now();
     await operate(notes, hosts);
     seconds.set(name, (performance.now() - start) / 1_000);
-    notes.say(`TIME ${name} on ${count} hosts: ${seconds.get(name)?.toFixed(1)} s`);
 
-    agentMb = Math.max(agentMb, ...(await Promise.all(hosts.slice(0, 4).map(peakMemoryMb))));
+    const peaks = await Promise.all(hosts.slice(0, 4).map(peakMemoryMb));
+    agentMb = Math.max(agentMb, ...peaks);
+    notes.say(`TIME ${name} on ${count} hosts: ${seconds.get(name)?.toFixed(1)} s, peak MiB ${peaks.join()}`);
   }
   return { seconds, agentMb };
 }
