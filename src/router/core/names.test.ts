@@ -207,3 +207,12 @@ it('gives tasks and dnsrr the ready instances only', () => {
   expect(short([after])).toEqual(['shop: 0.db 10, 1.db 11, 2.db 12, db 10, db 12, tasks.db 10, tasks.db 12']);
   expect(hasOtherNames(before, { ...before, instances: [{ ...waiting, ready: true }] })).toBe(true);
 });
+
+it.each([true, false])('a replacement next to a ready instance changes no name (ready: %s)', (ready) => {
+  const old = instance(0, '198.19.1.10');
+  const before = service('db', 1, { instances: [old] });
+  const after = { ...before, instances: [old, { ...old, instanceGuid: 'next', ready }] };
+
+  expect(hostsFiles([after])).toEqual(hostsFiles([before]));
+  expect(hasOtherNames(before, after)).toBe(false);
+});

@@ -100,20 +100,12 @@ export function hasOtherNames(before: ListedService | undefined, after: ListedSe
   return before !== after && (before === undefined || namesKey(before) !== namesKey(after));
 }
 
-function namesKey({
-  application,
-  address,
-  names,
-  named,
-  dnsrr,
-  networks,
-  since,
-  instances,
-}: ListedService): string {
-  const own = instances
-    .filter((one) => one.address !== undefined)
-    .map((one) => [one.index, one.address, one.ready]);
-  return JSON.stringify([application, address, names, named ?? false, own, dnsrr, networks, since]);
+function namesKey(service: ListedService): string {
+  const { application, address, names, named = false, dnsrr, networks, since, instances } = service;
+  // An instance shares its address with its replacement, so a start-first update changes no record.
+  const own = new Set(instances.flatMap((one) => (one.address ? `${one.index} ${one.address}` : [])));
+  const ready = readyAddresses(service);
+  return JSON.stringify([application, address, names, named, [...own], ready, dnsrr, networks, since]);
 }
 
 /** musl ignores a longer line, and old versions of glibc read no more domains than that. */
