@@ -23,6 +23,7 @@ services:
       routes: [site.example.com]
       schedules:
         tick: {cron: '* * * * *', command: [date]}
+        manual: {cron: '0 0 29 2 *', command: [date]}
   files:
     image: ${testImage}
     command: [sh, -c, 'while sleep 2; do head -c 65536 /dev/urandom >/data/$$((RANDOM % 16)); done']
@@ -47,7 +48,7 @@ const runAll = async (...commands: string[]): Promise<void> => {
 export const activities: Record<string, Activity> = {
   deployments: (_, round) =>
     runAll(...['a', 'b'].map((part) => `EDITION=${round}${part} skep up --yes -f site.yaml`)),
-  jobs: () => runAll('skep task run --like site_web -- date', 'skep schedule run site_web_tick'),
+  jobs: () => runAll('skep task run --like site_web -- date', 'skep schedule run site_web_manual'),
   // A backup takes as much CPU as several rounds of everything else.
   'syncs and backups': (_, round) =>
     runAll('skep volume standby site/files --now', ...(round % 3 === 1 ? ['skep backup now'] : [])),
