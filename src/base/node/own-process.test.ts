@@ -23,3 +23,27 @@ test('data that passes through a large process does not make it collect its heap
   const collections = stdout.slice(stdout.indexOf('held')).match(/Mark-Compact/g) ?? [];
   expect(collections.length).toBeLessThan(5);
 });
+
+async function youngGenerationMb(setUp: string): Promise<number> {
+  const churn = `
+    import { setImmediate } from 'node:timers/promises';
+    import { getHeapSpaceStatistics } from 'node:v8';
+    import { limitYoungGeneration } from '${new URL('own-process.ts', import.meta.url).href}';
+    ${setUp};
+    const recent = [];
+    let peak = 0;
+    for (let made = 0; made < 20_000; made++) {
+      recent[made % 100] = new Array(4_000).fill(0.5);
+      if (made % 10 === 0) await setImmediate();
+      peak = Math.max(peak, getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size);
+    }
+    process.stdout.write(String(peak >> 20));
+  `;
+  const flags = ['--max-semi-space-size=64', '--input-type=module', '--eval', churn];
+  return Number((await promisify(execFile)(process.execPath, flags)).stdout);
+}
+
+test('the young generation stops growing at its limit', async () => {
+  expect(await youngGenerationMb('')).toBeGreaterThan(32);
+  expect(await youngGenerationMb('limitYoungGeneration()')).toBeLessThanOrEqual(32);
+});

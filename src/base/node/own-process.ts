@@ -1,6 +1,6 @@
 /** The metrics of this process, and how far its heap may grow. */
 import { readdir } from 'node:fs/promises';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import type { Metrics } from '../core/metrics.ts';
 
 /** Sets when V8 collects the whole heap. With 250,000 instances, each collection takes a second or two. */
@@ -9,6 +9,22 @@ export function paceCollections(): void {
   setFlagsFromString('--heap-growing-percent=55');
   // By itself V8 also collects after each 64 MB of buffers. A large server then passes on data five times slower.
   setFlagsFromString('--external-memory-accounted-in-global-limit');
+}
+
+const youngGenerationLimitBytes = 16 * 1_024 * 1_024;
+
+/**
+ * V8 grows the young generation of any long-running process to 128 MiB. `--max-semi-space-size` only works at startup,
+ * before we know whether the command is long-running, so this turns growth off at the limit instead.
+ */
+export function limitYoungGeneration(): void {
+  let growthFactor = 2;
+  new PerformanceObserver(() => {
+    const bytes = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0;
+    const wanted = bytes < youngGenerationLimitBytes ? 2 : 1;
+    if (wanted !== growthFactor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    growthFactor = wanted;
+  }).observe({ entryTypes: ['gc'] });
 }
 
 /** Metrics of this process, read only when Prometheus asks. */
