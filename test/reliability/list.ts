@@ -4,6 +4,7 @@ import { openApiRow } from './api/rows.ts';
 import type { ListedRow, Playable, Testbed } from './definition.ts';
 import { containerdStore, podman4, podman5 } from './engines/rows.ts';
 import { falseAlarms } from './failover/false-alarms.ts';
+import { highAvailabilityGuide } from './failover/guide.ts';
 import { failoverRows } from './failover/host-failures.ts';
 import { followRow } from './follow/rows.ts';
 import { hostAddRow } from './getting-started/host-add.ts';
@@ -151,6 +152,7 @@ export const rows: readonly ListedRow[] = [
     securityUpdates,
     ...failoverRows,
     falseAlarms,
+    highAvailabilityGuide,
     mirrorOperations,
     manualEtcdUpgrade,
     soakRow,

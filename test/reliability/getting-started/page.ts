@@ -3,8 +3,10 @@ import { readFileSync } from 'node:fs';
 
 export const page = readFileSync(new URL('../../../docs/start/getting-started.md', import.meta.url), 'utf8');
 
-const blocksOf = (language: string): string[] =>
-  [...page.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\``, 'gm'))].map(([, text = '']) => text);
+export const blocksOf = (language: string, markdown = page): string[] =>
+  [...markdown.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\``, 'gm'))].map(
+    ([, text = '']) => text,
+  );
 
 export const [composeFile = ''] = blocksOf('yaml');
 

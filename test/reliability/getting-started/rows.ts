@@ -30,7 +30,7 @@ async function playGettingStarted(notes: Notes): Promise<void> {
 }
 
 /** The laptop reaches no registry, so npm takes what the package depends on from this checkout. */
-async function installPackage(): Promise<void> {
+export async function installPackage(): Promise<void> {
   const [copy, folder] = [otherCheckout(), fileOn(laptop, 'root/npm')];
   try {
     mkdirSync(folder);

@@ -51,8 +51,8 @@ export async function makeWorld(): Promise<void> {
 }
 
 /** The hosts reach no registry, so images from Debian's packages get the names of the page. Call it once they have Docker. */
-export async function loadImages(): Promise<void> {
-  for (const [name, tag] of Object.entries({ nginx: 'nginx:1.27', postgres: 'postgres:17' })) {
+export async function loadImages(more: Record<string, string> = {}): Promise<void> {
+  for (const [name, tag] of Object.entries({ nginx: 'nginx:1.27', postgres: 'postgres:17', ...more })) {
     await loadImage(name, hosts);
     for (const host of hosts) await rig.must(host, `docker tag ${imageOf(name)} ${tag}`);
   }
