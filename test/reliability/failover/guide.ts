@@ -55,7 +55,8 @@ function commandsIn(heading: string): string[] {
 }
 
 async function followSection(notes: Notes, heading: string): Promise<void> {
-  for (const command of commandsIn(heading)) await type(notes, `${command} --yes`);
+  // host-a is only an SSH alias here.
+  for (const command of commandsIn(heading)) await type(notes, `${command.replace(/ host-a$/, ' h1')} --yes`);
 }
 
 const visit = (address: string): string =>
@@ -68,13 +69,13 @@ async function deploy(notes: Notes): Promise<void> {
 
   await loadImages({ mariadb: 'mariadb:11' });
   for (const [name, text] of Object.entries(files)) writeFileSync(fileOn(laptop, `root/shop/${name}`), text);
+  // With all volumes on one host, a single power cut tests all three.
+  for (const volume of ['shop/data', 'shop/uploads', 'blog/db'])
+    await type(notes, `skep volume add ${volume} --host h1`);
   await type(notes, `skep up --yes && skep up --yes -f blog.yaml && skep address add ${publicAddress}`);
   await followSection(notes, 'Enable failover');
   await followSection(notes, 'PostgreSQL');
 
-  // Gather the volumes on one host, so that a single power cut tests all three.
-  for (const { domain, name, home } of await waitUntilProtected())
-    if (home !== 'h1') await type(notes, `skep volume move ${domain}/${name} h1 --yes`);
   await waitUntilProtected();
   await followSection(notes, 'Check that failover is ready');
 }
