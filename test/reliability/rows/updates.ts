@@ -61,7 +61,7 @@ const update = (
 ) =>
   row.lab.cluster
     .client('h1')
-    .call('startUpdate', { params: { guid }, body: { ...body, ...policy } }, call());
+    .call('startUpdate', { params: { guid }, body: { ...body, ...policy } }, call(30_000));
 
 async function drain(row: Row, id: CellId, service: Service): Promise<void> {
   const client = row.lab.cluster.client('h1');
