@@ -3,6 +3,7 @@
 import { hostname } from 'node:os';
 import { seededRng } from '../../base/core/rng.ts';
 import { lazyLinear } from '../../base/linear-expression.ts';
+import { limitYoungGeneration } from '../../base/node/own-process.ts';
 import type { Yaml } from '../../client/core/edit-text.ts';
 import { editorOf, editText } from '../../client/editor.ts';
 import { openCharts } from '../../tui/blessed/charts.ts';
@@ -52,6 +53,7 @@ export async function runUi(options: UiOptions): Promise<number> {
   const kept = await files.load();
   await logInFirst(cli);
   const terminal = openOperatorTerminal({ clock: io.clock, env: io.env });
+  limitYoungGeneration();
   const { theme = 'auto', times = 'age', wide = false, ...more } = kept.settings;
   const settings: Settings = {
     ...more,

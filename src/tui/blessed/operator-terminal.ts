@@ -1,7 +1,6 @@
 /** Opens the terminal that this process was started in. It is loaded only when the terminal UI opens. */
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { limitYoungGeneration } from '../../base/node/own-process.ts';
 import type { Terminal } from '../terminal.ts';
 import { startKeeper } from './keeper.ts';
 import { processHost } from './process-host.ts';
@@ -22,8 +21,6 @@ export function openOperatorTerminal({ clock, env }: OperatorTerminalOptions): T
   const { stdin: input, stdout: output } = process;
   const refused = refusal(env, { input, output });
   if (refused !== undefined) throw new SkepError('InvalidRequest', refused);
-
-  limitYoungGeneration();
   return openTerminal({
     input,
     output,
