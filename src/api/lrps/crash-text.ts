@@ -41,7 +41,7 @@ function registryText(said: string): string {
 const crashes: Readonly<Record<CrashCode, (cause: CrashCause, count: number) => string>> = {
   exited: exitedText,
   'out-of-memory': outOfMemoryText,
-  vanished: () => 'container was removed outside Skep',
+  vanished: () => 'container was removed unexpectedly',
   'start-timeout': (cause) => andSaid('health check never passed', wordsOf(cause)),
   'check-failed': (cause) => andSaid('health check failed', wordsOf(cause)),
   'step-failed': (cause) => wordsOf(cause) || 'a step failed',

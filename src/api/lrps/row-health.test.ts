@@ -86,7 +86,7 @@ describe('an LRP', () => {
     [
       'was given up',
       lrp([{ ordinary: { ...crashed, crashCount: 200, crashCause: { code: 'vanished' } } }]),
-      'bad container was removed outside Skep; not restarting',
+      'bad container was removed unexpectedly; not restarting',
     ],
     [
       'restarts at once after a crash',
