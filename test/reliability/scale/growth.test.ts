@@ -12,3 +12,11 @@ test.each<[string, (round: number) => number, boolean]>([
   const { after, limit } = growthOf(samples, 'files');
   expect(after <= limit).toBe(isFlat);
 });
+
+test('a gauge that alternates between rounds is flat for any number of rounds', () => {
+  for (let length = 20; length < 60; length += 1) {
+    const samples = Array.from({ length }, (_, round) => ({ files: round % 2 === 0 ? 40 : 80 }));
+    const { before, after } = growthOf(samples, 'files');
+    expect(after, `${length} rounds`).toBe(before);
+  }
+});

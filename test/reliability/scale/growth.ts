@@ -15,7 +15,8 @@ const median = (values: readonly number[]): number =>
 /** The first half is warm-up. Compares the medians of the last two quarters, which ignores spikes. */
 export function growthOf(samples: readonly Sample[], gauge: string): Growth {
   const values = samples.map((sample) => sample[gauge] ?? 0);
-  const quarter = Math.max(1, Math.floor(values.length / 4));
+  // Rounds alternate between two kinds of failover, so each quarter needs an even number of them.
+  const quarter = 2 * Math.max(1, Math.floor(values.length / 8));
   const before = median(values.slice(-2 * quarter, -quarter));
 
   const noise = /(KiB|bytes)$/.test(gauge) ? 256 : 3;

@@ -3,6 +3,8 @@ const { writeFileSync } = require('node:fs');
 const { getHeapSpaceStatistics } = require('node:v8');
 
 process.on('SIGVTALRM', () => {
+  // A single collection can leave about 15 MB of garbage in a busy agent.
+  globalThis.gc();
   globalThis.gc();
 
   // V8 keeps compiling and discarding code, which says nothing about leaks.
