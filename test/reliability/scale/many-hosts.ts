@@ -1,4 +1,4 @@
-/** Row 190: the same operations on 5 and on 50 hosts, each with its own agent and Docker daemon. */
+/** Row 190: the same operations on 3 and on 30 hosts, each with its own agent and Docker daemon. */
 import { readFileSync } from 'node:fs';
 import type { Playable } from '../definition.ts';
 import { nextVersion, releaseFile } from '../hosts/releases.ts';
@@ -6,7 +6,8 @@ import { must, usualRig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { operations } from './operations.ts';
 
-const [few, many] = [5, 50];
+/** Fifty hosts overload a two-core machine, even at the first deployment. */
+const [few, many] = [3, 30];
 
 /** All hosts share this machine's cores, so ten times the work takes ten times as long. Half as much again is noise. */
 const slowdownLimit = (1.5 * many) / few;
@@ -14,7 +15,7 @@ const slowdownLimit = (1.5 * many) / few;
 export const manyHostsRow: Playable = {
   id: 190,
   name: 'many-hosts',
-  fault: `On ${few} and on ${many} hosts: a deployment, an image push, an update under load, logs, a backup, the loss of a tenth of the hosts and an upgrade`,
+  fault: `On ${few} and on ${many} hosts: a deployment, an image push, an update under load, logs, a backup, the loss of one or five hosts and an upgrade`,
   outcome: 'Everything succeeds, no request fails, and time and memory grow no faster than the cluster',
   packages: ['openssh-server'],
   headline: /slowdown/,
@@ -53,8 +54,8 @@ async function runOperations(notes: Notes, count: number) {
   const hosts = Array.from({ length: count }, (_, index) => `h${index + 1}`);
   await usualRig.run(['up', String(count)], 1_200_000);
   await usualRig.run(['weigh', '16']);
-  // With an equal share, a server would have a twenty-fifth of a core.
-  for (const server of hosts.slice(0, 3)) await usualRig.run(['weigh', String(count / 5), server]);
+  // With an equal share, a server would have a fifteenth of a core.
+  for (const server of hosts.slice(0, 3)) await usualRig.run(['weigh', String(Math.ceil(count / 5)), server]);
 
   const seconds = new Map<string, number>();
   let agentMb = 0;

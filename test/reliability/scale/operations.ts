@@ -14,7 +14,8 @@ import { containers, publicAddress, site, underLoad } from '../upkeep/world.ts';
 type Hosts = readonly string[];
 
 const tenthOf = (hosts: Hosts): number => Math.ceil(hosts.length / 10);
-const lastTenth = (hosts: Hosts): Hosts => hosts.slice(-tenthOf(hosts));
+const failingOf = (hosts: Hosts): Hosts => hosts.slice(-Math.ceil(hosts.length / 6));
+const survivorsOf = (hosts: Hosts): Hosts => hosts.slice(0, -failingOf(hosts).length);
 const run = (notes: Notes, command: string) => type(notes, command, 'h1');
 
 const composeFile = (hosts: Hosts): string => `name: shop
@@ -61,7 +62,7 @@ async function deploy(notes: Notes, hosts: Hosts): Promise<void> {
   const writer = "sh -c 'head -c 5000000 /dev/urandom >/data/file; sleep 1d'";
   await run(
     notes,
-    `skep run files ${testImage} -n ${hosts.length / 5} --volume-each data:/data --stop-grace 0s -- ${writer}`,
+    `skep run files ${testImage} -n ${hosts.length / 3} --volume-each data:/data --stop-grace 0s -- ${writer}`,
   );
 }
 
@@ -116,17 +117,17 @@ async function waitForCluster(present: Hosts, instances: number): Promise<void> 
 }
 
 async function loseHosts(_notes: Notes, hosts: Hosts): Promise<void> {
-  await Promise.all(lastTenth(hosts).map((host) => rig('kill', host)));
-  await waitForCluster(hosts.slice(0, -tenthOf(hosts)), hosts.length);
+  await Promise.all(failingOf(hosts).map((host) => rig('kill', host)));
+  await waitForCluster(survivorsOf(hosts), hosts.length);
 }
 
 async function restartHosts(_notes: Notes, hosts: Hosts): Promise<void> {
-  for (const host of lastTenth(hosts)) await rig('start', host);
+  for (const host of failingOf(hosts)) await rig('start', host);
   await waitForCluster(hosts, hosts.length);
 }
 
 async function upgrade(notes: Notes, hosts: Hosts): Promise<void> {
-  const survivors = hosts.slice(0, -tenthOf(hosts));
+  const survivors = survivorsOf(hosts);
   const before = await containers(survivors);
   copyFileSync(releaseFile(nextVersion), fileOn('h1', 'root/next.run'));
   await run(notes, 'skep upgrade next.run --cells 2 --yes');
