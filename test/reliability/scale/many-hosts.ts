@@ -4,7 +4,7 @@ import type { Playable } from '../definition.ts';
 import { nextVersion, releaseFile } from '../hosts/releases.ts';
 import { must, usualRig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
-import { operations } from './operations.ts';
+import { operations, survivorsOf } from './operations.ts';
 
 /** Fifty hosts overload a two-core machine, even at the first deployment. */
 const [few, many] = [3, 30];
@@ -64,7 +64,7 @@ async function runOperations(notes: Notes, count: number) {
     await operate(notes, hosts);
     seconds.set(name, (performance.now() - start) / 1_000);
 
-    const peaks = await Promise.all(hosts.slice(0, 4).map(peakMemoryMb));
+    const peaks = await Promise.all(survivorsOf(hosts).slice(0, 4).map(peakMemoryMb));
     agentMb = Math.max(agentMb, ...peaks);
     notes.say(`TIME ${name} on ${count} hosts: ${seconds.get(name)?.toFixed(1)} s, peak MiB ${peaks.join()}`);
   }

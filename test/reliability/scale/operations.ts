@@ -15,7 +15,7 @@ type Hosts = readonly string[];
 
 const tenthOf = (hosts: Hosts): number => Math.ceil(hosts.length / 10);
 const failingOf = (hosts: Hosts): Hosts => hosts.slice(-Math.ceil(hosts.length / 6));
-const survivorsOf = (hosts: Hosts): Hosts => hosts.slice(0, -failingOf(hosts).length);
+export const survivorsOf = (hosts: Hosts): Hosts => hosts.slice(0, -failingOf(hosts).length);
 const run = (notes: Notes, command: string) => type(notes, command, 'h1');
 
 const composeFile = (hosts: Hosts): string => `name: shop
