@@ -216,3 +216,16 @@ test('an earlier loss that was muted does not delay the message that the majorit
   await world.seconds(80);
   expect(world.got('ops')).toEqual([lost, back]);
 });
+
+test.each([0, 1, 2, 3])('an idle follower saves a channel that is added after %i s', async (seconds) => {
+  const world = await AlertWorld.start();
+  await world.seconds(20 + seconds);
+  await world.add('ops');
+  await world.seconds(1);
+
+  world.stopServer('s1');
+  world.bbs.setAvailable(false);
+  await world.seconds(45);
+
+  expect(world.got('ops')).toEqual([lost]);
+});

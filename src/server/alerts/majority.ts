@@ -43,6 +43,7 @@ export async function watchMajority(context: ApiContext, file: CopyFile, signal:
     name: 'alert-copy',
     everyMs: 60_000,
     async pass() {
+      await replica.untilCurrent();
       isBehind = replica.staleReason !== '';
       if (!isBehind)
         await withDeadline(clock, refreshDeadlineMs, signal, late, (inner) => copy.refresh(inner));
@@ -55,7 +56,7 @@ export async function watchMajority(context: ApiContext, file: CopyFile, signal:
     everyMs: 4_000,
     isOnBeat: true,
     async pass() {
-      if (isBehind && replica.staleReason === '') refresh.wake();
+      if (isBehind) refresh.wake();
       if (copy.content !== undefined) await look();
     },
   });

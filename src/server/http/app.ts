@@ -112,6 +112,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
   const route = routes[name] as RouteSchemas;
   // TypeScript cannot correlate the route name with its handler type.
   const handler = operations[name] as Handler<RouteName>;
+  const readsState = !statelessRoutes.includes(name);
 
   app.route({
     method: routes[name].method,
@@ -119,7 +120,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
     config: { right: routes[name].right, limit: limitOf(name) },
     bodyLimit: largeBodyRoutes.includes(name) ? largeBodyMaxBytes : bodyMaxBytes,
     handler: async (request, reply) => {
-      if (!statelessRoutes.includes(name)) {
+      if (readsState) {
         const notReady = options.ready();
         if (notReady !== undefined) throw starting(options.server, notReady);
         await options.replica.untilCurrent();
@@ -141,7 +142,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
       const response = await limitedCall(name, handler, options, input, call);
 
       // `status` reports staleness in its response body.
-      const stale = name === 'status' ? undefined : options.replica.staleReason;
+      const stale = readsState && name !== 'status' ? await checkStaleness(options.replica) : undefined;
       const trust = options.replica.state.trust?.value.epoch;
       if (trust !== undefined) reply.header(trustHeader, String(trust));
       if (stale) reply.header(staleHeader, encodeURIComponent(stale));
@@ -153,6 +154,12 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
       return seesValues(caller) ? response : withoutValues(response);
     },
   });
+}
+
+/** The freshness check stops while nobody reads the state, which includes the time spent in a slow handler. */
+async function checkStaleness(replica: ApiOptions['replica']): Promise<string | undefined> {
+  await replica.untilCurrent();
+  return replica.staleReason;
 }
 
 function parseInput(route: RouteSchemas, request: FastifyRequest): Record<string, unknown> {

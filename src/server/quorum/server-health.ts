@@ -46,7 +46,11 @@ export async function serverHealth(
     learners.has(one.memberId) ? { ...one, health: 'learner' as const } : one,
   );
   const isHealthyVoter = ({ health }: Health): boolean => health === 'leader' || health === 'follower';
-  return { ...asked, servers: await withUnreachablePeers(context, servers, isHealthyVoter, signal) };
+  const withPeers = await withUnreachablePeers(context, servers, isHealthyVoter, signal);
+
+  // Callers report staleness too, and the freshness check may have stopped while waiting for a server that is down.
+  await context.replica.untilCurrent();
+  return { ...asked, servers: withPeers };
 }
 
 /** Empty when this server's etcd does not answer, and with an etcd of your own. */
