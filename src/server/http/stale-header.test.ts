@@ -4,6 +4,8 @@ import { startTlsServer } from '../../../test/kit/tls-server.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { wsDial } from '../../base/node/ws-socket.ts';
 import { createClient } from '../../client/client.ts';
+import type { ApiContext } from '../context.ts';
+import { serverHealth } from '../quorum/server-health.ts';
 
 async function startServer() {
   const slowly = async <T>(result: T): Promise<T> => {
@@ -39,3 +41,13 @@ test.for(['version', 'whoAmI', 'doctor'] as const)(
     expect(warnings).toEqual([]);
   },
 );
+
+test('an idle server is not stale after a health check', async ({ signal }) => {
+  const { replica, clock } = (await startServer()).server;
+  const context: Partial<ApiContext> = { replica, clock };
+  await clock.advance(10_000);
+
+  await serverHealth(context as ApiContext, replica.state, signal);
+
+  expect(replica.staleReason).toBe('');
+});
