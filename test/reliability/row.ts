@@ -23,6 +23,7 @@ export interface Lab {
   readonly cluster: Cluster;
   readonly engines: Engines;
   readonly marks: Marks;
+  readonly slowdown: number;
   store: StoreWatch;
 }
 
@@ -53,9 +54,9 @@ export class Row extends Notes {
   }
 
   startLoad(): void {
-    const { cluster, marks } = this.lab;
+    const { cluster, marks, slowdown } = this.lab;
     const clients = servers.map((server) => cluster.client(server));
-    this.load = startLoad({ clients, rng: this.rng, marks, prefix: this.prefix });
+    this.load = startLoad({ clients, rng: this.rng, marks, prefix: this.prefix, slowdown });
   }
 
   wait(ms: number): Promise<void> {

@@ -11,6 +11,7 @@ import type { Playable } from './definition.ts';
 import { hosts, openCluster, servers } from './hosts/cluster.ts';
 import { followEngines } from './hosts/engines.ts';
 import { install } from './hosts/install.ts';
+import { measureSlowdown } from './hosts/load.ts';
 import { countMarks } from './hosts/marks.ts';
 import { fileOn, rigDirectory } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
@@ -37,8 +38,13 @@ async function openLab(notes: Notes): Promise<Lab> {
   const cluster = await openCluster(rigDirectory);
   await cluster.whole();
   const from = isNew ? 1 : (await currentRevision(cluster.store, servers)) + 1;
+
+  const slowdown = await measureSlowdown('h5');
+  notes.say(`the background load starts containers at 1/${slowdown.toFixed(1)} of its full rate`);
+
   return {
     cluster,
+    slowdown,
     store: watchStore(cluster.store, servers, from),
     engines: followEngines(hosts),
     marks: await countMarks(),

@@ -11,6 +11,7 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { Write } from '../checker/evidence.ts';
 import type { Marks } from './marks.ts';
+import { must } from './rig.ts';
 
 export const image = 'skep-test/busybox:1';
 
@@ -29,6 +30,26 @@ export interface LoadOptions {
   readonly marks: Marks;
   /** Names begin with it. */
   readonly prefix: string;
+  /** From `measureSlowdown`. Containers are started and stopped this many times less often. */
+  readonly slowdown: number;
+}
+
+/** How long `docker run` takes on a machine that sustains the full load with half of its CPU. */
+const referenceRunMs = 300;
+
+/**
+ * How much slower this machine starts containers than the reference. All hosts share its cores, so at a fixed rate
+ * Docker alone saturates a slow machine, and a scenario measures the backlog instead of the recovery.
+ */
+export async function measureSlowdown(host: string): Promise<number> {
+  const runs = 3;
+  const elapsedNs = await must(
+    host,
+    `from=$(date +%s%N)
+    for _ in $(seq ${runs}); do docker run --rm ${image} true; done
+    echo $(($(date +%s%N) - from))`,
+  );
+  return Math.max(1, Number(elapsedNs) / 1e6 / runs / referenceRunMs);
 }
 
 /** Chooses the server that answered last, and the next one when it does not. */
@@ -52,7 +73,7 @@ class Turns {
   }
 }
 
-export function startLoad({ clients, rng, marks, prefix }: LoadOptions): Load {
+export function startLoad({ clients, rng, marks, prefix, slowdown }: LoadOptions): Load {
   const writes: Write[] = [];
   const latencies: { askedAt: number; ms: number }[] = [];
   const stop = new AbortController();
@@ -74,23 +95,27 @@ export function startLoad({ clients, rng, marks, prefix }: LoadOptions): Load {
       return isUnsure ? 'unsure' : 'refused';
     }
   };
-  const rest = (lowMs: number, highMs: number): Promise<boolean> =>
-    pause(systemClock, intBetween(rng, lowMs, highMs), stop.signal);
+  const rest = (lowMs: number, highMs: number, factor: number): Promise<boolean> =>
+    pause(systemClock, Math.round(intBetween(rng, lowMs, highMs) * factor), stop.signal);
 
-  async function lrps(worker: number): Promise<void> {
+  /** A worker without containers writes at the full rate on any machine. */
+  async function lrps(worker: number, hasContainers: boolean): Promise<void> {
     const turns = new Turns(clients, worker);
+    const factor = hasContainers ? slowdown : 1;
+    const pickInstances = (low: number, high: number): number =>
+      hasContainers ? intBetween(rng, low, high) : 0;
     for (let turn = 0; !stop.signal.aborted; turn++) {
       const guid = `${prefix}-load-${worker}-${turn}`;
-      const first = intBetween(rng, 1, 2);
+      const first = pickInstances(1, 2);
       await ask({ guid, kind: 'lrp', instances: first }, () =>
         turns.call('desireLrp', { body: sleeper(guid, first) }),
       );
-      await rest(500, 2_000);
+      await rest(500, 2_000, factor);
       for (let times = intBetween(rng, 1, 3); times > 0 && !stop.signal.aborted; times--) {
-        const instances = intBetween(rng, 0, 3);
+        const instances = pickInstances(0, 3);
         const update = { params: { guid }, body: { instances } };
         await ask({ guid, kind: 'lrp', instances }, () => turns.call('updateLrp', update));
-        await rest(500, 2_000);
+        await rest(500, 2_000, factor);
       }
       if (stop.signal.aborted && turn > 0) return;
       await ask({ guid, kind: 'lrp', instances: undefined }, () =>
@@ -111,11 +136,11 @@ export function startLoad({ clients, rng, marks, prefix }: LoadOptions): Load {
         action: { kind: 'run' as const, args: ['sh', '-c', script] },
       };
       await ask({ guid, kind: 'task', instances: 1 }, () => turns.call('desireTask', { body }));
-      await rest(1_000, 2_500);
+      await rest(1_000, 2_500, slowdown);
     }
   }
 
-  const working = [lrps(0), lrps(1), tasks()];
+  const working = [lrps(0, true), lrps(1, true), lrps(2, false), tasks()];
   return {
     writes,
     latencies,

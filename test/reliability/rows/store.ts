@@ -163,7 +163,7 @@ export const corruptRecords: RowDefinition = {
       ['/skep/v1/cell/nonsense/presence', '\u001b[31mred'],
     ] as const;
     for (const [key, value] of bad) await etcdctl(row, 'put', key, value);
-    const told = await row.took('every server lists all four', from, 20_000, async () => {
+    const told = await row.took('every server lists all four', Date.now(), 20_000, async () => {
       for (const server of servers) {
         const { corrupt } = await row.lab.cluster.status(server);
         const missing = bad.filter(([key]) => !corrupt.some((one) => one.key === key));
