@@ -41,7 +41,7 @@ export function memberStatuses(
   const accessTo = (clientUrl: string): MemberAccess => {
     const access = accesses.get(clientUrl) ?? {
       clientUrl,
-      status: memberStatus({ clientUrl, credentials, clock }),
+      status: memberStatus({ clientUrl, credentials, isRemote: true, clock }),
       bbs: etcdBbs({ endpoints: [new URL(clientUrl).host], credentials, clock, log, rng }),
     };
     accesses.set(clientUrl, access);

@@ -10,6 +10,8 @@ export interface TcpProxy {
   readonly connections: number;
   /** Resets every connection; new ones are taken. */
   dropConnections(): void;
+  /** The open connections stop carrying data without being closed. New ones work. */
+  stallConnections(): void;
   /** While refusing, every connection is reset, and every new one at once. */
   refuse(refusing: boolean): void;
   /** What is swallowed without anybody being told: everything, as when a cable is cut, or only the answers. */
@@ -60,6 +62,9 @@ export async function tcpProxy(port: number): Promise<TcpProxy> {
       return pairs.size;
     },
     dropConnections: drop,
+    stallConnections() {
+      for (const socket of [...pairs].flat()) socket.pause();
+    },
     refuse(next) {
       refusing = next;
       if (next) drop();

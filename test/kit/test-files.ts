@@ -9,6 +9,7 @@ export const slowFiles: readonly string[] = [
   'test/contract/install/dist',
   'test/contract/install/install-repairs',
   'test/contract/quorum/members',
+  'test/contract/quorum/reconnect',
   'test/contract/routes/acme',
   'test/contract/routes/proxy-options',
   'test/contract/routes/proxy-ports',

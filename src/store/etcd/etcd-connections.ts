@@ -2,81 +2,15 @@
  * Connections to the members of one etcd. The client stays with a member while it answers, and otherwise continues to the
  * next. It repeats a call only when the call was certainly not carried out, or when carrying it out twice does no harm.
  */
-import type { ChannelOptions } from '@grpc/grpc-js';
-import type { Clock, Timer } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type StoreFailure } from '../core/failure.ts';
+import { type Access, Endpoint, type Service } from './endpoint.ts';
 import { lateFailure, toFailure } from './etcd-errors.ts';
-import type { StoreCredentials, StoreMaterial } from './grpc.ts';
-import { type Connection, callOnce, dial, isConnected, type Method } from './grpc.ts';
-
-/**
- * Each service has its own connection. On a shared one, a watch with 60,000 changes delayed the extension of the
- * leader's lease until the lease ended.
- */
-type Service = 'KV' | 'Lease' | 'Watch';
-
-export interface Access {
-  /** For an etcd with TLS. */
-  readonly credentials?: StoreCredentials | undefined;
-  /** The member runs on this host. No network can lose the connection in silence, so it needs no pings. */
-  readonly isLocal?: boolean;
-}
-
-/** One member's address and the connections to it. */
-export class Endpoint {
-  readonly address: string;
-  readonly #access: Access;
-  readonly #clock: Clock;
-  #connections = new Map<Service, Connection>();
-  #madeWith: StoreMaterial | undefined;
-  /** Connections with an older certificate, and the timers that close them. */
-  readonly #retired = new Map<Connection, Timer>();
-
-  constructor(address: string, clock: Clock, access: Access) {
-    this.address = address;
-    this.#clock = clock;
-    this.#access = access;
-  }
-
-  /** Returns a new connection after the certificate was renewed. Calls on the old one get some time to end. */
-  connection(service: Service): Connection {
-    const material = this.#access.credentials?.();
-    if (material !== this.#madeWith) {
-      for (const old of this.#connections.values()) this.#retire(old);
-      this.#connections = new Map();
-      this.#madeWith = material;
-    }
-    const options = this.#access.isLocal === true ? channelOptions : withPings;
-    const connection = this.#connections.get(service) ?? dial(this.address, material, options);
-    this.#connections.set(service, connection);
-    return connection;
-  }
-
-  /** Closes old connections too, because a process that ends does not wait for them. */
-  close(): void {
-    for (const [connection, timer] of this.#retired) {
-      timer.cancel();
-      connection.close();
-    }
-    this.#retired.clear();
-    for (const connection of this.#connections.values()) connection.close();
-  }
-
-  #retire(connection: Connection): void {
-    const timer = this.#clock.after(retiredMs, () => {
-      this.#retired.delete(connection);
-      connection.close();
-    });
-    this.#retired.set(connection, timer);
-  }
-}
-
-/** How long a connection with an old certificate stays open. Watches resume by themselves. */
-const retiredMs = 60_000;
+import { type Connection, callOnce, isConnected, type Method } from './grpc.ts';
 
 /** One try of a call. */
 export interface Started {
@@ -117,23 +51,6 @@ const connectMs = 1_000;
 const roundBackoff = { firstMs: 80, maxMs: 500 };
 /** The wait does not grow while an election may still be going on. */
 const quickRounds = 8;
-
-const channelOptions: ChannelOptions = {
-  // etcd sends a watch its missed changes in messages of up to its own request limit (10.5 MiB here). If the client
-  // refused one, etcd would send it again for ever, and the copy of the state would stand still.
-  'grpc.max_receive_message_length': 16 * 1024 * 1024,
-  // Without this, gRPC uses one connection for all clients of an address.
-  'grpc.use_local_subchannel_pool': 1,
-  // With HTTP/2's default of 64 KiB, a busy event loop reads only 430 KiB/s.
-  'grpc-node.flow_control_window': 4 * 1024 * 1024,
-};
-
-const withPings: ChannelOptions = {
-  ...channelOptions,
-  // etcd closes connections that ping more often than every 5 s. The watch has its own check.
-  'grpc.keepalive_time_ms': 10_000,
-  'grpc.keepalive_timeout_ms': 3_000,
-};
 
 export class EtcdConnections {
   readonly #clock: Clock;

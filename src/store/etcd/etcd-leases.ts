@@ -1,7 +1,8 @@
 /** Creates, extends and ends leases in etcd. No lease is extended automatically. */
 
 import { StoreFailure } from '../core/failure.ts';
-import type { Endpoint, EtcdConnections } from './etcd-connections.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { EtcdConnections } from './etcd-connections.ts';
 import { KeepAlives } from './keep-alive-stream.ts';
 import { lease } from './messages.ts';
 

@@ -6,7 +6,7 @@ import { type Clock, type Timer, toNextBeat } from '../../base/clock.ts';
 import { StoreFailure } from '../core/failure.ts';
 import { root } from '../core/keys.ts';
 import type { Change } from '../core/records.ts';
-import type { Endpoint } from './etcd-connections.ts';
+import type { Endpoint } from './endpoint.ts';
 import { lateFailure, toFailure } from './etcd-errors.ts';
 import { openStream, type Stream } from './grpc.ts';
 import { prefixEnd } from './range-wire.ts';

@@ -5,7 +5,7 @@
  */
 
 import { StoreFailure } from '../core/failure.ts';
-import type { Endpoint } from './etcd-connections.ts';
+import type { Endpoint } from './endpoint.ts';
 import { toFailure } from './etcd-errors.ts';
 import { type Connection, openStream, type Stream } from './grpc.ts';
 import { lease } from './messages.ts';
@@ -79,7 +79,7 @@ export class KeepAlives {
     for (const lane of this.#lanes) this.#lose(lane, error);
   }
 
-  /** After a renewed certificate there is a new connection. The old one closes only when its streams have ended. */
+  /** A connection that was replaced closes only when its streams have ended. */
   #connect(): Connection {
     const connection = this.#endpoint.connection('Lease');
     if (connection !== this.#connection) for (const lane of this.#idle.splice(0)) this.#end(lane);

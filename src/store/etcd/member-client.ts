@@ -7,8 +7,9 @@ import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { MemberStatus } from '../members.ts';
+import { Endpoint } from './endpoint.ts';
 import { plainly } from './etcd-errors.ts';
-import { type Connection, dial, type Method, type StoreCredentials, type StoreMaterial } from './grpc.ts';
+import type { Connection, Method, StoreCredentials } from './grpc.ts';
 import { maintenance } from './messages.ts';
 
 interface MemberCall {
@@ -29,20 +30,24 @@ export interface MemberClient {
   close(): void;
 }
 
-/** A client of one member. It connects again when the certificate is renewed. The caller closes it. */
-export function memberClient(clientUrl: string, credentials?: StoreCredentials): MemberClient {
-  let made: { readonly connection: Connection; readonly with: StoreMaterial | undefined } | undefined;
-  const connection = (): Connection => {
-    const material = credentials?.();
-    if (made !== undefined && made.with === material) return made.connection;
-    made?.connection.close();
-    made = { connection: dial(clientUrl, material), with: material };
-    return made.connection;
+/**
+ * A client of one member. The caller closes it.
+ * @param isRemote for a long-lived client of another host's member, which must notice a stalled connection
+ */
+export function memberClient(
+  clientUrl: string,
+  credentials?: StoreCredentials,
+  isRemote = false,
+): MemberClient {
+  let endpoint: Endpoint | undefined;
+  const connect = (clock: Clock): Connection => {
+    endpoint ??= new Endpoint(clientUrl, clock, { credentials, isLocal: !isRemote });
+    return endpoint.connection('Maintenance');
   };
   return {
     call: (method, request, call) =>
-      callMember(call, (signal) => once(connection(), method, request, signal)),
-    close: () => made?.connection.close(),
+      callMember(call, (signal) => once(connect(call.clock), method, request, signal)),
+    close: () => endpoint?.close(),
   };
 }
 
@@ -102,9 +107,10 @@ export interface MemberStatusReader {
 export function memberStatus(options: {
   readonly clientUrl: string;
   readonly credentials?: StoreCredentials | undefined;
+  readonly isRemote?: boolean;
   readonly clock: Clock;
 }): MemberStatusReader {
-  const client = memberClient(options.clientUrl, options.credentials);
+  const client = memberClient(options.clientUrl, options.credentials, options.isRemote);
   const what = `status of the etcd member at ${options.clientUrl}`;
   let last: { readonly askedAtMs: number; readonly status: MemberStatus } | undefined;
   return {

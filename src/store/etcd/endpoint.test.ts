@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { x509Maker } from '../../base/node/x509-maker.ts';
-import { Endpoint } from './etcd-connections.ts';
+import { Endpoint } from './endpoint.ts';
 
 /** An endpoint whose certificate was just renewed, and the connections with the one before. */
 async function renewed() {
