@@ -10,6 +10,8 @@ import { addressOf, must, rig } from '../hosts/rig.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';
 
 const faultMs = 6_000;
+const minReads = 1_000;
+const maxRounds = 4;
 
 interface Fault {
   readonly name: string;
@@ -65,6 +67,29 @@ function use(row: Row, server: string, seen: CountedReads): Promise<void>[] {
   return [seen.count(guid, write), seen.read(server, show)];
 }
 
+/** Returns the faults during which a healthy server counted the isolated one as a voter. */
+async function injectFaults(row: Row): Promise<string[]> {
+  const counted: string[] = [];
+  for (const { name, sparesFollowers = false, begin, end } of faults) {
+    for (const isLeader of [true, false]) {
+      const leader = await row.leader();
+      const host = isLeader ? leader : (row.others(leader).find((other) => isServer(other)) ?? '');
+      row.say(`${host} (${isLeader ? 'leader' : 'follower'}): ${name}`);
+      await begin(host);
+      try {
+        await row.wait(faultMs);
+        const health = await healthOf(row, host);
+        const keepsUp = sparesFollowers && !isLeader;
+        if (!keepsUp && health !== 'unknown') counted.push(`${host}, ${name}: ${health}`);
+      } finally {
+        await end(host);
+      }
+      await row.lab.cluster.whole();
+    }
+  }
+  return counted;
+}
+
 export const oldReads: RowDefinition = {
   id: 30,
   name: 'stale-reads',
@@ -75,33 +100,18 @@ export const oldReads: RowDefinition = {
     for (const server of servers) await row.asks(server, 0);
     const over = new AbortController();
     const seen = new CountedReads(systemClock, over.signal);
-    /** Whom a healthy server counted as a voter, though it was cut off. */
     const counted: string[] = [];
     const work = servers.flatMap((server) => use(row, server, seen));
     try {
-      for (const { name, sparesFollowers = false, begin, end } of faults) {
-        for (const isLeader of [true, false]) {
-          const leader = await row.leader();
-          const host = isLeader ? leader : (row.others(leader).find((other) => isServer(other)) ?? '');
-          row.say(`${host} (${isLeader ? 'leader' : 'follower'}): ${name}`);
-          await begin(host);
-          try {
-            await row.wait(faultMs);
-            const health = await healthOf(row, host);
-            const keepsUp = sparesFollowers && !isLeader;
-            if (!keepsUp && health !== 'unknown') counted.push(`${host}, ${name}: ${health}`);
-          } finally {
-            await end(host);
-          }
-          await row.lab.cluster.whole();
-        }
-      }
+      // A slow machine needs more rounds to collect enough reads.
+      for (let round = 0; round < maxRounds && seen.reads < minReads; round++)
+        counted.push(...(await injectFaults(row)));
     } finally {
       over.abort(new Error('the row is over'));
       await Promise.all(work);
     }
     for (const lie of seen.lies.slice(0, 5)) row.say(lie);
-    row.count('reads shown as current', seen.reads, 1_000, true);
+    row.count('reads shown as current', seen.reads, minReads, true);
     row.count(`of ${seen.reads} reads, more than a second old`, seen.lies.length, 0);
     row.holds('a server that is cut off counts as no voter', counted.length === 0, counted.join('; '));
   },
