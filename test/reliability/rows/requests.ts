@@ -200,7 +200,9 @@ async function installHaproxy3(): Promise<void> {
 async function contractTests(row: Row): Promise<void> {
   writeFileSync(join(unpacked, 'haproxy'), starter(join(unpacked, 'usr')), { mode: 0o755 });
   const env = { ...process.env, PATH: `${unpacked}:${process.env['PATH']}` };
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/contract/routes/proxy'];
+  // That test copies the binary, which is a wrapper script here. Scenario 114 covers package updates on Debian 13.
+  const exclude = ['--exclude', '**/proxy-updates.test.ts'];
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/contract/routes/proxy', ...exclude];
   const failure = await execute(process.execPath, vitest, { cwd: project, env, timeout: 600_000 }).then(
     () => undefined,
     messageOf,
