@@ -66,6 +66,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/store/restored-migration',
   'test/e2e/tasks',
   'test/e2e/tui-jobs',
+  'test/e2e/volumes/engine-outage',
   'test/e2e/volumes/failover',
   'test/e2e/volumes/mirror',
   'test/contract/mirror',

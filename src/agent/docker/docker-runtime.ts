@@ -15,6 +15,7 @@ import { readLogs } from './container-logs.ts';
 import { withSharedResolvConf } from './container-names.ts';
 import { createOptions } from './container-spec.ts';
 import { containerFrom, identityOf, ownerFilter } from './container-view.ts';
+import { resumeWithContainerd } from './containerd-resume.ts';
 import { engineStatus } from './docker-errors.ts';
 import { callDeadlineMs, connectEngine, type Engine, type EngineCall, findEngine } from './engine.ts';
 import { followEvents } from './engine-events.ts';
@@ -245,7 +246,12 @@ function unpauseContainer(engine: Engine, id: string, signal: AbortSignal): Prom
         if ((await container.inspect({ abortSignal })).State.Paused) throw error;
       }
     },
-  );
+  ).catch(async (error: unknown) => {
+    // Otherwise the container would stay frozen for as long as Docker is down. The caller still retries.
+    if (await resumeWithContainerd(id, signal))
+      engine.log.warn('engine.resumed_with_containerd', { container: id, reason: messageOf(error) });
+    throw error;
+  });
 }
 
 const pauseContainer = (engine: Engine, id: string, signal: AbortSignal): Promise<void> =>
