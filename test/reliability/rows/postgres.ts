@@ -93,7 +93,7 @@ async function updateAndUndo(scene: Scene): Promise<void> {
   await isWhole(scene, 'an update');
   const updated = await ledger.ask('SHOW cluster_name;');
   const question = await decides(row, `skep rollback ${db} --data`);
-  await lostOnly(scene, 'the undo', { from: timeAfter('returns to', question) });
+  await lostOnly(scene, 'the undo', { from: timeAfter('rolled back to', question) });
   const undone = await ledger.ask('SHOW cluster_name;');
   row.holds(
     'the undo returns to the old definition',
