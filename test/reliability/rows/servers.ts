@@ -3,7 +3,7 @@ import { messageOf, SkepError } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/wait.ts';
 import { servers, signalAgent, startAgent } from '../hosts/cluster.ts';
 import { sleeper } from '../hosts/load.ts';
-import { rig, shell } from '../hosts/rig.ts';
+import { powerCutAt, rig, shell } from '../hosts/rig.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';
 
 const followersOf = (leader: string): string[] => servers.filter((server) => server !== leader);
@@ -41,11 +41,14 @@ export const leaderKilled: RowDefinition = {
     await row.wait(2_000);
 
     const second = await row.leader();
-    const cutAt = Date.now();
-    const start = await row.cutPower(second);
-    const next = await row.newLeader(cutAt, second);
-    row.time('power of its host cut → new leader', next.seenAt - cutAt, 3_000);
-    row.time('power isolated → new work starts', await nextPlacement(row, 'b', cutAt), 5_000);
+    const measureRecovery = async (): Promise<void> => {
+      const next = await row.newLeader(Date.now(), second);
+      const cutAt = powerCutAt(second);
+      row.time('power cut → new leader', next.seenAt - cutAt, 3_000);
+      row.time('power cut → new work starts', await nextPlacement(row, 'b', cutAt), 5_000);
+    };
+    // The rig keeps cleaning up for seconds after the cut, which must not delay the request.
+    const [start] = await Promise.all([row.cutPower(second), measureRecovery()]);
     await row.untilRunning(steady, 10, 40_000, [second]);
     await start();
   },
