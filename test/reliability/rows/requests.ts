@@ -1,7 +1,7 @@
 /** Rows 66 and 67: long requests and writes through ten updates, with the HAProxy of this machine and of Debian 13. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { globSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
@@ -200,9 +200,11 @@ async function installHaproxy3(): Promise<void> {
 async function contractTests(row: Row): Promise<void> {
   writeFileSync(join(unpacked, 'haproxy'), starter(join(unpacked, 'usr')), { mode: 0o755 });
   const env = { ...process.env, PATH: `${unpacked}:${process.env['PATH']}` };
-  // That test copies the binary, which is a wrapper script here. Scenario 114 covers package updates on Debian 13.
-  const exclude = ['--exclude', '**/proxy-updates.test.ts'];
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/contract/routes/proxy', ...exclude];
+  // The update test copies the binary, which is a wrapper script here. Scenario 114 covers updates on Debian 13.
+  const files = globSync('test/contract/routes/proxy*.test.ts', { cwd: project }).filter(
+    (file) => !file.endsWith('proxy-updates.test.ts'),
+  );
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', ...files];
   const failure = await execute(process.execPath, vitest, { cwd: project, env, timeout: 600_000 }).then(
     () => undefined,
     messageOf,
