@@ -12,18 +12,18 @@ export type Service = 'KV' | 'Lease' | 'Watch' | 'Maintenance';
 export interface Access {
   /** For an etcd with TLS. */
   readonly credentials?: StoreCredentials | undefined;
-  /** The member runs on this host. No network can lose the connection in silence, so it needs no pings. */
+  /** The member runs on this host. A local connection cannot stall, so it needs no pings. */
   readonly isLocal?: boolean;
 }
 
-/** How long a replaced connection stays open. Watches resume by themselves. */
+/** How long a replaced connection stays open. Watches resume automatically. */
 const retiredMs = 60_000;
 /** gRPC has no connect timeout, and after a long partition TCP waits up to a minute between attempts. */
 const redialMs = 5_000;
 
 const channelOptions: ChannelOptions = {
   // etcd sends a watch its missed changes in messages of up to its own request limit (10.5 MiB here). If the client
-  // refused one, etcd would send it again for ever, and the copy of the state would stand still.
+  // refused one, etcd would resend it forever, and the cache would stop updating.
   'grpc.max_receive_message_length': 16 * 1024 * 1024,
   // Without this, gRPC uses one connection for all clients of an address.
   'grpc.use_local_subchannel_pool': 1,
@@ -54,7 +54,7 @@ export class Endpoint {
     this.#access = access;
   }
 
-  /** Calls on a connection that this replaces get some time to end. */
+  /** Replaces an outdated or stalled connection, and gives its pending calls time to finish. */
   connection(service: Service): Connection {
     const material = this.#access.credentials?.();
     if (material !== this.#madeWith) {
@@ -75,7 +75,7 @@ export class Endpoint {
     return connection;
   }
 
-  /** Closes old connections too, because a process that ends does not wait for them. */
+  /** Also closes replaced connections, so that they do not delay shutdown. */
   close(): void {
     for (const [connection, timer] of this.#retired) {
       timer.cancel();

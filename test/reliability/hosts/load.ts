@@ -34,7 +34,7 @@ export interface LoadOptions {
   readonly slowdown: number;
 }
 
-/** How long `docker run` takes on a machine that sustains the full load with half of its CPU. */
+/** Machines on which `docker run` takes at most this long get the full load. */
 const referenceRunMs = 300;
 
 /**

@@ -65,7 +65,7 @@ async function addLockedOut(notes: Notes): Promise<void> {
   const containers = () => rig.must('h2', 'docker ps -q --filter label=skep.guid=db');
   const before = await containers();
   await type(notes, 'skep cert revoke h2');
-  await eventually('h2 is away', () => rig.must(laptop, "skep status | grep -E 'h2 (is )?down'"));
+  await eventually('h2 is down', () => rig.must(laptop, "skep status | grep -E 'h2 (is )?down'"));
   await type(notes, 'skep ctx rm default && skep ctx add brief.json --name brief');
   await eventually('the context expires', () => rig.must(laptop, '! skep ps'));
   const { output } = await attempt(notes, 'skep ps');
