@@ -207,7 +207,7 @@ const rootless: readonly Probe[] = [
     ['limits', `task run limits ${image} ${on('h3')}`, 'memory limits, process limits'],
     ['volumes', `task run volumes ${free} -v hpc:/data`, 'volumes'],
     ['owners', `task run owners ${free} --secret key,uid=70`, 'ownership of secrets'],
-    ['lrp', `run lrp ${free}`, 'LRPs'],
+    ['lrp', `run lrp ${free}`, 'services'],
   ].map(([name, words, lacked]) => ({
     what: `no work with ${lacked}`,
     script: `skep ${words} -d -- true; sleep 3; skep why ${name}`,
