@@ -138,5 +138,5 @@ const statusOf = ({
 
 const tooLate = (): SkepError =>
   new SkepError('Unavailable', `the container engine did not respond within ${probeDeadlineMs / 1000}s`, {
-    hint: "check the container engine with 'docker info', or restart it with 'systemctl restart docker'",
+    hint: "check the container engine with 'docker info' or 'podman info', and restart it if needed",
   });

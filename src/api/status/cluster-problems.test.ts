@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type ServerFacts, serverProblems } from './cluster-problems.ts';
+import { engineProblems, type ServerFacts, serverProblems } from './cluster-problems.ts';
 import { firstLine } from './first-line.ts';
 import { problemLines } from './problem.ts';
 
@@ -62,4 +62,17 @@ test('a silent server keeps its name and its start when the majority is lost too
       expect.objectContaining({ code: 'server.silent', subject: 'b', since: 7 }),
     );
   }
+});
+
+test('suggests restarting the engine that each host runs', () => {
+  const cells = ['docker 20.10.24', 'podman 4.3.1', 'unknown'].map((name, index) => ({
+    cellId: `h${index}`,
+    engine: { ok: false, name },
+  }));
+
+  expect(engineProblems(cells).map(({ hint }) => hint)).toEqual([
+    expect.stringContaining('systemctl restart docker'),
+    expect.stringContaining('restart the Podman service'),
+    expect.stringContaining('systemctl restart docker'),
+  ]);
 });

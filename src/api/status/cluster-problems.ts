@@ -179,7 +179,7 @@ function agentProblems(servers: readonly ServerState[]): FoundProblem[] {
 
 export interface CellEngine {
   readonly cellId: string;
-  readonly engine: { readonly ok: boolean; readonly reason?: string | undefined };
+  readonly engine: { readonly ok: boolean; readonly name?: string; readonly reason?: string | undefined };
 }
 
 /** @param cells all that are present */
@@ -199,7 +199,9 @@ export function engineProblems(cells: readonly CellEngine[]): FoundProblem[] {
       const named = some.map(({ cellId, engine }) => `${cellId} (${engine.reason ?? 'unknown reason'})`);
       return {
         text: `the container engine is not responding on ${someNames(named)}: no new workloads will be scheduled there`,
-        hint: 'on that host, run: systemctl restart docker   # stops its containers, unless live-restore is on',
+        hint: some.every(({ engine }) => engine.name?.startsWith('podman'))
+          ? 'restart the Podman service on that host'
+          : 'on that host, run: systemctl restart docker   # stops its containers, unless live-restore is on',
         tail: '',
       };
     },
