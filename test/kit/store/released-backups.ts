@@ -8,4 +8,5 @@ export const releasedBackups = [
   { commit: '186cbe85', lrps: ['db', 'web'] },
   { commit: 'ebac42c1', lrps: ['db', 'web'] },
   { commit: '98cb06ca', lrps: ['db', 'web'] },
+  { commit: 'ce362a99', lrps: ['db', 'web'] },
 ].map((one) => ({ ...one, file: join(import.meta.dirname, 'released', `${one.commit}.skep-backup`) }));
