@@ -36,6 +36,9 @@ export async function underCompose(
       const { code, stderr } = await run(program, all, { env, deadlineMs: 300_000 });
       if (code !== 0) throw new Error(`Compose ended ${args.join(' ')} of ${name} with ${code}:\n${stderr}`);
     };
+
+    // Docker briefly removes its isolation rules when it creates a network, so no probe may be running yet.
+    for (const name of cases) await compose(name, 'up', '--no-start');
     for (const name of cases) await compose(name, 'up', '-d');
     return await watch(
       { rig, hosts: ['h1'], stop: (name, service) => compose(name, 'stop', service) },
