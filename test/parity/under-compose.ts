@@ -37,7 +37,7 @@ export async function underCompose(
       if (code !== 0) throw new Error(`Compose ended ${args.join(' ')} of ${name} with ${code}:\n${stderr}`);
     };
 
-    // Docker briefly removes its isolation rules when it creates a network, so no probe may be running yet.
+    // Docker briefly removes its isolation rules when it creates a network, so create them all up front.
     for (const name of cases) await compose(name, 'up', '--no-start');
     for (const name of cases) await compose(name, 'up', '-d');
     return await watch(

@@ -1,8 +1,8 @@
 /** The devices of this host, and which of them a new container gets. */
 import type { CellPresence } from '../../model/cell.ts';
 import { type DeviceCounts, gpu } from '../../model/devices.ts';
+import { isPodmanBefore } from '../../model/engine-name.ts';
 import type { EnvVar } from '../../model/workload.ts';
-import { isPodmanBefore } from './engine-name.ts';
 
 export interface DeviceFile {
   readonly path: string;

@@ -1,7 +1,7 @@
 /** Reads the log of a container from the engine. */
 import type { Readable } from 'node:stream';
 import { messageOf } from '../../base/core/errors.ts';
-import { isPodman } from '../core/engine-name.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import type { LogLine, LogOptions } from '../runtime.ts';
 import { callDeadlineMs, type Engine } from './engine.ts';
 import type { EngineInfo } from './engine-info.ts';

@@ -2,8 +2,8 @@
 import type Docker from 'dockerode';
 import { type ContainerOptions, capabilityNames } from '../../model/container-options.ts';
 import { defaultCapabilities, newPrivileges } from '../../model/container-rights.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import { filesOf, nvidiaIds } from '../core/devices.ts';
-import { isPodman } from '../core/engine-name.ts';
 import type { ContainerSpec } from '../runtime.ts';
 
 export function processOptions({

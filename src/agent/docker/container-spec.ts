@@ -6,8 +6,8 @@
  */
 
 import type Docker from 'dockerode';
+import { isPodman } from '../../model/engine-name.ts';
 import { deviceEnvironment } from '../core/devices.ts';
-import { isPodman } from '../core/engine-name.ts';
 import type { ContainerSpec, PortMapping } from '../runtime.ts';
 import { engineResolver, resolvConfBinds } from './container-names.ts';
 import { deviceOptions, hostOptions, networkOptions, processOptions } from './container-options.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { messageOf } from '../../base/core/errors.ts';
 import { syncFileSystem } from '../../base/durable.ts';
 import { isLoopback } from '../../model/address.ts';
-import { isPodman } from '../core/engine-name.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import {
   type IsolationInfo,
   isRootless,

@@ -6,8 +6,8 @@
 import { addAbortSignal, type Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import { fullImageName, isExact, repositoryOf, splitImage } from '../../model/image-name.ts';
-import { isPodman } from '../core/engine-name.ts';
 import { causeOf, StartError } from '../core/start-error.ts';
 import { copyName } from '../images/core/copy-name.ts';
 import { pullBegun } from '../images/core/pull-progress.ts';

@@ -1,5 +1,5 @@
 /** Asks the engine where the log of a container is. */
-import { isPodman } from '../core/engine-name.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import type { LogPlace } from '../runtime.ts';
 import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';

@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import type Docker from 'dockerode';
 import { syncTree } from '../../base/durable.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import type { ContainerMount } from '../core/container.ts';
-import { isPodman } from '../core/engine-name.ts';
 import { engineStatus, unlessMissing } from './docker-errors.ts';
 import { type CreateHelper, createDriverVolume, fillOnPodman, requireSources } from './podman-mounts.ts';
 

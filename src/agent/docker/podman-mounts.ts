@@ -7,8 +7,8 @@ import { stat } from 'node:fs/promises';
 import type Docker from 'dockerode';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { isPodmanBefore } from '../../model/engine-name.ts';
 import type { ContainerMount } from '../core/container.ts';
-import { isPodmanBefore } from '../core/engine-name.ts';
 import { causeOf } from '../core/start-error.ts';
 import { engineError, unlessMissing } from './docker-errors.ts';
 

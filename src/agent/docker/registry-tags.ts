@@ -6,10 +6,10 @@ import { type RegistryImage, registryImageSchema } from '../../api/images/image-
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import { platformOf } from '../../model/image-content.ts';
 import { registryHostOf, repositoryOf, splitImage } from '../../model/image-name.ts';
 import type { Source } from '../../model/registry.ts';
-import { isPodman } from '../core/engine-name.ts';
 import type { Engine } from './engine.ts';
 import { readEngineInfo } from './engine-info.ts';
 import { fromSources, type Way } from './registry-sources.ts';

@@ -5,6 +5,7 @@
 
 import { lookAt, wayText } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
+import { isPodman } from '../../model/engine-name.ts';
 import { type LinkedServer, majorityOf, uncheckedText, verifiedConnected } from '../../model/quorum.ts';
 import { type FoundProblem, lineOf, problem, type Sentence, sharingLine, someNames } from './problem.ts';
 
@@ -199,7 +200,7 @@ export function engineProblems(cells: readonly CellEngine[]): FoundProblem[] {
       const named = some.map(({ cellId, engine }) => `${cellId} (${engine.reason ?? 'unknown reason'})`);
       return {
         text: `the container engine is not responding on ${someNames(named)}: no new workloads will be scheduled there`,
-        hint: some.every(({ engine }) => engine.name?.startsWith('podman'))
+        hint: some.every(({ engine }) => isPodman(engine.name))
           ? 'restart the Podman service on that host'
           : 'on that host, run: systemctl restart docker   # stops its containers, unless live-restore is on',
         tail: '',
