@@ -233,7 +233,7 @@ longTest('[diego 138, 139] a wrong sum crashes the instance before its command r
   expect(lrp().crashReason).not.toMatch('last output');
   expect(lrp()).toMatchObject({ state: 'CRASHED', crashCause: { code: 'step-failed' } });
   expect(lrp().crashReason).toMatch(
-    /^set-up step \(download to \/app\): Downloading failed: checksum mismatch/,
+    /^set-up step \(download to \/app\): Downloading failed: sha1 checksum mismatch/,
   );
 });
 

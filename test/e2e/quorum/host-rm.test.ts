@@ -35,7 +35,7 @@ onlyLongTest(
     await join('c', '127.0.0.3', 'server');
     await eventually('three servers vote', async () => expect(await servers()).toBe('a,b,c'));
     const refused = await cluster.skep(['host', 'rm', 'a', '--no-uninstall', '--plan'], {}, 'b');
-    expect([refused.code, refused.stdout]).toEqual([4, expect.stringContaining('REFUSED: with 2 servers')]);
+    expect([refused.code, refused.stdout]).toEqual([4, expect.stringMatching(/^REFUSED: .*3 servers to 2/m)]);
 
     await must('cell cordon b');
     await must('cell cordon c');
