@@ -6,7 +6,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
-import { free, freeing, gathered, gatheredBody } from './buffers.ts';
+import { free, freeCovered, freeing, gathered, gatheredBody } from './buffers.ts';
 
 const size = 64 * 1024;
 
@@ -20,6 +20,19 @@ test.each([
   const bytes = whole.subarray(from, to);
   free(bytes);
   free(bytes);
+  expect(whole.length).toBe(isFreed ? 0 : size);
+});
+
+test.each([
+  ['all four quarters', [0, 1, 2, 3], true],
+  ['all but the first quarter', [1, 2, 3], false],
+  ['all but a middle quarter', [0, 1, 3], false],
+  ['all but the last quarter', [0, 1, 2], false],
+])('a buffer whose reads cover %s (%j) is freed: %s', (_name, quarters, isFreed) => {
+  const whole = new Uint8Array(size);
+  const reads = quarters.map((at) => whole.subarray((at * size) / 4, ((at + 1) * size) / 4));
+  freeCovered(reads);
+  freeCovered(reads);
   expect(whole.length).toBe(isFreed ? 0 : size);
 });
 

@@ -25,6 +25,18 @@ export function freeWhole({ buffer }: Uint8Array): void {
   if (buffer.byteLength > Buffer.poolSize) (buffer as ArrayBuffer).transfer(0);
 }
 
+/**
+ * Frees every buffer that these reads cover completely. Node puts several TLS reads into one buffer, including reads
+ * from other sockets, so a partly covered buffer may still be in use.
+ */
+export function freeCovered(reads: readonly Uint8Array[]): void {
+  const covered = new Map<ArrayBufferLike, number>();
+  for (const { buffer, length } of reads) covered.set(buffer, (covered.get(buffer) ?? 0) + length);
+
+  for (const [buffer, bytes] of covered)
+    if (bytes >= freeMinBytes && bytes === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
+}
+
 /** Each chunk lasts only until the reader asks for the next. */
 export async function* freeing(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {

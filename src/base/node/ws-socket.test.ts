@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +9,7 @@ import { afterEach, expect, test } from 'vitest';
 import { free } from '../buffers.ts';
 import { SkepError } from '../core/errors.ts';
 import type { Socket } from '../socket.ts';
-import { wsAccept, wsDial } from './ws-socket.ts';
+import { dialWith, wsAccept, wsDial } from './ws-socket.ts';
 
 const signal = new AbortController().signal;
 const cleanups: (() => unknown)[] = [];
@@ -18,8 +19,8 @@ afterEach(async () => {
 
 async function serve(
   listen: (server: Server) => void,
+  server: Server = createServer(),
 ): Promise<{ server: Server; accepted: Promise<Socket> }> {
-  const server = createServer();
   const accepted = new Promise<Socket>((resolve, reject) => {
     server.on('upgrade', (request, socket, head) => {
       wsAccept(request, socket, head).then(resolve, reject);
@@ -33,11 +34,26 @@ async function serve(
   return { server, accepted };
 }
 
-async function pair(): Promise<{ client: Socket; server: Socket }> {
-  const { server, accepted } = await serve((http) => http.listen(0, '127.0.0.1'));
-  const client = await wsDial(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/x`, { signal });
+const transports = ['ws', 'wss'] as const;
+
+/** `reads` collects what the server reads from the network. */
+async function pair(
+  transport: (typeof transports)[number] = 'ws',
+): Promise<{ client: Socket; server: Socket; reads: Buffer[] }> {
+  const psk = randomBytes(32);
+  const tls = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
+  const { server, accepted } = await serve(
+    (http) => http.listen(0, '127.0.0.1'),
+    transport === 'wss' ? createTlsServer({ ...tls, pskCallback: () => psk }) : createServer(),
+  );
+  const reads: Buffer[] = [];
+  server.on('upgrade', (_request, stream) => stream.on('data', (read: Buffer) => reads.push(read)));
+
+  const url = `${transport}://127.0.0.1:${(server.address() as AddressInfo).port}/x`;
+  const secure = { ...tls, pskCallback: () => ({ psk, identity: 'test' }) };
+  const client = await (transport === 'wss' ? dialWith(url, signal, {}, secure) : wsDial(url, { signal }));
   cleanups.push(() => client.close());
-  return { client, server: await accepted };
+  return { client, server: await accepted, reads };
 }
 
 async function take(socket: Socket, count: number): Promise<(string | Uint8Array)[]> {
@@ -77,36 +93,49 @@ test('a reader that does not ask stops the sender, and loses nothing when it goe
   await sending;
 });
 
-test.each(['client', 'server'] as const)(
-  'messages of any size that the %s keeps stay whole, also when it frees their neighbours',
-  async (name) => {
-    const ends = await pair();
-    const sender = name === 'client' ? ends.server : ends.client;
-    const sizes = [1, 5_000, 200_000, 0, 16_384, 65_536, 30_000];
-    const sent = Array.from({ length: 140 }, (_, place) => randomBytes(sizes[place % sizes.length] ?? 0));
-    const sending = sent.flatMap((bytes, place) => [
-      sender.send(bytes),
-      ...(place % 9 === 0 ? [sender.ping()] : []),
+/** Returns the index of the first kept message that arrived damaged, or -1. Frees every other message. */
+async function firstDamaged(sender: Socket, receiver: Socket): Promise<number> {
+  const sizes = [1, 5_000, 200_000, 0, 16_384, 65_536, 30_000];
+  const sent = Array.from({ length: 140 }, (_, place) => randomBytes(sizes[place % sizes.length] ?? 0));
+  const sending = sent.flatMap((bytes, place) => [
+    sender.send(bytes),
+    ...(place % 9 === 0 ? [sender.ping()] : []),
+  ]);
+
+  const got: Uint8Array[] = [];
+  for await (const message of receiver.messages as AsyncIterable<Uint8Array>) {
+    if (got.push(message) % 2 === 0) free(message);
+    if (got.length === sent.length) break;
+  }
+  await Promise.all(sending);
+
+  return sent.findIndex((bytes, place) => place % 2 === 0 && !bytes.equals(got[place] ?? Buffer.of(0)));
+}
+
+// Node lets the reads of different TLS sockets share a buffer, so several connections run at once.
+test.each(transports)(
+  '%s: retained messages stay intact when their neighbours are freed',
+  async (transport) => {
+    const [first, second] = [await pair(transport), await pair(transport)];
+    const damaged = await Promise.all([
+      firstDamaged(first.client, first.server),
+      firstDamaged(second.server, second.client),
     ]);
-    const got: Uint8Array[] = [];
-    for await (const message of ends[name].messages as AsyncIterable<Uint8Array>) {
-      if (got.push(message) % 2 === 0) free(message);
-      if (got.length === sent.length) break;
-    }
-    await Promise.all(sending);
-    expect(got.findIndex((bytes, place) => place % 2 === 0 && !sent[place]?.equals(bytes))).toBe(-1);
+    expect(damaged).toEqual([-1, -1]);
   },
 );
 
-test('the reads of a large message are freed', async () => {
-  const { server, accepted } = await serve((http) => http.listen(0, '127.0.0.1'));
-  const reads: Buffer[] = [];
-  server.on('upgrade', (_request, stream) => stream.on('data', (read: Buffer) => reads.push(read)));
-  const client = await wsDial(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/x`, { signal });
-  cleanups.push(() => client.close());
-  await Promise.all([client.send(new Uint8Array(2 ** 20)), take(await accepted, 1)]);
-  expect(reads.length).toBeGreaterThan(10);
-  expect(Buffer.concat(reads.filter(({ length }) => length > 0)).length).toBeLessThan(2 ** 17);
+test.each(transports)('%s: most reads of large messages are freed', async (transport) => {
+  const { client, server, reads } = await pair(transport);
+  const [count, size] = [16, 2 ** 18];
+  await Promise.all([
+    ...Array.from({ length: count }, () => client.send(new Uint8Array(size))),
+    take(server, count),
+  ]);
+
+  const unfreedBytes = reads.reduce((sum, { length }) => sum + length, 0);
+  expect(reads.length).toBeGreaterThan(count);
+  expect(unfreedBytes).toBeLessThan((count * size) / 3);
 });
 
 test('what the peer sent before it closed is still delivered', async () => {

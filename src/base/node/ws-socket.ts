@@ -9,7 +9,7 @@ import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
-import { free } from '../buffers.ts';
+import { freeCovered } from '../buffers.ts';
 import { tlsConnection } from '../certificates.ts';
 import { type Clock, type Timer, toNextBeat } from '../clock.ts';
 import { connectionError } from '../connection-error.ts';
@@ -103,10 +103,11 @@ function freeReads(ws: WebSocket, stream: Duplex): void {
     if (reads.push(read) > readsMax) reads = [read];
   });
   ws.on('message', (data: Buffer) => {
-    // A small message is a view of a read, which must then stay.
-    const last = reads.pop();
-    for (const read of reads) if (read.buffer !== data.buffer) free(read);
-    reads = last === undefined || last.buffer === data.buffer ? [] : [last];
+    const current = reads.at(-1)?.buffer;
+    // A small message is a view of a read, whose buffer must then stay.
+    const unused = reads.filter(({ buffer }) => buffer !== data.buffer);
+    reads = unused.filter(({ buffer }) => buffer === current);
+    freeCovered(unused.filter(({ buffer }) => buffer !== current));
   });
   // The answer to a ping is a view too. And an idle socket keeps nothing.
   for (const event of ['ping', 'pong'] as const) ws.on(event, () => (reads = []));
