@@ -245,7 +245,7 @@ function compare(a, b, at, loose, field) {
   } else if (a !== b && !loose && !moves.has(field)) faults.push(`${at}: was ${JSON.stringify(a)}, is ${JSON.stringify(b)}`);
 }
 // In a loose answer: there only while there is something to say.
-const mayLack = new Set('cellId hint doing silence placementError crashReason checkOutput problem survives quorum change last next cell guid index reason more rebalance agentProblem fsyncP99Ms commitP99Ms anchorAt home by nearest counts count lastAt stale lacks'.split(' '));
+const mayLack = new Set('cellId hint doing silence placementError crashReason checkOutput problem survives quorum change last next cell guid index reason more rebalance agentProblem fsyncP99Ms commitP99Ms anchorAt home by nearest counts count lastAt stale lacks stops stopCount'.split(' '));
 if (name.includes('back')) mayLack.add('cause'); // the last five events are other ones by now, and only some kinds have it
 const merged = (rows) => (kindOf(rows[0]) === 'object' ? Object.assign({}, ...rows) : rows[0]);
 let passed = 0, failed = 0;
