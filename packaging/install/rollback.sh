@@ -44,6 +44,8 @@ refuse_newer_records() {
     *' 0.2.'*) set -- --before 0.3.0 ;;
     0.3.*) return 0 ;;
     *' 0.3.'*) set -- --before 0.4.0 ;;
+    0.4.*) return 0 ;;
+    *' 0.4.'*) set -- --before 0.5.0 ;;
     *) return 0 ;;
   esac
   # A cell may have become a server since it was installed.

@@ -18,18 +18,19 @@ import { keptFailures } from './task.ts';
 import { volumeRecords } from './volume.ts';
 
 /** This release reads all formats up to this one. The first row with a format after a release raises it. */
-export const newestFormat = 5;
+export const newestFormat = 6;
 /** The releases that brought a format, with the newest one before it. packaging/install/rollback.sh names them too. */
 export const formatBefore: ReadonlyMap<string, number> = new Map([
   ['0.2.0', 2],
   ['0.3.0', 3],
   ['0.4.0', 4],
+  ['0.5.0', 5],
 ]);
 
 /** What a server says of itself in each presence that it writes. Programs compare the values, so a new format adds a key. */
-export const writerMarks = { writtenIn: 3, writerFormats: { 4: true, 5: true } } satisfies {
+export const writerMarks = { writtenIn: 3, writerFormats: { 4: true, 5: true, 6: true } } satisfies {
   writtenIn: 3;
-  writerFormats: Record<4 | typeof newestFormat, true>;
+  writerFormats: Record<4 | 5 | typeof newestFormat, true>;
 };
 
 export interface Capability {

@@ -5,7 +5,7 @@
 #     npm run compatibility -- COMMIT...   only these
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-[ $# -gt 0 ] || set -- 2c18f6e 186cbe85 ebac42c1 03816a2f a8e7b27d
+[ $# -gt 0 ] || set -- 2c18f6e 186cbe85 ebac42c1 03816a2f 748b24ae
 
 work=$(mktemp -d /var/tmp/skep-released.XXXXXX)
 trap 'rm -rf "$work"' EXIT

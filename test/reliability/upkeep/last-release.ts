@@ -12,7 +12,7 @@ import type { Notes } from '../notes.ts';
 import { checkShop, containers, hosts, installShop, makeHosts, sql, underLoad } from './world.ts';
 
 /** The release before the version in package.json. Change both together. */
-const releasedCommit = '03816a2f';
+const releasedCommit = '748b24ae';
 const releasedCheckout = '/root/released';
 
 export const upgradeFromRelease: Playable = {
