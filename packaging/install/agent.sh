@@ -3,6 +3,8 @@
 # pid file.
 
 PID_FILE=$RUN/agent.pid
+# The agent records its cluster here: see src/daemon/membership.ts.
+MEMBERSHIP=$STATE/cluster-id
 
 # setting KEY DEFAULT: a top-level setting of the agent's file.
 setting() {
@@ -138,7 +140,8 @@ step_agent() {
   if change "point $CURRENT at $RELEASE and start the agent"; then
     undo_by point "$BEFORE"
     point_current "$RELEASE"
-    if ! has_state "$(data_folder)"; then undo_by data "$(data_folder)"; fi
+    record_older_membership
+    journal_new_data
     undo_by agent-started
     set_started_aside
     announce_restart
@@ -151,6 +154,23 @@ step_agent() {
     }
   fi
   step_ok
+}
+
+# Agents before 0.5.0 did not record their cluster. This runs only once, so that an operator can delete the record.
+record_older_membership() {
+  if [ -e "$MEMBERSHIP" ] || was_made record cluster-id || ! grep -qs '^0\.[1-4]\.' "$STATE/started"; then return 0; fi
+  cluster_id >"$WORK/cluster-id"
+  write_file "$WORK/cluster-id" "$MEMBERSHIP" 644
+  made record cluster-id
+}
+
+# A failed run deletes the data that it created, but must never delete data on a disk that was mounted in the meantime.
+journal_new_data() {
+  if has_state "$(data_folder)"; then return 0; fi
+  # This unit waits for the data disk.
+  if [ "$INIT" = systemd ]; then quietly timeout 120 systemctl start skep-shutdown.service || true; fi
+  if has_state "$(data_folder)"; then return 0; fi
+  if [ -e "$MEMBERSHIP" ]; then undo_by data-missing; else undo_by data "$(data_folder)"; fi
 }
 
 # The data folder also holds the releases, which are not part of the cluster's state.

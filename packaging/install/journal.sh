@@ -261,7 +261,7 @@ undo_all() {
     if [ -n "$packages" ]; then
       echo "  These newly installed Debian packages were kept: $packages"
       echo "  (to remove them: ${SUDO}$AGAIN --uninstall --purge)"
-    else
+    elif [ ! -e "$MEMBERSHIP" ]; then
       forget_everything
     fi
   fi
@@ -281,7 +281,7 @@ undo_one() {
     data)
       undo_first_agent
       remove_state "$2"
-      rm -f "$LOG"
+      rm -f "$LOG" "$MEMBERSHIP"
       ;;
     agent-started)
       if [ -n "$BEFORE" ]; then announce_restart; fi
@@ -295,7 +295,7 @@ undo_one() {
     unit) reload_units ;;
     enabled) disable_service ;;
     disable) systemctl disable "$2" >/dev/null 2>&1 || true ;;
-    '') ;;
+    data-missing | '') ;;
     *) echo "install.sh: unknown entry in the undo log: $1 $2" ;;
   esac
 }

@@ -24,9 +24,10 @@ import { runCell } from './cell.ts';
 import { preparePki } from './certificates.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
-import { lockDataDirectory, openDataDirectory } from './data-directory.ts';
+import { lockDataDirectory, openDataDirectory, readClusterId } from './data-directory.ts';
 import { explainSwitch } from './explain.ts';
 import { startFirewall } from './firewall.ts';
+import { checkMembership, membershipPath, recordMembership } from './membership.ts';
 import { inMesh, prepareMesh } from './mesh/enter.ts';
 import { startMesh } from './mesh/start.ts';
 import { addressProblems, untilOwnAddress } from './own-address.ts';
@@ -81,7 +82,7 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
     });
 
     try {
-      await run({ ...context, metrics, lacks }, flags, settings, restart, stop.signal);
+      await run({ ...context, metrics, lacks }, { configPath, flags }, settings, restart, stop.signal);
     } finally {
       await explain.close();
     }
@@ -136,7 +137,7 @@ function reportFailure(error: unknown, log: Log | undefined): number {
 
 async function run(
   base: BaseContext & { readonly lacks: HostWatch; readonly explain: ExplainSink },
-  flags: ConfigOverrides,
+  { configPath, flags }: { readonly configPath: string | undefined; readonly flags: ConfigOverrides },
   settings: LiveSettings,
   restart: RestartNotice,
   signal: AbortSignal,
@@ -146,6 +147,8 @@ async function run(
   paceCollections();
 
   // Take ownership of the data directory.
+  const membership = membershipPath(configPath, flags, config.dataDir);
+  checkMembership(membership, config);
   openDataDirectory(config.dataDir, log);
   const lock = await lockDataDirectory(config.dataDir);
   keepStartFlags(config.dataDir, flags, log);
@@ -160,6 +163,11 @@ async function run(
   const { address } = inMesh(config);
   const certificates = await preparePki({ ...base, config: { ...config, address } }, signal);
 
+  // A new cluster is recorded only once its store exists, so that an interrupted first start can be repeated.
+  const joinedId = config.join.length > 0 ? certificates?.clusterId : undefined;
+  const recordCluster = () => recordMembership(membership, joinedId ?? readClusterId(config.dataDir), log);
+  recordCluster();
+
   // Start the components. If one fails they all stop, so the agent never runs half-broken.
   const shutdown = new AbortController();
   const until = AbortSignal.any([signal, shutdown.signal]);
@@ -167,8 +175,12 @@ async function run(
   const firewall = startFirewall(meshed, until);
   const context = { ...meshed, gate: firewall };
   const listener = await openMetrics(context);
-  const startServer: StartServer = async (started, serverSignal) =>
-    (await import('./server.ts')).startServer({ ...started, explain: base.explain }, serverSignal);
+  const startServer: StartServer = async (started, serverSignal) => {
+    const { startServer: start } = await import('./server.ts');
+    const running = start({ ...started, explain: base.explain }, serverSignal);
+    void running.ready.then(recordCluster);
+    return running;
+  };
   const server = hostRole(context, startServer, until);
   const cell = config.cell.enabled ? runCell(context, server, settings, restart, until) : untilAborted(until);
   const stalls = watchStalls(context.clock, log, until);

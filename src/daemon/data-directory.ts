@@ -94,18 +94,25 @@ function holder(path: string): string {
   }
 }
 
-/** The id of the cluster that this host belongs to, so that the agent can answer before the store does. */
-export function readClusterId(path: string): string | undefined {
+function readClusterFile(path: string): { clusterId?: unknown; isRestored?: unknown } | undefined {
   try {
-    const stored = JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8')) as { clusterId?: unknown };
-    return typeof stored.clusterId === 'string' ? stored.clusterId : undefined;
+    return JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8')) as object;
   } catch {
     return undefined;
   }
 }
 
+/** The id of the cluster that this host belongs to, so that the agent can answer before the store does. */
+export function readClusterId(path: string): string | undefined {
+  const clusterId = readClusterFile(path)?.clusterId;
+  return typeof clusterId === 'string' ? clusterId : undefined;
+}
+
+/** Whether a restore assigned the cluster ID. */
+export const hasRestoredClusterId = (path: string): boolean => readClusterFile(path)?.isRestored === true;
+
 /** Writes only a new id. */
-export function writeClusterId(path: string, clusterId: string): void {
+export function writeClusterId(path: string, clusterId: string, origin?: { isRestored: true }): void {
   if (readClusterId(path) === clusterId) return;
-  writeDurablySync(join(path, 'cluster.json'), `${JSON.stringify({ clusterId })}\n`);
+  writeDurablySync(join(path, 'cluster.json'), `${JSON.stringify({ clusterId, ...origin })}\n`);
 }

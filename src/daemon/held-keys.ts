@@ -42,10 +42,15 @@ export class HeldKeys {
     if (has !== epoch) this.save([...this.#own, { epoch, privateKey: randomKey() }]);
   }
 
-  /** Writes only if the file differs. */
+  /** Only adds keys, because the file may have been restored or mounted since it was read. */
   save(own = this.#own): void {
-    const file: SecretsKeyFile = { v: 1, own, keys: [...this.keys.values()] };
-    if (!isDeepStrictEqual(this.#directory.readSecretsKey(), file)) this.#directory.writeSecretsKey(file);
-    this.#own = own;
+    const stored = this.#directory.readSecretsKey();
+    const held = new Set(own.map(({ privateKey }) => privateKey));
+    const unknown = stored?.own.filter(({ privateKey }) => !held.has(privateKey)) ?? [];
+    for (const key of stored?.keys ?? []) this.keys.set(idOfKey(key), key);
+
+    const file: SecretsKeyFile = { v: 1, own: [...unknown, ...own], keys: [...this.keys.values()] };
+    if (!isDeepStrictEqual(stored, file)) this.#directory.writeSecretsKey(file);
+    this.#own = file.own;
   }
 }

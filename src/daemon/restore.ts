@@ -87,7 +87,9 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
       await place?.enter();
       if (certificates !== undefined) new PkiDirectory(config.dataDir).writeHost(certificates);
       const movedTo = await switchStores(folder, staging, restored.at);
-      writeClusterId(config.dataDir, certificates?.clusterId ?? backup.header.clusterId);
+      writeClusterId(config.dataDir, certificates?.clusterId ?? backup.header.clusterId, {
+        isRestored: true,
+      });
       return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
     } catch (error) {
       const next = 'Then run the command again before starting the agent';

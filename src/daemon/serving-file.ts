@@ -42,7 +42,7 @@ export function readServing(dataDir: string): Serving | undefined {
 }
 
 const restored = "the role file was corrupt, so this host's role was inferred from the etcd data";
-const hasStore = (dataDir: string): boolean =>
+export const hasStore = (dataDir: string): boolean =>
   existsSync(join(etcdDataDirectory(join(dataDir, 'etcd')), 'member/wal'));
 
 /** Writes a damaged file again. Throws `InvalidConfig` for a cell that knows no server. */

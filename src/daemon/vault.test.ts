@@ -267,3 +267,18 @@ test('a useless public key for the passphrase is refused, and secrets still work
   expect(await refusal(start('a').setPassphrase(lock, line, call))).toMatchObject({ code: 'InvalidRequest' });
   await set('a');
 });
+
+test('a key file that appears under a running server keeps its keys', async () => {
+  const [real, stray] = [await withSecret('a'), world()];
+  const running = stray.start('a');
+  await running.settle(call);
+  const { own } = JSON.parse(readFileSync(real.file('a'), 'utf8')) as SecretsKeyFile;
+
+  cpSync(real.file('a'), stray.file('a'));
+  const sealed = await running.seal(place, value, call);
+  cpSync(stray.file('a'), real.file('a'));
+
+  expect(await real.open('a')).toEqual(value);
+  expect(await stray.start('a').open(place, sealed, call)).toEqual(value);
+  expect(readFileSync(real.file('a'), 'utf8')).toContain(own[0]?.privateKey);
+});

@@ -63,6 +63,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/shortage',
   'test/e2e/store/backup',
   'test/e2e/store/cluster-backup',
+  'test/e2e/store/late-disk',
   'test/e2e/store/restored-migration',
   'test/e2e/tasks',
   'test/e2e/tui-jobs',

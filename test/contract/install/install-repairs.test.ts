@@ -87,6 +87,23 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(readdirSync(at('var/lib/skep/releases'))).toHaveLength(2);
   });
 
+  it('remembers that a host from 0.4.0 has a cluster, through failed installations, until it is purged', async () => {
+    const record = 'var/lib/skep-install/cluster-id';
+    await install(releases.make('0.4.0'), 0);
+    put(at('var/lib/skep/cluster.json'), '{"clusterId":"skep-old"}\n');
+    await install(releases.make('0.5.0'), 0);
+    expect(text(record)).toBe('skep-old\n');
+
+    expect(await here.install(['--uninstall', '--yes'])).toMatchObject({ code: 0 });
+    rmSync(at('var/lib/skep'), { recursive: true });
+    const mountsLate = `echo data >${at('var/lib/skep/late')}; exit 1`;
+    await install(releases.make('0.5.1', mountsLate), 9);
+    expect([text(record), text('var/lib/skep/late')]).toEqual(['skep-old\n', 'data\n']);
+
+    expect(await here.install(['--uninstall', '--purge', '--yes'])).toMatchObject({ code: 0 });
+    expect(() => text(record)).toThrow('ENOENT');
+  });
+
   it('takes the rules that bind containers away only for a release that does not know them', async () => {
     const calls = join(folder, 'calls');
     for (const version of ['0.1.1', '0.1.2', '0.1.3']) await install(releases.make(version), 0);

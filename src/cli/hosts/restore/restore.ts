@@ -21,6 +21,7 @@ import { addressesFor } from './core/addresses.ts';
 import { drillConsequenceLines } from './core/drill-prose.ts';
 import { ordersOf, type RestorePlan } from './core/plan.ts';
 import { choreLines, consequenceLines, faultLines, type Outcome, restoreLines } from './core/prose.ts';
+import { forgetClusterScript } from './core/scripts.ts';
 import { endDrill, saveDrillContext } from './drill.ts';
 import { followRecovery, probeFrom, replaceStore, runStep } from './host-steps.ts';
 import { type ImageLoads, imageLoads } from './images.ts';
@@ -149,6 +150,11 @@ async function setUpHosts(
       await install(cli, empty.remote, { release: undefined, words: [] }, cli.note);
     await restoreOn(empty.remote, (step) => cli.note(`${empty.facts.name}  ${step}`));
   }
+
+  const founder = found.plan.hosts.find(({ action }) => action === 'found');
+  if (founder !== undefined && plan.move.drillOf === undefined)
+    await (await visits.visit(founder.destination)).remote.must(forgetClusterScript);
+
   const { server, failures, notes } = await setUp(cli, visits, found, async (remote, tell) => {
     // A host that had Skep already has asked before the plan.
     if (plan.move.drillOf === undefined) await probeFrom(cli, remote, backup.saved);

@@ -33,6 +33,11 @@ if engine=$(command -v docker || command -v podman); then
 fi
 uninstall --purge --delete-volumes`);
 
+/** Lets a host that has lost its data create the empty cluster that the restore replaces. */
+export const forgetClusterScript = script(
+  'rm -f "$root/var/lib/skep-install/cluster-id" "$root/var/lib/skep-install/started"',
+);
+
 /** The input is the backup of the store. Prints where it is now. */
 export const receiveStoreScript = script(
   'mkdir -p "$work" && cat >"$work/cluster.skep-backup" && echo "$work/cluster.skep-backup"',
