@@ -55,7 +55,6 @@ const owners: Readonly<Record<string, readonly string[]>> = {
     'src/base/directory-archive.ts',
     'src/agent/docker/',
     'src/agent/steps/archive.ts',
-    'src/cli/volumes/get.ts',
     'src/cli/copy/',
     'src/cli/hosts/archives.ts',
     'src/cli/run/bundle.ts',

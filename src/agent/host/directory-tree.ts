@@ -8,7 +8,7 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { inLines } from '../../base/run-program.ts';
 import type { DownloadSink, FileTree } from '../volumes/backups/ports.ts';
-import { FileCollector, pathNotFound, requireDownloadable } from '../volumes/core/file-list.ts';
+import { FileCollector, pathNotFound, requireDownloadable, skippedMax } from '../volumes/core/file-list.ts';
 import { tickMs } from '../volumes/core/listing.ts';
 
 interface Tools {
@@ -52,7 +52,7 @@ function describeFile(name: string, stats: Stats): VolumeFile {
   const { size: bytes, uid, gid, mtimeMs: modifiedAt } = stats;
   const special = stats.isSymbolicLink() ? 'symlink' : 'other';
   const type = stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : special;
-  return { name, type, bytes, mode: stats.mode & 0o777, uid, gid, modifiedAt };
+  return { name, type, bytes, mode: stats.mode & 0o7777, uid, gid, modifiedAt };
 }
 
 async function listEntries(
@@ -69,7 +69,7 @@ async function listEntries(
       name: Buffer.from(name.join(' '), 'latin1').toString(),
       type: types[kind] ?? 'other',
       bytes: kind === 'f' ? Number(size) : 0,
-      mode: Number.parseInt(mode, 8) & 0o777,
+      mode: Number.parseInt(mode, 8),
       uid: Number(uid),
       gid: Number(gid),
       modifiedAt: Math.floor(Number(mtime) * 1_000),
@@ -83,6 +83,17 @@ async function listEntries(
   return files.list;
 }
 
+/** tar omits sockets without failing. */
+async function findSockets({ find }: Tools, folder: string): Promise<string[]> {
+  const names: string[] = [];
+  const onLine = (name: string): void => {
+    if (names.length < skippedMax) names.push(Buffer.from(name, 'latin1').toString());
+  };
+
+  await find([`${folder}/`, '-type', 's', '-printf', '%P\\0'], inLines(onLine, '\0'));
+  return names;
+}
+
 export const directoryTree = (root: string, tools: Tools): FileTree => ({
   list: (path, changedSince) =>
     withEntry(root, path, async (pinned, file) => {
@@ -94,7 +105,8 @@ export const directoryTree = (root: string, tools: Tools): FileTree => ({
   download: (path, sink) =>
     withEntry(root, path, async (pinned, file) => {
       requireDownloadable(path, file);
-      await sink.begin({ file, strip: 0 });
+      const skipped = file.type === 'directory' ? await findSockets(tools, pinned) : [];
+      await sink.begin({ file, strip: 0, skipped });
       if (file.type === 'directory') return await tools.pack(pinned, sink.write);
       for await (const chunk of createReadStream(pinned)) await sink.write(chunk as Buffer);
     }),

@@ -59,6 +59,13 @@ export interface DownloadHeader {
   readonly file: VolumeFile;
   /** The number of leading path components to remove from the names in the archive. */
   readonly strip: number;
+  /**
+   * Special files that cannot be downloaded, relative to the directory. A long list is truncated, but always includes
+   * those that the archive contains as empty files.
+   */
+  readonly skipped?: readonly string[];
+  /** The totals of all other entries, according to the backup's listing. Absent for a copy, and from older hosts. */
+  readonly expected?: { readonly entries: number; readonly bytes: number };
 }
 
 export const downloadQuerySchema = z.strictObject({

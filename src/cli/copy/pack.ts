@@ -8,6 +8,7 @@ import { dataFrameBytes } from '../../api/cells/copy-forward.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Owner } from './core/paths.ts';
 import type { Tally } from './progress.ts';
+import { type TarHeader } from './read-tar.ts';
 
 export interface Packing {
   /** Undefined: that of each file. */
@@ -21,24 +22,59 @@ export interface Packing {
 const idMax = 0o777777;
 const latestMs = (2 ** 31 - 1) * 1_000;
 
-/** @param name of the first entry. '': the tar has only the contents of the directory */
-export async function* packTar(path: string, name: string, packing: Packing): AsyncGenerator<Uint8Array> {
+type AddEntry = (header: Headers, content?: AsyncIterable<Uint8Array>) => Promise<void>;
+
+/** Streams the entries that `fill` adds. If it throws, the archive fails with the same error. */
+export async function* packEntries(fill: (add: AddEntry) => Promise<void>): AsyncGenerator<Uint8Array> {
   const tar = pack();
-  new Packer(tar, packing).add(path, name).then(
+  fill((header, content) => writeEntry(tar, losslessHeader(header), content)).then(
     () => tar.finalize(),
     (error: unknown) => tar.destroy(error as Error),
   );
   yield* tar as AsyncIterable<Uint8Array>;
 }
 
+/** Moves the values that tar-stream would truncate into PAX records. */
+function losslessHeader(header: Headers): TarHeader {
+  const { mode = 0, uid = 0, gid = 0 } = header;
+  const mtimeMs = header.mtime?.getTime() ?? 0;
+  const clampedMs = Math.min(Math.max(0, mtimeMs), latestMs);
+  const pax = {
+    ...(Math.max(uid, gid) > idMax && { uid: `${uid}`, gid: `${gid}` }),
+    ...(clampedMs !== mtimeMs && { mtime: `${Math.floor(mtimeMs / 1_000)}` }),
+  };
+
+  return {
+    ...header,
+    // tar-stream replaces a mode of 0 with 644, and ignores the type bits.
+    mode: mode | constants.S_IFREG,
+    mtime: new Date(clampedMs),
+    pax: Object.keys(pax).length > 0 ? pax : null,
+  };
+}
+
+function writeEntry(tar: Pack, header: Headers, content?: AsyncIterable<Uint8Array>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const done = (error?: Error | null): void => (error ? reject(error) : resolve());
+    if (content === undefined) return void tar.entry(header, Buffer.alloc(0), done).on('error', reject);
+    const sink = tar.entry(header, done).on('error', reject);
+    const source = Readable.from(content, { highWaterMark: 2 });
+    source.on('error', reject).pipe(sink.on('close', () => source.destroy()));
+  });
+}
+
+/** @param name of the first entry. '': the tar has only the contents of the directory */
+export const packTar = (path: string, name: string, packing: Packing): AsyncGenerator<Uint8Array> =>
+  packEntries((add) => new Packer(add, packing).add(path, name));
+
 class Packer {
-  readonly #tar: Pack;
+  readonly #addEntry: AddEntry;
   readonly #packing: Packing;
   /** The first name of each file that has several. */
   readonly #linked = new Map<string, string>();
 
-  constructor(tar: Pack, packing: Packing) {
-    this.#tar = tar;
+  constructor(addEntry: AddEntry, packing: Packing) {
+    this.#addEntry = addEntry;
     this.#packing = packing;
   }
 
@@ -93,16 +129,6 @@ class Packer {
 
   #entry(stats: Stats, own: Headers, content?: AsyncIterable<Uint8Array>): Promise<void> {
     const { uid, gid } = this.#packing.owner ?? stats;
-    const mtime = new Date(Math.min(Math.max(0, stats.mtimeMs), latestMs));
-    const pax = Math.max(uid, gid) > idMax && { pax: { uid: `${uid}`, gid: `${gid}` } };
-    const header = { ...own, mode: stats.mode, uid, gid, mtime, ...pax };
-    return new Promise((resolve, reject) => {
-      const done = (error?: Error | null): void => (error ? reject(error) : resolve());
-      if (content === undefined)
-        return void this.#tar.entry(header, Buffer.alloc(0), done).on('error', reject);
-      const sink = this.#tar.entry(header, done).on('error', reject);
-      const source = Readable.from(content, { highWaterMark: 2 });
-      source.on('error', reject).pipe(sink.on('close', () => source.destroy()));
-    });
+    return this.#addEntry({ ...own, mode: stats.mode, uid, gid, mtime: new Date(stats.mtimeMs) }, content);
   }
 }

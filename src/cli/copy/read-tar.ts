@@ -26,6 +26,17 @@ export async function skip(content: AsyncIterable<Uint8Array>): Promise<void> {
 const isEarlyEnd = (error: unknown): boolean =>
   /^(Unexpected end|Stream was destroyed)/.test(messageOf(error));
 
+/** Large IDs and out-of-range times exist only in PAX records, which tar-stream does not apply. */
+function withPaxValues(header: TarHeader): TarHeader {
+  const { uid, gid, mtime } = header.pax ?? {};
+  return {
+    ...header,
+    ...(uid && { uid: Number(uid) }),
+    ...(gid && { gid: Number(gid) }),
+    ...(mtime && { mtime: new Date(Number(mtime) * 1_000) }),
+  };
+}
+
 export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarReader): Promise<void> {
   let [bytes, entryEnd] = [0, 0];
   let tail: Uint8Array = new Uint8Array();
@@ -55,7 +66,7 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
         throw reader.broken('invalid entry size');
       const { offset } = entry as unknown as { readonly offset: number };
       entryEnd = offset + blockBytes * (1 + Math.ceil(size / blockBytes));
-      await reader.take(entry.header, entry);
+      await reader.take(withPaxValues(entry.header), entry);
     }
   } catch (error) {
     // Other errors are those of `take`.

@@ -154,12 +154,9 @@ class Stage {
     await link(first, path);
   }
 
-  async #applyMetadata(
-    path: string,
-    { type, mode = 0, uid = 0, gid = 0, mtime, pax }: TarHeader,
-  ): Promise<void> {
+  async #applyMetadata(path: string, { type, mode = 0, uid = 0, gid = 0, mtime }: TarHeader): Promise<void> {
     const { keepsOwners } = this.#unpacking;
-    if (keepsOwners) await lchown(path, Number(pax?.['uid'] ?? uid), Number(pax?.['gid'] ?? gid));
+    if (keepsOwners) await lchown(path, uid, gid);
     if (type !== 'symlink') await chmod(path, mode & (keepsOwners ? 0o7777 : 0o1777));
     if (mtime !== undefined) await lutimes(path, mtime, mtime);
   }

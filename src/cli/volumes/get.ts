@@ -1,9 +1,6 @@
 /** `skep volume get`. */
 
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { pack } from 'tar-stream';
 import { dataOf } from '../../api/volumes/backup-asks.ts';
 import type { DownloadHeader, RestorePoint } from '../../api/volumes/restore-points.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -13,10 +10,8 @@ import type { Cli } from '../cli.ts';
 import { isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { pickAnyContainer } from '../console/pick-instance.ts';
-import { meansContents, meansDirectory, parseRemote, partsOf, placeCopy } from '../copy/core/paths.ts';
+import { meansContents, meansDirectory, parseRemote, placeCopy } from '../copy/core/paths.ts';
 import { Tally, withProgress } from '../copy/progress.ts';
-import type { TarReader } from '../copy/read-tar.ts';
-import { readTar, skip } from '../copy/read-tar.ts';
 import { copyIn, localSide } from '../copy/transfer.ts';
 import { unpackEntries } from '../copy/unpack.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -24,6 +19,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { written } from '../pipes.ts';
 import { searchDeadlineMs } from './backup-flags.ts';
+import { type Download, readContent, readEntries, repack } from './download.ts';
 import { atOption, parsePoint, pointArgument, pointHelp, printPoint } from './point-flags.ts';
 
 interface Flags {
@@ -34,7 +30,8 @@ const manual = `${pointHelp}
 
 Paths work as in 'skep cp', and existing files are overwritten. Permissions, timestamps and
 symbolic links are preserved. The live volume is not changed unless the destination is a
-path in a container, written as SERVICE:PATH. In that case, ownership is preserved too.
+path in a container, written as SERVICE:PATH. In that case, ownership and the setuid and
+setgid bits are preserved too.
 
 Examples:
   $ skep volume get shop/uploads /2026/a.pdf . --at 14:04
@@ -64,11 +61,6 @@ interface Paths {
   readonly destination: string;
 }
 
-interface Download extends DownloadHeader, Paths {
-  readonly data: AsyncIterable<Uint8Array>;
-  readonly tally: Tally;
-}
-
 async function get(cli: Cli, text: string, paths: Paths, { at }: Flags): Promise<number> {
   const { client, io, signal } = cli;
   const { path, destination } = paths;
@@ -93,8 +85,12 @@ async function get(cli: Cli, text: string, paths: Paths, { at }: Flags): Promise
     printPoint(cli, params, point);
 
     const tally = new Tally();
-    const download = { ...((await nextJson()) as DownloadHeader), ...paths, data, tally };
-    const to = await withProgress(cli, tally, () => save(cli, download));
+    const download = { ...((await nextJson()) as DownloadHeader), path, data, tally };
+    if (point.kind === 'backup' && download.file.type === 'directory' && download.expected === undefined)
+      tally.warn(
+        `cannot verify that the download is complete, because host ${point.cellId} is running an older release`,
+      );
+    const to = await withProgress(cli, tally, () => save(cli, download, destination));
 
     const { files, bytes, warnings } = tally;
     if (isData(cli)) await printData(cli, { point, to, files, bytes, warnings });
@@ -106,48 +102,22 @@ async function get(cli: Cli, text: string, paths: Paths, { at }: Flags): Promise
 }
 
 /** Returns where the data went. */
-async function save(cli: Cli, download: Download): Promise<string> {
-  const { destination, path, file, data } = download;
+async function save(cli: Cli, download: Download, destination: string): Promise<string> {
+  const { path, file } = download;
   const remote = parseRemote(destination);
   if (remote !== undefined) return await saveInContainer(cli, download, remote);
-  if (destination !== '-') return await saveLocally(download);
+  if (destination !== '-') return await saveLocally(download, destination);
 
   if (file.type !== 'file')
     throw new SkepError('InvalidRequest', `${path} is a directory`, {
       hint: 'specify a destination other than -',
     });
-  for await (const chunk of data) await written(cli, chunk);
+  for await (const chunk of readContent(download)) await written(cli, chunk);
   return destination;
 }
 
-/** Passes each entry to `take`, with `top` as the name of the downloaded file or directory. */
-async function readEntries(
-  { file, strip, data }: Download,
-  top: string,
-  take: TarReader['take'],
-): Promise<void> {
-  const own = { name: top, mode: file.mode, uid: file.uid, gid: file.gid, mtime: new Date(file.modifiedAt) };
-  if (file.type === 'file') return await take({ ...own, type: 'file', size: file.bytes }, data);
-
-  if (top !== '.') await take({ ...own, type: 'directory' }, Readable.from([]));
-  const rename = (name: string): string => [top, ...partsOf(name).slice(strip)].join('/');
-  await readTar(data, {
-    take({ pax: _names, ...header }, content) {
-      const name = rename(header.name);
-      if (name.includes('\uFFFD'))
-        throw new SkepError('InvalidRequest', `the name of ${header.name} is not valid UTF-8`, {
-          hint: 'restore into a new volume instead: skep volume restore VOLUME --as NAME',
-        });
-      const link = header.type === 'link' && { linkname: rename(header.linkname ?? '') };
-      return name === top ? skip(content) : take({ ...header, name, ...link }, content);
-    },
-    broken: (why) =>
-      new SkepError('Unavailable', `the download is incomplete: ${why}`, { hint: 'try again' }),
-  });
-}
-
-async function saveLocally(download: Download): Promise<string> {
-  const { path, destination, file, tally } = download;
+async function saveLocally(download: Download, destination: string): Promise<string> {
+  const { path, file, tally } = download;
   const kind = file.type === 'file' ? 'file' : 'directory';
   const placement = placeCopy(
     { typed: path, path, kind },
@@ -155,12 +125,11 @@ async function saveLocally(download: Download): Promise<string> {
   );
 
   await unpackEntries({ ...placement, isNameless: false, keepsOwners: false, tally }, (take) =>
-    readEntries(download, 'top', take),
+    readEntries(download, file.name || 'data', take),
   );
   return join(placement.directory, placement.name);
 }
 
-/** Repacks the download as `skep cp -` would read it, so that it never touches this machine's disk. */
 async function saveInContainer(
   cli: Cli,
   download: Download,
@@ -169,17 +138,6 @@ async function saveInContainer(
   const { path, file, tally } = download;
   const container = await pickAnyContainer(cli, remote.name);
   const top = meansContents(path) && file.type === 'directory' ? '.' : file.name;
-
-  const archive = pack().on('error', () => undefined);
-  const add: TarReader['take'] = async (header, content) => {
-    if (header.type === 'file') return await pipeline(content, archive.entry(header));
-    await skip(content);
-    await new Promise((resolve) => archive.entry(header, Buffer.alloc(0), resolve));
-  };
-  readEntries(download, top, add).then(
-    () => archive.finalize(),
-    (error: Error) => archive.destroy(error),
-  );
 
   const transfer = {
     cli,
@@ -190,5 +148,5 @@ async function saveInContainer(
     owner: undefined,
     tally,
   };
-  return `${remote.name}:${join(await copyIn(transfer, archive), top)}`;
+  return `${remote.name}:${join(await copyIn(transfer, repack(download, top)), top)}`;
 }

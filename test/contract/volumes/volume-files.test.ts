@@ -1,32 +1,22 @@
 /** Listing and downloading files on a host, with real restic, find and tar. */
 
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, test } from 'vitest';
 import type { FileSource } from '../../../src/api/volumes/backup-asks.ts';
 import { fileListSchema, filesMax } from '../../../src/api/volumes/restore-points.ts';
-import { adoptData, beginCell, cell, serve, shell, volume } from '../../kit/volumes/backup-cell.ts';
-import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
+import {
+  adoptData,
+  backUpData,
+  beginCell,
+  cell,
+  serve,
+  shell,
+  volume,
+} from '../../kit/volumes/backup-cell.ts';
 
 beforeEach(beginCell);
 
 const copy = { volumeId: volume.id, setId: volume.data };
-
-async function backUp(): Promise<FileSource> {
-  const repository = {
-    target: cheapRepository(join(cell.root, 'backups/data')),
-    keys: { password: cheapPassword },
-  };
-  const made = await serve({
-    action: 'backUp',
-    volume,
-    repository,
-    mayCreate: false,
-    pauseLimitMs: 170_000,
-    writers: [],
-  });
-  return { repository, backupId: JSON.parse(`${made}`).backup.id };
-}
 
 async function list(source: FileSource, path: string, changedSince?: number): Promise<string[]> {
   const { rows } = fileListSchema.parse(
@@ -36,8 +26,8 @@ async function list(source: FileSource, path: string, changedSince?: number): Pr
 }
 
 test.each([
-  ['a backup', backUp],
-  ['the backup of an adopted volume', () => adoptData().then(backUp)],
+  ['a backup', () => backUpData()],
+  ['the backup of an adopted volume', () => adoptData().then(() => backUpData())],
   ['a copy', async () => copy],
 ])('%s is read without following links', async (_name, open) => {
   shell(`mkdir -p 2026/old ${cell.root}/outside; printf pdf >'2026/ä [1].pdf'; chmod 640 2026/*.pdf; touch 2026/old/x

@@ -34,6 +34,7 @@ test('files come back from a backup, a standby copy and an old copy', async () =
   await inWeb(
     'mkdir -p /up/2026/q; cd /up/2026; printf one >a.pdf; chmod 640 a.pdf; touch q/empty; ln -s /etc etc',
   );
+  await inWeb('chown 1234500513 /up/2026; chmod 2775 /up/2026');
   const credentials = `--ssh-key ${at('key')} --host-key ${nas.hostKeyFile} --password-stdin`;
   await skep(`volume backup up --to ${nas.target} ${credentials} --pause-limit 5m`, { input: cheapPassword });
   const backedUpAt = new Date().toISOString();
@@ -55,6 +56,7 @@ test('files come back from a backup, a standby copy and an old copy', async () =
   expect(files.map((name) => readFileSync(at(name), 'utf8'))).toEqual(['untouched', 'one', 'one', '', 'two']);
 
   await skep('volume get up /2026 web:/up');
+  expect(await inWeb('stat -c "%a %u" /up/2026')).toBe('2775 1234500513\n');
   expect(await inWeb('cd /up/2026; cat a.pdf; stat -c %a a.pdf; readlink etc')).toBe('one640\n/etc\n');
   expect(await skep('events')).toContain('a download of /2026/a.pdf');
 

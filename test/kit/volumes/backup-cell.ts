@@ -12,15 +12,18 @@ import type { ResticOptions } from '../../../src/agent/host/restic-program.ts';
 import { secretDirectory } from '../../../src/agent/host/secret-directory.ts';
 import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import { volumeFiles } from '../../../src/agent/host/volume-files.ts';
+import { sendControl } from '../../../src/agent/links/send.ts';
 import type { Runtime } from '../../../src/agent/runtime.ts';
 import { BackupService } from '../../../src/agent/volumes/backups/service.ts';
 import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
 import { type BackupAsk, dataOf } from '../../../src/api/volumes/backup-asks.ts';
+import { errorBodyOf } from '../../../src/base/core/errors.ts';
 import { incoming } from '../../../src/base/incoming.ts';
 import { silentLog as log } from '../../../src/base/log.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
 import { socketPair } from '../socket-pair.ts';
+import { cheapPassword, cheapRepository } from './restic.ts';
 
 export const signal: AbortSignal = new AbortController().signal;
 const names = { domain: 'default', name: 'data', epoch: 1 };
@@ -85,12 +88,7 @@ const runtime = {
   },
 } as unknown as Runtime;
 
-/** @param input the frames that the client sends before it leaves, or before it waits for the answer */
-export async function serve(
-  ask: BackupAsk,
-  options: Partial<ResticOptions> = {},
-  input: Uint8Array[] = [],
-): Promise<Buffer> {
+function createService(options: Partial<ResticOptions>): BackupService {
   const disk = directories();
   const copyInPasses = disk.copyInPasses.bind(disk);
   disk.disk = async () => ({
@@ -122,11 +120,20 @@ export async function serve(
     ...options,
   });
   const secrets = { hider: () => (text: string) => text };
-  const service = new BackupService(
+  return new BackupService(
     { volumes, runtime, engine: { status: cell }, secrets, clock, rng, log, signal },
     { repositories, files },
     imageFiles(cell.root, clock, log),
   );
+}
+
+/** @param input the frames that the client sends before it leaves, or before it waits for the answer */
+export async function serve(
+  ask: BackupAsk,
+  options: Partial<ResticOptions> = {},
+  input: Uint8Array[] = [],
+): Promise<Buffer> {
+  const service = createService(options);
   const { left, right } = socketPair();
   for (const frame of input) void left.send(frame).catch(() => undefined);
   if (input.length === 1) left.close();
@@ -134,6 +141,33 @@ export async function serve(
   answer.catch(() => undefined);
   await service.serve(right, ask, signal).finally(() => right.close());
   return await answer;
+}
+
+/** Streams the response as a client receives it, including an error partway through. */
+export function serveFrames(ask: BackupAsk, options: Partial<ResticOptions>): AsyncGenerator<Uint8Array> {
+  const { left, right } = socketPair();
+  void createService(options)
+    .serve(right, ask, signal)
+    .catch((error: unknown) => sendControl(right, { kind: 'error', ...errorBodyOf(error) }));
+  return dataOf(incoming(left, 'the cell', clock, 180_000));
+}
+
+/** Backs up the volume to a local repository. */
+export async function backUpData(exclude?: string[]) {
+  const repository = {
+    target: cheapRepository(join(cell.root, 'backups/data')),
+    keys: { password: cheapPassword },
+  };
+  const made = await serve({
+    action: 'backUp',
+    volume,
+    repository,
+    exclude,
+    mayCreate: false,
+    pauseLimitMs: 170_000,
+    writers: [],
+  });
+  return { repository, backupId: JSON.parse(`${made}`).backup.id as string };
 }
 
 /** The data lies in a Docker volume on another disk from now on. */

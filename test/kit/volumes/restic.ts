@@ -2,8 +2,9 @@
  * An empty repository of restic whose key is cheap to check. With one that `restic init` makes, each call takes most of a
  * second of processor time.
  */
+import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const cheapPassword = 'test';
@@ -25,4 +26,28 @@ export function cheapRepository(folder: string): string {
   writeFileSync(join(folder, 'keys', hash('sha256', key)), key);
   writeFileSync(join(folder, 'config'), Buffer.from(config, 'base64'));
   return folder;
+}
+
+/** Flips one bit in the blob that stores a directory or a small file of the latest snapshot. */
+export function damageBlob(repository: string, path: string): void {
+  const env = { ...process.env, RESTIC_REPOSITORY: repository, RESTIC_PASSWORD: cheapPassword };
+  const query = (...args: string[]) =>
+    JSON.parse(`${execFileSync('restic', ['--no-cache', '--no-lock', '--json', ...args], { env })}`);
+
+  let id: string = query('snapshots').at(-1).tree;
+  for (const part of path.split('/')) {
+    const node = query('cat', 'blob', id).nodes.find(({ name }: { name: string }) => name === part);
+    id = node.subtree ?? node.content[0];
+  }
+
+  const packs: { id: string; blobs: { id: string; offset: number }[] }[] = readdirSync(
+    join(repository, 'index'),
+  ).flatMap((index) => query('cat', 'index', index).packs);
+  for (const pack of packs)
+    for (const { offset } of pack.blobs.filter((blob) => blob.id === id)) {
+      const file = join(repository, 'data', pack.id.slice(0, 2), pack.id);
+      const bytes = readFileSync(file);
+      bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
+      writeFileSync(file, bytes);
+    }
 }
