@@ -65,6 +65,8 @@ export const dataCapabilities = {
     format: 1,
     fields: { presence: ['lastStarts.withAnonymousVolume'] },
   },
+  // These hosts also report damage with its own error code.
+  backupChecks: { cells: 'backup-checks', what: 'checking backup repositories', format: 1 },
   volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
   // The record of the recovery keeps older releases away.
   recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },

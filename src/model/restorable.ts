@@ -44,8 +44,8 @@ export const faultsAffecting = (
 export interface TargetContents {
   /** By part: a volume's backups, newest first, or why they cannot be listed. */
   readonly volumes: ReadonlyMap<string, readonly Backup[] | string>;
-  /** Snapshot IDs. */
-  readonly images: readonly string[];
+  /** Snapshot IDs, or why they cannot be listed. */
+  readonly images: readonly string[] | string;
   readonly faults: readonly BackupFault[];
 }
 
@@ -65,8 +65,10 @@ export interface Restorable {
 /** @param until volumes may use other backups than the manifest's, up to this time */
 export function restorableFrom(manifest: Manifest, contents: TargetContents, until = -Infinity): Restorable {
   const volumes = manifest.volumes.map((entry) => chooseBackup(manifest, entry, contents, until));
-  const images = manifest.images.filter(({ snapshot }) =>
-    contents.images.some((id) => snapshot.startsWith(id)),
+  const listed = contents.images;
+  const imageLack = typeof listed === 'string' ? `cannot be read: ${listed}` : 'is missing from the target';
+  const images = manifest.images.filter(
+    ({ snapshot }) => typeof listed !== 'string' && listed.some((id) => snapshot.startsWith(id)),
   );
 
   const missing = [
@@ -79,7 +81,7 @@ export function restorableFrom(manifest: Manifest, contents: TargetContents, unt
       .filter((image) => !images.includes(image))
       .map(({ names }) => ({
         part: imagesPath,
-        text: `image ${names[0]?.replace(/@.*/, '')} is missing from the target`,
+        text: `image ${names[0]?.replace(/@.*/, '')} ${imageLack}`,
       })),
   ];
   const damaged = contents.faults.filter(

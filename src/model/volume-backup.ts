@@ -55,7 +55,7 @@ export const backupSettingsSchema = z.object({
   after: commandSchema.optional(),
   /** Service to run the commands in, if several mount the volume. */
   runIn: processGuidSchema.optional(),
-  /** Paths to leave out, from the root of the volume. `*` and `**` are wildcards. */
+  /** Paths to leave out, from the root of the volume. Only `*` and `**` are wildcards, and Skep escapes `[` and `?`. */
   exclude: z
     .array(
       volumePathSchema.max(256).refine((path) => /[^/*]/.test(path), 'must not exclude the whole volume'),

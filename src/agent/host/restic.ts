@@ -121,7 +121,7 @@ class VolumeRepository implements OpenRepository {
   }
 
   check(percent: number): Promise<void> {
-    return this.#restic.run(['check', `--read-data-subset=${percent}%`]);
+    return this.#restic.run(['check', ...(percent > 0 ? [`--read-data-subset=${percent}%`] : [])]);
   }
 
   /** It takes no lock, so neither the lock of a dead host nor a target that is read-only holds it up. */

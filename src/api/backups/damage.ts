@@ -5,15 +5,18 @@ import { parseTarget } from '../../model/backup-target.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { faultsAffecting } from '../../model/restorable.ts';
 
+export const reportsDamage = (error: unknown): boolean =>
+  error instanceof SkepError && error.code === 'RepositoryDamaged';
+
 /** For an error from the check of a repository that has just been listed. */
 export function asDamage(error: unknown): unknown {
-  if (error instanceof SkepError && error.code !== 'Unavailable') return error;
-  return new SkepError('Unavailable', `the repository is damaged: ${messageOf(error)}`);
+  if (error instanceof SkepError && error.code !== 'Unavailable' && !reportsDamage(error)) return error;
+  return new SkepError('RepositoryDamaged', `the repository is damaged: ${messageOf(error)}`);
 }
 
-/** Errors cross the link from a host as text. Older hosts pass on restic's own words. */
-export const reportsDamage = (error: unknown): boolean =>
-  /is damaged: |repository contains errors|ciphertext verification failed/.test(messageOf(error));
+/** Classifies text that comes without an error code: the output of restic, or an error from a host before 0.5.0. */
+export const describesDamage = (text: string): boolean =>
+  /is damaged: |repository contains errors|ciphertext verification failed/.test(text);
 
 export function damageRemedy(target: string, part: string): string {
   if (part === storePath)

@@ -76,6 +76,8 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     id: z.string(),
     names: z.array(z.string()),
   }),
+  /** Checks the repository's structure without reading file contents. */
+  z.object({ action: z.literal('checkBackups'), repository }),
   /** Applies the rule of retention. With `verifyPercent` it frees space and verifies the repository. */
   z.object({
     action: z.literal('tidyBackups'),

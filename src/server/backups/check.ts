@@ -1,10 +1,11 @@
 /** Compares the cluster backups with what the target really holds, and records the faults. */
 
+import { z } from 'zod';
 import type { ClusterBackupRow } from '../../api/backups/cluster-backup-routes.ts';
 import { asDamage, reportsDamage } from '../../api/backups/damage.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readBytes } from '../../base/file-repository.ts';
-import type { Manifest, Tagged } from '../../model/backup-manifest.ts';
+import type { Manifest, ManifestVolume, Tagged } from '../../model/backup-manifest.ts';
 import {
   backupsIn,
   imagesPath,
@@ -13,6 +14,7 @@ import {
   storeFile,
   storePath,
 } from '../../model/backup-manifest.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { BackupFault, TargetContents } from '../../model/restorable.ts';
 import { faultsAffecting, isDamaged, partOfEntry, partsIn, restorableFrom } from '../../model/restorable.ts';
 import type { Backup } from '../../model/volume-backup.ts';
@@ -22,7 +24,7 @@ import { backupMagic } from '../../store/core/backup-format.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { readerFor } from '../volumes/backups/points.ts';
-import { listing } from '../volumes/backups/repository.ts';
+import { askAboutBackups, listing } from '../volumes/backups/repository.ts';
 import { rowOf } from './core/manifest.ts';
 import { changeFaults, knownFaults, recordDamage } from './faults.ts';
 import { syncLock, unconfirmedLock } from './passphrase.ts';
@@ -58,11 +60,12 @@ export async function readContents(
   const images =
     password === undefined
       ? []
-      : await snapshotsAt(context, repositoryAt(target, imagesPath, login, password), call.signal).catch(
-          () => [],
+      : await snapshotsAt(context, repositoryAt(target, imagesPath, login, password), call.signal).then(
+          (all) => all.map(({ id }) => id),
+          messageOf,
         );
   call.signal.throwIfAborted();
-  return { volumes, images: images.map(({ id }) => id), faults: knownFaults(context, snapshots) };
+  return { volumes, images, faults: knownFaults(context, snapshots) };
 }
 
 /**
@@ -104,7 +107,7 @@ const faultsMax = 20;
 export async function checkBackups(context: ApiContext, call: Call, target: Target): Promise<string[]> {
   const { signal } = call;
   const record = () => context.replica.state.clusterBackup?.value;
-  const failures: string[] = [];
+  const failures: { part: string | undefined; text: string }[] = [];
   const repaired: string[] = [];
 
   const attempt = <T>(what: string, work: () => Promise<T>, part?: string): Promise<T | undefined> =>
@@ -112,7 +115,7 @@ export async function checkBackups(context: ApiContext, call: Call, target: Targ
       signal.throwIfAborted();
       const text = clipReason(`${what}: ${messageOf(error)}`);
       if (part !== undefined && reportsDamage(error)) await recordDamage(context, call, part, text);
-      else failures.push(text);
+      else failures.push({ part, text });
       return undefined;
     });
   const verify = (what: string, part: string, percent: number) =>
@@ -139,17 +142,33 @@ export async function checkBackups(context: ApiContext, call: Call, target: Targ
 
   await verify('the images', imagesPath, isDamaged(record()?.faults, imagesPath) ? 100 : readPercent.images);
   for (const entry of manifest?.volumes ?? []) {
-    // A job may be removing data now, which would look like damage. Only its host may reach a volume's own target.
+    const [what, part] = [`volume ${volumeText(entry)}`, partOfEntry(entry)];
     if ('path' in entry.repository && volumeOf(context.replica.state, entry)?.job?.kind !== 'backup')
-      await verify(`volume ${volumeText(entry)}`, entry.repository.path, readPercent.volume);
+      await verify(what, part, readPercent.volume);
+    else await attempt(what, () => checkOnHost(context, target, entry, signal), part);
   }
   await attempt('the manifests', () => recordMissing(context, call, repaired));
 
   const { faults, last } = record() ?? {};
-  return [...(last ? faultsAffecting(faults, last) : []).map(({ text }) => text), ...failures].slice(
-    0,
-    faultsMax,
-  );
+  const known = last ? faultsAffecting(faults, last) : [];
+  const others = failures.filter(({ part }) => !known.some((fault) => fault.part === part));
+  return [...known, ...others].map(({ text }) => text).slice(0, faultsMax);
+}
+
+/** Only a volume's host may reach its own target. The host also waits for pruning, which would look like damage. */
+async function checkOnHost(
+  context: ApiContext,
+  { target, login }: Target,
+  entry: ManifestVolume,
+  signal: AbortSignal,
+): Promise<void> {
+  const { state } = context.replica;
+  const cellId = readerFor(state, entry.home);
+  if (!cellKnows(state.cells.get(cellId)?.value, capabilities.backupChecks))
+    throw new SkepError('Unavailable', `upgrade host ${cellId} to check this repository`);
+
+  const repository = repositoryOfVolume(target, login, entry);
+  await askAboutBackups({ context, signal }, cellId, { action: 'checkBackups', repository }, z.unknown());
 }
 
 async function openNewest(

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { lostHosts } from '../../../test/kit/alerts/unhealthy-cluster.ts';
+import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import {
   backedUp,
   backUpVolume,
@@ -16,7 +17,10 @@ import {
   shop,
 } from '../../../test/kit/volumes/backed-up-shop.ts';
 import { login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
-import { rosterKey } from '../../store/core/keys.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { capabilities, cellWords, wordsOf } from '../../model/capabilities.ts';
+import { presenceKey, rosterKey, volumeKey } from '../../store/core/keys.ts';
+import { lossChecks } from './core/problems.ts';
 
 test('damage stays reported until a full read passes, and blocks pruning of that repository only', async () => {
   const world = await backedUp({ keep: { last: 1 } });
@@ -193,4 +197,74 @@ test('a failed dump is reported as a partial backup, and expires no complete one
   world.dumpFailures.clear();
   await world.backUpNow();
   expect(codes(world)).toEqual([]);
+});
+
+test('a volume whose own target is on its host counts as lost if all hosts fail', async () => {
+  const world = await backedUp();
+  world.localTargets.add('/own/data');
+  await ownTarget(world);
+  await world.backUpNow();
+
+  expect(loss(world)).toContain('and 2 volumes; data has no backup on another machine');
+  expect(lossChecks(world.state, world.clock.now())).toMatchObject([
+    { remedy: 'skep volume backup data --to TARGET' },
+  ]);
+});
+
+test("the check finds damage in a volume's own target, and passes after a repair", async () => {
+  const world = await backedUp();
+  await ownTarget(world);
+  await world.backUpNow();
+  const repository = world.target.all.get('/own/data') ?? expect.unreachable();
+
+  repository.damage = { foundFrom: 0 };
+  await world.backUpNow(true);
+  expect(world.record?.checked?.faults).toEqual([
+    expect.stringContaining('volume data: the repository is damaged'),
+  ]);
+
+  repository.damage = undefined;
+  await world.backUpNow();
+  expect(codes(world)).toEqual([]);
+});
+
+test('a repository that cannot be checked neither passes nor counts as damaged', async () => {
+  const world = await backedUp();
+  await ownTarget(world);
+  world.beforeAsk = ({ action }) => {
+    if (action === 'checkBackups') throw new SkepError('Unavailable', 'this is damaged: only in name');
+  };
+  await world.backUpNow(true);
+
+  expect(world.problems()).toMatchObject([
+    { text: expect.stringContaining('could not be verified: volume data') },
+  ]);
+  expect(world.record?.faults).toBeUndefined();
+});
+
+test('damage that an older host reports without an error code is recorded', async () => {
+  const world = await backedUp();
+  const host = knowingCell('a');
+  const words = wordsOf('cells').filter((word) => word !== capabilities.backupChecks.cells);
+  await world.put(presenceKey(host.cellId), { ...host, ...cellWords(words) });
+  world.beforeAsk = ({ action }) => {
+    if (action === 'tidyBackups') throw new SkepError('Unavailable', 'the repository is damaged: pack 4f2a');
+  };
+  await backUpVolume(world);
+
+  expect(loss(world)).toContain('the backup is damaged for data');
+});
+
+test('an exclusion that an older release stored unescaped is ignored until it is set again', async () => {
+  const world = await backedUp();
+  const exclude = ['/app/[id]', '/cache[', '/tmp/*'];
+  const { backup = expect.unreachable(), ...volume } = world.volume('data') ?? expect.unreachable();
+  await world.put(volumeKey(volume), { ...volume, backup: { ...backup, exclude } });
+
+  expect((await backUpVolume(world))?.text).toMatch(/Warning: .*ignored.*\/app\/\[id\]/);
+  expect(world.volume('data')?.backup?.last?.exclude).toEqual(['/tmp/*']);
+
+  await world.call('setVolumeBackup', { params: data, body: { exclude } });
+  expect((await backUpVolume(world))?.text).not.toContain('Warning');
+  expect(world.volume('data')?.backup?.last?.exclude).toEqual(['/app/\\[id]', '/cache\\[', '/tmp/*']);
 });

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, test } from 'vitest';
 import type { FileSource } from '../../../src/api/volumes/backup-asks.ts';
 import { fileListSchema, filesMax } from '../../../src/api/volumes/restore-points.ts';
+import { escapeExclusion } from '../../../src/model/backup-exclusions.ts';
 import {
   adoptData,
   backUpData,
@@ -59,4 +60,31 @@ test('a listing is bounded', async () => {
     `${await serve({ action: 'listFiles', source: copy, path: '/' })}`,
   );
   expect([rows.length, isTruncated]).toEqual([filesMax, true]);
+});
+
+test('only * and ** are wildcards in an exclusion', async () => {
+  shell(
+    "touch '[id]' i d 'cache[' 'a?' ab 'b\\c' bc 'end\\' 'star*' stars x.log; mkdir sub; touch sub/x.log sub/x.tmp",
+  );
+  const patterns = ['/[id]', '/cache[', '/a?', '/b\\c', '/end\\', '/star\\*', '/*.log', '/**/*.tmp'].map(
+    escapeExclusion,
+  );
+  const source = await backUpData(patterns);
+
+  const kept = ['ab', 'bc', 'd', 'i', 'ledger', 'stars'].map((name) => `file ${name}`);
+  expect(await list(source, '/')).toEqual([...kept, 'directory sub']);
+  expect(await list(source, '/sub')).toEqual(['file x.log']);
+  expect(patterns.map(escapeExclusion)).toEqual(patterns);
+});
+
+test('a check finds a missing pack file that a new backup relies on', async () => {
+  shell('head -c 100000 /dev/urandom >large');
+  const { repository } = await backUpData();
+  await serve({ action: 'checkBackups', repository });
+
+  shell('rm "$(ls -S data/*/* | head -n 1)"', repository.target);
+  await backUpData();
+  await expect(serve({ action: 'checkBackups', repository })).rejects.toMatchObject({
+    code: 'RepositoryDamaged',
+  });
 });

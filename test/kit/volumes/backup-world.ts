@@ -2,7 +2,7 @@
 
 import { onTestFinished } from 'vitest';
 import { sendControl, sendData } from '../../../src/agent/links/send.ts';
-import { tidyRepository } from '../../../src/agent/volumes/backups/tidy.ts';
+import { checkRepository, tidyRepository } from '../../../src/agent/volumes/backups/tidy.ts';
 import { backupsAmong, latestSettings } from '../../../src/agent/volumes/core/restic-text.ts';
 import { parseManifest } from '../../../src/api/backups/parse-manifest.ts';
 import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
@@ -64,6 +64,8 @@ export class BackupWorld {
   readonly registry = new Set<string>();
   /** Why the dump of a volume fails, by its name. */
   readonly dumpFailures = new Map<string, string>();
+  /** Targets that are on the volume's own host. */
+  readonly localTargets = new Set<string>();
   /** Called before a cell answers. It may throw. */
   beforeAsk: (ask: BackupAsk, cellId: string) => Promise<void> | void = () => undefined;
 
@@ -220,6 +222,7 @@ export class BackupWorld {
       return void (await this.target
         .open(ask.repository)
         .write({}, [imageTag, `image=${ask.id}`, 'platform=linux/x64', 'bytes=5']));
+    if (ask.action === 'checkBackups') return await checkRepository(this.target.openVolume(ask.repository));
     if (ask.action === 'tidyBackups')
       return await tidyRepository({ report: () => undefined }, this.target.openVolume(ask.repository), ask);
     if (['fetchBackup', 'completeSet'].includes(ask.action)) return {};
@@ -253,7 +256,7 @@ export class BackupWorld {
     return {
       backup: { ...backupsAmong(await open.snapshots())[0], addedBytes: 1, pauseMs: 1 },
       dumpFailure: this.dumpFailures.get(volume.name),
-      isLocal: false,
+      isLocal: this.localTargets.has(repository.target),
     };
   }
 }

@@ -28,7 +28,7 @@ import { listFiles, sendFiles, withCopy } from './browse.ts';
 import { copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { requireRoom } from './room.ts';
-import { tidyRepository } from './tidy.ts';
+import { checkRepository, tidyRepository } from './tidy.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
 
 /** Why the files in a directory may have wrong owners on this host. */
@@ -103,6 +103,8 @@ export class BackupService implements StreamService<BackupAsk> {
         return this.#backUp(work, ask.parts, ask.pauseLimitMs);
       case 'backUpImage':
         return backUpImage(work, ask);
+      case 'checkBackups':
+        return this.#inTurn(work, ask.repository, checkRepository);
       case 'tidyBackups':
         return this.#inTurn(work, ask.repository, (open) => tidyRepository(work, open, ask));
       case 'fetchBackup':

@@ -8,6 +8,17 @@ import { backupsAmong } from '../core/restic-text.ts';
 import type { OpenRepository } from './ports.ts';
 import type { Work } from './work.ts';
 
+const verify = (repository: OpenRepository, percent: number): Promise<void> =>
+  repository.check(percent).catch((error: unknown) => {
+    throw asDamage(error);
+  });
+
+export async function checkRepository(repository: OpenRepository): Promise<void> {
+  // An unreachable target fails here, so it is not reported as damaged.
+  await repository.snapshots();
+  await verify(repository, 0);
+}
+
 export async function tidyRepository(
   work: Pick<Work, 'report'>,
   repository: OpenRepository,
@@ -17,9 +28,7 @@ export async function tidyRepository(
 
   if (verifyPercent !== undefined) {
     work.report('verifying the repository');
-    await repository.check(verifyPercent).catch((error: unknown) => {
-      throw asDamage(error);
-    });
+    await verify(repository, verifyPercent);
   }
 
   work.report('removing old backups');

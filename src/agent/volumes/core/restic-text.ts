@@ -1,6 +1,7 @@
 /** What restic is told, and what its answers mean. */
 
 import { z } from 'zod';
+import { describesDamage } from '../../../api/backups/damage.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
 import { orderOf } from '../../../model/backup-manifest.ts';
@@ -236,7 +237,7 @@ export function lastingFailure(target: string, line: string, sshSaid: () => stri
   const [, file] = /ignoring error for (.*): ciphertext verification failed/.exec(line) ?? [];
   if (file !== undefined)
     return new SkepError(
-      'Unavailable',
+      'RepositoryDamaged',
       `the repository at ${target} is damaged: cannot decrypt ${file.slice(0, 300)}`,
     );
   const [, request, reason = ''] = /^(.*) returned error, retrying after \S+: (.*)/.exec(line) ?? [];
@@ -258,7 +259,7 @@ export function resticFailure(target: string, raw: string, sshSaid = ''): SkepEr
   const reasons = new Set([lines.find((line) => /error/i.test(line)) ?? last, last]);
   const reason = sshSaid.trim().split('\n').at(-1) || [...reasons].join('; ').replace('Fatal: ', '');
   return new SkepError(
-    'Unavailable',
+    describesDamage(reason) ? 'RepositoryDamaged' : 'Unavailable',
     `restic failed for ${target}: ${reason.slice(0, 500) || 'the process was killed'}`,
   );
 }

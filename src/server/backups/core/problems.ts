@@ -57,10 +57,12 @@ function damagedProblem(backup: ClusterBackup): FoundProblem | undefined {
   const faults = currentFaults(backup);
   if (faults.length === 0) return undefined;
   const [remedy] = remediesFor(backup);
+  // A check can also fail without finding damage, for example if a host does not respond.
+  const isConfirmed = backup.last !== undefined && faultsAffecting(backup.faults, backup.last).length > 0;
   return problem('backup.damaged', {
     since: backup.checked?.at,
-    short: 'cluster backup is damaged',
-    text: `the latest backup cannot be fully restored: ${someOf(faults, 3, ';')}`,
+    short: isConfirmed ? 'cluster backup is damaged' : 'cluster backup check failed',
+    text: `the latest backup ${isConfirmed ? 'cannot be fully restored' : 'could not be verified'}: ${someOf(faults, 3, ';')}`,
     ...(remedy === undefined ? again : advice({ text: remedy })),
   });
 }
@@ -113,21 +115,26 @@ const withoutBackup = (volumes: readonly Volume[]): string[] =>
     ? []
     : [`${someOf(volumes.map(volumeText), 3)} ${volumes.length === 1 ? 'has' : 'have'} no backup`];
 
+const hasLocalTarget = ({ backup }: Volume): boolean => backup?.localTo !== undefined;
+
 /** The repository may have older backups of a volume that the latest cluster backup does not include. */
 function describeMissing(volumes: readonly Volume[], broken: ReadonlySet<string>, lastAt: number): string[] {
   const {
     disabled,
     damaged,
     pending,
+    local = [],
     added = [],
   } = Object.groupBy(volumes, (volume) => {
     if (volume.noBackup === true) return 'disabled';
     if (broken.has(partOfVolume(volume))) return 'damaged';
+    if (hasLocalTarget(volume)) return 'local';
     return volume.createdAt > lastAt && volume.backup?.last === undefined ? 'added' : 'pending';
   });
   const names = (some: readonly Volume[]) => someOf(some.map(volumeText), 3);
   return [
     ...withoutBackup(added),
+    ...withoutBackup(local).map((text) => `${text} on another machine`),
     ...(damaged ? [`the backup is damaged for ${names(damaged)}`] : []),
     ...(pending ? [`not in the latest cluster backup: ${names(pending)}`] : []),
     ...(disabled ? [`backups are disabled for ${names(disabled)}`] : []),
@@ -154,7 +161,11 @@ export function lossOf(state: ClusterState, now: number): Loss {
     last.parts?.includes(partOfVolume(volume)) ??
     (volume.createdAt <= last.at && volume.backup?.forCluster !== undefined);
   const missing = withData.filter(
-    (volume) => volume.noBackup === true || !isIncluded(volume) || broken.has(partOfVolume(volume)),
+    (volume) =>
+      volume.noBackup === true ||
+      hasLocalTarget(volume) ||
+      !isIncluded(volume) ||
+      broken.has(partOfVolume(volume)),
   );
   const others = last.gaps.filter(({ kind }) => kind !== 'off' && kind !== 'volume').map(({ name }) => name);
   const kept = withData.length - missing.length;
@@ -172,7 +183,7 @@ export function lossOf(state: ClusterState, now: number): Loss {
 
 function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now: number): Loss {
   const madeAt = ({ backup }: Volume) => (backup?.localTo === undefined ? backup?.last?.at : undefined);
-  const where = volumes.some(({ backup }) => backup?.localTo !== undefined) ? ' on another machine' : '';
+  const where = volumes.some(hasLocalTarget) ? ' on another machine' : '';
   const times = volumes.flatMap((one) => madeAt(one) ?? []);
   const parts = [
     `all services and secrets (${whyNoBackup(state.clusterBackup?.value)})`,
@@ -208,8 +219,18 @@ export function lossChecks(state: ClusterState, now: number): Check[] {
   if (!hasSomethingToLose(state)) return [];
   const { text, isOpen } = lossOf(state, now);
   const value = `if all hosts failed, you would lose ${text}`;
+  return [
+    isOpen
+      ? check('backups.cluster', 'warn', value, lossRemedy(state))
+      : check('backups.cluster', 'ok', value),
+  ];
+}
+
+function lossRemedy(state: ClusterState): string {
   const backup = state.clusterBackup?.value;
-  const isWell = backup !== undefined && (backup.localTo ?? backup.foreignSince) === undefined;
-  const remedy = isWell ? 'skep backup now' : 'skep backup to TARGET';
-  return [isOpen ? check('backups.cluster', 'warn', value, remedy) : check('backups.cluster', 'ok', value)];
+  if (backup === undefined || (backup.localTo ?? backup.foreignSince) !== undefined)
+    return 'skep backup to TARGET';
+
+  const local = realVolumes(state).find(hasLocalTarget);
+  return local === undefined ? 'skep backup now' : `skep volume backup ${volumeText(local)} --to TARGET`;
 }

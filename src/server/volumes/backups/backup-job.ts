@@ -9,6 +9,7 @@ import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { someOf } from '../../../base/core/text.ts';
+import { splitExclusions } from '../../../model/backup-exclusions.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { isDamaged, partOfVolume } from '../../../model/restorable.ts';
@@ -184,7 +185,7 @@ async function partOf({ context, signal }: Job, volume: Volume, group: string | 
     verifyPercent: percentToVerify(context, volume),
     ask: {
       group,
-      exclude: settings.exclude,
+      exclude: splitExclusions(settings.exclude).applied,
       settings: await sealSettings(context, volume, signal),
       volume: { id, data, domain, name, epoch },
       repository,
@@ -205,6 +206,14 @@ async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<M
   return await askAboutBackups(job, home, ask, z.array(madeSchema).length(parts.length));
 }
 
+function exclusionWarnings({ volume, settings }: Part): string[] {
+  const { ignored } = splitExclusions(settings.exclude);
+  if (ignored === undefined) return [];
+  return [
+    `ignored exclusions from an older release that could match the wrong files: ${someOf(ignored, 3)}. To apply them, set all exclusions again: skep volume backup ${volumeText(volume)} --exclude PATH`,
+  ];
+}
+
 async function backUpInOnePause(job: Job, home: CellId, volumes: Job['volumes']): Promise<(Part & Made)[]> {
   const { context, call, signal } = job;
   await syncWithTarget({ context, call, signal, volumes });
@@ -215,7 +224,12 @@ async function backUpInOnePause(job: Job, home: CellId, volumes: Job['volumes'])
     for (const volume of volumes)
       parts.push(await partOf(job, volumeOf(context.replica.state, volume) ?? volume, group));
     const answers = await backUp(job, home, parts);
-    return parts.flatMap((part, place) => (answers[place] ? { ...part, ...answers[place] } : []));
+    return parts.flatMap((part, place) => {
+      const made = answers[place];
+      return made
+        ? { ...part, ...made, warnings: [...(made.warnings ?? []), ...exclusionWarnings(part)] }
+        : [];
+    });
   });
 }
 

@@ -3,16 +3,23 @@
 import { authorize } from '../../../api/access.ts';
 import { calendarToStore, nextRun } from '../../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../../api/schedules/time-zone.ts';
+import { validate } from '../../../api/validation.ts';
 import { proposalFor, targetWarning } from '../../../api/volumes/backup-text.ts';
 import { withJob, withoutJob } from '../../../api/volumes/volume-jobs.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
+import { escapeExclusion } from '../../../model/backup-exclusions.ts';
 import { targetKey } from '../../../model/backup-target.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
-import { type BackupKeys, backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
+import {
+  type BackupKeys,
+  backupDefaults,
+  backupSettingsSchema,
+  type VolumeBackup,
+} from '../../../model/volume-backup.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
@@ -180,12 +187,19 @@ function commandNeeds(current: Commands, given: Commands): Need[] {
   return isChanged ? [{ kind: 'rights', name: 'jobs-inside' }] : [];
 }
 
+/** Validates them again, because escaping can exceed the length limit. */
+function withEscapedExclusions(body: HandlerInput<'setVolumeBackup'>['body']): typeof body {
+  if (body.exclude === undefined) return body;
+  const escaped = { exclude: body.exclude.map(escapeExclusion) };
+  return { ...body, ...validate(backupSettingsSchema.pick({ exclude: true }), escaped, 'body') };
+}
+
 /**
  * Sets the target, the schedule and the commands of the backups of a volume. New keys are tried before they are
  * stored.
  */
 export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { params, body }, call) => {
-  const { password, s3, ssh, ...given } = body;
+  const { password, s3, ssh, ...given } = withEscapedExclusions(body);
   const hasKeys = [given.target, password, s3, ssh].some((one) => one !== undefined);
   const application = call.caller?.application;
   // Whoever chooses these can read the volume. A user for one application needs a grant instead.

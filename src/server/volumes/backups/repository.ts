@@ -2,6 +2,7 @@
 
 import { json } from 'node:stream/consumers';
 import type { z } from 'zod';
+import { describesDamage } from '../../../api/backups/damage.ts';
 import {
   type BackupAsk,
   dataOf,
@@ -10,11 +11,12 @@ import {
   silenceMaxMs,
 } from '../../../api/volumes/backup-asks.ts';
 import { withDeadline } from '../../../base/clock.ts';
-import { SkepError } from '../../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
 import { type TargetLogin, volumePath } from '../../../model/backup-manifest.ts';
 import { parseTarget } from '../../../model/backup-target.ts';
+import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
@@ -83,7 +85,11 @@ export async function askAboutBackups<T>(
     const from = incoming(socket, `host ${cellId}`, context.clock, silenceMaxMs);
     return answer.parse(await json(dataOf(from, (text) => asker.progress?.(`${cellId} ${text}`))));
   } catch (error) {
-    throw signal.aborted ? signal.reason : error;
+    signal.throwIfAborted();
+    const isOlderHost = !cellKnows(context.replica.state.cells.get(cellId)?.value, capabilities.backupChecks);
+    throw isOlderHost && describesDamage(messageOf(error))
+      ? new SkepError('RepositoryDamaged', messageOf(error))
+      : error;
   } finally {
     socket.close(1000, 'the stream has ended');
   }
