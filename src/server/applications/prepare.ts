@@ -13,6 +13,7 @@ import { admissionOf, admitRoute } from '../routes/handlers.ts';
 import { refuseSameServerName } from '../routes/save.ts';
 import { applyPasswordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
+import { hostnameWarnings } from '../volumes/core/hostnames.ts';
 import { newVolumesOf } from '../volumes/known.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { refuseHiddenHostData } from '../volumes/replaced-binds.ts';
@@ -97,6 +98,7 @@ export async function prepare(
     ...resolved.warnings,
     ...rightsWarnings(state, services),
     ...hostPathWarnings(state, services),
+    ...hostnameWarnings(state, services),
     ...sidecarWarnings(context, services),
     ...handoverWarnings(state, target, services),
     ...portWarnings,

@@ -73,3 +73,20 @@ test('a backup carries the hostnames in its tags', () => {
   const [snapshot] = snapshotsIn(JSON.stringify([{ id: 'a', time: '2026-01-01T00:00:00Z', tags }]));
   expect(snapshot?.hostnames).toEqual(recorded);
 });
+
+test('a renamed service keeps its hostname when another service reads the volume', async () => {
+  const { world, nameOf } = await running();
+  const reader = buildService('bak', { mounts: mounts.map((mount) => ({ ...mount, readOnly: true })) });
+  const shop = buildShop([buildService('broker', { mounts }), reader]);
+  expect((await world.plan(shop)).warnings.join()).not.toContain('hostname');
+  await world.up(shop);
+  expect(nameOf('broker')?.name).toBe('abc123');
+});
+
+test('the plan warns if several services could inherit a hostname', async () => {
+  const { world, nameOf } = await running();
+  const shop = buildShop([buildService('broker', { mounts }), buildService('cron', { mounts })]);
+  expect((await world.plan(shop)).warnings.join()).toContain('hostname: abc123');
+  await world.up(shop);
+  expect([nameOf('broker')?.name, nameOf('cron')?.name]).toEqual([undefined, undefined]);
+});

@@ -4,8 +4,10 @@ import type { AssignedLrp } from '../../../api/cells/cell-protocol.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { hostnamesMax, type RecordedHostname } from '../../../model/hostname.ts';
+import type { ProcessGuid } from '../../../model/ids.ts';
+import { isTool } from '../../../model/tool.ts';
 import type { Volume } from '../../../model/volume.ts';
-import { volumesOf } from '../../../model/volume-use.ts';
+import { isSameVolume, volumesOf, volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../../store/core/volumes.ts';
 
@@ -21,11 +23,44 @@ export const writtenVolumes = (state: ClusterState, lrp: DesiredLrp, instance: I
 const ownEntry = ({ hostnames }: Volume, lrp: DesiredLrp, index: number): RecordedHostname | undefined =>
   hostnames?.find((one) => one.service === serviceOf(lrp) && one.index === index);
 
+/** The entries of removed services, and the remaining writers that have no hostname yet. */
+function unmatched(volume: Volume, users: readonly DesiredLrp[], index: number) {
+  const isOrphan = (one: RecordedHostname) =>
+    one.index === index && !users.some((lrp) => serviceOf(lrp) === one.service);
+  const isHeir = (lrp: DesiredLrp) =>
+    lrp.hostname === undefined &&
+    !isTool(lrp) &&
+    ownEntry(volume, lrp, index) === undefined &&
+    volumesOf(lrp, { index, cellId: volume.home }).some(
+      (use) => isSameVolume(use, volume) && !use.mount.readOnly,
+    );
+  return { orphans: volume.hostnames?.filter(isOrphan) ?? [], heirs: users.filter(isHeir) };
+}
+
 /** The entry of a service that was renamed, if no other service could claim it. */
 function inheritedEntry(state: ClusterState, volume: Volume, lrp: DesiredLrp, index: number) {
-  const [only, second] = volume.hostnames?.filter((one) => one.index === index) ?? [];
-  if (only === undefined || second !== undefined) return undefined;
-  return usersOf(state, volume).every((one) => one.guid === lrp.guid) ? only : undefined;
+  const users = usersOf(state, volume).flatMap(({ kind, guid }) =>
+    kind === 'lrp' ? (state.desired.get(guid as ProcessGuid)?.value ?? []) : [],
+  );
+  const { orphans, heirs } = unmatched(volume, users, index);
+  return orphans.length === 1 && heirs.every(({ guid }) => guid === lrp.guid) ? orphans[0] : undefined;
+}
+
+/** Warns if a new service may be a renamed one, but Skep cannot tell whose hostname it should inherit. */
+export function hostnameWarnings(
+  state: ClusterState,
+  changes: readonly { readonly before?: DesiredLrp | undefined; readonly next?: DesiredLrp | undefined }[],
+): string[] {
+  const users = changes.flatMap(({ next }) => next ?? []);
+  const added = changes.flatMap(({ before, next }) => (before ? [] : (next ?? [])));
+  const volumes = new Set(added.flatMap((lrp) => writtenVolumes(state, lrp, { index: 0 })));
+
+  return [...volumes].flatMap((volume) => {
+    const { orphans, heirs } = unmatched(volume, users, 0);
+    if (orphans.length * heirs.length <= 1) return [];
+    const settings = orphans.map(({ service, name }) => `'hostname: ${name}' for ${service}`);
+    return `${heirs.map(serviceOf).join(', ')} will get a new hostname, because it is unclear which service was renamed. If a program finds its data in volume ${volumeText(volume)} by hostname, set the previous one: ${settings.join(', ')}`;
+  });
 }
 
 /** Returns undefined if the instance writes to no volume. */
