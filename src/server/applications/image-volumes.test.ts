@@ -180,3 +180,14 @@ test('the commands that bring a volume over include the one that is mounted insi
     ),
   });
 });
+
+test("after skep down, the plan says that the volume hides a new image's files", async () => {
+  const world = await worldWith(['/data']);
+  world.imageVolumes.set('db:2', ['/data']);
+  await world.up(shopOf());
+  await world.call('removeApplication', { params: { name: 'shop' } });
+  await world.ended();
+
+  expect((await world.plan(shopOf())).warnings).toEqual([]);
+  expect((await world.plan(shopOf({ image: 'db:2' }))).warnings.join()).toContain('skep up -V');
+});

@@ -329,10 +329,12 @@ export function keptAnonymousWarnings(
     const ran = before ?? current?.services.find((one) => one.name === name)?.lrp;
     if (ran === undefined || next === undefined || before?.image === next.image) return [];
 
+    // Compose also keeps an image's own VOLUME through an update, but not through `down`.
+    const hasNewImage = ran.image !== next.image || current?.digests[ran.guid] !== next.imageDigest;
+    const isUnlikeCompose = before === undefined && hasNewImage;
     const paths = anonymousMounts(name, next, target.volumes)
-      .filter(
-        ({ volume }) => mountedBy([ran]).has(volume) && target.volumes.some((one) => one.name === volume),
-      )
+      .filter(({ volume }) => mountedBy([ran]).has(volume))
+      .filter(({ volume }) => isUnlikeCompose || target.volumes.some((one) => one.name === volume))
       .map(({ path }) => path);
     if (paths.length === 0) return [];
     return `${name} ${keptAnonymousText} at ${paths.join(', ')}, which hides the image's files there. To recreate it: skep up -V --no-deps ${target.name} ${name}`;
