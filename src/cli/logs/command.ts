@@ -27,6 +27,7 @@ import {
   type LogFlags,
   type LogRange,
   logReader,
+  noteDefaultLimit,
   printerOptionsOf,
   rangeOf,
   withLogFlags,
@@ -204,6 +205,7 @@ async function readAll(
     const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
     cli.note(`No logs are available because no instance has a container. For details: ${why}`);
   }
+  if (counts.size === 0 && range.grep === undefined) noteDefaultLimit(cli, range, [printer.longest]);
   if (!range.isSearch && !previous) await hintAtHistory(cli, range, instances, lrps);
   const failed = codes.filter((each) => each !== exitCodes.done);
   if (failed.length === 0) return code;

@@ -158,6 +158,12 @@ export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
   };
 }
 
+/** @param counts the number of lines read from each log */
+export function noteDefaultLimit(cli: Cli, { isTailImplied }: LogRange, counts: readonly number[]): void {
+  if (isTailImplied && counts.some((count) => count >= defaultLines))
+    cli.note(`-- showing the last ${defaultLines} lines of each instance; use -n all for more --`);
+}
+
 export const asSearch = (range: LogRange): LogRange => ({ ...range, isSearch: true, mustBeWhole: true });
 
 /** The engine knows no `until`, so its last lines may all be too new. */

@@ -63,6 +63,8 @@ export class LogPrinter {
   readonly #out: string[] = [];
   #stored: PromiseWithResolvers<void> | undefined;
   readonly #takers = new WeakMap<LogOrigin, TakeLine<Line>>();
+  readonly #received = new WeakMap<LogOrigin, number>();
+  #longest = 0;
   #hasPrinted = false;
   #width = 0;
   #timer: Timer | undefined;
@@ -71,6 +73,11 @@ export class LogPrinter {
   constructor(cli: Cli, options: PrinterOptions) {
     this.#cli = cli;
     this.#options = options;
+  }
+
+  /** The most lines that the engine has sent for one container, before filtering. */
+  get longest(): number {
+    return this.#longest;
   }
 
   /** Makes room for its name in the prefix. */
@@ -173,6 +180,10 @@ export class LogPrinter {
   }
 
   async #push(origin: LogOrigin, frame: LogFrame, channel: 'stdout' | 'stderr'): Promise<void> {
+    const count = (this.#received.get(origin) ?? 0) + 1;
+    this.#received.set(origin, count);
+    this.#longest = Math.max(this.#longest, count);
+
     const { until = Infinity } = this.#options;
     const stream = origin.id;
     const lines = frame.at > until ? [] : this.#select({ stream, channel, ...frame, origin });

@@ -315,3 +315,13 @@ test('in a search -n counts the matches, and each has the lines of its own conta
   expect(await numbers('web/0', '--history', '--grep', '[25]', '-n', '1', '-B', '1')).toEqual([3, 5]);
   expect((await skep(['logs', 'web', '-A', '1'])).err).toContain('require --grep');
 });
+
+test('says when the default limit has cut a log', async () => {
+  await updated();
+  engine.set('new', lines(...range(1, 151)));
+  expect((await skep(['logs', 'web'])).err).toContain('-n all');
+  expect((await skep(['logs', 'web', '-n', '100'])).err).toBe('');
+
+  engine.set('new', lines(...range(1, 99)));
+  expect((await skep(['logs', 'web'])).err).toBe('');
+});

@@ -8,7 +8,7 @@ import { olderServerText, searchLogs } from '../../client/log-search.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { defaultLines, type LogRange } from './log-flags.ts';
+import { type LogRange, noteDefaultLimit } from './log-flags.ts';
 import { type LogOrigin, type LogPrinter, secondOf } from './log-printer.ts';
 
 /** With more, nobody reads them. */
@@ -71,8 +71,7 @@ export async function openStored(
       const { counts, missing } = await printAll(printer, messages, isSearch).finally(() =>
         printer.endStored(),
       );
-      if (isSearch && range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
-        cli.note(`-- showing the last ${defaultLines} lines of each instance; use -n all for more --`);
+      noteDefaultLimit(cli, range, [...counts.values()]);
       if (about.definition !== undefined && counts.size === 0)
         cli.note(`-- no matching logs for version ${about.definition}; to list versions: skep history --`);
       const isPartial =

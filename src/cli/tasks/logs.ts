@@ -6,7 +6,14 @@ import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { endNote } from '../logs/end-note.ts';
-import { asSearch, type LogFlags, printerOptionsOf, rangeOf, withLogFlags } from '../logs/log-flags.ts';
+import {
+  asSearch,
+  type LogFlags,
+  noteDefaultLimit,
+  printerOptionsOf,
+  rangeOf,
+  withLogFlags,
+} from '../logs/log-flags.ts';
 import { LogPrinter } from '../logs/log-printer.ts';
 import { readRest } from '../logs/read-rest.ts';
 import { hasStored, nothingStored, openStored } from '../logs/stored-logs.ts';
@@ -61,7 +68,8 @@ export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Pro
   const stored = isStored ? await openStored(cli, printer, range, about) : nothingStored;
   const printed = stored.print();
   const rest = readRest({ cli, printer, stored, range }, printed, { origin, query, instanceGuid, isOpen });
-  const [{ code }, end] = await Promise.all([printed, rest]).finally(() => printer.finish());
+  const [{ code, counts }, end] = await Promise.all([printed, rest]).finally(() => printer.finish());
+  if (counts.size === 0 && !follow) noteDefaultLimit(cli, range, [printer.longest]);
   if (end.at !== undefined) cli.note(endNote(cli, origin, end));
   return code;
 }
