@@ -78,6 +78,8 @@ export const revisionFactsSchema = z.object({
   from: revisionNumberSchema.optional(),
   /** What it changed, such as `web: image, env`. It names no values. */
   changes: z.array(z.string()),
+  /** It only added, changed or removed configurations for `skep task run`, so rollbacks skip it. */
+  isForTasks: z.boolean().optional(),
   /** `overtaken`: another command came before it had ended. Absent: it is in progress. */
   outcome: z.enum(['done', 'failed', 'overtaken']).optional(),
   /** When it had been applied, and with which definition of each service. */

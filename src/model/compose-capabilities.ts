@@ -38,6 +38,12 @@ export const composeCapabilities = {
       schedule: ['job.change.anonymousVolumes', 'job.task.anonymousVolumes'],
     },
   },
+  // Without the field, a rollback chooses its revision as an older release does.
+  taskRevisions: {
+    what: 'skipping task deployments in a rollback',
+    format: 1,
+    fields: { application: ['history.isForTasks'] },
+  },
   bootOrder: { servers: 'boot-order', what: 'applying depends_on after a reboot', format: 1 },
   // Without the fields, an update proceeds as it does in an older release.
   portAliases: {

@@ -6,6 +6,7 @@ import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { RevisionFacts } from '../../model/application-record.ts';
+import { previousRevision } from '../../model/previous-revision.ts';
 import { type Cli, printListing } from '../cli.ts';
 import { formatAge } from '../core/format.ts';
 import type { PolicyFlags } from '../updates/policy-flags.ts';
@@ -75,14 +76,13 @@ export async function rollBackApplication(
         { field: flag },
       );
   }
-  const target = history.find((one) =>
-    number === undefined ? one.number < revision && one.outcome === 'done' : one.number === number,
-  );
+  const target =
+    number === undefined ? previousRevision(history) : history.find((one) => one.number === number);
   const ofOne = number === undefined ? oneServiceText(view) : undefined;
   if (target === undefined) {
     const message =
       number === undefined
-        ? `${name} has no successful revision before ${revision}`
+        ? `${name} has no successful revision before ${history.find((one) => !one.isForTasks)?.number ?? revision}`
         : `${name} has no revision ${number}`;
     const hint = ofOne ?? `to list revisions: skep history --app ${name}`;
     throw new SkepError('ResourceNotFound', message, { hint });

@@ -3,6 +3,7 @@
  * without instances, so that its image, secrets and volumes go through the same plan as with `skep up`.
  */
 
+import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
@@ -13,11 +14,15 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { networkRulesOf, withoutOwnNames } from '../../model/task-like.ts';
 import { isTool, taskCopyName, toolAnnotation } from '../../model/tool.ts';
+import type { UpFlags } from '../applications/bring-up.ts';
+import { applicationIfAny } from '../applications/find.ts';
+import { applyTimeoutMs } from '../applications/follow-flags.ts';
 import { applicationHere } from '../applications/here.ts';
 import type { Loaded } from '../applications/load.ts';
 import { stoppedNeeds } from '../applications/services-of.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { follow } from '../follow.ts';
 import { listLrps } from '../lookup.ts';
 import { withoutUnset } from '../lrps/env-file.ts';
 
@@ -125,10 +130,9 @@ function copyOf(original: ApplicationService, anonymousPaths: readonly string[])
 
 /** Throws if the files have errors or the deployment fails. */
 async function deployForTask(cli: Cli, loaded: Loaded, name: string, deps = true): Promise<void> {
-  const { bringUp } = await import('../applications/bring-up.ts');
   // Standard output belongs to the task.
   const aside: Cli = { ...cli, format: 'table', print: (line) => cli.note(line) };
-  if ((await bringUp(aside, loaded, { message: `for tasks based on ${name}`, deps })) === exitCodes.done)
+  if ((await deployInTurn(aside, loaded, { message: `for tasks based on ${name}`, deps })) === exitCodes.done)
     return;
   throw new SkepError(
     'InvalidStateTransition',
@@ -137,6 +141,36 @@ async function deployForTask(cli: Cli, loaded: Loaded, name: string, deps = true
       hint: `skep apps ${loaded.spec?.name}`,
     },
   );
+}
+
+const deployTries = 5;
+
+/** Waits for another task's deployment instead of superseding it, and tries again after losing a race with one. */
+async function deployInTurn(cli: Cli, loaded: Loaded, flags: UpFlags): Promise<number> {
+  const { bringUp } = await import('../applications/bring-up.ts');
+  const name = loaded.spec?.name;
+  if (name === undefined) return await bringUp(cli, loaded, flags);
+
+  const isForTask = (view: ApplicationView | undefined): boolean =>
+    view?.apply.kind === 'up' &&
+    view.apply.steps.some((step) => step.name.endsWith(taskCopyName('')) && step.action !== 'remove');
+  for (let tries = 1; ; tries++) {
+    await follow(cli, {
+      what: 'the deployment for another task',
+      howToWatch: `skep apps ${name}`,
+      timeoutMs: applyTimeoutMs,
+      everyMs: 250,
+      ask: () => applicationIfAny(cli, name),
+      isDone: (view) => !isForTask(view) || (view?.apply.endedAt ?? view?.watchedUntil) !== undefined,
+    });
+
+    try {
+      return await bringUp(cli, loaded, flags);
+    } catch (error) {
+      const isConflict = error instanceof SkepError && error.code === 'ResourceConflict';
+      if (!isConflict || tries === deployTries || !isForTask(await applicationIfAny(cli, name))) throw error;
+    }
+  }
 }
 
 const serviceNameOf = (application: string, typed: string): string =>

@@ -1,8 +1,11 @@
 /** The record of an application after somebody has applied a plan or taken it down. */
+
 import { applicationLimits } from '../../model/application-names.ts';
 import type { Application, Apply, RevisionFacts, Step } from '../../model/application-record.ts';
 import { routeName } from '../../model/route.ts';
 import { secretText } from '../../model/secret-use.ts';
+import { isTool } from '../../model/tool.ts';
+import type { ServiceChange } from './compare-services.ts';
 import type { Prepared } from './prepare.ts';
 
 type Author = Pick<Apply, 'id' | 'at' | 'by'>;
@@ -45,11 +48,26 @@ function changesOf({ services, routes, schedules, secrets }: Prepared): string[]
   );
 }
 
-/** The newest revisions. The newest that worked stays too, because a rollback needs it. */
+/** A task's deployment also starts its dependencies. It counts as a real one only if it changes them. */
+function isForTasks({ application, services, routes, schedules }: Prepared): boolean {
+  const changed = services.filter(
+    ({ action, differences }) => (action !== 'keep' && action !== 'repeat') || differences.length > 0,
+  );
+  const isOnlyTool = ({ before, next }: ServiceChange) => [before, next].every((lrp) => !lrp || isTool(lrp));
+  if (routes.length + schedules.length > 0) return false;
+  // Without changes, it supersedes an identical deployment that is still in progress.
+  const latest = application?.history[0];
+  return changed.length > 0
+    ? changed.every(isOnlyTool)
+    : latest?.isForTasks === true && latest.outcome !== 'done';
+}
+
+/** The newest revisions, and the newest that worked, which a rollback needs. Those for tasks are dropped first. */
 function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
-  const worked = history.find(({ outcome }) => outcome === 'done');
+  const byValue = history.toSorted((a, b) => Number(a.isForTasks === true) - Number(b.isForTasks === true));
+  const worked = byValue.find(({ outcome }) => outcome === 'done');
   return history
-    .filter((one, place) => place < applicationLimits.revisions - 1 || one === worked)
+    .filter((one) => byValue.indexOf(one) < applicationLimits.revisions - 1 || one === worked)
     .map((one) => ({ outcome: 'overtaken', ...one }));
 }
 
@@ -81,7 +99,16 @@ export function afterApply(
     v: 1,
     name: target.name,
     history: [
-      { number: target.number, at, by, message, from, commit, changes: changesOf(prepared) },
+      {
+        number: target.number,
+        at,
+        by,
+        message,
+        from,
+        commit,
+        changes: changesOf(prepared),
+        ...(isForTasks(prepared) && { isForTasks: true }),
+      },
       ...kept(application?.history ?? []),
     ],
     services: [

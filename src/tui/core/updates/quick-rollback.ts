@@ -2,6 +2,7 @@
 
 import { definitionBefore } from '../../../api/updates/definition-diff.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
+import { previousRevision } from '../../../model/previous-revision.ts';
 import { revisionDialog } from '../applications/application-dialogs.ts';
 import { askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
 import type { Page, Turn } from '../page.ts';
@@ -45,8 +46,8 @@ export function applicationRollbackDialog(name: string, pages: PageFactories): P
     title,
     route: 'getApplication',
     input: { params: { name } },
-    answered({ history, revision }, context) {
-      const previous = history.find(({ number, outcome }) => number < revision && outcome === 'done');
+    answered({ history }, context) {
+      const previous = previousRevision(history);
       if (previous === undefined)
         return { page: refusalPage(title, `${name} has no earlier working revision.`) };
       return revisionDialog(name, previous, pages).on({ kind: 'shown' }, context);
