@@ -12,6 +12,7 @@ import { requireConsent, requireNoStrayWriter } from './after-restore.ts';
 import { driverOf, inTheWay } from './core/mounts.ts';
 import { fill, undoFill } from './fill.ts';
 import { requireGranted } from './granted-directories.ts';
+import { isMissingTimeFile } from './host-directories.ts';
 import type { HostPaths, ResolvedPath } from './host-paths.ts';
 import type { ImageFiles } from './image-files.ts';
 import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
@@ -137,7 +138,8 @@ export class CellMounts {
 
     // What the cell refuses comes first, before any volume is touched.
     for (const mount of starting.work.mounts ?? [])
-      if (mount.kind === 'host') await this.#addHostPath(prepared, starting.work.domain, mount, mount);
+      if (mount.kind === 'host' && !(await onDisk(() => isMissingTimeFile(this.#paths, mount.source))))
+        await this.#addHostPath(prepared, starting.work.domain, mount, mount);
     await requireNoStrayWriter(this.#options.cell(), this.#options.assigned(), starting);
     for (const use of uses) {
       const set = this.#currentSet(use);

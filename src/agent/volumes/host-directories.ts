@@ -1,7 +1,7 @@
 /** Host directories that volumes replace: whether they hold data, and whether they may be imported. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { hostMountRefusal, isDataDirectory } from '../../model/host-mounts.ts';
+import { hostMountRefusal, isDataDirectory, timeFiles } from '../../model/host-mounts.ts';
 import type { HostPaths } from './host-paths.ts';
 
 /** A file or an unreadable path counts as data. */
@@ -32,4 +32,9 @@ export async function resolveImport(host: HostPaths | undefined, given: string):
   if (inode === undefined || (await host.isEmptyFolder(path).catch(() => true)))
     throw new SkepError('ResourceNotFound', `${given} on the host is missing, empty or not a directory`);
   return path;
+}
+
+/** Many Compose files mount /etc/timezone, which Debian 13 no longer has. The container keeps its image's file. */
+export async function isMissingTimeFile(host: HostPaths, source: string): Promise<boolean> {
+  return timeFiles.includes(source) && (await host.resolve(source)).inode === undefined;
 }

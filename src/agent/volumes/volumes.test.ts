@@ -263,3 +263,14 @@ describe('what reaches the engine', () => {
     expect(world.runtime.running()).toEqual([]);
   });
 });
+
+test('a time zone file that the host lacks is not mounted', async () => {
+  const world = await volumeWorld();
+  world.hostPaths.resolve = async (path) => ({ path, inode: path === '/etc/timezone' ? undefined : path });
+  const mounts = ['/etc/timezone', '/etc/localtime'].map(
+    (path): Mount => ({ kind: 'host', source: path, path, readOnly: true }),
+  );
+  await world.claim('i1', buildDb({ mounts }));
+  await world.clock.advance(10_000);
+  expect(sources(world)).toEqual(['/etc/localtime']);
+});

@@ -2,6 +2,7 @@
  * Gets the images of an instance that this cell will start, looks at its host directories, and begins the snapshots of its
  * volumes. It changes no data.
  */
+
 import type { Prepared, PrepareRequest } from '../../api/cells/preparation.ts';
 import type { AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -9,6 +10,7 @@ import { hostMountRefusal } from '../../model/host-mounts.ts';
 import type { CellContext } from '../cell-context.ts';
 import { StartError } from '../core/start-error.ts';
 import { requireGranted } from '../volumes/granted-directories.ts';
+import { isMissingTimeFile } from '../volumes/host-directories.ts';
 import type { HostPaths } from '../volumes/host-paths.ts';
 
 export async function prepareStart(
@@ -33,6 +35,7 @@ export async function prepareStart(
 
 async function requirePaths(paths: HostPaths, { hostPaths, grants }: PrepareRequest): Promise<void> {
   for (const { source, readOnly, isMade } of hostPaths) {
+    if (await isMissingTimeFile(paths, source)) continue;
     const { path, inode } = await paths.resolve(source);
     await requireGranted(paths, grants, { source, readOnly }, path);
     const allowed = await paths.allowed();
