@@ -20,6 +20,7 @@ export function presenceOf(
   boot: { readonly bootId: string; readonly at: number },
   ofMounts: Pick<CellPresence, 'hostMounts' | 'volumeDisk'>,
   running: () => readonly Container[],
+  waits: CellPresence['steps'],
 ): CellPresence {
   const { config, lacks, router, addresses } = options;
   const { capacity, reserveMemoryMb } = config;
@@ -66,7 +67,7 @@ export function presenceOf(
     ...(addresses?.reports.length ? { addresses: addresses.reports } : {}),
     ...cell.images.forPresence(),
     ...cell.runs.forPresence(),
-    ...cell.steps.forPresence(),
+    ...cell.steps.forPresence(waits),
     registeredAt: boot.at,
   };
 }

@@ -399,8 +399,7 @@ class RunningCell implements Cell {
   #currentPresence(): CellPresence | undefined {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
     const boot = { bootId: this.#bootId, at: this.#startedAt };
-    return presenceOf(this.#options, this.#cell, this.#facts, boot, this.#volumes.said, () =>
-      this.#running(),
-    );
+    const [running, waits] = [() => this.#running(), this.#instances.longWaits()];
+    return presenceOf(this.#options, this.#cell, this.#facts, boot, this.#volumes.said, running, waits);
   }
 }

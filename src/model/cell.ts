@@ -112,7 +112,7 @@ export const cellPresenceSchema = z.object({
     .array(z.object({ image: z.string(), progress: z.string().max(200) }))
     .max(32)
     .optional(),
-  /** The steps that run in its tasks and in its starting instances, for people. A task has its attempt here. */
+  /** What its tasks and starting instances are running or waiting for. Tasks are identified by their attempt. */
   steps: z
     .array(z.object({ instanceGuid: z.string(), step: z.string().max(200) }))
     .max(stepsMax)

@@ -152,7 +152,7 @@ export const defaults = {
    */
   cellReportDeadlineMs: 30_000,
   localRestartAfterMs: 5_000,
-  /** After a reboot, how long a host's instances wait for their dependencies. */
+  /** How long an instance waits for its dependencies outside a deployment. */
   dependencyWaitMs: 3 * 60_000,
   /** With `autoRebalance`: how often the brain moves instances, and how many at a time. */
   autoRebalanceEveryMs: 10 * 60_000,

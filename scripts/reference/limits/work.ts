@@ -98,7 +98,7 @@ export const workTopics: readonly Topic[] = [
         `${time(defaults.crashBackoffMs)} to ${time(defaults.crashBackoffMaxMs)}`,
       ],
       ['Crashes before Skep stops retrying', count(defaults.crashGiveUpCount)],
-      ['Wait for dependencies after a reboot', time(defaults.dependencyWaitMs)],
+      ['Wait for dependencies outside a deployment', time(defaults.dependencyWaitMs)],
       ['Uptime that resets the crash count', time(defaults.crashResetAfterMs)],
       [
         'Threshold for avoiding a host where a service crashes',

@@ -73,10 +73,12 @@ export class CellSteps {
     this.#followed.get(containerId)?.stop.abort();
   }
 
-  forPresence(): Pick<CellPresence, 'steps'> {
+  /** @param waits what instances without a container are waiting for */
+  forPresence(waits: CellPresence['steps'] = []): Pick<CellPresence, 'steps'> {
     const steps = [...this.#followed.values()].flatMap(({ container: { identity }, now }) =>
       now === undefined ? [] : { instanceGuid: identity.instanceGuid, step: now.slice(0, 200) },
     );
+    steps.push(...waits);
     return steps.length === 0 ? {} : { steps: steps.slice(0, stepsMax) };
   }
 

@@ -1,9 +1,9 @@
-/** Honours `depends_on` after a reboot, when no deployment or command orders the starts. */
+/** Honours `depends_on` when no deployment orders the starts, as after a reboot, a restore or a move. */
 
-import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellContext } from '../cell-context.ts';
+import type { Instance } from './instance.ts';
 
 const pollMs = 1_000;
 /** After this many unanswered requests in a row, the instance starts without its dependencies. */
@@ -11,30 +11,35 @@ const failuresMax = 3;
 
 export class DependencyGate {
   readonly #cell: Pick<CellContext, 'clock' | 'links'>;
-  /** Counts from the agent's first launch, so that later restarts of crashed containers never wait. */
-  #opensAt: number | undefined;
+  /** Counts from the agent's first launch. Afterwards, restarts of crashed containers never wait. */
+  #bootEndsAt: number | undefined;
 
   constructor(cell: Pick<CellContext, 'clock' | 'links'>) {
     this.#cell = cell;
   }
 
   async wait(
-    assigned: AssignedLrp | undefined,
+    { assigned, crash, localRestart }: Instance,
     signal: AbortSignal,
     onWait: (reason: string) => void,
   ): Promise<void> {
     const { clock, links } = this.#cell;
-    const opensAt = (this.#opensAt ??= clock.monotonic() + defaults.dependencyWaitMs);
+    const opensAt = clock.monotonic() + defaults.dependencyWaitMs;
+    const bootEndsAt = (this.#bootEndsAt ??= opensAt);
     if (assigned?.dependencyDepth === undefined) return;
     const { guid, index, instanceGuid } = assigned.actual;
     if (instanceGuid === undefined) return;
 
     for (let failures = 0; failures < failuresMax && clock.monotonic() < opensAt; ) {
+      const onlyStarting = clock.monotonic() >= bootEndsAt;
+      if (onlyStarting && (crash ?? localRestart) !== undefined) return;
+
       try {
-        const { reason } = await links.request('unmetDependency', { guid, index, instanceGuid }, { signal });
+        const params = { guid, index, instanceGuid, onlyStarting };
+        const { reason } = await links.request('unmetDependency', params, { signal });
         if (reason === undefined) return;
         failures = 0;
-        onWait(`${reason} (starting anyway in ${spanOf(Math.max(0, opensAt - clock.monotonic()))})`);
+        onWait(`${reason} (for at most ${spanOf(defaults.dependencyWaitMs)})`);
       } catch {
         failures += 1;
       }

@@ -106,7 +106,7 @@ export class InstanceActions {
       }
       if (isFirst) {
         const since = cell.clock.monotonic();
-        await this.#dependencies.wait(instance.assigned, unwanted, (reason) => {
+        await this.#dependencies.wait(instance, unwanted, (reason) => {
           instance.deed = { kind: 'dependencies', since, reason };
         });
       }

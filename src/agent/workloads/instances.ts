@@ -47,6 +47,8 @@ type ActiveStep = Exclude<PartStep, PassiveStep>;
 /** `unclaimed`: there is a container, but no server assigns it to this cell. */
 export type InstanceStage = 'starting' | 'running' | 'crashed' | 'stopping' | 'unclaimed';
 
+const reportedWaitMs = 5_000;
+
 export class Instances {
   readonly #cell: CellContext;
   readonly #kept = keptContainers();
@@ -248,6 +250,16 @@ export class Instances {
   /** Containers that run now, also sidecars. */
   running(): Container[] {
     return this.#units.all.flatMap(containersIn).filter(({ state }) => state === 'running');
+  }
+
+  /** Why instances cannot start yet. Short waits are left out, because each change is written to the store. */
+  longWaits(): { instanceGuid: string; step: string }[] {
+    const before = this.#cell.clock.monotonic() - reportedWaitMs;
+    return this.#units.all.flatMap(({ instanceGuid, deed }) =>
+      deed?.reason !== undefined && deed.since < before
+        ? { instanceGuid, step: deed.reason.slice(0, 200) }
+        : [],
+    );
   }
 
   /** Stops the checks. All containers keep running. */

@@ -92,3 +92,25 @@ test('a check is unhealthy once Docker would have used its retries, but the cont
   expect(verdicts).toEqual([false, false, false, false, true]);
   expect(health.phase).toBe('starting');
 });
+
+test('a new instance waits for a dependency long after the host has booted, and the host reports why', async () => {
+  const world = await cellWorld();
+  world.servers.desire({ guid: 'first', image: 'nginx' });
+  world.servers.claim('first');
+  await world.clock.advance(2 * defaults.dependencyWaitMs);
+
+  Object.assign(world.servers, { startTerms: { dependencyDepth: 1 }, unmetDependency: 'waiting for db' });
+  world.servers.desire({ guid: 'web', image: 'nginx' });
+  world.servers.claim('web');
+  await world.clock.advance(30_000);
+  const presence = () =>
+    JSON.stringify(world.servers.received.findLast(({ method }) => method === 'register'));
+  expect(world.runtime.running()).toHaveLength(1);
+  expect(presence()).toContain('waiting for db');
+
+  world.servers.unmetDependency = undefined;
+  await world.clock.advance(30_000);
+  expect(world.runtime.running()).toHaveLength(2);
+  expect(presence()).not.toContain('waiting for db');
+  await world.stopAgent();
+});

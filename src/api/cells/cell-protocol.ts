@@ -86,7 +86,14 @@ export const cellRequests = {
   /** After a restore of the store. `ResourceConflict`: the instance must wait, and the message says why. */
   mayStart: { params: z.object(instanceRef), result: z.object({}) },
   /** Asks what an instance with a `dependencyDepth` must wait for. Without a `reason`, it can start. */
-  unmetDependency: { params: z.object(instanceRef), result: z.object({ reason: z.string().optional() }) },
+  unmetDependency: {
+    params: z.object({
+      ...instanceRef,
+      /** Ignores dependencies that are down, and not just starting. */
+      onlyStarting: z.boolean().optional(),
+    }),
+    result: z.object({ reason: z.string().optional() }),
+  },
   /** The instance runs, or something about it changed. `ActualLRPCannotBeStarted`: the cell must stop it. */
   started: {
     params: z.object({

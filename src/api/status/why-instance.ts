@@ -145,9 +145,9 @@ function explainClaimed(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
   const where = `has been starting on ${lrp.cellId} ${sinceText(lrp.since)}`;
   if (isLost(state, lrp)) return { summary: `${where}, but the host is not responding` };
   const step = stepOn(state.cells, lrp.cellId, lrp.instanceGuid);
-  if (step !== undefined)
-    return { summary: `${where}; current step: ${step}${crashesOf(lrp)}`, hint: logsHint(lrp) };
   const { doing, silence } = toldOf(state, lrp) ?? {};
+  if (step !== undefined && doing?.phase !== 'waiting')
+    return { summary: `${where}; current step: ${step}${crashesOf(lrp)}`, hint: logsHint(lrp) };
   if (doing !== undefined) {
     return {
       summary: `${where}: ${activityText(doing, now)}${crashesOf(lrp)}`,

@@ -194,6 +194,20 @@ test("after a reboot, the dependency's host decides whether it is up, not its st
   expect(await ask()).toEqual({});
 });
 
+test('outside a reboot, an instance waits only for a dependency that is starting', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(buildShop([buildService('db'), buildService('web', {}, { db: 'healthy' })]));
+  const { cellId, instanceGuid } = world.instance('web') ?? {};
+  const context = { ...world.server.contextOf(cellId), dispatcher: world.context.dispatcher };
+  const ask = () =>
+    instanceGuid && unmetDependency(context, { guid, index: 0, instanceGuid, onlyStarting: true });
+
+  world.activity = { phase: 'checking' };
+  expect(await ask()).toEqual({ reason: 'waiting until db is healthy' });
+  await world.pass(200_000);
+  expect(await ask()).toEqual({});
+});
+
 test('deploying a stopped service never starts its old definition', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(buildShop([buildService('web', { instances: 2 })]));

@@ -1,4 +1,4 @@
-/** Tells a host that has just booted whether an instance's dependencies are up. */
+/** Tells a host whether an instance's dependencies are up. */
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
@@ -6,6 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Application } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import { isReady } from '../../model/instance-problem.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
@@ -45,7 +46,7 @@ export function dependencyDepthOf(state: ClusterState, { domain, guid }: Desired
 
 export async function unmetDependency(
   context: CellContext,
-  { guid, index }: CellRequestParams<'unmetDependency'>,
+  { guid, index, onlyStarting }: CellRequestParams<'unmetDependency'>,
 ): Promise<CellRequestResult<'unmetDependency'>> {
   const { state } = context.replica;
   const actual = state.actual.get(guid)?.get(index)?.ordinary?.value;
@@ -56,11 +57,33 @@ export async function unmetDependency(
   const isFirstStart = actual.state === 'CLAIMED' && actual.crashCount === 0;
   if (isFirstStart && (isApplying(application) || actual.rollout !== undefined)) return {};
 
+  const { needs = [] } = application.services.find((one) => one.guid === guid) ?? {};
+  const awaited = needs.filter((service) => !onlyStarting || isStarting(context, application, service));
+  if (awaited.length === 0) return {};
+
   for (const dependency of await readDependencies(context, application, guid)) {
-    if (!(await isMet(context, application, dependency)))
+    if (awaited.includes(dependency.service) && !(await isMet(context, application, dependency)))
       return { reason: `waiting until ${dependency.service} ${conditionTexts[dependency.condition]}` };
   }
   return {};
+}
+
+/** Whether the service has just started or is about to. One that has crashed or lost its host must not delay others. */
+function isStarting(
+  { replica: { state }, clock }: CellContext,
+  application: Application,
+  service: string,
+): boolean {
+  const guid = guidOf(application, service);
+  const lrp = guid && ownLrp(state, application.name, guid);
+  if (!lrp) return false;
+
+  return instancesOf(state, lrp.guid).some((one) => {
+    if (one.presence === 'SUSPECT') return false;
+    if (one.state === 'CLAIMED' || one.state === 'RUNNING')
+      return clock.now() - one.since < defaults.dependencyWaitMs;
+    return one.state === 'UNCLAIMED' && one.placementError === undefined;
+  });
 }
 
 /** The conditions are in the revision, which needs a quorum. Without one, every dependency must be healthy. */

@@ -1,8 +1,10 @@
 /** The instances behind the problem of an LRP. It reads a bounded number of records, however large the LRP is. */
+
 import { crashText } from '../../api/lrps/crash-text.ts';
 import { firstFew, listedMax } from '../../api/status/problem.ts';
 import { times } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { stepOn } from '../../model/cell.ts';
 import { isInCrashLoop } from '../../model/crash-loop.ts';
 import { isWanted } from '../../model/desired-lrp.ts';
 import { instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts';
@@ -21,6 +23,8 @@ export interface UnhealthyInstance extends IndexRecords {
   readonly index: number;
   readonly trouble: InstanceProblem | undefined;
   readonly isLooping: boolean;
+  /** What a starting instance is running or waiting for. */
+  readonly step: string | undefined;
 }
 
 /** Those that do not serve, or are in a crash loop. Loops come first, then other crashes. */
@@ -40,7 +44,8 @@ export function unhealthyInstances(state: ClusterState, guid: ProcessGuid, now: 
       const records = valuesOf(held?.get(index));
       const isLooping =
         records.ordinary !== undefined && isInCrashLoop(records.ordinary, now, desired.restart);
-      return { ...records, index, trouble: instanceProblemOf(records), isLooping };
+      const step = stepOn(state.cells, records.ordinary?.cellId, records.ordinary?.instanceGuid);
+      return { ...records, index, trouble: instanceProblemOf(records), isLooping, step };
     })
     .filter((one) => one.isLooping || !serves(one))
     .sort((a, b) => rank(a) - rank(b) || a.index - b.index);
@@ -56,7 +61,7 @@ export function crashWords(record: Parameters<typeof lastCrash>[0]): string {
 
 /** Why the instance does not serve: `web/0 has crashed 4 times (last: exit 3)`. */
 export function reasonOf(guid: ProcessGuid, instance: UnhealthyInstance): string {
-  const { index, ordinary, suspect, trouble, isLooping } = instance;
+  const { index, ordinary, suspect, trouble, isLooping, step } = instance;
   const name = instanceName(guid, index);
   if (ordinary !== undefined && (isLooping || trouble === 'crashed')) {
     const isGivenUp = ordinary.state === 'CRASHED' && nextStartOf(ordinary) === undefined;
@@ -69,6 +74,7 @@ export function reasonOf(guid: ProcessGuid, instance: UnhealthyInstance): string
   if (ordinary?.retire !== undefined) return `${name} is stopping`;
   if (trouble === 'unready')
     return `${name} is running on ${ordinary?.cellId}, but its readiness check is failing`;
+  if (step !== undefined) return `${name} has not started yet on ${ordinary?.cellId} (${step})`;
   return `${name} has not started yet${ordinary?.cellId === undefined ? '' : ` on ${ordinary.cellId}`}`;
 }
 
