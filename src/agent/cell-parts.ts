@@ -186,6 +186,7 @@ export interface CellParts {
   readonly images: Images;
   readonly hostPorts: HostPorts;
   readonly hostPaths?: HostPaths | undefined;
+  readonly foreign?: Foreign | undefined;
   readonly devices: CellDevices;
   readonly network: CellNetwork;
   readonly secrets: CellSecrets;

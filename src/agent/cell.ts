@@ -36,6 +36,7 @@ import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
 import { volumeAsks } from './volumes/asks.ts';
 import { VolumeKeeper } from './volumes/keeper.ts';
+import { OutsideWriters } from './volumes/outside-writers.ts';
 import { startConfirmer } from './workloads/confirmer.ts';
 import { Instances } from './workloads/instances.ts';
 import { prepareStart } from './workloads/prepare.ts';
@@ -69,6 +70,7 @@ class RunningCell implements Cell {
   readonly #sweep: Loop;
   readonly #presence: Presence;
   readonly #volumes: VolumeKeeper;
+  readonly #outsideWriters: OutsideWriters;
   #assigned: Assigned = nothingKnown;
   #facts: HostFacts | undefined;
   /** Set when the engine or the settings change, since containers may then be on a different disk. */
@@ -115,6 +117,7 @@ class RunningCell implements Cell {
       running: () => this.#running(),
       onChange: () => this.#presence.wake(),
     });
+    this.#outsideWriters = new OutsideWriters(this.#cell, () => this.#running());
 
     // Registration, which is refreshed whenever something it reports changes.
     const current = (): CellPresence | undefined => this.#currentPresence();
@@ -168,6 +171,7 @@ class RunningCell implements Cell {
       this.#confirmer,
       this.#presence,
       this.#consoleEvents,
+      this.#outsideWriters,
     ];
     const { imageVolumes, logs } = this.#cell;
     const more = [this.#options.router, this.#usage, this.#volumes, imageVolumes, this.#consoles, logs];
@@ -400,6 +404,7 @@ class RunningCell implements Cell {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
     const boot = { bootId: this.#bootId, at: this.#startedAt };
     const [running, waits] = [() => this.#running(), this.#instances.longWaits()];
-    return presenceOf(this.#options, this.#cell, this.#facts, boot, this.#volumes.said, running, waits);
+    const ofMounts = { ...this.#volumes.said, ...this.#outsideWriters.forPresence() };
+    return presenceOf(this.#options, this.#cell, this.#facts, boot, ofMounts, running, waits);
   }
 }

@@ -79,6 +79,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     ...own,
     images: shared,
     hostPaths: options.hostPaths,
+    foreign: options.foreign,
     hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
     devices: new CellDevices({ ...options, engine }, owner),
     network: new CellNetwork({ ...options, held }),

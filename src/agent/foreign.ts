@@ -7,7 +7,23 @@ export interface ForeignVolume {
   readonly path: string | undefined;
 }
 
+export interface EngineContainer {
+  readonly name: string;
+  readonly isRunning: boolean;
+  /** Skep started it. */
+  readonly isManaged: boolean;
+  readonly composeService?: string | undefined;
+  /** Only the writable ones. A bind mount has no `volume`. */
+  readonly mounts: readonly {
+    readonly source: string;
+    readonly target: string;
+    readonly volume?: string | undefined;
+  }[];
+}
+
 export interface Foreign {
+  /** Without a Compose project, all running containers. Otherwise that project's, including stopped ones. */
+  containers(project: string | undefined, signal: AbortSignal): Promise<EngineContainer[]>;
   node(signal: AbortSignal): Promise<{ readonly hostname: string; readonly nodeId?: string | undefined }>;
   volumes(signal: AbortSignal): Promise<ForeignVolume[]>;
   /** The containers that mount the volume, have not ended, and do not belong to Skep. */

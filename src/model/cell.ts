@@ -12,7 +12,7 @@ import { recipientSchema } from './keyring.ts';
 import { lastStartSchema, lastStartsMax } from './last-start.ts';
 import { runSchema, runsMax } from './one-shot-run.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
-import { volumeDiskSchema } from './volume-disk.ts';
+import { volumeDiskSchema, volumeNotesMax } from './volume-disk.ts';
 import { failoverPresenceSchema } from './volume-failover.ts';
 
 export const resourcesSchema = z.object({
@@ -111,6 +111,11 @@ export const cellPresenceSchema = z.object({
   pulls: z
     .array(z.object({ image: z.string(), progress: z.string().max(200) }))
     .max(32)
+    .optional(),
+  /** Containers that Skep does not manage, and that can write to a volume copy that a service is using. */
+  outsideWriters: z
+    .array(z.object({ set: z.string(), container: z.string() }))
+    .max(volumeNotesMax)
     .optional(),
   /** What its tasks and starting instances are running or waiting for. Tasks are identified by their attempt. */
   steps: z

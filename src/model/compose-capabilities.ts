@@ -28,6 +28,12 @@ export const composeCapabilities = {
     format: 5,
     fields: { revision: ['volumes.hostPath'] },
   },
+  outsideWriters: {
+    cells: 'outside-writers',
+    what: 'checking for writers outside Skep',
+    format: 1,
+    fields: { presence: ['outsideWriters'] },
+  },
   anonymousVolumes: {
     servers: 'anonymous-volumes',
     cells: 'anonymous-volumes',

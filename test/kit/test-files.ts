@@ -30,6 +30,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/applications/compose-files',
   'test/e2e/applications/continuity',
   'test/e2e/applications/parity',
+  'test/e2e/applications/unmanaged',
   'test/e2e/auth/absence',
   'test/e2e/bad-input',
   'test/e2e/cluster',

@@ -1,19 +1,44 @@
 /** Reads what the engine holds for Swarm and Compose. */
+
 import { constants } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import type Docker from 'dockerode';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
-import type { Foreign } from '../foreign.ts';
+import type { EngineContainer, Foreign } from '../foreign.ts';
 import { identityOf } from './container-view.ts';
 import { unlessMissing } from './docker-errors.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, findEngine } from './engine.ts';
 import { keeperOf } from './mounts.ts';
 
+const containerOf = ({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo): EngineContainer => ({
+  name: (Names[0] ?? Id).replace(/^\//, ''),
+  isRunning: ['running', 'paused', 'restarting'].includes(State),
+  isManaged: Object.keys(Labels ?? {}).some((key) => key.startsWith('skep.')),
+  composeService: Labels?.['com.docker.compose.service'],
+  mounts: (Mounts ?? [])
+    .filter(({ RW, Type }) => RW && (Type === 'bind' || Type === 'volume'))
+    .map(({ Source, Destination, Name }) => ({
+      source: Source,
+      target: Destination,
+      volume: Name || undefined,
+    })),
+});
+
 export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions): Foreign {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   return {
+    async containers(project, signal) {
+      const query =
+        project === undefined
+          ? {}
+          : { all: true, filters: { label: [`com.docker.compose.project=${project}`] } };
+      const listed = await engine.call({ what: 'list containers', signal }, (docker, abortSignal) =>
+        docker.listContainers({ ...query, abortSignal }),
+      );
+      return listed.map(containerOf);
+    },
     async node(signal) {
       const call = { what: "get the engine's name", signal };
       const info = await engine.getJson<{ Name?: string; Swarm?: { NodeID?: string } }>(call, '/info');

@@ -1,10 +1,13 @@
 /** Resolves the paths that containers mount, on the file systems of this host. */
 
+import { createHash } from 'node:crypto';
 import { chmod, lchown, mkdir, opendir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve as tidy } from 'node:path';
 import { errnoOf } from '../../base/core/errno.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { engineSockets, isWithin, timeFiles } from '../../model/host-mounts.ts';
 import type { Owner } from '../core/isolation.ts';
+import { programFailure } from '../volumes/core/tar-text.ts';
 import { readOnlyPlaces } from '../volumes/core/volume-doctor.ts';
 import type { HostPaths, ResolvedPath } from '../volumes/host-paths.ts';
 
@@ -41,6 +44,14 @@ export function hostPaths(settingsNow: () => Settings): HostPaths {
     makeFolder,
     ownerOf: (path) => stat(path),
     give: (path, { uid, gid }) => lchown(path, uid, gid),
+    async fingerprint(path, { clock, signal }) {
+      const hash = createHash('sha256');
+      const onOutput = (chunk: Buffer): void => void hash.update(chunk);
+      const args = [`${path}/`, '-printf', '%y %s %T@ %C@ %P\\0'];
+      const end = await runProgram('find', args, { clock, signal, onOutput });
+      if (end.status !== 0) throw programFailure('find', end);
+      return hash.digest('hex');
+    },
     async isEmptyFolder(path) {
       const folder = await opendir(path);
       const first = await folder.read();

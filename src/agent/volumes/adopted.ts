@@ -9,7 +9,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { Foreign, ForeignVolume } from '../foreign.ts';
 import type { SetLabel } from './core/set-label.ts';
-import { usedPaths } from './host-directories.ts';
+import { compareWithImport, composeContainers, usedPaths } from './host-directories.ts';
 import { MountWait } from './mount-wait.ts';
 import { onDisk } from './open.ts';
 
@@ -33,6 +33,7 @@ export class AdoptedVolumes {
 
   async answer(ask: ForeignAsk, signal: AbortSignal): Promise<unknown> {
     if (ask.action === 'usedPaths') return await usedPaths(this.#cell().hostPaths, ask.paths);
+    if (ask.action === 'importedPath') return await compareWithImport(this.#cell(), ask, signal);
 
     const foreign = this.#foreign;
     if (foreign === undefined) {
@@ -88,7 +89,8 @@ export class AdoptedVolumes {
       isAwaited: clock.monotonic() - (this.#awaitedAt.get(name) ?? -Infinity) < awaitedMs,
       set: await this.#setOf(name),
     });
-    return { ...node, volumes: await Promise.all(meant.map(view)) };
+    const containers = ask.project ? await composeContainers(this.#cell(), ask.project, signal) : undefined;
+    return { ...node, containers, volumes: await Promise.all(meant.map(view)) };
   }
 
   #mayAdopt(name: string): boolean {

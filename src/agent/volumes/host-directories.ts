@@ -1,7 +1,11 @@
 /** Host directories that volumes replace: whether they hold data, and whether they may be imported. */
 
+import type { ComposeContainer, ImportedPath } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { hostMountRefusal, isDataDirectory, timeFiles } from '../../model/host-mounts.ts';
+import { shellWord } from '../../base/core/text.ts';
+import { hostMountRefusal, isDataDirectory, isWithin, timeFiles } from '../../model/host-mounts.ts';
+import type { CellParts } from '../cell-parts.ts';
+import type { Foreign } from '../foreign.ts';
 import type { HostPaths } from './host-paths.ts';
 
 /** A file or an unreadable path counts as data. */
@@ -15,9 +19,105 @@ export async function usedPaths(host: HostPaths | undefined, paths: readonly str
   return paths.filter((_path, at) => used[at]);
 }
 
+type Host = Pick<CellParts, 'hostPaths' | 'foreign' | 'volumes' | 'clock'>;
+
+/** The running containers that can write to the directory. Monitoring tools mount `/`, so that does not count. */
+async function writersOf(
+  host: HostPaths,
+  foreign: Foreign | undefined,
+  directory: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { path, inode } = await host.resolve(directory);
+  const overlaps = async (source: string): Promise<boolean> => {
+    if (source === '' || source === '/') return false;
+    const real = await host.resolve(source).catch(() => ({ path: source, inode: undefined }));
+    return (
+      isWithin(real.path, path) || isWithin(path, real.path) || (inode !== undefined && real.inode === inode)
+    );
+  };
+
+  const writers: string[] = [];
+  for (const { name, mounts } of (await foreign?.containers(undefined, signal)) ?? [])
+    if ((await Promise.all(mounts.map(({ source }) => overlaps(source)))).includes(true)) writers.push(name);
+  return writers;
+}
+
+/** Checks that a directory can be imported. Call `confirm` after copying it: it throws if the directory has changed. */
+export async function beginImport(
+  { hostPaths, foreign, volumes, clock }: Host,
+  given: string,
+  signal: AbortSignal,
+) {
+  if (hostPaths === undefined) throw new SkepError('InvalidConfig', 'this host does not support mounts');
+  const path = await resolveImport(hostPaths, given);
+
+  const [writer] = await writersOf(hostPaths, foreign, path, signal);
+  if (writer !== undefined)
+    throw new SkepError(
+      'ResourceConflict',
+      `container ${writer} can write to ${given}, so the copy could be incomplete`,
+      {
+        hint: `stop it on that host first: docker stop ${shellWord(writer)}`,
+      },
+    );
+
+  const fingerprint = await hostPaths.fingerprint(path, { clock, signal });
+  const confirm = async (set: string): Promise<void> => {
+    if ((await hostPaths.fingerprint(path, { clock, signal })) !== fingerprint)
+      throw new SkepError('ResourceConflict', `${given} changed during the import, so nothing was imported`, {
+        hint: 'stop whatever writes to the directory, and try again',
+      });
+    await volumes.folders.stamp(set, { importedFrom: { path, fingerprint } });
+  };
+  return { path, confirm };
+}
+
+export async function compareWithImport(
+  { hostPaths, foreign, volumes, clock }: Host,
+  { path: given, set }: { readonly path: string; readonly set: string },
+  signal: AbortSignal,
+): Promise<ImportedPath> {
+  if (hostPaths === undefined || (await usedPaths(hostPaths, [given])).length === 0)
+    return { state: 'empty', writers: [] };
+
+  const writers = await writersOf(hostPaths, foreign, given, signal);
+  const { path } = await hostPaths.resolve(given);
+  const { importedFrom } = (await volumes.folders.read(set)) ?? {};
+  if (writers.length > 0 || importedFrom?.path !== path) return { state: 'unknown', writers };
+
+  const isSame = (await hostPaths.fingerprint(path, { clock, signal })) === importedFrom.fingerprint;
+  return { state: isSame ? 'unchanged' : 'changed', writers };
+}
+
+/** The containers of a Compose project on this host, with the directories in which they have data. */
+export async function composeContainers(
+  { hostPaths, foreign }: Host,
+  project: string,
+  signal: AbortSignal,
+): Promise<ComposeContainer[]> {
+  const found: ComposeContainer[] = [];
+  for (const one of (await foreign?.containers(project, signal)) ?? []) {
+    // An image that Compose has built passes the project's labels on to Skep's containers.
+    if (one.isManaged || one.composeService === undefined) continue;
+    const directories = one.mounts.filter(({ volume }) => volume === undefined);
+    const empty = await Promise.all(directories.map(({ source }) => isKnownEmpty(hostPaths, source)));
+    found.push({
+      name: one.name,
+      service: one.composeService,
+      isRunning: one.isRunning,
+      directories: directories.filter((_mount, at) => !empty[at]),
+    });
+  }
+  return found;
+}
+
+/** A missing path may have data: its disk may not be mounted, or systemd may hide it from the agent. */
+const isKnownEmpty = async (host: HostPaths | undefined, path: string): Promise<boolean> =>
+  (await host?.isEmptyFolder(path).catch(() => false)) === true;
+
 /** Returns the path without symbolic links. Throws unless the host's settings allow containers to read it. */
-export async function resolveImport(host: HostPaths | undefined, given: string): Promise<string> {
-  if (host === undefined) throw new SkepError('InvalidConfig', 'this host does not support mounts');
+async function resolveImport(host: HostPaths, given: string): Promise<string> {
   const { path, inode } = await host.resolve(given);
   if (!isDataDirectory(path))
     throw new SkepError('InvalidRequest', `${given} resolves to the system path ${path}`);

@@ -1,5 +1,6 @@
 /** The interface to the paths of a host that containers mount. */
 
+import type { Clock } from '../../base/clock.ts';
 import type { HostMounts } from '../../model/host-mounts.ts';
 import type { Owner } from '../core/isolation.ts';
 
@@ -18,5 +19,7 @@ export interface HostPaths {
   makeFolder(path: string, owner?: Owner): Promise<void>;
   ownerOf(path: string): Promise<Owner>;
   give(path: string, owner: Owner): Promise<void>;
+  /** A hash of the names, sizes and times of everything in a directory. It reads no file contents. */
+  fingerprint(path: string, call: { readonly clock: Clock; readonly signal: AbortSignal }): Promise<string>;
   isEmptyFolder(path: string): Promise<boolean>;
 }

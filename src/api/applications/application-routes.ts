@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { applicationNameSchema, applicationSpecSchema } from '../../model/application.ts';
 import { applicationLimits } from '../../model/application-names.ts';
 import { revisionNumberSchema } from '../../model/application-record.ts';
-import { cellIdSchema } from '../../model/ids.ts';
+import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { secretNameSchema } from '../../model/secret.ts';
 import { volumeNameSchema } from '../../model/volume.ts';
 import { paths } from '../paths.ts';
@@ -28,6 +28,8 @@ const requestShape = {
   keep: serviceNames.optional(),
   /** Resolves image tags again. By default, services keep their pinned images. */
   pull: z.boolean().default(false),
+  /** The image digest to pin for each of these services, instead of resolving its tag. */
+  digests: z.record(processGuidSchema, z.string().regex(/^sha256:[a-f0-9]{64}$/)).optional(),
   /** Volumes that the client will repopulate from their directories or, when deploying, has just repopulated. */
   refill: z.array(volumeNameSchema).max(applicationLimits.volumes).default([]),
   /** For each new volume, the host whose Docker volume to adopt if several have one. */

@@ -42,12 +42,31 @@ export const dockerVolumeSchema = z.object({
 });
 export type DockerVolume = z.infer<typeof dockerVolumeSchema>;
 
+const composeContainerSchema = z.object({
+  name: z.string(),
+  service: z.string(),
+  isRunning: z.boolean(),
+  /** Its writable bind mounts that contain data. */
+  directories: z.array(z.object({ source: z.string(), target: z.string() })),
+});
+export type ComposeContainer = z.infer<typeof composeContainerSchema>;
+
+export const importedPathSchema = z.object({
+  /** `unknown`: the directory has data, but this host has no record of importing it into the volume. */
+  state: z.enum(['empty', 'unchanged', 'changed', 'unknown']),
+  /** The running containers that can write to it. */
+  writers: z.array(z.string()),
+});
+export type ImportedPath = z.infer<typeof importedPathSchema>;
+
 export const engineSurveySchema = z.object({
   /** The name that the engine has for its host. */
   hostname: z.string(),
   /** Absent: it is in no Swarm. */
   nodeId: z.string().optional(),
   volumes: z.array(dockerVolumeSchema),
+  /** The containers of the requested Compose project. Hosts before 0.5.0 omit this. */
+  containers: z.array(composeContainerSchema).optional(),
 });
 export type EngineSurvey = z.infer<typeof engineSurveySchema>;
 
@@ -60,6 +79,8 @@ export type Survey = z.infer<typeof surveySchema>;
 export const surveyRequestShape = {
   /** Docker volume names, which can contain templates such as `{{.Task.Slot}}`. */
   volumes: z.array(dockerVolumePatternSchema).max(applicationLimits.volumes),
+  /** Also lists the containers of this Compose project. */
+  project: domainNameSchema.optional(),
 };
 
 export const swarmSecretShape = {
@@ -78,6 +99,8 @@ export const foreignAskSchema = z.discriminatedUnion('action', [
     action: z.literal('usedPaths'),
     paths: z.array(dataDirectorySchema).max(applicationLimits.volumes),
   }),
+  /** Compares a host directory with its state when it was imported into the set. */
+  z.object({ action: z.literal('importedPath'), path: dataDirectorySchema, set: drawnIdSchema }),
   z.object({ action: z.literal('secret'), ...swarmSecretShape }),
 ]);
 export type ForeignAsk = z.infer<typeof foreignAskSchema>;

@@ -4,7 +4,12 @@
  */
 
 import { z } from 'zod';
-import { adoptedSetSchema, engineSurveySchema, type ForeignAsk } from '../applications/foreign-shapes.ts';
+import {
+  adoptedSetSchema,
+  engineSurveySchema,
+  type ForeignAsk,
+  importedPathSchema,
+} from '../applications/foreign-shapes.ts';
 import { standbyAnswerSchema } from '../failover/protocol.ts';
 import { rebootAnswerSchema } from '../hosts/reboot-question.ts';
 import { copiesSchema } from '../images/image-copies.ts';
@@ -165,6 +170,11 @@ export const cellQuestions = {
     request: (wanted: ActionFields<ForeignAsk, 'usedPaths'>) =>
       aboutForeign({ action: 'usedPaths', ...wanted }),
     answer: z.array(z.string()),
+  },
+  importedPath: {
+    request: (wanted: ActionFields<ForeignAsk, 'importedPath'>) =>
+      aboutForeign({ action: 'importedPath', ...wanted }),
+    answer: importedPathSchema,
   },
   adoptVolume: {
     request: (wanted: ActionFields<ForeignAsk, 'adopt'>) => aboutForeign({ action: 'adopt', ...wanted }),

@@ -15,6 +15,10 @@ export const volumeKinds = {
     ...volumeError,
     means: 'a host has conflicting data for the volume, so nothing that mounts it can start',
   },
+  'volume.outside-writer': {
+    ...volumeError,
+    means: 'a container that Skep does not manage can write to the volume while a service is using it',
+  },
   'volume.fenced': {
     ...volumeError,
     means:

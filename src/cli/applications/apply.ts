@@ -145,6 +145,14 @@ const touchedBy = ({ spec, only }: ApplyRequest) => only ?? spec?.services.map((
 
 async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {
   refuseUnknownWaiver(error);
+  if (error instanceof SkepError && error.field === 'digests')
+    throw new SkepError(
+      'Unavailable',
+      'the server is running an older Skep version that cannot keep the current images',
+      {
+        hint: "upgrade the server with 'skep upgrade', or add --pull to use the images in the Compose file",
+      },
+    );
   if (error instanceof SkepError && ['only', 'keep', 'noDeps'].includes(error.field ?? ''))
     throw new SkepError(
       'Unavailable',

@@ -18,6 +18,7 @@ import { type ApplyFlags, type DeployHooks, fetchPlan, planAndApply } from './ap
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
 import { printFindings } from './check.ts';
+import { checkDirectories, withMigrationHint } from './compose-project.ts';
 import { fillVolumes, refuseUnknownRefill } from './fill.ts';
 import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
@@ -85,11 +86,15 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
     lines: await missingSettings(cli, reading.project, spec),
   };
 
-  const code = await deploy(cli, { project: reading.project, request, flags, hooks }).catch(
-    (error: unknown) => {
-      throw withNetworkLine(error, reading, spec);
-    },
-  );
+  const code = await deploy(cli, {
+    project: reading.project,
+    request,
+    fills: selected.fills,
+    flags,
+    hooks,
+  }).catch((error: unknown) => {
+    throw withNetworkLine(error, reading, spec);
+  });
   if (code === exitCodes.done && flags.detach && !flags.plan)
     cli.note('Unlike in Compose, -d does not wait for the services to start. To wait for them, add --wait.');
   return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
@@ -108,10 +113,12 @@ export async function undeployedChanges(cli: Cli, project: Loaded, service: stri
 /** Deploys the application, or migrates it from Swarm or Compose. Retries without the fields that an older server rejects. */
 async function deploy(cli: Cli, deployment: Move): Promise<number> {
   const { request, flags, hooks } = deployment;
+  const amend: DeployHooks['amend'] = async (plan) =>
+    await hooks.amend(await checkDirectories(cli, deployment, plan));
   const send = (spec: ApplicationSpec): Promise<number> =>
     flags.takeOver === true
       ? takeOver(cli, { ...deployment, request: { ...request, spec } })
-      : planAndApply(cli, spec.name, { ...request, spec }, flags, hooks);
+      : planAndApply(cli, spec.name, { ...request, spec }, flags, { ...hooks, amend });
 
   if (flags.takeOver !== true) await warnOfOld(cli, deployment);
 
@@ -122,7 +129,8 @@ async function deploy(cli: Cli, deployment: Move): Promise<number> {
       cli.warn('Warning: depends_on.restart is ignored until the server is upgraded');
       return await send(withoutDependencyRestarts(request.spec));
     }
-    if (!isFromOlderServer(error)) throw error;
+    if (!isFromOlderServer(error))
+      throw flags.takeOver ? error : await withMigrationHint(cli, request.spec.name, error);
     cli.warn(`Warning: ${heldBackText('the server')}`);
     return await send(withoutDockerDefaults(request.spec));
   }

@@ -167,7 +167,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
       // If a file has changed meanwhile, nobody knows which version is in the image. No later sources get this name.
       const after = await inputsOf(site, build);
       if (after.hash !== inputs.hash) name = nameOf(inputs.hash, after.hash);
-      await send(cli, site.rehearse ? rehearsalTag(build) : image, name);
+      await sendImage(cli, site.rehearse ? rehearsalTag(build) : image, name);
       pushed = await pushedAs(cli, name);
     }
   } else if (!site.plan && !site.rehearse && pushed.id !== undefined)
@@ -201,7 +201,7 @@ async function make(site: Site, build: Build, inputs: Inputs, platform: string |
   }
 }
 
-async function send(cli: Cli, image: string, name: string): Promise<void> {
+export async function sendImage(cli: Cli, image: string, name: string): Promise<void> {
   // Standard output belongs to the plan.
   const aside: Cli = { ...cli, format: 'table', print: cli.note };
   const code = await pushAll(aside, { image }, { as: name }).catch((error: unknown) => {

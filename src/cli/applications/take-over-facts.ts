@@ -9,6 +9,7 @@ import type { Cli } from '../cli.ts';
 import { ifAllowed } from '../lookup.ts';
 import type { ApplyFlags, ApplyRequest, DeployHooks } from './apply.ts';
 import { applicationIfAny } from './find.ts';
+import type { Loaded } from './load.ts';
 import { OldServices } from './old-services.ts';
 
 /** `skep up` does not wait longer for an engine that it may not need. */
@@ -18,6 +19,7 @@ export const surveyDeadlineMs = 30_000;
 export interface Move {
   readonly project: Project;
   readonly request: ApplyRequest & { readonly spec: ApplicationSpec };
+  readonly fills: Loaded['fills'];
   readonly flags: ApplyFlags;
   readonly hooks: DeployHooks;
 }

@@ -34,12 +34,14 @@ import { follow, whenChanged } from '../follow.ts';
 import { settleEdge } from '../in-force.ts';
 import { logs } from '../logs/command.ts';
 import { type ApplyRequest, planAndApply } from './apply.ts';
+import { checkDirectories } from './compose-project.ts';
 import { applicationIfAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
 import { applicationInForce } from './in-force.ts';
 import { OldServices } from './old-services.ts';
 import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './take-over-facts.ts';
+import { keepRunningImages } from './take-over-images.ts';
 
 const lookEveryMs = 300;
 /** Requests that the old proxy has taken must end. */
@@ -70,7 +72,10 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
       },
     );
   const { scene, hasWorked } = await gatherTakeOverFacts(cli, move, found);
-  const run = new TakeOver(cli, move, scene, olds);
+  // Once a service has been migrated, it may have been updated since.
+  const pending = scene.own.filter(({ isUp }) => isUp || !hasWorked);
+  const pinned = await keepRunningImages(cli, move, pending);
+  const run = new TakeOver(cli, pinned, { ...scene, spec: pinned.request.spec }, olds);
   const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
   let code: number;
   try {
@@ -177,6 +182,7 @@ class TakeOver {
     let watching: Promise<void> = Promise.resolve();
     const amend = async (plan: ApplicationPlan): Promise<ApplicationPlan> => {
       refuseTakeOver(scene, plan);
+      await checkDirectories(cli, this.#move, plan, scene);
       const amended = await hooks.amend(plan);
       return { ...amended, hasChanges: amended.hasChanges || scene.own.some(({ isUp }) => isUp) };
     };

@@ -102,7 +102,7 @@ export function upCommand(host: Host): Command {
     )
     .option(
       '--empty <volume>',
-      'start this new volume empty, even if existing data was found (repeatable)',
+      'ignore data found elsewhere for this volume, so a new one starts empty (repeatable)',
       collect,
     )
     .option('--delete-data', 'discard data in anonymous volumes without prompting')

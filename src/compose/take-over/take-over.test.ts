@@ -6,6 +6,7 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import type { CellId } from '../../model/ids.ts';
 import { newVolume } from '../../model/volume.ts';
 import type { Container, SwarmService } from '../import/engine.ts';
+import { runningImages } from './images.ts';
 import { findOld, type Old, restartedSpec, stoppedSpec, withJoiners } from './old.ts';
 import { turnOf, withOrder, withoutPorts } from './order.ts';
 import { refuseTakeOver, refuseUnseenData, type TakeOverFacts, takeOverLines, wayBack } from './review.ts';
@@ -148,4 +149,20 @@ test('a container with the network of another stops with it, and starts after it
     'docker start shop-web-1',
     'skep down shop --yes && docker start shop-api-1 && docker start shop-worker-1',
   ]);
+});
+
+test('a migration pins the image that runs, and refuses a file that names another', () => {
+  const imagesOf = (...args: Parameters<typeof fixtureOf>) => runningImages(spec, fixtureOf(...args).own);
+  const container = (Image: string, id = 'sha256:1') => oldContainer('db', { Image: id, Config: { Image } });
+  const digest = `sha256:${'a'.repeat(64)}`;
+
+  expect(imagesOf([], [container('docker.io/library/db:latest')])).toMatchObject([
+    { id: 'sha256:1', isInRegistry: false },
+  ]);
+  expect(imagesOf([oldService('db', { Image: `db:latest@${digest}` })])).toMatchObject([
+    { id: digest, isInRegistry: true },
+  ]);
+  expect(imagesOf([oldService('db', { Image: 'db:latest' })])).toEqual([]);
+  expect(() => imagesOf([], [container('db:15')])).toThrow('uses image db:15');
+  expect(() => imagesOf([], [container('db'), container('db', 'sha256:2')])).toThrow('different versions');
 });

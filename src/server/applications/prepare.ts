@@ -23,6 +23,7 @@ import { guidsOf, plannedBasis } from './basis.ts';
 import { compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
 import { refusalOf, type ServiceChange } from './compare-services.ts';
 import { idleWarnings, rerunWarnings, sparingCompleted } from './completed.ts';
+import { checkConvertedBinds } from './converted-binds.ts';
 import { withRestartNotes } from './dependant-restarts.ts';
 import { handoverWarnings } from './handover.ts';
 import { compareOnOneCell } from './host-data.ts';
@@ -92,6 +93,7 @@ export async function prepare(
   const portWarnings = await checkPorts(context, projected, target, services, signal);
 
   const { state, application, current } = deployed;
+  const bindWarnings = await checkConvertedBinds(context, { current, target, services }, request, signal);
   const hasChanges = application === undefined || changesAnything(changes);
   const warnings = [
     ...changes.warnings,
@@ -102,6 +104,7 @@ export async function prepare(
     ...sidecarWarnings(context, services),
     ...handoverWarnings(state, target, services),
     ...portWarnings,
+    ...bindWarnings,
     ...(hasChanges ? [] : idleWarnings(state, services, request.only)),
   ];
 

@@ -82,7 +82,8 @@ export async function resolveRequest(
   const running = new Map(lrps.map((lrp) => [lrp.guid, lrp]));
   const images = { last: lastImages(current, running, updated), kept, pull: request.pull };
   const digests =
-    (earlier ?? request.restored)?.digests ?? (await resolveDigests(context, spec, images, signal));
+    (earlier ?? request.restored)?.digests ??
+    (await resolveDigests(context, spec, images, request.digests, signal));
   const supported = asHostsKnowIt(state, await withWholeSidecars(context, spec, images, signal), running);
 
   const restarts = withSupportedRestarts(state, supported.spec);
@@ -152,11 +153,13 @@ async function resolveDigests(
   context: ApiContext,
   { services }: ApplicationSpec,
   { last, kept, pull }: { last: ReadonlyMap<string, Defined>; kept: Kept; pull: boolean },
+  given: PlanRequest['digests'],
   signal: AbortSignal,
 ): Promise<Record<string, string>> {
   const digestOf = async (lrp: DesiredLrpSpec): Promise<string | undefined> => {
     const before = last.get(lrp.guid);
     if (kept.lrps.has(lrp.guid)) return before?.imageDigest;
+    if (given && Object.hasOwn(given, lrp.guid)) return given[lrp.guid];
     if (pull || lrp.pull === 'always' || before?.image !== lrp.image || before.pull !== lrp.pull)
       return await pinImage(context, context.replica.state, before, asPinnedByUp(lrp), signal);
     return (

@@ -62,7 +62,8 @@ export async function prepareFor(
   const admit = (spec: ApplicationSpec, digests: Readonly<Record<string, string>>) =>
     requireGrants(context, spec, digests, signal);
   // Before anything is compared: a comparison would tell whether a guess about others is right.
-  if (request.spec !== undefined) await admit(request.spec, request.restored?.digests ?? {});
+  if (request.spec !== undefined)
+    await admit(request.spec, request.restored?.digests ?? request.digests ?? {});
   else if (request.to !== undefined) {
     const application = existingApplication(narrowed(context, name).replica.state, name);
     const earlier = await readRevision(context, application, request.to, signal);

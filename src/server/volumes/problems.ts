@@ -28,6 +28,7 @@ import { earlierData, type Found, foundLabel, foundSets, laterSet } from './foun
 import { outsideProblems } from './image-data.ts';
 import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
+import { outsideWriterProblems } from './outside-writers.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
 
@@ -186,6 +187,7 @@ function codedProblems(
     ...coded('volume.home', homeProblems(state, volume, now)),
     ...coded('volume.conflict', foundProblems(state, volume)),
     ...coded('volume.fenced', fencedProblems(state, volume)),
+    ...coded('volume.outside-writer', outsideWriterProblems(state, volume)),
     ...coded('volume.newer', laterWriterProblems(state, volume)),
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
@@ -265,6 +267,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
 /** A phone shows only this, so it must say what is wrong. */
 const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
   'volume.conflict': (volume) => `${volume} has conflicting copies`,
+  'volume.outside-writer': (volume) => `${volume} has a second writer`,
   'volume.newer': (volume) => `${volume} was written by a newer image`,
   'volume.backup': (volume) => `backup of ${volume} failed`,
   'volume.drill': (volume) => `restore drill for ${volume} failed`,

@@ -1,6 +1,7 @@
 /** Asks all cells about Docker's own volumes. */
 
 import { type Survey } from '../../api/applications/foreign-shapes.ts';
+import type { QuestionParams } from '../../api/cells/cell-questions.ts';
 import type { CellId } from '../../model/ids.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
@@ -10,7 +11,7 @@ const deadlineMs = 15_000;
 /** A cell that is away counts as silent, until somebody forgets it. */
 export async function surveyCells(
   context: ApiContext,
-  request: { readonly volumes: string[]; readonly isMeasured: boolean },
+  request: QuestionParams<'engineSurvey'>,
   signal: AbortSignal,
 ): Promise<Survey> {
   const { cells, roster } = context.replica.state;

@@ -1,7 +1,9 @@
 /** What must survive an update, a restart, a reboot and a move, on two real hosts. */
 
 import { execFileSync } from 'node:child_process';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { defaults } from '../../../src/model/defaults.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
@@ -151,6 +153,37 @@ describe.skipIf(because(await whyNoHosts()))('continuity', () => {
         expect(await skep('volume backups saved/data -o json')).toContain(hostname),
       );
       await skep('down saved -d');
+    },
+    caseMs,
+  );
+
+  longTest(
+    'a service waits for its dependency after an import into their shared volume',
+    async () => {
+      const db = {
+        ...box,
+        volumes: ['data:/data'],
+        command: ['sh', '-c', 'touch /tmp/index.html; sleep 5; exec httpd -f -p 5432 -h /tmp'],
+        healthcheck: { test: 'wget -qO- 127.0.0.1:5432', interval: '1s', retries: 300 },
+      };
+      const app = {
+        ...box,
+        volumes: ['data:/data', '/etc/timezone:/etc/timezone:ro'],
+        depends_on: { db: { condition: 'service_healthy' } },
+        command: ['sh', '-c', 'wget -qO- http://db:5432/; echo $$? >>/data/tries; exec sleep 999'],
+      };
+      for (const host of cluster.hosts) await cluster.rig.must(host, 'rm -f /etc/timezone');
+      await deploy('order', { services: { db, app }, volumes: { data: {} } });
+      // A host that has just booted orders all starts anyway.
+      await setTimeout(defaults.dependencyWaitMs);
+
+      await skep('volume export order/data /root/order.tar');
+      await skep('volume import order/data /root/order.tar');
+      await eventually('the service has started again', async () =>
+        expect(await exec('order_app', 'wc -l </data/tries')).toBe('2\n'),
+      );
+      expect(await exec('order_app', 'cat /data/tries')).toBe('0\n0\n');
+      await skep('down order -d');
     },
     caseMs,
   );

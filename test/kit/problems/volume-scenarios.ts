@@ -152,6 +152,12 @@ export const volumeScenarios = {
     records: [volume('a', { backup: { ...backup, localTo: a } })],
     advises: ['volume backup data --to TARGET'],
   },
+  'volume.outside-writer': {
+    records: [
+      { cells: [{ ...cell('a'), outsideWriters: [{ set: 'set-data', container: 'old-db-1' }] }] },
+      volume('a'),
+    ],
+  },
   'volume.fenced': {
     records: [
       { cells: [{ ...cell('a'), failover: { publicKey: '', consents: [], fenced: ['set-data'] } }] },

@@ -125,6 +125,7 @@ export function fakeHostPaths(
     makeFolder: async () => undefined,
     ownerOf: async () => ({ uid: 0, gid: 0 }),
     give: async () => undefined,
+    fingerprint: async (path) => path,
     isEmptyFolder: async () => false,
   };
 }

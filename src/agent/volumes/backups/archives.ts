@@ -8,7 +8,7 @@ import { within } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
-import { resolveImport } from '../host-directories.ts';
+import { beginImport } from '../host-directories.ts';
 import { pauseTooShort, withCopies } from './one-pause.ts';
 import { requireRoom, whileThereIsRoom } from './room.ts';
 import { fillSet, type Work } from './work.ts';
@@ -53,14 +53,15 @@ export async function importVolume(
   { set, hostPath }: AskOf<'import'>,
 ): Promise<void> {
   const { cell, files, signal } = work;
-  const source = hostPath && (await resolveImport(cell.hostPaths, hostPath));
+  const source = hostPath === undefined ? undefined : await beginImport(cell, hostPath, signal);
   const archive = source
-    ? packDirectory(work, source)
+    ? packDirectory(work, source.path)
     : dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
 
   await fillSet(work, set, async (folder) => {
-    work.report(source ? `copying ${source}` : 'extracting the archive');
+    work.report(source ? `copying ${source.path}` : 'extracting the archive');
     await whileThereIsRoom(work, 'the archive', (inner) => files.unpack(folder, archive, inner));
+    await source?.confirm(set.id);
     const { remappedTo } = cell.engine.status;
     if (remappedTo !== undefined) await files.shiftOwners(folder, remappedTo, signal);
     await files.flush(folder, signal);

@@ -5,7 +5,10 @@ import type { CellContext } from '../../cell-context.ts';
 import type { SetNames } from '../core/set-label.ts';
 import type { BackupTools } from './ports.ts';
 
-export type BackupCell = Pick<CellContext, 'volumes' | 'hostPaths' | 'clock' | 'rng' | 'log' | 'signal'> & {
+export type BackupCell = Pick<
+  CellContext,
+  'volumes' | 'hostPaths' | 'foreign' | 'clock' | 'rng' | 'log' | 'signal'
+> & {
   readonly runtime: Pick<CellContext['runtime'], 'exec'>;
   readonly engine: { readonly status: Pick<CellContext['engine']['status'], 'remappedTo'> };
   readonly secrets: Pick<CellContext['secrets'], 'hider'>;

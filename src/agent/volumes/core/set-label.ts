@@ -19,6 +19,8 @@ export const setLabelSchema = z.object({
   replacedIn: z.number().int().optional(),
   /** Its files are those of this Docker volume. `isApart`: on another file system than the other sets. */
   docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
+  /** The host directory that it was imported from, and that directory's fingerprint at the time. */
+  importedFrom: z.object({ path: z.string(), fingerprint: z.string() }).optional(),
   /** This directory below its data is getting the files of an image. Empty: the data itself. */
   filling: z.string().optional(),
   /** It was a mirror's follower, and must never connect to that primary again. */

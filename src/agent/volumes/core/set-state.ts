@@ -16,7 +16,15 @@ const settleMs = 60_000;
 export type Stamp = Partial<
   Pick<
     SetLabel,
-    'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling' | 'writtenBy' | 'isSealed'
+    | 'epoch'
+    | 'hasCounted'
+    | 'replacedIn'
+    | 'domain'
+    | 'name'
+    | 'filling'
+    | 'writtenBy'
+    | 'isSealed'
+    | 'importedFrom'
   >
 >;
 

@@ -1,0 +1,98 @@
+/** Looks on the cluster's hosts for a Docker Compose project that has the application's name. */
+
+import { realpath } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
+import {
+  type HostedContainer,
+  type ReplacedDirectory,
+  refuseReplaced,
+  replacedDirectories,
+} from '../../compose/take-over/directories.ts';
+import { holdsData } from '../../compose/take-over/order.ts';
+import { type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
+import type { Cli } from '../cli.ts';
+import { ifAllowed } from '../lookup.ts';
+import { type Move, surveyDeadlineMs } from './take-over-facts.ts';
+
+/** Finds nothing for a user who may not inspect the hosts, or through an older server. */
+async function findProject({ client, signal }: Cli, project: string) {
+  const asking = client.call(
+    'surveyEngines',
+    { body: { volumes: [], project } },
+    { signal, deadlineMs: surveyDeadlineMs },
+  );
+  const survey = await ifAllowed(asking).catch((error: unknown): undefined => {
+    if (!(error instanceof SkepError) || error.field !== 'project') throw error;
+  });
+  const containers = (survey?.cells ?? []).flatMap((cell) =>
+    (cell.containers ?? []).map(
+      (one): HostedContainer => ({ ...one, host: cell.cellId, hostname: cell.hostname }),
+    ),
+  );
+  return { containers, silent: survey?.silent.map(({ cellId }) => cellId) ?? [] };
+}
+
+/** The original services of a migration, whose host need not be in the cluster. */
+const migratedContainers = ({ own, engine }: TakeOverFacts): HostedContainer[] =>
+  own.map((old) => ({
+    name: titleOf(old),
+    service: old.key,
+    isRunning: old.isUp,
+    isMigrated: true,
+    host: engine.hostname,
+    hostname: engine.hostname,
+    directories: old.mounts.filter((mount) => !mount.isVolume && holdsData(mount)),
+  }));
+
+/** Throws if a volume would start without the data of the directory that it replaces. Returns the plan with any warnings. */
+export async function checkDirectories(
+  cli: Cli,
+  move: Move,
+  plan: ApplicationPlan,
+  migration?: TakeOverFacts,
+): Promise<ApplicationPlan> {
+  const { spec, empty = [], refill = [] } = move.request;
+  const volumes = plan.volumes
+    .filter(({ action }) => action === 'create' || action === 'fill' || action === 'refill')
+    .map(({ name }) => name)
+    .filter((name) => !empty.includes(name) && !refill.includes(name));
+  if (volumes.length === 0 || move.flags.deleteData === true) return plan;
+
+  const { containers, silent } = migration
+    ? { containers: migratedContainers(migration), silent: [] }
+    : await findProject(cli, spec.name);
+  for (const one of replacedDirectories(spec, volumes, containers))
+    refuseReplaced(one, await isCopied(move, one));
+
+  if (silent.length === 0) return plan;
+  const warning = `could not check whether Docker Compose has data for ${spec.name} on ${someOf(silent, 5)}`;
+  return { ...plan, warnings: [...plan.warnings, warning] };
+}
+
+async function isCopied(
+  { fills }: Move,
+  { container, source, volume, subpath }: ReplacedDirectory,
+): Promise<boolean> {
+  const fill = fills.find((one) => one.volume === volume);
+  if (fill === undefined || container.hostname !== hostname()) return false;
+  const [local, mounted] = await Promise.all(
+    [join(fill.path, subpath), source].map((path) => realpath(path).catch(() => path)),
+  );
+  return local === mounted;
+}
+
+/** A port conflict with the application's own Compose project calls for a migration. */
+export async function withMigrationHint(cli: Cli, project: string, error: unknown): Promise<unknown> {
+  if (!(error instanceof SkepError) || error.code !== 'ResourceExists') return error;
+  const found = await findProject(cli, project).catch(() => undefined);
+  const host = found?.containers.find(({ isRunning }) => isRunning)?.host;
+  if (host === undefined) return error;
+
+  const migrate = `Docker Compose is running ${project} on ${host}. To migrate it with its data, run 'skep up --take-over' there`;
+  const hint = error.hint === undefined ? migrate : `${migrate}. Otherwise, ${error.hint}`;
+  return new SkepError(error.code, error.message, { field: error.field, hint });
+}

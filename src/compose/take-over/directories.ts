@@ -1,0 +1,63 @@
+/** A new volume must not take the place of a directory in which Docker Compose has data, unless it gets that data. */
+
+import type { ComposeContainer } from '../../api/applications/foreign-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+
+export interface HostedContainer extends ComposeContainer {
+  /** The host's name for messages. */
+  readonly host: string;
+  /** The name that its engine reports. */
+  readonly hostname: string;
+  /** This command stops it before copying its directories. */
+  readonly isMigrated?: boolean;
+}
+
+export interface ReplacedDirectory {
+  readonly container: HostedContainer;
+  readonly source: string;
+  readonly volume: string;
+  readonly subpath: string;
+}
+
+/** The containers' directories that one of `volumes` replaces. */
+export function replacedDirectories(
+  { services }: ApplicationSpec,
+  volumes: readonly string[],
+  containers: readonly HostedContainer[],
+): ReplacedDirectory[] {
+  const members = services.flatMap(({ name, lrp }) => [
+    { name, mounts: lrp.mounts },
+    ...(lrp.sidecars ?? []),
+  ]);
+  return containers.flatMap((container) =>
+    container.directories.flatMap(({ source, target }) => {
+      const mount = members
+        .find(({ name }) => name === container.service)
+        ?.mounts?.find(({ path }) => path === target);
+      if (mount?.kind !== 'volume' || !volumes.includes(mount.volume)) return [];
+      return { container, source, volume: mount.volume, subpath: mount.subpath ?? '' };
+    }),
+  );
+}
+
+/** @param isCopied the volume is populated from this very directory */
+export function refuseReplaced({ container, source, volume }: ReplacedDirectory, isCopied: boolean): void {
+  const { name, host, isRunning, isMigrated } = container;
+  if (!isCopied)
+    throw new SkepError(
+      'InvalidStateTransition',
+      `container ${name} stores its data in ${source} on ${host}, but volume ${volume} would start without that data`,
+      {
+        hint: `to migrate it, run 'skep up --take-over' on ${host}, in the project's original directory. To continue without the data, add --empty ${volume}`,
+      },
+    );
+  if (isRunning && isMigrated !== true)
+    throw new SkepError(
+      'InvalidStateTransition',
+      `container ${name} is still writing to ${source}, so the copy in volume ${volume} would be incomplete`,
+      {
+        hint: 'add --take-over to stop it first, or stop it yourself',
+      },
+    );
+}

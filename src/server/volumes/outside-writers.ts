@@ -1,0 +1,19 @@
+/** Reports containers outside Skep that write to a volume, such as the Compose project that it was migrated from. */
+
+import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
+import { shellWord, someOf } from '../../base/core/text.ts';
+import type { Volume } from '../../model/volume.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+export function outsideWriterProblems({ cells }: ClusterState, { home, data }: Volume): VolumeProblem[] {
+  const writers = (home && cells.get(home)?.value.outsideWriters) ?? [];
+  const names = writers.flatMap(({ set, container }) => (set === data ? container : []));
+  if (names.length === 0) return [];
+  return [
+    {
+      severity: 'error',
+      text: `it is also mounted for writing by ${someOf(names, 3)}, which Skep does not manage. This can corrupt its data, copies and backups`,
+      hint: `make that mount read-only, or run this on ${home}: docker stop ${names.map(shellWord).join(' ')}`,
+    },
+  ];
+}

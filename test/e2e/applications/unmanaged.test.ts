@@ -1,0 +1,136 @@
+/** Containers and programs that Skep does not manage write to the same data, on two real hosts. The CLI runs on h1. */
+
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { whyNoHosts } from '../../kit/rig.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
+import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
+
+const image = 'skep-test/busybox:1';
+const box = {
+  image,
+  command: ['sleep', '9999'],
+  pull_policy: 'never',
+  stop_grace_period: '0s',
+  'x-skep': { update: { steadyMs: 0, watchMs: 0 } },
+};
+const caseMs = 900_000;
+
+describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: caseMs }, () => {
+  let cluster: NetworkHosts;
+  beforeAll(async () => {
+    cluster = await networkHosts({ servers: 1, count: 2 });
+    await on(
+      'h2',
+      `sed -i 's|"cell":{|&"allowFolders":["/srv"],|' /etc/skep/agent.yaml; kill -HUP $(cat /run/agent.pid)`,
+    );
+  }, caseMs);
+  afterAll(() => cluster?.remove(), caseMs);
+
+  const on = (host: string, script: string) => cluster.rig.must(host, script);
+  const skep = (line: string) => cluster.insist([...line.split(' '), '--yes']);
+  const read = (service: string, path: string) => cluster.insist(['exec', service, '--', 'cat', path]);
+  const write = (directory: string, file: object) =>
+    on('h1', `mkdir -p ${directory}; cat >${directory}/compose.yaml <<'END'\n${JSON.stringify(file)}\nEND`);
+  const runAsCompose = (host: string, project: string, options: string) =>
+    on(
+      host,
+      `docker run -d --pull=never --stop-signal KILL --name ${project}-web-1 -l com.docker.compose.project=${project} -l com.docker.compose.service=web ${options} sleep 9999`,
+    );
+
+  test('an import and the deployment after it miss no write to the directory', async () => {
+    const services = { web: { ...box, volumes: ['/srv/app:/d'] } };
+    await write('/root/app', { services, 'x-skep': { bindsAsVolumes: ['/srv/app'] } });
+    const importing = 'volume import app/srv-app.host --host h2 --host-path /srv/app';
+    const up = 'up -f /root/app/compose.yaml';
+    await on('h2', 'mkdir -p /srv/app; echo 1 >/srv/app/rows; ln -s app /srv/link');
+
+    await runAsCompose('h2', 'old', `-v /srv/link:/d ${image}`);
+    await expect(skep(importing)).rejects.toThrow('container old-web-1 can write to /srv/app');
+    await on('h2', 'docker stop old-web-1');
+    await skep(importing);
+
+    await on('h2', 'docker start old-web-1');
+    await expect(skep(up)).rejects.toThrow('old-web-1 can still write to /srv/app on h2');
+    await on('h2', 'docker rm -f old-web-1; echo 2 >/srv/app/rows');
+    await expect(skep(up)).rejects.toThrow(importing);
+
+    await skep(importing);
+    await skep(up);
+    expect(await read('app_web', '/d/rows')).toBe('2\n');
+
+    await write('/root/app', { services });
+    const { stdout } = await cluster.skep([...up.split(' '), '--plan']);
+    expect(stdout).toContain('skep volume export app/srv-app.host');
+    await skep('down app -d');
+  });
+
+  test("a deployment does not start without the project's directory on another host", async () => {
+    await on('h2', 'mkdir -p /root/far/data; echo 1 >/root/far/data/upload');
+    await runAsCompose('h2', 'far', `-p 8080:80 -v /root/far/data:/d ${image}`);
+    await write('/root/far', { services: { web: { ...box, ports: ['8080:80'], volumes: ['./data:/d'] } } });
+    const up = 'up -f /root/far/compose.yaml';
+    await expect(skep(up)).rejects.toThrow('--take-over');
+
+    await on('h2', 'docker stop far-web-1');
+    await expect(skep(up)).rejects.toThrow('/root/far/data on h2');
+    await on('h1', 'mkdir -p /root/far/data; touch /root/far/data/.gitkeep');
+    await expect(skep(up)).rejects.toThrow('/root/far/data on h2');
+
+    await skep(`${up} --empty data.folder`);
+    await skep('down far -d');
+  });
+
+  test('a migration keeps the running image and directory, and reports a second writer', async () => {
+    const build = (version: string) =>
+      on(
+        'h1',
+        `printf 'FROM ${image}\\nRUN echo ${version} >/v' | docker build -q -t skep-test/wiki:latest -`,
+      );
+    await build('v1');
+    await on('h1', 'mkdir -p /root/wiki/data /root/other/wiki/data; echo 1 >/root/wiki/data/upload');
+    await on('h1', 'touch /root/other/wiki/data/.gitkeep');
+    await runAsCompose('h1', 'wiki', '-v /root/wiki/data:/d -v wiki_db:/db skep-test/wiki');
+    await build('v2');
+
+    const web = { ...box, image: 'skep-test/wiki:latest', volumes: ['./data:/d', 'db:/db'] };
+    for (const directory of ['/root/wiki', '/root/other/wiki'])
+      await write(directory, { services: { web }, volumes: { db: {} } });
+    await expect(skep('up -f /root/other/wiki/compose.yaml --take-over')).rejects.toThrow('/root/wiki/data');
+
+    const up = 'up -f /root/wiki/compose.yaml';
+    await skep(`${up} --take-over`);
+    expect([await read('wiki_web', '/v'), await read('wiki_web', '/d/upload')]).toEqual(['v1\n', '1\n']);
+    expect(await skep(`${up} --plan`)).toContain('is up to date');
+
+    const status = async () => (await cluster.skep(['status'])).stdout;
+    await on('h1', 'docker start wiki-web-1');
+    await eventually('the writer is reported', async () =>
+      expect(await status()).toContain('docker stop wiki-web-1'),
+    );
+    await on('h1', 'docker stop wiki-web-1');
+
+    await eventually('the problem is resolved', async () =>
+      expect(await status()).not.toContain('wiki-web-1'),
+    );
+
+    await skep('volume move wiki/db h2');
+    expect(await read('wiki_web', '/v')).toBe('v1\n');
+    await skep('image push skep-test/wiki:latest');
+    await skep(up);
+    expect(await read('wiki_web', '/v')).toBe('v2\n');
+    await skep('down wiki -d');
+  });
+
+  test('concurrent tasks with --build both run, and a rollback skips their deployments', async () => {
+    for (const V of ['1', '2']) {
+      await write('/root/shop', { services: { web: { ...box, environment: { V } } } });
+      await skep('up -f /root/shop/compose.yaml');
+    }
+    const task = '-f /root/shop/compose.yaml task run --like web --build --yes -- true'.split(' ');
+    await Promise.all([cluster.insist(task), cluster.insist(task)]);
+
+    await skep('rollback shop');
+    expect(await read('shop_web', '/proc/self/environ')).toContain('V=1');
+  });
+});
