@@ -22,6 +22,7 @@ import { changeVolumes } from './change.ts';
 import { refuseLaterState } from './later-state.ts';
 import { existingVolume } from './lookup.ts';
 import { refuseTarget } from './move.ts';
+import { refuseOutsideWriters } from './outside-writers.ts';
 import { pauseFacts } from './pause-facts.ts';
 import { hasSet, refuseFixed, togetherWith, whyOtherOwners } from './targets.ts';
 
@@ -60,6 +61,7 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
 
   for (const one of all) refuseFixed(state, one);
   for (const one of all) refuseLaterState(state, one);
+  for (const one of all) refuseOutsideWriters(state, one);
   requireCell(state, to);
   if (volume.home === to) throw new SkepError('ResourceExists', `volume ${volumes[0]} is already on ${to}`);
   const from = requireHomeWithData(state, volume);

@@ -1,8 +1,12 @@
 /** Reports containers outside Skep that write to a volume, such as the Compose project that it was migrated from. */
 
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { shellWord, someOf } from '../../base/core/text.ts';
+import { spanOf } from '../../base/core/words.ts';
+import { defaults } from '../../model/defaults.ts';
 import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 export function outsideWriterProblems({ cells }: ClusterState, { home, data }: Volume): VolumeProblem[] {
@@ -16,4 +20,13 @@ export function outsideWriterProblems({ cells }: ClusterState, { home, data }: V
       hint: `make that mount read-only, or run this on ${home}: docker stop ${names.map(shellWord).join(' ')}`,
     },
   ];
+}
+
+/** Skep cannot pause or stop such a container, so a move or an export could miss its writes. */
+export function refuseOutsideWriters(state: ClusterState, volume: Volume): void {
+  const [problem] = outsideWriterProblems(state, volume);
+  if (problem === undefined) return;
+  throw new SkepError('InvalidStateTransition', `cannot copy volume ${volumeText(volume)}: ${problem.text}`, {
+    hint: `${problem.hint}. Then try again in ${spanOf(defaults.cellSweepMs)}`,
+  });
 }

@@ -108,6 +108,8 @@ describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: 
     await eventually('the writer is reported', async () =>
       expect(await status()).toContain('docker stop wiki-web-1'),
     );
+    for (const line of ['volume move wiki/db h2', 'volume export wiki/db /root/db.tar'])
+      await expect(skep(line)).rejects.toThrow('wiki-web-1');
     await on('h1', 'docker stop wiki-web-1');
 
     await eventually('the problem is resolved', async () =>

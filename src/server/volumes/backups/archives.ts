@@ -17,6 +17,7 @@ import { connectSockets } from '../../connect-sockets.ts';
 import { type ApiContext, currentState } from '../../context.ts';
 import { putEvent, write } from '../../write.ts';
 import { existingVolume } from '../lookup.ts';
+import { refuseOutsideWriters } from '../outside-writers.ts';
 import { refuseHostImport } from '../replaced-binds.ts';
 import { homeWithData, openAsk } from './repository.ts';
 import {
@@ -61,6 +62,7 @@ export async function prepareExport(
   await currentState(context, signal);
   const found = existingVolume(context.replica.state, query);
   const home = homeWithData(context.replica.state, found);
+  refuseOutsideWriters(context.replica.state, found);
   // No byte leaves before the event log says who asked.
   const line = putEvent(context, call, {
     type: 'volume.exported',
