@@ -18,6 +18,8 @@ export const retryOf = ({ client, signal, io, note }: Cli): Retry => ({
 // hangs is reported within seconds, and the operator sees that the work continues.
 
 const askEveryMs = 5_000;
+/** A server that was slower than another one may only be busy, and gets this long to finish. */
+const slowServerMs = 15_000;
 
 /**
  * Throws `Unavailable` when the server stops answering. The server may or may not have done the work.
@@ -36,7 +38,10 @@ export async function whileAnswering<T>(
       const { address } = client;
       await client.call('version', {}, { signal: ended.signal });
       // The client may have moved on to another server, but the first one does the work.
-      if (client.address !== address) throw new SkepError('Unavailable', `${address} has stopped responding`);
+      if (client.address !== address) {
+        await io.clock.sleep(slowServerMs, ended.signal);
+        throw new SkepError('Unavailable', `${address} has stopped responding`);
+      }
       note(`${doing}: ${formatDuration(io.clock.monotonic() - since)} so far.`);
     }
   };

@@ -81,10 +81,10 @@ test('when none answers every reason is told', async () => {
   const answer = client.call('version', {}, { signal });
   const told = expect(answer).rejects.toMatchObject({
     code: 'Unavailable',
-    message: expect.stringMatching(/cannot connect to 127.0.0.1:1: .*; .* did not respond within 2 s/),
+    message: expect.stringMatching(/cannot connect to 127.0.0.1:1: .*; .* did not respond within 8 s/),
   });
   await connections(1);
-  await clock.advance(2_000);
+  await clock.advance(8_000);
   await told;
 });
 
@@ -105,4 +105,21 @@ test('a read that is only slow does not wait for the test of its server', async 
   await connections(2);
   held[0]?.end('HTTP/1.1 200 OK\r\n\r\n{"server":"slow"}');
   expect(await answer).toEqual({ server: 'slow' });
+});
+
+test('a change succeeds if every server takes more than two seconds to respond', async () => {
+  const client = clientOf(hungAddress(), hungAddress());
+  const answer = client.call(
+    'upsertDomain',
+    { params: { name: 'shop' }, body: { ttlSeconds: 60 } },
+    { signal },
+  );
+  await connections(1);
+  await clock.advance(5_000);
+  await connections(2);
+
+  held[0]?.end('HTTP/1.1 200 OK\r\n\r\n{}');
+  await connections(3);
+  held[2]?.end('HTTP/1.1 200 OK\r\n\r\n{"revision":7}');
+  expect(await answer).toEqual({ revision: 7 });
 });

@@ -37,8 +37,10 @@ function endpointOf(text: string, tls: ClientOptions['tls'], tunnel: ClientOptio
   return { address: url.host, connection: { host, port }, socketBase, ...(isSecure ? { tls, tunnel } : {}) };
 }
 
-/** A server that does not tell its version within this time is skipped, if there is another one. */
+/** If a server has not responded within this time, the next one is asked too. */
 const tryDeadlineMs = 2_000;
+/** How long to wait if all servers are slow. It is shorter than a request's deadline, so that the error can name them. */
+const patienceMs = 8_000;
 /** A server that answered is not tested again for so long. */
 const believedMs = 5_000;
 /** After so many silent servers, the host that a tunnel goes through is more likely at fault. */
@@ -100,28 +102,48 @@ export class Endpoints {
   }
 
   /**
-   * The address to use now. A server may accept connections but hang, so each one is first asked for its version. It is
-   * skipped when it does not answer within 2 s. If there is only one server, it is not tested. Throws `Unavailable`
-   * with all reasons when no server answers.
+   * The address to use now. A server may accept connections but hang, so each one is first asked for its version,
+   * unless it is the only one. Throws `Unavailable` with all reasons if no server responds.
    */
   async reachable(signal: AbortSignal): Promise<Endpoint> {
-    const { tunnel } = this.current;
-    await tunnel?.ready(signal);
+    await this.current.tunnel?.ready(signal);
     if (this.#isBelieved) return this.current;
-    const reasons: string[] = [];
-    let due = this.#all.length;
-    while (reasons.length < due) {
-      const at = this.#at;
-      const reason = await this.#silence(this.current, signal);
-      if (reason === undefined) {
-        this.#believedUntil = this.#clock.monotonic() + believedMs;
-        return this.#all[at] as Endpoint;
-      }
-      reasons.push(reason);
-      // Another call may have chosen the next server already.
-      if (this.#at === at) this.#at = (at + 1) % this.#all.length;
-      if (reasons.length === silentBeforeTurn && (await tunnel?.turn(signal))) due += silentBeforeTurn;
+
+    const over = new AbortController();
+    try {
+      this.#at = await this.#firstToRespond(AbortSignal.any([signal, over.signal]));
+      this.#believedUntil = this.#clock.monotonic() + believedMs;
+      return this.current;
+    } finally {
+      over.abort(new SkepError('Cancelled', 'a server has been chosen'));
     }
+  }
+
+  /** Asks the next server after 2 s, but keeps listening to the earlier ones, which may only be busy. */
+  async #firstToRespond(signal: AbortSignal): Promise<number> {
+    const [first, { tunnel }] = [this.#at, this.current];
+    const giveUpAt = this.#clock.monotonic() + patienceMs;
+    const winner = Promise.withResolvers<number>();
+    const probes: Promise<string | undefined>[] = [];
+
+    for (let due = this.#all.length; probes.length < due; ) {
+      const at = (first + probes.length) % this.#all.length;
+      const deadlineMs = Math.max(tryDeadlineMs, giveUpAt - this.#clock.monotonic());
+      const probe = this.#silence(this.#all[at] as Endpoint, deadlineMs, signal).then((reason) => {
+        if (reason === undefined) winner.resolve(at);
+        return reason;
+      });
+      probes.push(probe);
+
+      const outcome = await Promise.race([winner.promise, probe, this.#clock.sleep(tryDeadlineMs, signal)]);
+      if (typeof outcome === 'number') return outcome;
+      // If this call runs out of time, the next one continues from here.
+      if (this.#at === at && !this.#isBelieved) this.#at = (at + 1) % this.#all.length;
+      if (probes.length === silentBeforeTurn && (await tunnel?.turn(signal))) due += silentBeforeTurn;
+    }
+
+    const reasons = await Promise.race([winner.promise, Promise.all(probes)]);
+    if (typeof reasons === 'number') return reasons;
     throw new SkepError('Unavailable', `cannot reach any server: ${[...new Set(reasons)].join('; ')}`, {
       hint: 'check the network and that the agents are running. If the addresses have changed: skep ctx set --address HOST. If the servers are only reachable over SSH: skep ctx set --ssh USER@HOST',
     });
@@ -134,11 +156,14 @@ export class Endpoints {
   };
 
   /** Why the server gives no answer. Undefined: it answered, perhaps with a refusal. */
-  async #silence(endpoint: Endpoint, signal: AbortSignal): Promise<string | undefined> {
+  async #silence(endpoint: Endpoint, deadlineMs: number, signal: AbortSignal): Promise<string | undefined> {
     const late = (): SkepError =>
-      new SkepError('Unavailable', `${endpoint.address} did not respond within ${tryDeadlineMs / 1_000} s`);
+      new SkepError(
+        'Unavailable',
+        `${endpoint.address} did not respond within ${Math.round(deadlineMs / 1_000)} s`,
+      );
     try {
-      await withDeadline(this.#clock, tryDeadlineMs, signal, late, (inner) =>
+      await withDeadline(this.#clock, deadlineMs, signal, late, (inner) =>
         requestJson(endpoint, requestLine(paths.version, {}), {}, inner),
       );
       return undefined;
