@@ -143,17 +143,19 @@ run_vitest() {
 SKEP_TEST_PART=
 if [ $# -eq 0 ]; then
   SKEP_TEST_PART=quick
-  say 'The tests take about 12 minutes on two idle cores. The slow ones are apart: npm run test:slow'
+  # shellcheck disable=SC2034,SC2154 # both belong to packages.sh
+  programs=$basic_programs
+  say 'Running the fast tests. For the rest: npm run test:slow'
 elif [ "$1" = --slow ]; then
   shift
   SKEP_TEST_PART=slow
-  say 'The slow tests take about 20 minutes on two idle cores.'
+  say 'The slow tests take up to an hour on two idle cores.'
 fi
 export SKEP_TEST_PART
 
 prepare_machine
 npm_packages
 run_vitest "$@"
-if [ "$SKEP_TEST_PART" = quick ]; then check_shell_scripts; fi
+if [ "$SKEP_TEST_PART" = slow ]; then check_shell_scripts; fi
 cleanup
 result "$passed" "$failed" "$skipped"

@@ -13,10 +13,10 @@ npm_packages() {
 }
 
 # PROGRAM:PACKAGE, or one name for both.
-programs='etcd:etcd-server dockerd:docker.io docker:docker.io iptables wg:wireguard-tools wireguard-go shellcheck
-  docker-registry pebble lego ps:procps ip:iproute2 nft:nftables dnsmasq:dnsmasq-base conntrack musl-gcc:musl-tools
-  ebtables haproxy keepalived rsync mkfs.xfs:xfsprogs restic git promtool:prometheus python3 curl openssl
-  ssh:openssh-client sshd:openssh-server sudo busybox:busybox-static zsh fish psql:postgresql-client'
+basic_programs='etcd:etcd-server dockerd:docker.io docker:docker.io iptables busybox:busybox-static ps:procps git openssl'
+programs="$basic_programs wg:wireguard-tools wireguard-go shellcheck docker-registry pebble lego ip:iproute2
+  nft:nftables dnsmasq:dnsmasq-base conntrack musl-gcc:musl-tools ebtables haproxy keepalived rsync mkfs.xfs:xfsprogs
+  restic promtool:prometheus python3 curl ssh:openssh-client sshd:openssh-server sudo zsh fish psql:postgresql-client"
 
 # A busybox counts only if it is static, because images are made of it.
 has_program() {

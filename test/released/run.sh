@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks this checkout against released commits. Needs root, the git history, and the packages that `npm test` installs.
+# Checks this checkout against released commits. Needs root, the git history, and the packages that `npm run test:slow` installs.
 #
 #     npm run compatibility                every release
 #     npm run compatibility -- COMMIT...   only these

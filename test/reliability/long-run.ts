@@ -1,4 +1,4 @@
-/** Row 80: the files of `npm test` that have more cases or seeds in a long run (test/kit/long-run.ts). */
+/** Row 80: the test files that have more cases or seeds in a long run (test/kit/long-run.ts). */
 
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
@@ -17,10 +17,10 @@ export const longRunRow: Playable = {
 };
 
 const project = fileURLToPath(new URL('../..', import.meta.url));
-const deadlineMs = 90 * 60_000;
+const deadlineMs = 150 * 60_000;
 
 function playLongRun(notes: Notes): void {
-  const files = globSync('test/**/*.test.ts', { cwd: project }).filter((file) =>
+  const files = globSync('{src,test}/**/*.test.ts', { cwd: project }).filter((file) =>
     /\/(long-run|fixed-seeds)\.ts'/.test(readFileSync(join(project, file), 'utf8')),
   );
   const { status, stdout } = spawnSync('sh', ['scripts/test.sh', ...files], {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { allTestFiles, chooseFiles, fileNeeds, fits, slowFiles } from '../kit/test-files.ts';
+import { allTestFiles, chooseFiles, fileNeeds, fits, slowFiles, smokeTest } from '../kit/test-files.ts';
 import { root } from './sources.ts';
 
 const all = allTestFiles();
@@ -23,16 +23,8 @@ test('the lists name only files that exist', () => {
   expect(names.filter((name) => !all.some((path) => fits(name, path)))).toEqual([]);
 });
 
-test('npm test has an end-to-end case of each topic', () => {
-  const topicsOf = (paths: readonly string[]) =>
-    paths.flatMap((path) => /^test\/e2e\/(\w+)\//.exec(path)?.[1] ?? []);
-  const shared = readFileSync(join(root, 'test/e2e/shared-cluster.test.ts'), 'utf8');
-  const quick = topicsOf(filesOf('quick'));
-  expect(
-    topicsOf(all).filter(
-      (topic) => !quick.includes(topic) && !new RegExp(`test\\('(\\w+, )*${topic}[,:] `).test(shared),
-    ),
-  ).toEqual([]);
+test('npm test runs one end-to-end file', () => {
+  expect(filesOf('quick').filter((path) => path.startsWith('test/e2e/'))).toEqual([smokeTest]);
 });
 
 test.each([
@@ -42,5 +34,5 @@ test.each([
   ['test/contract/store/new', ['root'], undefined],
   ['src/model/task', ['root', 'etcd'], undefined],
 ])('%s on a machine without %j is skipped for %s', (name, lacks, lacking) => {
-  expect(chooseFiles([`${name}.test.ts`], 'quick', lacks).skipped[0]?.lacking).toBe(lacking);
+  expect(chooseFiles([`${name}.test.ts`], '', lacks).skipped[0]?.lacking).toBe(lacking);
 });

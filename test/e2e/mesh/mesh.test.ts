@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { readBackup, verifyBackup } from '../../../src/store/backup-file.ts';
-import { isLongRun } from '../../kit/long-run.ts';
+import { notLongRun } from '../../kit/long-run.ts';
 import { type MeshHosts, meshHosts, meshRig } from '../../kit/mesh-hosts.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import { spotsOf } from '../../kit/services/spots.ts';
@@ -12,7 +12,7 @@ import { idler, webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 
-const reason = isLongRun ? await whyNoHosts() : 'it takes minutes, so it is a part of the long run';
+const reason = notLongRun ?? (await whyNoHosts());
 const rig = meshRig();
 let net: MeshHosts;
 

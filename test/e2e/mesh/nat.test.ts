@@ -1,13 +1,13 @@
 /** Two public hosts, and two that are 60 ms away behind NAT. h1 is the only server. */
 import { afterAll, expect, onTestFailed } from 'vitest';
-import { onlyLongTest } from '../../kit/long-run.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { meshHosts, meshRig } from '../../kit/mesh-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
 const rig = meshRig();
 afterAll(() => rig.run(['down']));
 
-onlyLongTest(
+longTest(
   'hosts behind NAT take a relay, another one when it dies, and the direct path when there is one',
   async () => {
     const hosts = ['h1', 'h2', 'h3', 'h4'];

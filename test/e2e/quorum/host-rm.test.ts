@@ -2,11 +2,11 @@
 import { expect, onTestFinished } from 'vitest';
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
-import { onlyLongTest } from '../../kit/long-run.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 
-onlyLongTest(
+longTest(
   'a server that still runs is removed, and then a dead one',
   async () => {
     const cluster = await tlsCluster();

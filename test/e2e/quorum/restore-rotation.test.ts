@@ -2,11 +2,11 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { onlyLongTest } from '../../kit/long-run.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 
-onlyLongTest(
+longTest(
   'the rotation stays finished, and the other servers join again',
   async () => {
     const cluster = await tlsCluster();

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import { serviceSettingsSchema } from '../../../src/model/service.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
-import { isLongRun } from '../../kit/long-run.ts';
+import { notLongRun } from '../../kit/long-run.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import type { Visits } from '../../kit/routes/clients.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
@@ -12,7 +12,7 @@ import { webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 
-const reason = isLongRun ? await whyNoHosts() : undefined;
+const reason = notLongRun ?? (await whyNoHosts());
 let net: NetworkHosts;
 
 const skep = (words: string) => net.insist(words.split(' '));
@@ -59,7 +59,7 @@ test.each(['10.0.0.300', '10.0.0.1-10.0.0.9', 'a.test'])(
   },
 );
 
-describe.skipIf(because(reason)).each(isLongRun ? ['two hosts'] : [])('on %s', () => {
+describe.skipIf(because(reason))('on two hosts', () => {
   beforeAll(async () => {
     net = await networkHosts({ servers: 1, count: 2 });
     await run('web');

@@ -1,7 +1,7 @@
 /** Downloads, set-ups and uploads from the command line, on two hosts with names and network rules. */
 import { expect } from 'vitest';
 import { testImage } from '../../kit/e2e-cluster.ts';
-import { onlyLongTest } from '../../kit/long-run.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
@@ -98,7 +98,7 @@ async function updatesAndUploads(net: NetworkHosts): Promise<void> {
   expect([late.code, late.stderr]).toEqual([1, expect.stringContaining('time limit')]);
 }
 
-onlyLongTest(
+longTest(
   'a program runs from an archive that only its application reaches, and its set-up outlives a killed agent',
   async () => {
     const net = await networkHosts({ servers: 1, count: 2 });

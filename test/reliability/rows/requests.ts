@@ -196,7 +196,7 @@ async function installHaproxy3(): Promise<void> {
   }
 }
 
-/** `npm test` runs them only with the HAProxy of this machine. */
+/** `npm run test:slow` runs them only with the HAProxy of this machine. */
 async function contractTests(row: Row): Promise<void> {
   writeFileSync(join(unpacked, 'haproxy'), starter(join(unpacked, 'usr')), { mode: 0o755 });
   const env = { ...process.env, PATH: `${unpacked}:${process.env['PATH']}` };
