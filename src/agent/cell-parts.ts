@@ -11,6 +11,7 @@ import type { Allowed } from '../model/container-rights.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Addresses } from '../router/addresses.ts';
 import type { Edge } from '../router/edge.ts';
+import type { Kernel } from '../router/kernel-port.ts';
 import type { Router } from '../router/ports.ts';
 import type { CellNetwork } from './cell-network.ts';
 import type { CapacitySettings } from './core/capacity.ts';
@@ -155,6 +156,8 @@ export interface CellOptions {
   readonly onServers?: ((servers: readonly string[]) => void) | undefined;
   /** Gives services their names and addresses on this host. Absent: this host has none. */
   readonly router?: Router | undefined;
+  /** Confirms which probes from other hosts have arrived. */
+  readonly portTries?: Pick<Kernel, 'arrivedTries'> | undefined;
   /** Holds public addresses on an edge host. */
   readonly addresses?: Addresses | undefined;
   /** Takes clients when the servers make this host an edge host. */

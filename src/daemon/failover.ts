@@ -5,11 +5,14 @@ import {
   createPublicKey,
   diffieHellman,
   generateKeyPairSync,
+  randomUUID,
 } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
+import { uptime } from 'node:os';
 import type { FailoverPorts } from '../agent/failover/ports.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { hostBootHere } from '../base/host-boot.ts';
 import type { Log } from '../base/log.ts';
 import { copyPort } from '../model/firewall.ts';
 import { type StrandedClients } from '../router/kernel/stranded-clients.ts';
@@ -33,6 +36,8 @@ export function failoverPorts(options: Options): FailoverPorts {
   return {
     ...failoverFiles(config.dataDir),
     ...datagrams(options),
+    boot: hostBootHere() ?? randomUUID(),
+    uptimeMs: () => Math.round(uptime() * 1_000),
     createKeys,
     sign: signer(),
     probe: (address) => probe(address, clock),

@@ -55,6 +55,7 @@ function hasOwnEngine(config: AgentConfig): boolean {
 
 interface HostNetwork {
   readonly router: Router;
+  readonly portTries: Pick<Kernel, 'arrivedTries'>;
   readonly edge: Edge;
   readonly addresses: Addresses;
   readonly failoverPorts: FailoverPorts;
@@ -117,6 +118,7 @@ export function hostRouter(
   const here = { folder: join(folder, 'address'), own: address, hasSystemd: isUnderSystemd(), putText };
   return {
     router,
+    portTries: kernel,
     edge: proxy,
     addresses: new AddressKeeper({ ...common, ...here }),
     failoverPorts: failoverPorts({ ...common, config, router, stranded: kernel.stranded }),

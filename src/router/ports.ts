@@ -5,7 +5,6 @@
 import type { ConnectionsAnswer } from '../api/services/connection-shapes.ts';
 import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
 import type { Routing, ServicesMessage } from '../api/services/service-list.ts';
-import type { ArrivedTry } from '../api/status/port-tries.ts';
 import type { HostProblem } from '../model/host-problem.ts';
 import type { EgressRule, Protocol } from '../model/service.ts';
 import type { Resolver } from './core/names.ts';
@@ -118,8 +117,6 @@ export interface Router {
   ): Promise<ListenersAnswer>;
   /** Counts the open TCP connections to each instance. It reads them all, so call it only when somebody asks. */
   connections(options: { readonly signal: AbortSignal }): Promise<ConnectionsAnswer>;
-  /** The last packet from each host to each port that the doctor tries. */
-  arrivedTries(options: { readonly signal: AbortSignal }): Promise<readonly ArrivedTry[]>;
   /** What keeps services from working on this host. */
   readonly troubles: readonly HostProblem[];
   /** Calls back when `troubles`, `isOn` or `bindsAddresses` has changed. */

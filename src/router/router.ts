@@ -6,7 +6,6 @@
 import type { ConnectionsAnswer } from '../api/services/connection-shapes.ts';
 import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
 import type { Routing, ServicesMessage } from '../api/services/service-list.ts';
-import type { ArrivedTry } from '../api/status/port-tries.ts';
 import { type Clock, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -260,10 +259,6 @@ class HostRouter implements Router {
     options: { readonly signal: AbortSignal },
   ): Promise<ListenersAnswer> {
     return this.#ports.taken(ports, options);
-  }
-
-  arrivedTries(options: { readonly signal: AbortSignal }): Promise<readonly ArrivedTry[]> {
-    return this.#options.kernel.arrivedTries(options);
   }
 
   async connections(options: { readonly signal: AbortSignal }): Promise<ConnectionsAnswer> {

@@ -1,5 +1,7 @@
 /** The failover guard's disk, datagrams and fence on a simulated host. */
 import type { FailoverPorts, SavedFailover } from '../../src/agent/failover/ports.ts';
+import type { ArrivedTry } from '../../src/api/status/port-tries.ts';
+import { alivePort } from '../../src/model/reserved-ports.ts';
 import type { SimProcess } from './process.ts';
 import type { World } from './world.ts';
 
@@ -8,6 +10,9 @@ export class SimFailover {
   fenced: readonly string[] = [];
   hasEverFenced = false;
   isLiftRequested = false;
+  /** A firewall resets this host's probes before they reach their target. */
+  areProbesRejected = false;
+  boots = 0;
   readonly #world: World;
   readonly #name: string;
   #saved: SavedFailover | undefined;
@@ -17,12 +22,24 @@ export class SimFailover {
     this.#name = name;
   }
 
+  async arrivedTries(): Promise<ArrivedTry[]> {
+    const { network, clock } = this.#world;
+    return [...(network.arrivedProbes.get(this.#name) ?? [])].map(([from, at]) => ({
+      address: `10.0.0.${from.slice(1)}`,
+      protocol: 'tcp',
+      port: alivePort,
+      ageMs: clock.monotonic() - at,
+    }));
+  }
+
   portsFor(process: SimProcess): FailoverPorts {
-    const { network } = this.#world;
+    const { network, clock } = this.#world;
     const name = this.#name;
     const hostAt = (address: string): string => `c${address.split('.').at(-1)}`;
 
     return {
+      boot: `${this.boots}`,
+      uptimeMs: () => clock.monotonic(),
       load: () => structuredClone(this.#saved),
       save: async (state) => {
         await process.clock.sleep(20, process.death);
@@ -33,9 +50,13 @@ export class SimFailover {
       listen: (receive) =>
         network.datagramReceivers.set(name, (text) => process.deliver(() => receive(text))),
       send: (address, text) => network.sendDatagram(name, hostAt(address), text),
-      async probe(address) {
+      probe: async (address) => {
+        if (this.areProbesRejected) return true;
+
         const to = hostAt(address);
         const isUp = !network.dark.has(to) && network.path(name, to).cuts + network.path(to, name).cuts === 0;
+        if (isUp)
+          network.arrivedProbes.set(to, new Map(network.arrivedProbes.get(to)).set(name, clock.monotonic()));
         await process.clock.sleep(isUp ? 2 : 2_000, process.death);
         return isUp;
       },

@@ -136,6 +136,7 @@ export class SimHost {
       createEmulator: fakeEmulator,
       ...this.disk?.portsFor(process),
       failoverPorts: this.failover.portsFor(process),
+      portTries: this.failover,
       clock: process.clock,
       rng: seededRng(intBetween(world.rng, 1, 2 ** 31)),
       log: world.log.logOf(this.name),
@@ -179,6 +180,7 @@ export class SimHost {
     this.#endAgent('loses its power', true);
     this.#secrets = new SimSecretDirectory();
     this.failover.fenced = [];
+    this.failover.boots += 1;
     for (const { id } of this.engine.running()) this.engine.exit(id, 137);
   }
 

@@ -47,6 +47,8 @@ export class Network {
   /** Hosts without power: they do not even refuse. */
   readonly dark = new Set<string>();
   readonly datagramReceivers = new Map<string, (text: string) => void>();
+  /** When each host last received a probe, by sender. */
+  readonly arrivedProbes = new Map<string, Map<string, number>>();
 
   constructor(options: NetworkOptions) {
     this.#options = options;

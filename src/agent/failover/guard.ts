@@ -1,6 +1,6 @@
 /** Runs this host's side of automatic failover, as the home of some volumes and the standby of others. */
 import type { StandbyAnswer, StandbyAsk } from '../../api/failover/protocol.ts';
-import { renewEveryMs } from '../../api/failover/rules.ts';
+import { maySendGrant, renewEveryMs } from '../../api/failover/rules.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -29,7 +29,7 @@ export interface GuardOptions {
   onPresenceChange(): void;
 }
 
-const rebootNotice = { count: 3, gapMs: 100 };
+const rebootNotice = { timeoutMs: 10_000, retryMs: 200 };
 
 export class FailoverGuard {
   readonly fence: Fence;
@@ -42,6 +42,8 @@ export class FailoverGuard {
   #instances: GuardedInstance[];
   /** What is on disk. Other hosts are told only this. */
   #durable: SavedFailover | undefined;
+  /** A write that is in progress or has failed, and so may be on disk instead. */
+  #unconfirmed: SavedFailover | undefined;
   #saving: Promise<void> | undefined;
   #isTicking = false;
   #isAskingQuorum = false;
@@ -57,7 +59,7 @@ export class FailoverGuard {
     this.#run = randomName(rng, 16);
     this.#peers = new PeerLink(ports, cellId, this.#keys.privateKey);
     this.#home = new HomeRole(saved?.homes ?? []);
-    this.#standby = new StandbyRole(saved ?? { standbys: [], consents: [] }, clock);
+    this.#standby = new StandbyRole(saved ?? { standbys: [], consents: [] }, clock, ports);
     this.fence = new Fence(ports, log, kill);
   }
 
@@ -82,10 +84,13 @@ export class FailoverGuard {
       .volumes()
       .flatMap(({ sets, spares }) => [...sets.map(({ id }) => id), ...spares]);
     this.#standby.recordSync(setIds, (id) => listed.includes(id) || isInUse(id));
+    this.#saveInBackground();
   }
 
   async answerLeader(ask: StandbyAsk): Promise<StandbyAnswer> {
     const pairIds = ask.copies.map(({ pairId }) => pairId);
+    if (ask.silentMs !== undefined) this.#standby.recordSilence(pairIds, ask.attempt);
+
     const verdict = this.#standby.verdictOn(ask);
     if (verdict !== 'ready') return verdict;
 
@@ -100,13 +105,18 @@ export class FailoverGuard {
     return 'ready';
   }
 
-  /** Tells the standby hosts to wait for this host instead of taking over. */
+  /** Tells the standby hosts to wait for this host instead of taking over, and repeats that until they acknowledge it. */
   async announceReboot(): Promise<void> {
+    const { clock, log, signal } = this.#options;
+    const startedAt = clock.monotonic();
+    const waiting = () => this.#home.standbysSilentSince(startedAt);
     this.#isRebooting = true;
-    for (let sent = 0; sent < rebootNotice.count; sent++) {
+
+    while (waiting().length > 0 && clock.monotonic() - startedAt < rebootNotice.timeoutMs) {
       this.#requestPermits();
-      await pause(this.#options.clock, rebootNotice.gapMs, this.#options.signal);
+      if (!(await pause(clock, rebootNotice.retryMs, signal))) break;
     }
+    if (waiting().length > 0) log.warn('failover.reboot_not_acknowledged', { hosts: waiting().join(', ') });
   }
 
   async #keepTicking(): Promise<void> {
@@ -136,7 +146,7 @@ export class FailoverGuard {
 
   /** Waits for neither the disk nor Docker. */
   async #enforcePermits(): Promise<void> {
-    const { ports, clock, log } = this.#options;
+    const { ports, clock } = this.#options;
     const guarded = new Set(this.#home.saved.map(({ pair }) => pair.data));
     const current = this.#options.instances()?.filter(({ sets }) => sets.some((set) => guarded.has(set)));
     this.#instances = current ?? this.#instances;
@@ -146,6 +156,11 @@ export class FailoverGuard {
     if (ports.takeLiftRequest()) this.#home.liftFences();
     await this.fence.apply(fencedInstances(this.#state));
 
+    this.#saveInBackground();
+  }
+
+  #saveInBackground(): void {
+    const { log } = this.#options;
     if (this.#saving === undefined)
       this.#save().catch((error: unknown) => log.warn('failover.not_saved', { reason: messageOf(error) }));
   }
@@ -177,8 +192,12 @@ export class FailoverGuard {
     const { pair, message } = received;
     if (message.kind === 'grant' && message.run === this.#run)
       this.#home.acceptStandbyGrant(pair.id, message.sentAt, this.#options.clock.monotonic());
-    if (message.kind === 'request' && this.#standby.grant(pair.id, message))
+    if (message.kind !== 'request' || !this.#standby.grant(pair.id, message)) return;
+
+    const onDisk = [this.#durable, this.#unconfirmed ?? this.#durable];
+    if (onDisk.every((state) => maySendGrant(state?.progress?.watches[pair.id], message.isRebooting)))
       this.#peers.send(pair, { kind: 'grant', run: message.run, sentAt: message.sentAt });
+    else this.#saveInBackground();
   }
 
   /** Pairs change only here, one request at a time, so a stale server cannot lift a fence. */
@@ -209,10 +228,14 @@ export class FailoverGuard {
   }
 
   async #write(state: SavedFailover): Promise<void> {
-    if (JSON.stringify(state) === JSON.stringify(this.#durable)) return;
+    if (this.#unconfirmed === undefined && JSON.stringify(state) === JSON.stringify(this.#durable)) return;
 
+    this.#unconfirmed = state;
     await this.#options.ports.save(state);
+
+    const before = JSON.stringify(this.presence);
     this.#durable = state;
-    this.#options.onPresenceChange();
+    this.#unconfirmed = undefined;
+    if (JSON.stringify(this.presence) !== before) this.#options.onPresenceChange();
   }
 }

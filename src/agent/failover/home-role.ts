@@ -12,7 +12,11 @@ import {
 import type { FailoverPair } from '../../model/volume-failover.ts';
 import type { GuardedInstance, SavedFailover } from './ports.ts';
 
-type Home = Omit<SavedFailover['homes'][number], 'isFenced'> & { permit: Permit };
+type Home = Omit<SavedFailover['homes'][number], 'isFenced'> & {
+  permit: Permit;
+  /** When this host sent the latest request that the standby host granted. */
+  acknowledgedAt?: number;
+};
 
 export class HomeRole {
   readonly #homes: Map<string, Home>;
@@ -24,7 +28,10 @@ export class HomeRole {
   }
 
   get saved(): SavedFailover['homes'] {
-    return [...this.#homes.values()].map(({ permit, ...home }) => ({ ...home, isFenced: permit.isFenced }));
+    return [...this.#homes.values()].map(({ permit, acknowledgedAt: _, ...home }) => ({
+      ...home,
+      isFenced: permit.isFenced,
+    }));
   }
 
   pair(id: string): FailoverPair | undefined {
@@ -42,6 +49,14 @@ export class HomeRole {
     return [...this.#homes.values()].some(({ permit }) => permit.until - now < permitMs - 2 * renewEveryMs);
   }
 
+  /** The standby hosts that could take over, and have granted no request that was sent after this time. */
+  standbysSilentSince(time: number): string[] {
+    const silent = [...this.#homes.values()].filter(
+      ({ isArmed, isReplaced, acknowledgedAt = time }) => isArmed && !isReplaced && acknowledgedAt <= time,
+    );
+    return [...new Set(silent.map(({ pair }) => pair.standby.cellId))];
+  }
+
   countAttempt(now: number): void {
     for (const home of this.#homes.values())
       if (home.isArmed) home.permit = permitAfterAttempt(home.permit, now);
@@ -52,6 +67,7 @@ export class HomeRole {
     if (home === undefined) return;
 
     home.isArmed = true;
+    home.acknowledgedAt = Math.max(sentAt, home.acknowledgedAt ?? sentAt);
     renew(home, sentAt, now);
   }
 

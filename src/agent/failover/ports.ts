@@ -2,6 +2,22 @@
 import { z } from 'zod';
 import { failoverPairSchema } from '../../model/volume-failover.ts';
 
+/** Lets the next agent continue a failover. Its times are uptimes, so it is valid only until the host reboots. */
+const standbyProgressSchema = z.object({
+  boot: z.string(),
+  /** When each copy's sync began, by set ID. */
+  syncs: z.record(z.string(), z.object({ uptime: z.number(), wall: z.number() })),
+  /** By pair ID. */
+  watches: z.record(
+    z.string(),
+    z.object({
+      isAcknowledged: z.boolean(),
+      isHomeRebooting: z.boolean(),
+      outage: z.object({ attempt: z.string(), silentMs: z.number(), at: z.number() }).optional(),
+    }),
+  ),
+});
+
 export const savedFailoverSchema = z.object({
   keys: z.object({ publicKey: z.string(), privateKey: z.string() }),
   /** Pairs in which this host is the home. */
@@ -19,6 +35,7 @@ export const savedFailoverSchema = z.object({
   /** Pairs in which this host is the standby. */
   standbys: z.array(failoverPairSchema),
   consents: z.array(z.string()),
+  progress: standbyProgressSchema.optional(),
   /** The containers to fence, saved so that fencing never waits for Docker or a server. */
   instances: z.array(
     z.object({ instanceGuid: z.string(), name: z.string(), address: z.string(), sets: z.array(z.string()) }),
@@ -28,6 +45,10 @@ export type SavedFailover = z.infer<typeof savedFailoverSchema>;
 export type GuardedInstance = SavedFailover['instances'][number];
 
 export interface FailoverPorts {
+  /** Identifies the host's current boot. */
+  readonly boot: string;
+  /** A monotonic clock that keeps running across agent restarts. */
+  uptimeMs(): number;
   load(): SavedFailover | undefined;
   /** Resolves once the state is durable. */
   save(state: SavedFailover): Promise<void>;

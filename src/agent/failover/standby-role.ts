@@ -5,33 +5,60 @@ import {
   type PairVerdict,
   readiness,
   renewEveryMs,
+  type SavedWatch,
   type StandbyVerdict,
   type Watch,
   watchAfterRequest,
+  watchAfterSilence,
   watchAtStart,
+  watchToSave,
 } from '../../api/failover/rules.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { FailoverPair } from '../../model/volume-failover.ts';
-import type { SavedFailover } from './ports.ts';
+import type { PeerMessage } from './peer-link.ts';
+import type { FailoverPorts, SavedFailover } from './ports.ts';
 
 const consentsMax = 256;
 
+type Saved = Pick<SavedFailover, 'standbys' | 'consents' | 'progress'>;
+type Host = Pick<FailoverPorts, 'boot' | 'uptimeMs'>;
+
+interface Entry {
+  readonly pair: FailoverPair;
+  watch: Watch;
+  /** The home's agent that announced a reboot. Its earlier requests may still arrive afterwards. */
+  rebootingRun?: string;
+}
+
 export class StandbyRole {
   readonly #clock: Clock;
-  readonly #pairs = new Map<string, { readonly pair: FailoverPair; watch: Watch }>();
+  readonly #host: Host;
+  readonly #pairs = new Map<string, Entry>();
   /** When each copy's sync began, by set ID. */
-  readonly #syncs = new Map<string, { readonly monotonic: number; readonly wall: number }>();
+  readonly #syncs: Map<string, { readonly uptime: number; readonly wall: number }>;
+  /** The previous agent's watches. A pair that it consented to returns only through a quorum read. */
+  readonly #resumed: Map<string, SavedWatch>;
   #consents: string[];
 
-  constructor({ standbys, consents }: Pick<SavedFailover, 'standbys' | 'consents'>, clock: Clock) {
+  constructor({ standbys, consents, progress }: Saved, clock: Clock, host: Host) {
     this.#clock = clock;
+    this.#host = host;
     this.#consents = consents;
+
+    const resumed = progress?.boot === host.boot ? progress : undefined;
+    this.#syncs = new Map(Object.entries(resumed?.syncs ?? {}));
+    this.#resumed = new Map(Object.entries(resumed?.watches ?? {}));
     for (const pair of standbys) this.#add(pair);
   }
 
-  get saved(): Pick<SavedFailover, 'standbys' | 'consents'> {
+  get saved(): Saved {
     const granting = [...this.#pairs.values()].filter(({ watch }) => !watch.hasConsented);
-    return { standbys: granting.map(({ pair }) => pair), consents: this.#consents };
+    const progress = {
+      boot: this.#host.boot,
+      syncs: Object.fromEntries(this.#syncs),
+      watches: Object.fromEntries([...this.#pairs].map(([id, { watch }]) => [id, watchToSave(watch)])),
+    };
+    return { standbys: granting.map(({ pair }) => pair), consents: this.#consents, progress };
   }
 
   get pairs(): FailoverPair[] {
@@ -43,7 +70,7 @@ export class StandbyRole {
   }
 
   unheardPairs(): FailoverPair[] {
-    const since = this.#clock.monotonic() - 2 * renewEveryMs;
+    const since = this.#host.uptimeMs() - 2 * renewEveryMs;
     return [...this.#pairs.values()].flatMap(({ pair, watch }) =>
       watch.isAcknowledged && watch.grantedAt > since ? [] : pair,
     );
@@ -55,10 +82,14 @@ export class StandbyRole {
   }
 
   /** Returns false if the request is refused. */
-  grant(pairId: string, request: Parameters<typeof watchAfterRequest>[1]): boolean {
+  grant(pairId: string, { run, isArmed, isRebooting }: Extract<PeerMessage, { kind: 'request' }>): boolean {
     const entry = this.#pairs.get(pairId);
-    const watch = entry && watchAfterRequest(entry.watch, request, this.#clock.monotonic());
-    if (entry === undefined || watch === undefined) return false;
+    if (entry === undefined) return false;
+
+    if (isRebooting) entry.rebootingRun = run;
+    const request = { isArmed, isRebooting: entry.rebootingRun === run };
+    const watch = watchAfterRequest(entry.watch, request, this.#host.uptimeMs());
+    if (watch === undefined) return false;
 
     entry.watch = watch;
     return true;
@@ -68,13 +99,18 @@ export class StandbyRole {
   recordSync(setIds: readonly string[], isKept: (setId: string) => boolean): void {
     for (const id of this.#syncs.keys()) if (!isKept(id)) this.#syncs.delete(id);
 
-    const began = { monotonic: this.#clock.monotonic(), wall: this.#clock.now() };
+    const began = { uptime: this.#host.uptimeMs(), wall: this.#clock.now() };
     for (const id of setIds) this.#syncs.set(id, began);
+  }
+
+  recordSilence(pairIds: readonly string[], attempt: string | undefined): void {
+    for (const entry of pairIds.flatMap((id) => this.#pairs.get(id) ?? []))
+      entry.watch = watchAfterSilence(entry.watch, attempt, this.#host.uptimeMs());
   }
 
   /** The copies are ready only if every one of them is. */
   verdictOn({ copies, silentMs }: StandbyAsk): StandbyVerdict {
-    const now = this.#clock.monotonic();
+    const now = this.#host.uptimeMs();
     const verdicts = copies.map(({ pairId, setId, maxLossMs }) => {
       const watch = this.#pairs.get(pairId)?.watch;
       if (watch === undefined) return 'unpaired';
@@ -93,13 +129,16 @@ export class StandbyRole {
   }
 
   #add(pair: FailoverPair): void {
-    const watch = watchAtStart(this.#consents.includes(pair.id), this.#clock.monotonic());
+    const saved = this.#resumed.get(pair.id);
+    this.#resumed.delete(pair.id);
+
+    const watch = watchAtStart(this.#consents.includes(pair.id), this.#host.uptimeMs(), saved);
     this.#pairs.set(pair.id, { pair, watch });
   }
 
-  /** The monotonic clock stops while a host is suspended, so the wall clock can make a copy older, but never younger. */
+  /** Uptime stops while a virtual machine is paused, so the wall clock can make a copy older, but never younger. */
   #ageOf(setId: string): number | undefined {
     const began = this.#syncs.get(setId);
-    return began && Math.max(this.#clock.monotonic() - began.monotonic, this.#clock.now() - began.wall);
+    return began && Math.max(this.#host.uptimeMs() - began.uptime, this.#clock.now() - began.wall);
   }
 }

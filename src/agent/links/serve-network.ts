@@ -4,6 +4,7 @@ import type { PortTry } from '../../api/status/port-tries.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Addresses } from '../../router/addresses.ts';
 import type { Edge } from '../../router/edge.ts';
+import type { Kernel } from '../../router/kernel-port.ts';
 import type { Router } from '../../router/ports.ts';
 import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Runtime } from '../runtime.ts';
@@ -12,7 +13,8 @@ export interface NetworkParts {
   readonly cellId: string;
   readonly runtime: Runtime;
   /** Absent: this host has no service addresses. */
-  readonly router?: Pick<Router, 'listeners' | 'connections' | 'arrivedTries'> | undefined;
+  readonly router?: Pick<Router, 'listeners' | 'connections'> | undefined;
+  readonly portTries?: Pick<Kernel, 'arrivedTries'> | undefined;
   readonly edge?: Pick<Edge, 'requests'> | undefined;
   readonly addresses?: Pick<Addresses, 'obstacle'> | undefined;
   readonly tryPort?: ((to: PortTry) => Promise<string>) | undefined;
@@ -47,6 +49,6 @@ export async function answerAboutNetwork(
     case 'tryPorts':
       return await Promise.all(request.tries.map(needed(parts.tryPort)));
     case 'arrivedTries':
-      return await needed(parts.router).arrivedTries({ signal });
+      return await needed(parts.portTries).arrivedTries({ signal });
   }
 }

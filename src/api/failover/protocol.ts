@@ -17,6 +17,8 @@ export const standbyAskSchema = z.object({
   copies: z.array(z.object({ pairId: z.string(), setId: z.string(), maxLossMs: z.number() })).min(1),
   /** Asks for consent to take over. Without it, the host only reports whether it is ready. */
   silentMs: z.number().optional(),
+  /** The attempt during which the home has just failed to respond. */
+  attempt: z.string().optional(),
 });
 export type StandbyAsk = z.infer<typeof standbyAskSchema>;
 

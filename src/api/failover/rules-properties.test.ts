@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { isLongRun, longTest } from '../../../test/kit/long-run.ts';
 import { explore, type Rules } from '../../../test/kit/volumes/failover-model.ts';
 import * as exported from './rules.ts';
 
@@ -66,3 +67,35 @@ test.for(Object.entries(withoutRule))(
     expect(explore({ ...rules, ...broken }, depth).violation).toMatch(/^(two writers|too much loss)/);
   },
 );
+
+test('a failover resumes safely after leader changes and standby restarts', { timeout }, () => {
+  const { violation, resumed } = explore(rules, isLongRun ? depth : 3, { tracksOutages: true });
+  expect(violation).toBeUndefined();
+  expect(resumed).toBeGreaterThan(0);
+});
+
+const withoutOutageRule: Record<string, Partial<Rules>> = {
+  'a restarted standby waits the full delay': {
+    watchAtStart: (hasConsented, now, saved) => rules.watchAtStart(hasConsented, now - 80_000, saved),
+  },
+  'a grant ends an outage': {
+    watchAfterRequest: (watch, ...rest) => {
+      const next = rules.watchAfterRequest(watch, ...rest);
+      return next && { ...next, outage: watch.outage };
+    },
+  },
+  'an outage belongs to one attempt': {
+    watchAfterSilence: (watch, attempt, now) =>
+      rules.watchAfterSilence(watch, watch.outage?.attempt ?? attempt, now),
+  },
+};
+
+for (const [rule, broken] of Object.entries(withoutOutageRule))
+  longTest(
+    `resuming is unsafe without the rule that ${rule}`,
+    async () => {
+      const { violation } = explore({ ...rules, ...broken }, depth, { tracksOutages: true });
+      expect(violation).toMatch(/^(two writers|too much loss)/);
+    },
+    timeout,
+  );

@@ -54,6 +54,14 @@ export const mayStart = ({ until }: Permit, now: number): boolean => now < until
 
 // The standby host.
 
+/** How long the home has been cut off during one attempt. It outlasts leaders and agent restarts. */
+interface Outage {
+  readonly attempt: string;
+  /** The observed silence, as of `at`. */
+  readonly silentMs: number;
+  readonly at: number;
+}
+
 export interface Watch {
   /** The last grant, or the agent's start, since an earlier agent may have granted a permit just before. */
   readonly grantedAt: number;
@@ -61,14 +69,29 @@ export interface Watch {
   readonly isAcknowledged: boolean;
   readonly isHomeRebooting: boolean;
   readonly hasConsented: boolean;
+  readonly outage?: Outage | undefined;
 }
 
-export const watchAtStart = (hasConsented: boolean, now: number): Watch => ({
-  grantedAt: now,
-  isAcknowledged: false,
-  isHomeRebooting: false,
-  hasConsented,
+export type SavedWatch = Pick<Watch, 'isAcknowledged' | 'isHomeRebooting' | 'outage'>;
+
+/** Short outages are not saved, because a saved one delays the home's next permit. */
+export const watchToSave = ({ isAcknowledged, isHomeRebooting, outage }: Watch): SavedWatch => ({
+  isAcknowledged,
+  isHomeRebooting,
+  outage: outage !== undefined && outage.silentMs >= probeGapMaxMs ? outage : undefined,
 });
+
+export const watchAtStart = (hasConsented: boolean, now: number, saved?: SavedWatch): Watch => ({
+  grantedAt: now,
+  isAcknowledged: saved?.isAcknowledged ?? false,
+  isHomeRebooting: saved?.isHomeRebooting ?? false,
+  hasConsented,
+  outage: saved?.outage,
+});
+
+/** A grant ends an outage and acknowledges a reboot notice. The next agent must know both, so they are saved first. */
+export const maySendGrant = (saved: SavedWatch | undefined, isRebooting: boolean): boolean =>
+  saved?.outage === undefined && (!isRebooting || saved?.isHomeRebooting === true);
 
 /** Returns undefined if the home's request is refused. */
 export function watchAfterRequest(
@@ -79,8 +102,23 @@ export function watchAfterRequest(
   if (watch.hasConsented) return undefined;
 
   const isAcknowledged = watch.isAcknowledged || isArmed;
-  return { ...watch, grantedAt: now, isAcknowledged, isHomeRebooting: isRebooting };
+  return { ...watch, grantedAt: now, isAcknowledged, isHomeRebooting: isRebooting, outage: undefined };
 }
+
+/** Counts a round of probes that got no response. A 0.4.0 leader does not name its attempt. */
+export function watchAfterSilence(watch: Watch, attempt: string | undefined, now: number): Watch {
+  const { outage } = watch;
+  if (attempt === undefined) return { ...watch, outage: undefined };
+  if (outage?.attempt !== attempt) return { ...watch, outage: { attempt, silentMs: 0, at: now } };
+  if (outage.silentMs >= failoverDelayMs) return watch;
+
+  const silentMs = silenceAfterProbe(outage.silentMs, false, now - outage.at);
+  return { ...watch, outage: { attempt, silentMs, at: now } };
+}
+
+/** A fenced home stays fenced until it gets a permit, so from then on, time counts even if nobody probes it. */
+const fencedOutageMs = ({ outage }: Watch, now: number): number =>
+  outage !== undefined && outage.silentMs >= failoverDelayMs ? outage.silentMs + now - outage.at : 0;
 
 export const standbyVerdicts = [
   'ready',
@@ -94,7 +132,7 @@ export const standbyVerdicts = [
 export type StandbyVerdict = (typeof standbyVerdicts)[number];
 
 export interface CopyFacts {
-  /** Measured from the start of its sync. Undefined if an earlier agent received it. */
+  /** Measured from the start of its sync. Undefined if it arrived before the host last booted. */
   readonly ageMs: number | undefined;
   readonly maxLossMs: number;
 }
@@ -109,16 +147,18 @@ export function readiness(watch: Watch, { ageMs, maxLossMs }: CopyFacts, now: nu
 
 /**
  * Whether the standby host may take over now.
- * @param silentMs how long the servers have refused permits, with no response from the home's kernel
+ * @param silentMs how long the current leader has seen the servers refuse permits, with no response from the home's kernel
  */
 export function consent(watch: Watch, copy: CopyFacts, silentMs: number, now: number): StandbyVerdict {
   if (copy.ageMs === undefined) return 'unknown-age';
   if (!watch.isAcknowledged) return 'unpaired';
 
   const cutOffMs = Math.min(silentMs, now - watch.grantedAt);
-  const fencedForMs = cutOffMs - failoverDelayMs;
-  if (watch.isHomeRebooting && cutOffMs < rebootDelayMs) return 'rebooting';
-  if (fencedForMs < 0) return 'waiting';
+  const outageMs = Math.max(cutOffMs, fencedOutageMs(watch, now));
+  if (watch.isHomeRebooting && outageMs < rebootDelayMs) return 'rebooting';
+  if (cutOffMs < failoverDelayMs) return 'waiting';
+
+  const fencedForMs = outageMs - failoverDelayMs;
   return copy.ageMs - fencedForMs <= copy.maxLossMs ? 'ready' : 'too-old';
 }
 

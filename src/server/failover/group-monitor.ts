@@ -1,29 +1,29 @@
 /** Checks that one group of volumes could fail over, and fails it over when its home goes down. */
 
-import type { StandbyAnswer } from '../../api/failover/protocol.ts';
+import type { StandbyAnswer, StandbyAsk } from '../../api/failover/protocol.ts';
 import { silenceAfterProbe } from '../../api/failover/rules.ts';
-import { neighboursOf } from '../../api/services/neighbours.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { CellId } from '../../model/ids.ts';
+import { alivePort } from '../../model/reserved-ports.ts';
 import type { Volume } from '../../model/volume.ts';
 import { standbyHostOf } from '../../model/volume.ts';
-import type { Failover, FailoverObstacle, FailoverPair } from '../../model/volume-failover.ts';
+import type { Failover, FailoverObstacle } from '../../model/volume-failover.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
-import { askCell, askCells, toEach } from '../ask-cell.ts';
+import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { copiesHint } from '../mirror/eligibility.ts';
 import { MirrorMonitor } from '../mirror/monitor.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { failOver } from '../volumes/takeover.ts';
 import { withEarlierStandbys } from '../volumes/targets.ts';
+import { askTimeoutMs, type HomeProbes } from './home-probes.ts';
 import { type Group, recordedObstacle, standbyObstacle } from './obstacles.ts';
 import { withCurrentPair } from './pairing.ts';
 import { StandbyPreparer } from './standby-preparer.ts';
 
-const askTimeoutMs = 8_000;
 const checkEveryMs = { homeDown: 1_000, unready: 3_000, ready: 10_000, manual: 30_000 };
 
 type Status = Pick<Failover, 'isReady' | 'obstacle' | 'attempt' | 'staleCopy'>;
@@ -33,10 +33,14 @@ export class GroupMonitor {
   readonly #call: Call;
   readonly #preparer: StandbyPreparer;
   readonly #mirror: MirrorMonitor;
+  readonly #probes: HomeProbes;
+  /** Only an earlier leader's attempt is resumed, never one that this leader has tried to cancel or replace. */
+  #mayResume = true;
   /** Kept in memory, so a new leader waits the full time again. */
   #silence: { readonly attempt: string; ms: number; probedAt: number } | undefined;
 
-  constructor(context: ApiContext, call: Call) {
+  constructor(context: ApiContext, call: Call, probes: HomeProbes) {
+    this.#probes = probes;
     this.#context = context;
     this.#call = call;
     this.#preparer = new StandbyPreparer(context, call.signal);
@@ -103,7 +107,7 @@ export class GroupMonitor {
   /** Cancels any attempt first, because the home is waiting for its permit. */
   async #renewPairs(group: Group): Promise<Group> {
     const { replica, rng } = this.#context;
-    if (group.some(({ failover }) => failover?.attempt !== undefined)) await this.#saveStatus(group, {});
+    if (group.some(({ failover }) => failover?.attempt !== undefined)) await this.#cancelAttempt(group);
 
     return await this.#change(group, (volume) =>
       withCurrentPair(replica.state, volume, () => randomName(rng, 16)),
@@ -112,43 +116,69 @@ export class GroupMonitor {
 
   async #checkReadiness(group: Group): Promise<Status> {
     const { answer, obstacle } = await this.#askStandby(group);
-    if (answer === 'ready') return { isReady: true };
+    const pair = group[0].failover?.pair;
+    if (answer === 'ready' && pair !== undefined) {
+      const blocked = await this.#probes.verify(pair);
+      return blocked === undefined ? { isReady: true } : { obstacle: blocked };
+    }
 
     const isStale = answer === 'unknown-age' || answer === 'too-old';
     return { obstacle, staleCopy: isStale ? standbyCopyOf(group[0])?.id : undefined };
   }
 
   async #pursueFailover(group: Group, recorded: FailoverObstacle | undefined): Promise<void> {
-    const { replica, clock, rng } = this.#context;
+    const { replica, clock } = this.#context;
     const { pair, attempt } = group[0].failover ?? {};
-    if (pair === undefined || !replica.state.cells.has(pair.standby.cellId))
-      return await this.#saveStatus(group, { obstacle: recorded ?? unpaired });
+    if (pair === undefined) return await this.#saveStatus(group, { obstacle: recorded ?? unpaired });
+
+    // The standby host's agent may only be restarting, so an attempt continues unless the home responds.
+    if (!replica.state.cells.has(pair.standby.cellId)) {
+      const obstacle = recorded ?? unpaired;
+      const isPending = attempt !== undefined && (await this.#probes.probeFromNeighbours(pair)).length === 0;
+      return await (isPending ? this.#saveObstacle(group, obstacle) : this.#cancelAttempt(group, obstacle));
+    }
 
     // A home that is still up keeps getting permits from the servers.
-    const isHomeUp = await this.#probeHome(pair).catch(async (error: unknown) => {
-      await this.#saveStatus(group, { attempt, obstacle: unchecked(pair.standby.cellId, error) });
+    const [witness] = await this.#probes.probe(pair).catch(async (error: unknown) => {
+      await this.#saveObstacle(group, unchecked(pair.standby.cellId, error));
       throw error;
     });
-    if (isHomeUp) {
-      this.#silence = undefined;
-      return await this.#saveStatus(group, { obstacle: stillUp(pair.home.cellId) });
-    }
+    if (witness !== undefined) return await this.#cancelAttempt(group, stillUp(pair.home.cellId, witness));
 
-    // The clock starts only once the store refuses permits.
     const silence = this.#silence;
-    if (silence === undefined || group.some(({ failover }) => failover?.attempt !== silence.attempt)) {
-      const next = randomName(rng, 16);
-      await this.#saveStatus(group, { attempt: next });
-      this.#silence = { attempt: next, ms: 0, probedAt: clock.monotonic() };
-      return;
-    }
-    silence.ms = silenceAfterProbe(silence.ms, isHomeUp, clock.monotonic() - silence.probedAt);
+    if (silence === undefined || !isInAttempt(group, silence.attempt)) return await this.#startAttempt(group);
+    silence.ms = silenceAfterProbe(silence.ms, false, clock.monotonic() - silence.probedAt);
     silence.probedAt = clock.monotonic();
-    if (recorded !== undefined) return await this.#saveStatus(group, { attempt, obstacle: recorded });
 
-    const { answer, obstacle } = await this.#askStandby(group, silence.ms);
+    // Despite an obstacle, the standby host keeps track of the outage. It never consents to a silence of 0.
+    const silentMs = recorded === undefined ? silence.ms : 0;
+    const { answer, obstacle } = await this.#askStandby(group, { attempt, silentMs });
+    if (recorded !== undefined) return await this.#saveObstacle(group, recorded);
+
     const failure = answer === 'ready' ? await this.#switchOver(group) : obstacle;
-    if (answer !== 'ready' || failure) await this.#saveStatus(group, { attempt, obstacle: failure });
+    if (answer !== 'ready' || failure) await this.#saveObstacle(group, failure);
+  }
+
+  /** The clock starts only once the store refuses permits. */
+  async #startAttempt(group: Group): Promise<void> {
+    const { clock, rng } = this.#context;
+    const earlier = this.#mayResume ? group[0].failover?.attempt : undefined;
+    const attempt = earlier !== undefined && isInAttempt(group, earlier) ? earlier : randomName(rng, 16);
+    this.#mayResume = false;
+
+    if (attempt !== earlier) await this.#saveStatus(group, { attempt });
+    this.#silence = { attempt, ms: 0, probedAt: clock.monotonic() };
+  }
+
+  async #cancelAttempt(group: Group, obstacle?: FailoverObstacle): Promise<void> {
+    this.#mayResume = false;
+    this.#silence = undefined;
+    await this.#saveStatus(group, { obstacle });
+  }
+
+  /** Leaves the stored attempt as it is. Writing the cached ID could revive an attempt that was cancelled. */
+  async #saveObstacle(group: Group, obstacle: FailoverObstacle | undefined): Promise<void> {
+    await this.#saveStatus(group, ({ attempt }) => ({ attempt, obstacle }));
   }
 
   async #switchOver(group: Group): Promise<FailoverObstacle | undefined> {
@@ -160,25 +190,9 @@ export class GroupMonitor {
     }
   }
 
-  /** Throws unless the standby host took part, since only its probes are known to reach a healthy home. */
-  async #probeHome({ home, standby }: FailoverPair): Promise<boolean> {
-    const context = this.#context;
-    const { signal } = this.#call;
-    const params = { address: home.address };
-    const others = neighboursOf(home.cellId, context.replica.state.cells.keys()).filter(
-      (host) => host !== standby.cellId,
-    );
-
-    const [fromStandby, { answers }] = await Promise.all([
-      askCell(context, standby.cellId, 'probeHost', params, signal, askTimeoutMs),
-      askCells(context, 'probeHost', toEach(others, params), signal, askTimeoutMs / 2),
-    ]);
-    return fromStandby || answers.some(({ answer }) => answer);
-  }
-
   async #askStandby(
     group: Group,
-    silentMs?: number,
+    outage?: Pick<StandbyAsk, 'attempt' | 'silentMs'>,
   ): Promise<{ answer?: StandbyAnswer; obstacle: FailoverObstacle | undefined }> {
     const pair = group[0].failover?.pair;
     if (pair === undefined) return { obstacle: unpaired };
@@ -191,7 +205,7 @@ export class GroupMonitor {
     }));
 
     try {
-      const ask = { copies, silentMs };
+      const ask = { copies, ...outage };
       const answer = await askCell(
         this.#context,
         host,
@@ -207,7 +221,7 @@ export class GroupMonitor {
   }
 
   /** A finding applies only to the pair and limit that were checked. */
-  async #saveStatus(group: Group, status: Status): Promise<void> {
+  async #saveStatus(group: Group, next: Status | ((stored: Status) => Status)): Promise<void> {
     await this.#change(group, (volume) => {
       const { failover } = volume;
       const checked = group.find(({ id }) => id === volume.id)?.failover;
@@ -215,6 +229,7 @@ export class GroupMonitor {
         failover?.pair?.id === checked?.pair?.id && failover?.maxLossMs === checked?.maxLossMs;
       if (failover === undefined || !isAsChecked) return volume;
 
+      const status = typeof next === 'function' ? next(failover) : next;
       const isSame = JSON.stringify(statusOf(failover)) === JSON.stringify(statusOf(status));
       return isSame ? volume : { ...volume, failover: { ...failover, ...statusOf(status) } };
     });
@@ -228,6 +243,9 @@ export class GroupMonitor {
     return [first, ...others];
   }
 }
+
+const isInAttempt = (group: Group, attempt: string): boolean =>
+  group.every(({ failover }) => failover?.attempt === attempt);
 
 const statusOf = ({ isReady, obstacle, attempt, staleCopy }: Status): Status => ({
   isReady,
@@ -246,7 +264,7 @@ const unchecked = (host: CellId, error: unknown): FailoverObstacle => ({
   hint: `for details: skep host show ${host}`,
 });
 
-const stillUp = (home: CellId): FailoverObstacle => ({
+const stillUp = (home: CellId, witness: CellId): FailoverObstacle => ({
   text: `${home} still responds on the network, so its containers may still be running`,
-  hint: `restart the agent on ${home}, or power the host off`,
+  hint: `restart the agent on ${home}, or power the host off. If it is already off, a firewall is rejecting TCP port ${alivePort} from ${witness}`,
 });

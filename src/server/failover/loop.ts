@@ -9,6 +9,7 @@ import type { ApiContext } from '../context.ts';
 import { leaderLoop, type Term } from '../leader-loop.ts';
 import { togetherWith } from '../volumes/targets.ts';
 import { GroupMonitor } from './group-monitor.ts';
+import { HomeProbes } from './home-probes.ts';
 import type { Group } from './obstacles.ts';
 
 const checksAtOnce = 64;
@@ -38,12 +39,14 @@ export const failoverLoop = leaderLoop({
 class Monitors {
   readonly #context: ApiContext;
   readonly #term: Term;
+  readonly #probes: HomeProbes;
   readonly #entries = new Map<string, Entry>();
   readonly #busy = new Set<Entry>();
 
   constructor(context: ApiContext, term: Term) {
     this.#context = context;
     this.#term = term;
+    this.#probes = new HomeProbes(context, term.call.signal);
   }
 
   /** Returns the time until the next check. */
@@ -76,7 +79,7 @@ class Monitors {
 
     const stop = new AbortController();
     const call = { ...this.#term.call, signal: AbortSignal.any([this.#term.call.signal, stop.signal]) };
-    const entry = { monitor: new GroupMonitor(this.#context, call), stop, facts: '', dueAt: 0 };
+    const entry = { monitor: new GroupMonitor(this.#context, call, this.#probes), stop, facts: '', dueAt: 0 };
     this.#entries.set(id, entry);
     return entry;
   }

@@ -21,7 +21,7 @@ import {
 /** A try takes up to 2 s, and the host may be busy. */
 const deadlineMs = 6_000;
 /** The kernel counts ages in ticks. */
-const tickMs = 20;
+export const tickMs = 20;
 
 /**
  * Tries all ports, and then again those that have failed. A busy host may lose packets. It also forgets which packets

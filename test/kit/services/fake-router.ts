@@ -43,7 +43,6 @@ export function fakeRouter(): FakeRouter {
       return this.finishing(instanceGuid, how);
     },
     listeners: async () => ({ taken: [] }),
-    arrivedTries: async () => [],
     connections: async () => ({ instances: {} }),
     onTroubles: (listener) => void listeners.push(listener),
     onRouting: () => undefined,

@@ -10,8 +10,11 @@ export type Rules = typeof realRules;
 
 const stepMs = 20_000;
 const maxLossMs = 180_000;
+/** The model stops counting how long a home has been fenced after this time. */
+const fencedMaxMs = 80_000;
 
 const start = {
+  tracksOutages: false,
   // The home.
   hasPower: true,
   hasAgent: true,
@@ -34,7 +37,10 @@ const start = {
   /** The period of confirmed writes that the copy lacks. */
   unsyncedMs: 0,
   hasTakenOver: false,
+  /** The copy would have been too old without the outage that earlier agents or leaders observed. */
+  hasResumed: false,
   // The store and its leader.
+  hasLeader: true,
   pair: 1,
   epoch: 1,
   isRestored: false,
@@ -68,7 +74,7 @@ const newPair = (world: World, rules: Rules) => ({
   watch: rules.watchAtStart(false, 0),
 });
 
-const faults: Record<string, Event> = {
+const connectionFaults: Record<string, Event> = {
   'toggle power': (world, rules) => ({
     hasPower: !world.hasPower,
     hasAgent: true,
@@ -78,16 +84,20 @@ const faults: Record<string, Event> = {
   }),
   'toggle agent': (world, rules) =>
     world.hasPower && { hasAgent: !world.hasAgent, permit: rules.permitAtStart(world.permit.isFenced) },
-  'restart agent': (world, rules) =>
-    isAlive(world) &&
-    !world.hasRestarted && { hasRestarted: true, permit: rules.permitAtStart(world.permit.isFenced) },
   isolate: () => ({ reachesStore: false, reachesStandby: false }),
   'toggle store link': (world) => ({ reachesStore: !world.reachesStore }),
   'toggle standby link': (world) => ({ reachesStandby: !world.reachesStandby }),
   'drop probes': () => ({ answersProbes: false }),
+};
+
+const faults: Record<string, Event> = {
+  ...connectionFaults,
+  'restart agent': (world, rules) =>
+    isAlive(world) &&
+    !world.hasRestarted && { hasRestarted: true, permit: rules.permitAtStart(world.permit.isFenced) },
   'lose lease': () => ({ keepsLease: false }),
   'fail syncs': () => ({ syncs: false }),
-  'restart standby': (world, rules) => ({
+  'reboot standby': (world, rules) => ({
     watch: rules.watchAtStart(world.watch.hasConsented, 0),
     knowsAge: false,
   }),
@@ -98,12 +108,22 @@ const faults: Record<string, Event> = {
   'delay switch': (world) => world.attempt > 0 && { delaysSwitch: true },
 };
 
+/** Outages multiply the number of states, so they are explored with only the faults that can interrupt one. */
+const outageFaults: Record<string, Event> = {
+  ...connectionFaults,
+  'restart standby agent': ({ watch }, rules) => ({
+    watch: rules.watchAtStart(watch.hasConsented, 0, rules.watchToSave(watch)),
+  }),
+  'lose leader': (world) => world.attempt > 0 && { hasLeader: false, silentMs: 0 },
+};
+
 const applySwitch = (world: World, rules: Rules, decided: Failover | undefined): Partial<World> =>
   rules.maySwitch(stored(world), decided) ? { epoch: 2, attempt: 0, hasTakenOver: true } : {};
 
 /** These can happen at any point, any number of times. */
 const events: Record<string, Event> = {
   wait: passTime,
+  'elect leader': (world) => !world.hasLeader && { hasLeader: true },
   'deliver grant': ({ permit, lateGrantSentAt: sentAt }, rules) =>
     sentAt !== undefined && { permit: rules.permitAfterGrant(permit, sentAt, 0), lateGrantSentAt: undefined },
   'deliver switch': (world, rules) =>
@@ -113,6 +133,7 @@ const events: Record<string, Event> = {
     },
   'notice home': (world, rules) =>
     isPresent(world) &&
+    world.hasLeader &&
     world.attempt > 0 &&
     (world.watch.hasConsented ? newPair(world, rules) : { attempt: 0 }),
   'start container': (world, rules) =>
@@ -123,18 +144,31 @@ const events: Record<string, Event> = {
 
 function passTime(before: World, rules: Rules): World {
   const earlier = (at: number, floorMs: number): number => Math.max(-floorMs, at - stepMs);
+  // A copy keeps ageing for longer than an outage is counted, so these caps never make it acceptable.
+  const ageMaxMs = maxLossMs + stepMs + (before.tracksOutages ? fencedMaxMs : stepMs);
+  const { outage: last } = before.watch;
+  const outage = last && {
+    ...last,
+    // The model reuses attempt IDs, which the real leader never does.
+    attempt: before.attempt === 0 ? 'ended' : last.attempt,
+    at: earlier(last.at, last.silentMs >= rules.failoverDelayMs ? fencedMaxMs : stepMs),
+  };
   const world: World = {
     ...before,
     permit: { ...before.permit, until: earlier(before.permit.until, stepMs) },
-    watch: { ...before.watch, grantedAt: earlier(before.watch.grantedAt, 80_000) },
-    copyAgeMs: Math.min(before.copyAgeMs + stepMs, maxLossMs + 2 * stepMs),
+    watch: { ...before.watch, grantedAt: earlier(before.watch.grantedAt, 80_000), outage },
+    copyAgeMs: Math.min(before.copyAgeMs + stepMs, ageMaxMs),
     lateGrantSentAt:
       before.lateGrantSentAt === undefined ? undefined : earlier(before.lateGrantSentAt, 40_000),
   };
   if (isServing(before)) world.unsyncedMs = world.copyAgeMs;
 
   if (isAlive(world)) runHome(world, rules);
-  if (world.hasTakenOver || world.isRestored) return { ...world, copyAgeMs: 0, unsyncedMs: 0, silentMs: 0 };
+  if (world.hasTakenOver || world.isRestored) {
+    const watch = { ...world.watch, outage: undefined };
+    return { ...world, watch, hasLeader: true, hasResumed: false, copyAgeMs: 0, unsyncedMs: 0, silentMs: 0 };
+  }
+  if (!world.hasLeader) return world;
 
   if (!isPresent(world)) runLeader(world, rules);
   else if (world.syncs && world.lateSwitch === undefined)
@@ -166,18 +200,25 @@ function runHome(world: World, rules: Rules): void {
 }
 
 function runLeader(world: World, rules: Rules): void {
+  const reportSilence = (at: number): void => {
+    if (world.tracksOutages) world.watch = rules.watchAfterSilence(world.watch, `${world.attempt}`, at);
+  };
   const probe = (silentMs: number): number => rules.silenceAfterProbe(silentMs, isProbed(world), stepMs / 2);
   const silentMs = Math.min(80_000, probe(probe(world.silentMs)));
   if (world.lateSwitch !== undefined) return;
   if (silentMs === 0 || world.attempt === 0) {
     Object.assign(world, { attempt: silentMs === 0 ? 0 : 1, silentMs: 0 });
+    if (silentMs > 0) reportSilence(0);
     return;
   }
 
   world.silentMs = silentMs;
+  for (const at of [-stepMs / 2, 0].filter((time) => time >= world.watch.grantedAt)) reportSilence(at);
+
   const copy = { ageMs: world.knowsAge ? world.copyAgeMs : undefined, maxLossMs };
   if (rules.consent(world.watch, copy, silentMs, 0) !== 'ready') return;
 
+  world.hasResumed = rules.consent({ ...world.watch, outage: undefined }, copy, silentMs, 0) !== 'ready';
   world.watch = { ...world.watch, hasConsented: true };
   const late = { lateSwitch: stored(world), delaysSwitch: false };
   Object.assign(world, world.delaysSwitch ? late : applySwitch(world, rules, stored(world)));
@@ -196,10 +237,12 @@ function violationIn(world: World): string | undefined {
 export function explore(
   rules: Rules,
   depth: number,
-): { states: number; failovers: number; violation?: string } {
+  { tracksOutages = false } = {},
+): { states: number; failovers: number; resumed: number; violation?: string } {
   const seen = new Set<string>();
   let failovers = 0;
-  let level = [{ world: start, path: '' }];
+  let resumed = 0;
+  let level = [{ world: { ...start, tracksOutages, syncs: !tracksOutages }, path: '' }];
 
   const expand = ({ world, path }: (typeof level)[number], among: Record<string, Event>) =>
     Object.entries(among).flatMap(([name, event]) => {
@@ -211,16 +254,18 @@ export function explore(
       if (seen.has(key) || isOutsidePromise(next)) return [];
       seen.add(key);
       if (next.hasTakenOver && !world.hasTakenOver) failovers += 1;
+      if (next.hasResumed && !world.hasResumed) resumed += 1;
       return { world: next, path: `${path}, ${name}` };
     });
 
   for (let used = 0; used <= depth; used++) {
-    if (used > 0) level = level.flatMap((node) => expand(node, faults));
+    if (used > 0) level = level.flatMap((node) => expand(node, tracksOutages ? outageFaults : faults));
     for (const node of level) {
       const violation = violationIn(node.world);
-      if (violation !== undefined) return { states: seen.size, failovers, violation: violation + node.path };
+      if (violation !== undefined)
+        return { states: seen.size, failovers, resumed, violation: violation + node.path };
       level.push(...expand(node, events));
     }
   }
-  return { states: seen.size, failovers };
+  return { states: seen.size, failovers, resumed };
 }

@@ -1,6 +1,7 @@
 /** Automatic failover with the real servers and agents. The write checker fails on any loss that Skep did not report. */
 import { describe, expect, test } from 'vitest';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
+import { longTest } from '../../kit/long-run.ts';
 import type { SimHost } from '../host.ts';
 import { Shop } from './shop.ts';
 
@@ -103,6 +104,78 @@ describe('a failed home', () => {
   });
 });
 
+async function replaceLeader({ cluster, stage }: Scene): Promise<void> {
+  const leader = cluster.servers.find(({ isLeading }) => isLeading) ?? expect.unreachable();
+  leader.kill();
+  await stage.advance(5_000);
+  leader.start();
+}
+
+async function restartStandby({ standby, stage }: Scene, downMs = 0): Promise<void> {
+  standby.killAgent();
+  await stage.advance(downMs);
+  standby.startAgent();
+}
+
+describe('a pending failover', () => {
+  test.each([0, 25_000])('waits again after the standby agent was down for %i ms', async (downMs) => {
+    const scene = await protectedShop();
+    scene.home.lose();
+    await scene.stage.advance(45_000);
+    await restartStandby(scene, downMs);
+
+    await scene.stage.advance(55_000);
+    expect(scene.epoch()).toBe(1);
+    await scene.until(scene.hasMoved);
+  });
+
+  test('waits again under each new leader', async () => {
+    const scene = await protectedShop();
+    scene.home.lose();
+    for (let changes = 0; changes < 4; changes++) {
+      await scene.stage.advance(50_000);
+      await replaceLeader(scene);
+    }
+
+    await scene.stage.advance(40_000);
+    expect(scene.epoch()).toBe(1);
+    await scene.until(scene.hasMoved);
+  });
+
+  longTest('follows a clean shutdown, despite a new leader and a standby restart', async () => {
+    const scene = await protectedShop();
+    const { home, stage } = scene;
+    await Promise.all([home.agent?.cell.failover?.announceReboot(), stage.advance(1_000)]);
+    home.lose();
+    await stage.advance(300_000);
+    await replaceLeader(scene);
+    await restartStandby(scene, 240_000);
+
+    await stage.advance(300_000);
+    expect(scene.epoch()).toBe(1);
+    await scene.until(scene.hasMoved);
+  });
+});
+
+test.each(['standby', 'neighbour'])(
+  'a firewall that rejects the probes of a %s ends the protection, and still prevents a failover',
+  async (role) => {
+    const { cluster, home, standby, stage, problems, epoch, until, hasMoved } = await protectedShop();
+    const neighbour = cluster.hosts.find((host) => host !== home && host !== standby) as SimHost;
+    const { name, failover } = role === 'standby' ? standby : neighbour;
+    failover.areProbesRejected = true;
+    await stage.advance(25_000);
+    expect(await problems()).toContain(`probes from ${name} do not reach ${home.name}`);
+
+    home.lose();
+    await stage.advance(30_000);
+    expect([epoch(), await problems()]).toEqual([1, expect.stringContaining('still responds')]);
+
+    failover.areProbesRejected = false;
+    await until(hasMoved);
+  },
+);
+
 const harmless: Record<string, (scene: Scene) => [forMs: number, undo: () => void]> = {
   'a dead agent': ({ home }) => {
     home.killAgent();
@@ -153,6 +226,18 @@ const waits: Record<string, [reason: string, prepare: (scene: Scene) => Promise<
   'the host announced a reboot': [
     'was shut down cleanly',
     ({ home, stage }) => Promise.all([home.agent?.cell.failover?.announceReboot(), stage.advance(500)]),
+  ],
+  'the first reboot notices were lost, and the standby agent then restarted': [
+    'was shut down cleanly',
+    async (scene) => {
+      const { shop, home, stage, until } = scene;
+      const heal = shop.isolate(home);
+      const announced = home.agent?.cell.failover?.announceReboot().then(() => home.lose());
+      await stage.advance(3_000);
+      heal();
+      await Promise.all([announced, until(() => home.agent === undefined)]);
+      await restartStandby(scene);
+    },
   ],
 };
 
