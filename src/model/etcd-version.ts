@@ -12,6 +12,17 @@ export const isGoodEtcd = (version: string): boolean => /^3\.([4-9]|\d\d)\.[\w.+
 
 export const compareVersions = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
 
+const missingFix = (version: string, fixes: readonly string[]): string | undefined =>
+  fixes.find((fix) => minorOf(fix) === minorOf(version) && compareVersions(version, fix) < 0);
+
+/** etcd's recommended minimum, if this version is below it. Earlier releases can corrupt their data. */
+export const missingCorruptionFix = (version: string): string | undefined =>
+  missingFix(version, ['3.4.22', '3.5.6']);
+
+/** The release that fixes stale reads after a process pause, if this version predates it. */
+export const missingStaleReadFix = (version: string): string | undefined =>
+  missingFix(version, ['3.5.28', '3.6.9']);
+
 /**
  * The minor upgrades that the `security-updates` reliability scenario covers. etcd's guide for 3.6 also requires 3.5.26 or
  * later on every member, so that step needs a check of the patch version.

@@ -92,6 +92,13 @@ test('a new cluster gets the newest etcd that runs on all hosts and exists for a
   expect(await found([older, portable], { running: '3.4.23' })).toMatch(/^3\.4\.23 /);
 });
 
+test('an etcd with known corruption bugs is rejected, unless the cluster already runs it', async () => {
+  const hosts = [host('own', { libc: 36, own: '3.5.2' })];
+  for (const running of ['', '3.5', '3.5.16'])
+    await expect(found(hosts, { running })).rejects.toThrow('requires 3.5.6 or later');
+  expect(await found(hosts, { running: '3.5.2' })).toBe('3.5.2 from own');
+});
+
 test('a cluster keeps its minor version', async () => {
   await expect(found([newer], { running: '3.4.23' })).rejects.toThrow('3.5.16, but the cluster requires 3.4');
 });

@@ -2,7 +2,13 @@
 import { readFile } from 'node:fs/promises';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
-import { compareVersions, etcdVersionIn, isTestedUpgrade, minorOf } from '../../model/etcd-version.ts';
+import {
+  compareVersions,
+  etcdVersionIn,
+  isTestedUpgrade,
+  minorOf,
+  missingCorruptionFix,
+} from '../../model/etcd-version.ts';
 import type { Cli } from '../cli.ts';
 import { downloadFiles, unpackFiles } from './archives.ts';
 import { type EtcdNeeds, type EtcdPlace, placesToLook, programFacts, whyUnfit } from './core/etcd-choice.ts';
@@ -46,9 +52,14 @@ async function findMatching(cli: Cli, search: EtcdSearch, version: string | unde
   if (arch === undefined) return [];
 
   const libcs = search.hosts.filter(({ facts }) => facts.arch === arch).map(({ facts }) => facts.libc);
-  const needs = { arch, minor: version && minorOf(version), libc: libcs.length > 0 ? Math.min(...libcs) : 0 };
+  const needs = {
+    arch,
+    running: search.running,
+    minor: version && minorOf(version),
+    libc: libcs.length > 0 ? Math.min(...libcs) : 0,
+  };
   const named = search.named.find((one) => one.arch === arch);
-  if (named !== undefined) refuseUnfit(named, needs, search.running);
+  if (named !== undefined) refuseUnfit(named, needs);
 
   let failure: unknown;
   for (const etcd of named === undefined ? await fromHosts(cli, search, needs) : [named]) {
@@ -62,12 +73,13 @@ async function findMatching(cli: Cli, search: EtcdSearch, version: string | unde
   throw failure;
 }
 
-function refuseUnfit(named: Etcd, needs: EtcdNeeds, running: string): void {
+function refuseUnfit(named: Etcd, needs: EtcdNeeds): void {
   const why = whyUnfit(named, needs);
   if (why === undefined) return;
 
   const upgrade = `to upgrade the cluster's etcd: skep upgrade --etcd ${shellWord(named.from)} --etcd-minor ${minorOf(named.version)}`;
-  throw refusedFile(named.from, why, isTestedUpgrade(running, named.version) ? upgrade : undefined);
+  const canUpgrade = isTestedUpgrade(needs.running, named.version) && !missingCorruptionFix(named.version);
+  throw refusedFile(named.from, why, canUpgrade ? upgrade : undefined);
 }
 
 /** At least one candidate, newest first. */

@@ -3,7 +3,7 @@
 import { atMost, type Check, check } from '../../api/status/doctor-shapes.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { splitPort } from '../../model/address.ts';
-import { isEndOfLife } from '../../model/etcd-version.ts';
+import { isEndOfLife, missingCorruptionFix, missingStaleReadFix } from '../../model/etcd-version.ts';
 
 /** The same as in store/members.ts, which this column must not import. */
 export interface StoreMetrics {
@@ -55,9 +55,19 @@ export function etcdChecks(metrics: StoreMetrics, etcdBinary?: string): Check[] 
 /** At most a warning, so that the doctor's exit status does not change as etcd ages. */
 function versionCheck(version: string, etcdBinary: string | undefined): Check {
   const running = etcdBinary === undefined ? version : `${version} (etcdBinary: ${etcdBinary})`;
-  if (!isEndOfLife(version)) return check('etcd.version', 'ok', running);
-
   const first = etcdBinary === undefined ? '' : 'remove etcdBinary from /etc/skep/agent.yaml, then run: ';
+
+  const minimum = missingCorruptionFix(version);
+  if (minimum !== undefined) {
+    const remedy = `${first}skep upgrade --etcd apt   # or replace apt with the path to a release archive of etcd ${minimum} or later`;
+    return check('etcd.version', 'warn', `${running} has known data corruption bugs`, remedy);
+  }
+
+  // Debian 13's package lacks this fix, so it is mentioned without a warning.
+  const fix = missingStaleReadFix(version);
+  const note = fix === undefined ? '' : `; ${fix} fixes stale reads after a process pause`;
+  if (!isEndOfLife(version)) return check('etcd.version', 'ok', running + note);
+
   return check(
     'etcd.version',
     'warn',

@@ -133,9 +133,19 @@ test.each<[string, Partial<StoreMetrics>, Record<string, string>]>([
   ['full', { dbBytes: 0.9 * 2 ** 33, alarms: ['NOSPACE'] }, { 'etcd.size': 'bad', 'etcd.alarms': 'bad' }],
   ['a slow log', { fsyncP99Ms: 64 }, { 'etcd.fsync': 'warn' }],
   ['end of life', { version: '3.4.23' }, { 'etcd.version': 'warn' }],
+  ['a corruption bug', { version: '3.5.2' }, { 'etcd.version': 'warn' }],
   ['hardly used', { fsyncP99Ms: undefined }, {}],
 ])('etcd: %s', (_what, change, wanted) => {
   expect(findings(etcdChecks({ ...metrics, ...change }))).toEqual(wanted);
+});
+
+test.each([
+  ['3.5.16', '3.5.16; 3.5.28 fixes stale reads after a process pause'],
+  ['3.5.28', '3.5.28'],
+])('etcd %s is described with the fixes that it lacks', (version, value) => {
+  expect(etcdChecks({ ...metrics, version })).toContainEqual(
+    expect.objectContaining({ id: 'etcd.version', value }),
+  );
 });
 
 test('backups: late, none, off, broken', () => {

@@ -1,11 +1,13 @@
 /** Which etcd a release for hosts may have, and where to look for it. */
-import { isGoodEtcd, minorOf } from '../../../model/etcd-version.ts';
+import { isGoodEtcd, minorOf, missingCorruptionFix } from '../../../model/etcd-version.ts';
 import type { Arch, Facts } from './facts.ts';
 
 export interface EtcdNeeds {
   readonly arch: Arch;
   /** The cluster's; undefined: any from 3.4 on. */
   readonly minor: string | undefined;
+  /** The cluster's current version stays allowed, so that Skep can still be upgraded and hosts added. */
+  readonly running: string;
   /** The minor version of the oldest glibc on which it must run; 0: not known. */
   readonly libc: number;
 }
@@ -23,7 +25,9 @@ export function whyUnfit({ version, libc }: EtcdFacts, needs: EtcdNeeds): string
     return `etcd ${version}, but the cluster requires ${needs.minor}`;
   if (needs.libc > 0 && libc > needs.libc)
     return `etcd ${version} requires glibc 2.${libc}, but one host has 2.${needs.libc}`;
-  return undefined;
+
+  const minimum = version === needs.running ? undefined : missingCorruptionFix(version);
+  return minimum && `etcd ${version} has known data corruption bugs, so Skep requires ${minimum} or later`;
 }
 
 const machines: Readonly<Record<number, Arch>> = { 62: 'x64', 183: 'arm64' };
