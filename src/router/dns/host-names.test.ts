@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { silentLog } from '../../base/log.ts';
 import { HostNames } from './host-names.ts';
@@ -38,4 +39,35 @@ test.each([
   });
   server.kill();
   expect(await ended).toEqual([null, wanted]);
+});
+
+test('a DNS server that answers after its start timed out is no longer a problem', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-names-'));
+  const [clock, stop] = [virtualClock(), new AbortController()];
+  writeFileSync(join(folder, 'dnsmasq'), '#!/bin/sh\n', { mode: 0o755 });
+  vi.stubEnv('PATH', `${folder}:${process.env['PATH']}`);
+  vi.stubEnv('INVOCATION_ID', undefined);
+
+  let isAnswering = true;
+  const ask = async () => (isAnswering ? [] : undefined);
+  const tools = { clock, log: silentLog, rng: seededRng(1), signal: stop.signal };
+  const names = new HostNames({ releasePort: async () => true, folder, steer: '', ...tools }, ask);
+  onTestFinished(async () => {
+    stop.abort();
+    await names.done;
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  const until = (what: string, isMet: () => boolean) =>
+    eventually(what, async () => {
+      await clock.advance(4_000);
+      expect(isMet()).toBe(true);
+    });
+
+  await names.serve({ range: '198.19.0.0/16', services: [], containers: [] });
+  await until('both servers have started', () => existsSync(join(folder, 'dns/2.used')));
+  isAnswering = false;
+  await until('the problem is reported', () => names.troubles.length > 0);
+  isAnswering = true;
+  await until('the problem is cleared', () => names.troubles.length === 0);
 });

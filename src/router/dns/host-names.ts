@@ -69,6 +69,7 @@ interface Watched {
 
 export class HostNames implements Names {
   readonly #options: HostNamesOptions;
+  readonly #query: typeof ask;
   readonly #names: NamesDirectory;
   readonly #servers: readonly Watched[];
   readonly #views: ViewServers;
@@ -89,8 +90,9 @@ export class HostNames implements Names {
   #changed: () => void = () => undefined;
   #portsChanged: () => void = () => undefined;
 
-  constructor(options: HostNamesOptions) {
+  constructor(options: HostNamesOptions, query = ask) {
     this.#options = options;
+    this.#query = query;
     const { folder, clock, log, rng, signal } = options;
     this.#names = new NamesDirectory(join(folder, 'names'));
     this.#tellHost =
@@ -104,7 +106,7 @@ export class HostNames implements Names {
       folder: join(folder, 'dns'),
       serverAt,
       answersAt: async (port) =>
-        (await ask(nameServers(this.#list?.range ?? '')[0], viewProbe, port))?.length === 1,
+        (await query(nameServers(this.#list?.range ?? '')[0], viewProbe, port))?.length === 1,
       hasWildcards: async () => !(await this.#isOld()),
       changed: () => {
         this.#portsChanged();
@@ -269,6 +271,8 @@ export class HostNames implements Names {
     const answers = await this.#answers(address);
     if (answers) one.misses = 0;
     else one.misses += 1;
+    // A server may come up after its start timed out.
+    if (answers && !isNew) one.failure = undefined;
     if ((answers && !isNew) || clock.monotonic() < one.waitUntil) return;
     const other = this.#servers.find(({ which }) => which !== one.which);
     if (answers && other !== undefined && other.misses > 0) return;
@@ -289,7 +293,7 @@ export class HostNames implements Names {
   /** Whether it answers, and knows our names. */
   async #answers(address: string): Promise<boolean> {
     const sample = this.#names.sample;
-    const found = await ask(address, sample?.host ?? serviceZone);
+    const found = await this.#query(address, sample?.host ?? serviceZone);
     return found !== undefined && (sample === undefined || found.includes(sample.address));
   }
 
