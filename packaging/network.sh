@@ -3,12 +3,14 @@
 # rules. The agent runs this, and skep-rules.service when the host starts. It can be repeated at any time.
 #
 #   network.sh FOLDER          FOLDER is `network` in the agent's data folder
+#   network.sh FOLDER fences   only reloads the failover fence and the mirror gate
 #   network.sh FOLDER remove   takes all of it away
 #
 # The agent leaves two files there: `range` (the range of addresses, and the two of the name servers) and `rules.nft`.
 set -u
 folder=${1:?network.sh requires the rules directory, such as /var/lib/skep/network}
 mark=0x1000 # of what the rules let through; src/router/core/rules.ts has it too
+fences=/run/skep/fences # written by src/daemon/fence.ts
 status=0
 
 problem() {
@@ -59,7 +61,24 @@ keep_half_closed() {
   if [ -w $wait ] && [ "$(cat $wait)" -lt 3600 ]; then { echo 3600 >$wait; } 2>/dev/null; fi
 }
 
+# The agent saves each change before it applies it, so rereading the file reveals a change that this load overwrote.
+load_fence() {
+  loaded=
+  for _ in 1 2 3 4 5; do
+    saved=$(cat "$fences/$1.nft" 2>/dev/null)
+    if [ "$saved" = "$loaded" ]; then return 0; fi
+    printf '%s\n' "${saved:-add table bridge $1; delete table bridge $1}" | nft -f - || break
+    loaded=$saved
+  done
+  problem "could not load $fences/$1.nft"
+  return 1
+}
+
+load_fences() { load_fence skep-fence && load_fence skep-gate; }
+
 load() {
+  # Forwarding must not resume while a fenced container is reachable.
+  load_fences || return
   # Rules that are there are at least as new as the saved ones.
   if [ -s "$folder/rules.nft" ] && ! nft flush chain ip skep loaded 2>/dev/null; then
     nft -f "$folder/rules.nft" || problem "nft rejected $folder/rules.nft"
@@ -78,6 +97,7 @@ load() {
 }
 
 remove() {
+  rm -rf "$fences"
   nft delete table ip skep 2>/dev/null
   nft delete table bridge skep 2>/dev/null
   nft delete table inet skep-frames 2>/dev/null
@@ -97,7 +117,8 @@ remove() {
 read -r range first second <"$folder/range"
 case ${2:-load} in
   load) load ;;
+  fences) load_fences ;;
   remove) remove ;;
-  *) problem "unknown command $2: expected load or remove" ;;
+  *) problem "unknown command $2: expected load, fences or remove" ;;
 esac
 exit $status

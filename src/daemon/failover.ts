@@ -17,13 +17,15 @@ import type { Log } from '../base/log.ts';
 import { copyPort } from '../model/firewall.ts';
 import { type StrandedClients } from '../router/kernel/stranded-clients.ts';
 import { askHost } from '../router/watch.ts';
+import type { AgentConfig } from './core/agent-config.ts';
 import { applyFence, failoverFiles } from './fence.ts';
+import { listenAddressOf } from './listen-address.ts';
 
 /** Long enough for TCP to resend a lost probe. */
 const probeTimeoutMs = 2_000;
 
 interface Options {
-  readonly config: { readonly dataDir: string; readonly address: string };
+  readonly config: Pick<AgentConfig, 'dataDir' | 'address' | 'mesh'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
@@ -97,7 +99,7 @@ function datagrams({ config, log, signal }: Options): Pick<FailoverPorts, 'liste
         log.warn('failover.socket_failed', { reason: messageOf(error) });
         close();
       });
-      socket.bind(copyPort, config.address);
+      socket.bind(copyPort, listenAddressOf(config));
     },
     // A datagram that cannot be sent counts as lost.
     send: (address, datagram) => socket?.send(datagram, copyPort, address, () => undefined),

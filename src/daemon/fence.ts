@@ -1,14 +1,16 @@
 /** The fence and its state file, which the agent shares with `skep unfence` and `skep doctor`. */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { namesOf } from '../agent/failover/fence.ts';
 import { fencedInstances, type SavedFailover, savedFailoverSchema } from '../agent/failover/ports.ts';
 import { SkepError } from '../base/core/errors.ts';
-import { writeDurably } from '../base/durable.ts';
+import { writeDurably, writeDurablySync } from '../base/durable.ts';
 import { fenceText } from '../router/core/fence.ts';
 import { runTool } from '../router/kernel/program.ts';
 
 const nftTimeoutMs = 10_000;
+/** packaging/network.sh reloads fences from here. A tmpfs works while the data disk is full, and is empty after a reboot. */
+const savedFences = '/run/skep/fences';
 
 const statePath = (dataDir: string): string => join(dataDir, 'failover.json');
 const liftPath = (dataDir: string): string => join(dataDir, 'unfence');
@@ -37,8 +39,23 @@ export const failoverFiles = (dataDir: string) => ({
   },
 });
 
+/** Saves the rules of a closed fence, or deletes those of an open one. */
+function saveFence(addresses: readonly string[], table: string): void {
+  const path = join(savedFences, `${table}.nft`);
+  if (addresses.length === 0) return rmSync(path, { force: true });
+
+  try {
+    mkdirSync(savedFences, { recursive: true });
+    writeDurablySync(path, fenceText(addresses, table), { draft: `${path}.${process.pid}` });
+  } catch {
+    // The fence must close regardless. The agent reapplies it every few seconds, which retries the save.
+  }
+}
+
 /** Ignores the agent's shutdown, which must not leave a fence half applied. */
-export async function applyFence(addresses: readonly string[], table?: string): Promise<void> {
+export async function applyFence(addresses: readonly string[], table = 'skep-fence'): Promise<void> {
+  saveFence(addresses, table);
+
   const { signal } = new AbortController();
   await runTool('nft', ['-f', '-'], { signal, input: fenceText(addresses, table), deadlineMs: nftTimeoutMs });
 }

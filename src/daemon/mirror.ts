@@ -14,11 +14,11 @@ import {
 } from '../agent/mirror/ports.ts';
 import { readJson } from '../base/core/read-json.ts';
 import { writeDurably } from '../base/durable.ts';
-import { isUp } from '../router/kernel/address-probe.ts';
 import type { StrandedClients } from '../router/kernel/stranded-clients.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { applyFence } from './fence.ts';
+import { listenAddressOf } from './listen-address.ts';
 import { createDirectory, HaproxyTunnel } from './mirror-tunnel.ts';
 
 interface Options extends Pick<BaseContext, 'config' | 'clock' | 'log'> {
@@ -31,8 +31,7 @@ export function mirrorPorts({ config, clock, log, signal, stranded }: Options): 
   const directories = mirrorDirectories(config);
   const primaryFiles = new PrimaryDirectories(directories);
   const socketOf = (key: string) => primaryFiles.socketName(key);
-  // Behind 1:1 NAT, the host's address is on none of its interfaces.
-  const listenAddress = () => (config.mesh || isUp(config.address) ? config.address : '0.0.0.0');
+  const listenAddress = () => listenAddressOf(config);
 
   return {
     wasUsed: existsSync(directories.lasting),

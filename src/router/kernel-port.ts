@@ -41,6 +41,8 @@ export interface Kernel {
   foreignRoutes(range: string, options: Options): Promise<readonly string[]>;
   /** Adds the addresses and routes of the range, and the saved rules if there are none. Can be repeated. */
   prepare(range: string, options: Options): Promise<void>;
+  /** Reloads the failover fence and the mirror gate, if they are closed. */
+  restoreFences(options: Options): Promise<void>;
   /** All of the text, or nothing of it. */
   load(rules: string, options: Options): Promise<void>;
   /** Why the kernel would refuse this text. Undefined: it would take it. Changes nothing. */

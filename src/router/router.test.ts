@@ -159,6 +159,15 @@ test('brings flushed rules back at once, and what belongs to them', async () => 
   expect(kernel.loaded[1]).toBe(kernel.loaded[0]);
 });
 
+test('restores the fences before the rules that forward traffic', async () => {
+  await running();
+  const loadedBefore: number[] = [];
+  kernel.restoreFences = async () => void loadedBefore.push(kernel.loaded.length);
+  kernel.flush();
+  await clock.advance(50);
+  expect([loadedBefore, kernel.loaded.length]).toEqual([[1], 2]);
+});
+
 test('gives a container its place when its rules are in force', async () => {
   const router = await running();
   const placing = router.place({ ...newcomer, egress: [] }, { signal: stop.signal });

@@ -230,6 +230,7 @@ export class RuleKeeper {
     }
     const isWhole = !this.#isLoaded || this.#isFlushed;
     if (isWhole) {
+      await kernel.restoreFences({ signal });
       if (this.#binds) await this.#claims.recall();
       await kernel.load(await this.#inSlices(this.#textSteps()), { signal });
       this.#isLoaded = true;

@@ -1,7 +1,7 @@
 /** The nftables rules that fence containers. On the bridge, they also cover traffic between containers on one host. */
 
 /** Replaces the fence in one transaction. It has its own table, so it survives reloads of the service rules. */
-export function fenceText(addresses: readonly string[], table = 'skep-fence'): string {
+export function fenceText(addresses: readonly string[], table: string): string {
   const reset = `table bridge ${table}\ndelete table bridge ${table}\n`;
   if (addresses.length === 0) return reset;
 

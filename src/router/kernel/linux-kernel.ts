@@ -58,6 +58,7 @@ export function linuxKernel(options: KernelOptions): Kernel & { readonly strande
         readRoutes(await runTool('ip', ['-4', '-json', 'route', 'show', 'table', 'all'], run)),
       ),
     prepare: (range, run) => prepare(options, range, run),
+    restoreFences: async (run) => void (await runTool('sh', [options.script, folder, 'fences'], run)),
     load: async (rules, run) => {
       if (session.takes(rules)) await session.change(rules);
       else await runTool('nft', ['-f', '-'], { ...run, input: rules });
@@ -78,8 +79,12 @@ export function linuxKernel(options: KernelOptions): Kernel & { readonly strande
         links();
         if (text === undefined || deletesRoutingRule(text)) rules();
       };
+      // nftables 1.1.3 rejects the `destroy` filter.
+      const tables = (text?: string): void => {
+        if (text === undefined || text.includes('delete')) rules();
+      };
       await Promise.all([
-        listenTo('nft', ['monitor', 'destroy', 'tables'], rules, watching),
+        listenTo('nft', ['monitor', 'tables'], tables, watching),
         listenTo('ip', ['-oneline', 'monitor', 'link', 'rule'], linksOrRules, watching),
       ]);
       session.close();

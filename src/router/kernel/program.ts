@@ -1,6 +1,7 @@
 /** Runs the programs that speak to the kernel: nft, ip, bridge, conntrack, ss. */
 import { spawn } from 'node:child_process';
 import { type Clock, pause } from '../../base/clock.ts';
+import { exactBackoffMs } from '../../base/core/backoff.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { ProgramError, runShortProgram } from '../../base/short-program.ts';
@@ -39,7 +40,8 @@ function reasonOf({ code, signal, isLate, stderr }: ProgramError, deadlineMs: nu
   return line === '' ? `failed with status ${code ?? signal}` : `failed: ${line}`;
 }
 
-const restartMs = 1_000;
+const restartBackoff = { firstMs: 1_000, maxMs: 60_000 };
+const stderrCharsMax = 500;
 
 /**
  * Runs a program that reports events, for as long as the signal allows. `heard` gets what it prints. It is also called,
@@ -51,19 +53,42 @@ export async function listenTo(
   heard: (text?: string) => void,
   { clock, log, signal }: { readonly clock: Clock; readonly log: Log; readonly signal: AbortSignal },
 ): Promise<void> {
+  let failures = 0;
   while (!signal.aborted) {
-    const reason = await new Promise<string>((resolve) => {
-      const child = spawn(program, [...args], { stdio: ['ignore', 'pipe', 'ignore'] });
-      const stop = (): void => void child.kill();
-      signal.addEventListener('abort', stop, { once: true });
-      child.stdout.setEncoding('utf8').on('data', heard);
-      child.on('error', ({ message }) => resolve(message));
-      child.on('close', (status, killer) => resolve(`exited with ${killer ?? status}`));
-      child.on('close', () => signal.removeEventListener('abort', stop));
-    });
+    const startedAt = clock.monotonic();
+    const reason = await runMonitor(program, args, heard, signal);
     if (signal.aborted) return;
-    log.warn('network.watch_ended', { program, reason });
+
+    failures = clock.monotonic() - startedAt > restartBackoff.maxMs ? 1 : failures + 1;
+    const waitMs = exactBackoffMs(restartBackoff, failures);
+    log.warn('network.watch_ended', { program, reason, waitMs });
     heard();
-    await pause(clock, restartMs, signal);
+    await pause(clock, waitMs, signal);
   }
+}
+
+/** Resolves with the reason why the program ended. */
+function runMonitor(
+  program: string,
+  args: readonly string[],
+  heard: (text: string) => void,
+  signal: AbortSignal,
+): Promise<string> {
+  const child = spawn(program, [...args], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const stop = (): void => void child.kill();
+  signal.addEventListener('abort', stop, { once: true });
+
+  let stderr = '';
+  child.stdout.setEncoding('utf8').on('data', heard);
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    stderr = (stderr + text).slice(-stderrCharsMax);
+  });
+
+  return new Promise((resolve) => {
+    child.on('error', ({ message }) => resolve(message));
+    child.on('close', (status, killer) => {
+      signal.removeEventListener('abort', stop);
+      resolve(`exited with ${killer ?? status}${stderr && `: ${stderr.trim()}`}`);
+    });
+  });
 }

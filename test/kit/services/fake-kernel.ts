@@ -38,6 +38,7 @@ export class FakeKernel implements Kernel {
   connections = async (): Promise<ReadonlyMap<string, number>> => this.open;
   arrivedTries = async (): Promise<[]> => [];
   listeners = async (): Promise<readonly Listener[]> => this.heard;
+  restoreFences = async (): Promise<void> => undefined;
   setUpBridges = async (): Promise<void> => undefined;
   refusal = async (): Promise<string | undefined> => this.unbound;
   claims: Kernel['claims'] = async () => ({ present: [], gone: [] });

@@ -48,6 +48,7 @@ export function kernelThere(space: Namespace, folder: string): Kernel {
     obstacle: ask('obstacle'),
     foreignRoutes: ask('foreignRoutes'),
     prepare: ask('prepare'),
+    restoreFences: ask('restoreFences'),
     load: ask('load'),
     hasDockerLostRules: async () => false,
     restartDockerIfSafe: async () => false,
