@@ -168,6 +168,7 @@ export const paths = {
   planFailover: { method: 'POST', path: '/v1/volumes/:domain/:name/failover/plan', right: 'change' },
   setFailover: { method: 'PUT', path: '/v1/volumes/:domain/:name/failover', right: 'change' },
   removeFailover: { method: 'DELETE', path: '/v1/volumes/:domain/:name/failover', right: 'change' },
+  compareVolumeCopy: { method: 'GET', path: '/v1/volumes/:domain/:name/compare', right: 'change' },
   getTakeover: { method: 'GET', path: '/v1/volumes/:domain/:name/takeover', right: 'read' },
   takeOverVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/takeover', right: 'change' },
   setLrpStandby: { method: 'PUT', path: '/v1/lrps/:guid/standby', right: 'change' },

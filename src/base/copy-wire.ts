@@ -4,6 +4,7 @@
  * Each end may send `error` instead.
  */
 import { z } from 'zod';
+import { fingerprintSchema } from '../model/volume-fingerprint.ts';
 import { type Clock, within } from './clock.ts';
 import { SkepError } from './core/errors.ts';
 import type { Socket } from './socket.ts';
@@ -65,7 +66,11 @@ const messageSchema = z.discriminatedUnion('kind', [
     proofs: each(z.string()).optional(),
     samples: each(samples).optional(),
   }),
-  z.object({ kind: z.literal('done') }),
+  /** `sets` describes standby copies. `missingSamples` counts the paths in the previous copy's sample that are gone. */
+  z.object({
+    kind: z.literal('done'),
+    sets: each(z.object({ fingerprint: fingerprintSchema, missingSamples: size })).optional(),
+  }),
   z.object({ kind: z.literal('run'), set: z.number().int().min(0), isDirect: z.boolean().optional() }),
   /** So many more bytes have taken the direct socket. */
   z.object({ kind: z.literal('went'), bytes: size }),

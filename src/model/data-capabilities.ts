@@ -80,6 +80,13 @@ export const dataCapabilities = {
       revision: ['failover', 'volumes.failover'],
     },
   },
+  // If an older server drops these, hosts check their copies again, and a retained copy remains an old copy.
+  copyChecks: {
+    cells: 'copy-checks',
+    what: 'checking and comparing copies',
+    format: 1,
+    fields: { volume: ['sets.fingerprint', 'sets.damage', 'sets.retainedFor'] },
+  },
   // Hosts and the leader report these again if an older server drops them.
   standbyChecks: {
     what: 'checking standby hosts',

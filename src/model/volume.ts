@@ -8,6 +8,7 @@ import { hostnamesSchema } from './hostname.ts';
 import { cellIdSchema, domainNameSchema } from './ids.ts';
 import { restoredDataSchema, suspendedBackupSchema, volumeBackupSchema } from './volume-backup.ts';
 import { disarmed, failoverSchema } from './volume-failover.ts';
+import { fingerprintSchema } from './volume-fingerprint.ts';
 import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
 import { mirrorSchema, pairedFollower, withoutFollowers } from './volume-mirror.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
@@ -43,7 +44,7 @@ const gapsMax = 4;
 /** A complete set of a volume's data that does not count now. */
 export const dataSetSchema = z.object({
   id: drawnIdSchema,
-  /** `standby`: a copy for a takeover. `snapshot`: the time before an update. `aside`: an old copy, which was active once. */
+  /** `standby`: a copy for a takeover. `snapshot`: the time before an update. `aside`: an old copy, kept until a user deletes it. */
   kind: z.enum(['standby', 'snapshot', 'aside']),
   cellId: cellIdSchema,
   /** The epoch in which it was written. */
@@ -63,6 +64,12 @@ export const dataSetSchema = z.object({
     .optional(),
   /** Of a standby copy: where the next copy may continue. */
   baseline: baselineSchema.optional(),
+  /** What the copy contained at its sync, or else at its first check. */
+  fingerprint: fingerprintSchema.optional(),
+  /** Why the copy failed its last check. */
+  damage: z.string().optional(),
+  /** For an old copy that used to be a standby copy: why it was retained. */
+  retainedFor: z.enum(['emptied', 'damaged', 'takeover']).optional(),
   /** `true`: its cell was lost in a takeover, and the event log has not told of its return. */
   isAwaited: z.boolean().optional(),
   /** For an old copy left by an automatic failover: the period whose writes only this copy has. */
@@ -73,6 +80,10 @@ export const dataSetSchema = z.object({
   hostnames: hostnamesSchema.optional(),
 });
 export type DataSet = Readonly<z.infer<typeof dataSetSchema>>;
+
+/** Only these old copies are named by their epoch. A retained standby copy shares its epoch with other data. */
+export const wasActive = ({ kind, retainedFor }: DataSet): boolean =>
+  kind === 'aside' && retainedFor === undefined;
 
 export const volumeSchema = z.object({
   v: z.literal(1),

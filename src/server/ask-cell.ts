@@ -101,18 +101,23 @@ export const toEach = <Params>(
   params: Params,
 ): { cellId: CellId; params: Params }[] => Array.from(cells, (cellId) => ({ cellId, params }));
 
-async function answerOn<T>(socket: Socket, answer: z.ZodType<T>): Promise<T> {
+export async function answerOn<T>(socket: Socket, answer: z.ZodType<T>): Promise<T> {
+  for await (const first of answersOn(socket, answer)) return first;
+  throw new SkepError('Unavailable', 'the host sent no response');
+}
+
+/** Yields each data frame, and throws if the host reports an error. */
+export async function* answersOn<T>(socket: Socket, answer: z.ZodType<T>): AsyncGenerator<T> {
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
     if (frame === undefined) continue;
-    if (frame.channel === 'stdout') return readAs(answer, frame.payload);
+    if (frame.channel === 'stdout') yield readAs(answer, frame.payload);
     if (frame.channel !== 'control') continue;
     const control = readAs(controlSchema, frame.payload);
     if (control.kind === 'error') {
       throw new SkepError(isErrorCode(control.code) ? control.code : 'Unavailable', control.message);
     }
   }
-  throw new SkepError('Unavailable', 'the host sent no response');
 }
 
 function readAs<T>(schema: z.ZodType<T>, payload: Uint8Array): T {

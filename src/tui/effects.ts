@@ -105,12 +105,14 @@ export function runPageEffect(options: EffectsOptions, { page, effect }: PageEff
   }
 }
 
-/** The server answers these only after it has asked registries or a repository of backups. */
+/** The server answers these only after it has queried registries or a backup repository, or scanned a volume. */
 const slowRoutes: ReadonlySet<RouteName> = new Set<RouteName>([
   'planApplication',
   'applyApplication',
   'listVolumeBackups',
   'restoreVolume',
+  'compareVolumeCopy',
+  'takeOverVolume',
 ]);
 const slowDeadlineMs = 120_000;
 

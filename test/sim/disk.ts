@@ -58,6 +58,7 @@ export class SimDisk {
       },
       remove: slow(folders.remove),
       read: slow(folders.read),
+      scan: slow(folders.scan),
       notePause: slow(folders.notePause),
     };
     const copier = fakeCopier(folders, process.clock);

@@ -7,6 +7,7 @@ import { inspectEveryMs } from '../../../src/agent/mirror/inspector.ts';
 import { databasesMax } from '../../../src/agent/mirror/postgres/core/queries.ts';
 import { followerTimeoutMs } from '../../../src/agent/mirror/postgres/core/scripts.ts';
 import { deadlineMs as backupCommandMs } from '../../../src/agent/volumes/backups/command.ts';
+import { checkRest } from '../../../src/agent/volumes/copy-checker.ts';
 import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';
 import { avoidMs, dialDeadlineMs } from '../../../src/agent/volumes/direct-line.ts';
 import { copyWaitMs } from '../../../src/agent/volumes/lease.ts';
@@ -14,6 +15,8 @@ import { draftKeptMs, snapshotPauseMs } from '../../../src/agent/volumes/update-
 import { failoverDelayMs, permitMs, rebootDelayMs } from '../../../src/api/failover/rules.ts';
 import { databaseSilenceMs } from '../../../src/api/mirror/rules.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
+import { scanTimeoutMs } from '../../../src/api/volumes/copy-checks.ts';
+import { retainedMax } from '../../../src/api/volumes/retained-copies.ts';
 import { restFactor } from '../../../src/api/volumes/standby.ts';
 import { pauseBytesPerSecond } from '../../../src/api/volumes/standby-pause.ts';
 import { oldCopiesMax } from '../../../src/api/volumes/volume-jobs.ts';
@@ -42,6 +45,12 @@ export const dataTopics: readonly Topic[] = [
       ['Retention of a snapshot prepared for a pending update', time(draftKeptMs)],
       ['Concurrent moves', count(moveKind.atOnce)],
       ['Estimated sync pause without snapshots', `1 s per ${count(pauseBytesPerSecond / 2 ** 20)} MiB`],
+      [
+        'Minimum interval between checks of a standby copy',
+        `${time(checkRest.minMs)}, or ${count(checkRest.factor)} times the last scan if that is longer`,
+      ],
+      ['Timeout for checking or comparing a copy', time(scanTimeoutMs)],
+      ['Retained standby copies per volume and cause', count(retainedMax)],
       ['Concurrent standby syncs', count(standbyKind.atOnce)],
       [
         'Minimum interval between syncs, unless failover needs a shorter one',

@@ -11,10 +11,12 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
+import { type Listing } from '../volumes/core/listing.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
 import { keepsAge } from '../volumes/core/set-state.ts';
 import type { LocalCopy, VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
 import { DiskCopy } from './disk-copy.ts';
+import { listDirectory } from './list-directory.ts';
 import { runTreeProgram } from './tree-program.ts';
 
 const labelName = 'set.json';
@@ -158,6 +160,11 @@ class DiskFolders implements VolumeDirectories {
     if (docker !== undefined) await fs.rm(adoptedMark(docker.path, id), { force: true });
     await rm(folder);
     this.#adoptedPaths.delete(id);
+  }
+
+  async scan(id: string, { isLive, signal }: Parameters<VolumeDirectories['scan']>[1]): Promise<Listing> {
+    await this.#existing(id);
+    return (await listDirectory(this.#options.clock, this.pathOf(id), { isLive }, signal)).listing;
   }
 
   async size(id: string, call: Call): Promise<number> {

@@ -1,7 +1,6 @@
 /** Serves what servers ask about volumes. */
 
 import type { VolumeAsk } from '../../api/volumes/volume-asks.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { CellOptions } from '../cell-parts.ts';
@@ -11,6 +10,8 @@ import type { StreamService } from '../links/streams.ts';
 import { mirrorAnswers } from '../mirror/answers.ts';
 import { BackupService } from './backups/service.ts';
 import { CellCopies } from './cell-copies.ts';
+import { checkCopy, requireComplete } from './check-copy.ts';
+import { compareWithIndex, sendIndex } from './compare-copy.ts';
 
 /** @param options has the ports of the host that an ask may need */
 export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
@@ -20,6 +21,7 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
   });
   const copies = new CellCopies(cell, options);
   const answerAboutMirror = mirrorAnswers(cell.mirrors);
+  const scanning = (signal: AbortSignal) => ({ folders: cell.volumes.folders, clock: cell.clock, signal });
   return {
     async serve(socket, ask, signal) {
       switch (ask.action) {
@@ -47,6 +49,12 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await sendData(socket, { owner: await cell.imageVolumes.ownerOf(ask) });
         case 'copying':
           return await sendData(socket, cell.volumes.leases.isCopying(ask.volumeIds));
+        case 'check':
+          return await sendData(socket, await checkCopy(scanning(signal), ask));
+        case 'index':
+          return await sendIndex(scanning(signal), socket, ask);
+        case 'compare':
+          return await sendData(socket, await compareWithIndex(scanning(signal), socket, ask));
         case 'ready':
           return await serveReady(cell, socket, ask, signal);
       }
@@ -60,10 +68,8 @@ async function serveReady(
   { volumeId, setId, isIdle }: Extract<VolumeAsk, { action: 'ready' }>,
   signal: AbortSignal,
 ): Promise<void> {
-  const label = await volumes[isIdle ? 'whileStopped' : 'inTurn'](volumeId, signal, () =>
-    volumes.folders.read(setId),
+  await volumes[isIdle ? 'whileStopped' : 'inTurn'](volumeId, signal, () =>
+    requireComplete(volumes.folders, { volumeId, setId }),
   );
-  if (label?.volumeId !== volumeId || !label.isComplete)
-    throw new SkepError('ResourceNotFound', `${volumes.folders.pathOf(setId)} is missing or incomplete`);
   await sendData(socket, {});
 }

@@ -2,9 +2,10 @@
 import type { ReceiveAsk } from '../../api/volumes/copy-asks.ts';
 import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { fingerprintListing } from './check-copy.ts';
 import type { Listed, Prover } from './copier.ts';
 import type { Copying } from './copy-sender.ts';
-import { tickMs, totalsOf } from './core/listing.ts';
+import { type Listing, tickMs, totalsOf } from './core/listing.ts';
 import type { ReceivingLine } from './direct-line.ts';
 import { requireFreeSpace } from './free-space.ts';
 import { beside } from './nesting.ts';
@@ -31,7 +32,7 @@ export async function receiveVolumes(
   const direct = listenAt === undefined ? undefined : await copying.direct?.listen(listenAt, signal);
   try {
     await wire.send({ kind: 'ready', sets: ready, direct: direct && { port: direct.port, key: direct.key } });
-    await obey(copying, targets, direct, isStandby !== true);
+    await obey(copying, targets, direct, isStandby === true);
   } finally {
     direct?.close();
   }
@@ -41,7 +42,7 @@ async function obey(
   copying: Copying,
   targets: readonly Target[],
   direct: ReceivingLine | undefined,
-  readsAhead: boolean,
+  isStandby: boolean,
 ): Promise<void> {
   const { volumes, copier, wire, signal } = copying;
   const next = () => wire.receive('run', 'flush', 'complete');
@@ -52,7 +53,7 @@ async function obey(
         await beside(
           signal,
           (inner) => copier.flush(target.path, inner),
-          async (inner) => readsAhead && (await readAhead(copying, target, inner)),
+          async (inner) => !isStandby && (await readAhead(copying, target, inner)),
         );
       }
       await wire.send({ kind: 'flushed' });
@@ -64,9 +65,15 @@ async function obey(
     const line = direct?.line();
     await copier.receive(path, order.isDirect === true && line !== undefined ? line : wire.line(), signal);
   }
-  for (const [place, target] of targets.entries()) await compare(copying, target, order, place);
+
+  const sets = [];
+  for (const [place, target] of targets.entries()) {
+    const listing = await compare(copying, target, order, place);
+    if (isStandby) sets.push(await fingerprintListing(copying, listing, target.sample));
+  }
+
   for (const { id } of targets) await volumes.folders.complete(id, { signal });
-  await wire.send({ kind: 'done' });
+  await wire.send({ kind: 'done', sets });
   for (const { prover } of targets) await prover.remember();
 }
 
@@ -85,12 +92,12 @@ async function compare(
   { name, path, prover, listed: before }: Target,
   { proofs, fingerprints, samples }: CopyMessageOf<'complete'>,
   place: number,
-): Promise<void> {
+): Promise<Listing> {
   const settledAt = clock.now() - tickMs;
   const { listing } = await copier.list(path, { before }, signal);
   const own = await prover.prove(listing, settledAt, signal);
   const proof = proofs?.[place];
-  if (proof === undefined ? own.fingerprint === fingerprints[place] : own.text === proof) return;
+  if (proof === undefined ? own.fingerprint === fingerprints[place] : own.text === proof) return listing;
 
   const file = prover.findMismatch(listing, samples?.[place] ?? []);
   const where = file === undefined ? '' : ` at ${JSON.stringify(Buffer.from(file, 'latin1').toString())}`;

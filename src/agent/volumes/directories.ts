@@ -62,6 +62,8 @@ export interface VolumeDirectories {
   moveAside(id: string, below: string, call: Call): Promise<string>;
   /** Does nothing when the set does not exist. */
   remove(id: string, call: Call): Promise<void>;
+  /** Lists the metadata of all its files. `isLive` allows files to vanish during the scan. */
+  scan(id: string, call: Call & { readonly isLive?: boolean }): Promise<Listing>;
   /** The bytes that its files take. This walks through all of them. */
   size(id: string, call: Call): Promise<number>;
   sizeAt(path: string, call: Call): Promise<number>;

@@ -16,6 +16,7 @@ import type { CellContext } from '../cell-context.ts';
 import type { CellOptions } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
+import { CopyChecker } from './copy-checker.ts';
 import type { SetLabel } from './core/set-label.ts';
 import { isAbandoned, isCutOff, isDiscarded, notesOn, stampFor } from './core/set-state.ts';
 import type { VolumeDirectories } from './directories.ts';
@@ -41,6 +42,17 @@ interface Options {
 
 type Said = Pick<CellPresence, 'hostMounts' | 'volumeDisk'>;
 
+/** A label can outlive its data directory. Adopted Docker volumes are checked when they are mounted. */
+async function dropLabelsWithoutData(
+  folders: VolumeDirectories,
+  labels: readonly SetLabel[],
+): Promise<SetLabel[]> {
+  const hasData = await Promise.all(
+    labels.map(async ({ id, docker }) => docker !== undefined || (await folders.read(id)) !== undefined),
+  );
+  return labels.filter((_, place) => hasData[place]);
+}
+
 export class VolumeKeeper {
   readonly #ports: Ports;
   readonly #options: Options;
@@ -49,6 +61,7 @@ export class VolumeKeeper {
   /** Work that may take long or wait for a volume's turn. It holds up nothing else. */
   readonly #chores: KeyedQueue<string>;
   readonly #walks: KeyedQueue<string>;
+  readonly #checker: CopyChecker;
   /** By set, by the monotonic clock. */
   #abandonedSince = new Map<string, number>();
   readonly #measured = new Map<string, { readonly dueAt: number; readonly gapMs: number }>();
@@ -65,6 +78,7 @@ export class VolumeKeeper {
     };
     this.#chores = keyedQueue(64, failed);
     this.#walks = keyedQueue(1, failed);
+    this.#checker = new CopyChecker(cell);
     const pace = { everyMs: defaults.cellSweepMs, debounceMs: 20, maxDelayMs: 200 };
     this.#loop = startLoop({ ...cell, ...pace, name: 'volumes', pass: () => this.#pass() });
   }
@@ -138,7 +152,10 @@ export class VolumeKeeper {
 
       const labels = await folders.list();
       this.#tend(labels, assigned);
-      const { missing, found, moreFound } = notesOn(labels, assigned, this.#cell.clock.now());
+
+      const present = await dropLabelsWithoutData(folders, labels);
+      this.#checker.startDueChecks(present, assigned.records);
+      const { missing, found, moreFound } = notesOn(present, assigned, this.#cell.clock.now());
       return {
         ...disk,
         ...(missing.length > 0 && { missing }),

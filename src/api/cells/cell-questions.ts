@@ -32,6 +32,7 @@ import {
 import { listenersAnswerSchema } from '../services/listener-shapes.ts';
 import { sinkTestAnswerSchema } from '../sinks/sink-protocol.ts';
 import { arrivedTriesSchema, tryProblemsSchema } from '../status/port-tries.ts';
+import { copyCheckSchema } from '../volumes/copy-checks.ts';
 import { type KeptAsk, keptOnCellSchema } from '../volumes/kept-data.ts';
 import type { VolumeAsk } from '../volumes/volume-asks.ts';
 import { callbackAnswerSchema } from './callback-shapes.ts';
@@ -128,6 +129,10 @@ export const cellQuestions = {
 
   sinkTest: { request: ownKind('sinkTest'), answer: sinkTestAnswerSchema },
 
+  checkCopy: {
+    request: (copy: ActionFields<VolumeAsk, 'check'>) => aboutVolume({ action: 'check', ...copy }),
+    answer: copyCheckSchema,
+  },
   /** The cell refuses when it cannot use the set. */
   setReady: {
     request: (set: ActionFields<VolumeAsk, 'ready'>) => aboutVolume({ action: 'ready', ...set }),

@@ -58,6 +58,12 @@ export const volumeKinds = {
     means:
       'it failed over automatically, and an old copy has the writes that were lost. Clears when you delete or reactivate that copy',
   },
+  'volume.retained': {
+    ...volumeWarning,
+    subject: 'volume:copy',
+    means:
+      'the volume was emptied or its standby copy was damaged, so Skep retained an earlier copy. Clears when you delete or activate that copy',
+  },
   'volume.unprotected': {
     ...volumeWarning,
     means: 'failover is enabled, but the volume would not fail over if its host failed now',
@@ -65,7 +71,7 @@ export const volumeKinds = {
   'volume.standby': {
     ...volumeWarning,
     means:
-      'its standby copy is out of date, missing or unreachable, or the standby host cannot run its services',
+      'its standby copy is out of date, damaged, missing or unreachable, or the standby host cannot run its services',
   },
   'volume.incomplete': {
     ...volumeWarning,

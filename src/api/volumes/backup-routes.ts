@@ -109,10 +109,15 @@ export const backupRoutes = {
       ...pointChoiceSchema.shape,
       /** A path in the volume. */
       path: volumePathSchema.default('/'),
-      /** Recursively lists the files in an old copy that changed after the data that replaced it was captured. */
+      /** Recursively lists the files in a copy that differ from the active data, or that changed after the two diverged. */
       changed: z.boolean().optional(),
     }),
-    response: fileListSchema.extend({ point: restorePointSchema, changedSince: z.number().optional() }),
+    response: fileListSchema.extend({
+      point: restorePointSchema,
+      changedSince: z.number().optional(),
+      /** Why the copy could not be compared with the active data. The list may then be incomplete. */
+      comparisonError: z.string().optional(),
+    }),
   },
   /** Starts a restore, which briefly stops the volume's containers. The previous data is kept as an old copy. */
   restoreVolume: {

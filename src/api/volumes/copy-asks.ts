@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { domainNameSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeNameSchema } from '../../model/volume.ts';
+import { pathSampleSchema } from '../../model/volume-fingerprint.ts';
 import { imageMaxChars } from '../images/image-shapes.ts';
 
 export const sendAskSchema = z.object({
@@ -30,6 +31,8 @@ export const receiveAskSchema = z.object({
         spares: z.array(drawnIdSchema),
         /** Otherwise the new set begins as a copy of this one, which stays as it is. */
         seed: drawnIdSchema.optional(),
+        /** From the fingerprint of the previous standby copy, which may be on another host. */
+        sample: pathSampleSchema.optional(),
       }),
     )
     .min(1),

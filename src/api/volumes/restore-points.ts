@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
-import { drawnIdSchema } from '../../model/volume.ts';
+import { drawnIdSchema, wasActive } from '../../model/volume.ts';
 import { backupSchema, volumePathSchema } from '../../model/volume-backup.ts';
 import { atText } from '../moments.ts';
 import { volumeParams } from './volume-routes.ts';
@@ -44,6 +44,8 @@ export const volumeFileSchema = z.object({
   uid: z.number(),
   gid: z.number(),
   modifiedAt: z.number(),
+  /** In a list of changes, how the file compares with the active data. */
+  inActiveData: z.enum(['missing', 'different']).optional(),
 });
 export type VolumeFile = z.infer<typeof volumeFileSchema>;
 
@@ -92,7 +94,7 @@ export const searchWarnings = ({ backupsError }: RestorePoint): string[] =>
     : [`could not check whether a backup is closer to the requested time: ${backupsError}`];
 
 export const namedCopy = ({ sets }: Volume, point: string): DataSet | undefined =>
-  sets.findLast(({ id, kind, epoch }) => id === point || (kind === 'aside' ? `${epoch}` : kind) === point);
+  sets.findLast((set) => set.id === point || (wasActive(set) ? `${set.epoch}` : set.kind) === point);
 
 /** The time after which an old copy's writes are missing from the data that replaced it. */
 export function divergedAt(volume: Volume, old: Pick<DataSet, 'at'>): number {

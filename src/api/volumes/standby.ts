@@ -5,6 +5,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Standby, StandbySetting } from '../../model/volume-standby.ts';
 import { syncIntervalMs } from '../failover/rules.ts';
+import { retainedAfterSync } from './retained-copies.ts';
 
 /** The volume with this setting. `false` gives the copy up. The result is the same object when nothing changes. */
 export function withStandby(volume: Volume, setting: StandbySetting | false, now: number): Volume {
@@ -86,14 +87,26 @@ function restedRefreshAt(...[volume, standby, isCopyInPlace]: Parameters<typeof 
   return Math.max(due, rested, last === undefined ? 0 : last.at + waitMs);
 }
 
-/** The new copy replaces the old one. On the same cell the two take turns: the next refresh begins with the old one. */
-export function refreshed(volume: Volume, copy: Omit<DataSet, 'kind'>, pausedMs: number): Volume {
+/** Replaces the standby copy. Unless the old one is retained, the next sync to the same host reuses its files. */
+export function refreshed(
+  volume: Volume,
+  copy: Omit<DataSet, 'kind'>,
+  pausedMs: number,
+  missingSamples = 0,
+): Volume {
   const old = standbyCopyOf(volume);
+  const retained = old && retainedAfterSync(volume, old, copy, missingSamples);
   const spares =
-    old?.cellId === copy.cellId ? [{ id: old.id, cellId: old.cellId, baseline: old.baseline }] : [];
+    old?.cellId === copy.cellId && !retained
+      ? [{ id: old.id, cellId: old.cellId, baseline: old.baseline }]
+      : [];
   return {
     ...volume,
-    sets: [...volume.sets.filter(({ kind }) => kind !== 'standby'), { ...copy, kind: 'standby' }],
+    sets: [
+      ...volume.sets.filter(({ kind }) => kind !== 'standby'),
+      ...(retained ? [retained] : []),
+      { ...copy, kind: 'standby' },
+    ],
     spares,
     bytes: copy.bytes,
     standby: volume.standby && {

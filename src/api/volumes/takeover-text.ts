@@ -30,8 +30,8 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
   ];
 }
 
-function sizeLines({ bytes, homeBytes }: Takeover['copies'][number], home: string): string[] {
-  if (bytes === undefined || homeBytes === undefined) return [];
+function sizeLines({ bytes, homeBytes, damage }: Takeover['copies'][number], home: string): string[] {
+  if (bytes === undefined || homeBytes === undefined || damage !== undefined) return [];
   const sizes = `The standby copy contains ${sizeText(bytes)}; ${home} last reported ${sizeText(homeBytes)}.`;
   return [
     isMuchSmaller(bytes, homeBytes)
@@ -42,3 +42,9 @@ function sizeLines({ bytes, homeBytes }: Takeover['copies'][number], home: strin
 
 export const lostPeriodText = ({ from, until }: { readonly from: Millis; readonly until: Millis }): string =>
   `between the last sync ${atText(from)} and the failover ${atText(until)}`;
+
+/** The request that confirms a preview. Older servers reject `acceptDamage`, so it is sent only when needed. */
+export const takeoverRequest = ({ copies }: Takeover) => ({
+  copies: copies.map(({ id }) => id),
+  ...(copies.some(({ damage }) => damage !== undefined) && { acceptDamage: true }),
+});

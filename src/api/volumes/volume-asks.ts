@@ -7,6 +7,8 @@ import { probeAskSchema, standbyAskSchema } from '../failover/protocol.ts';
 import { mirrorAskSchema } from '../mirror/protocol.ts';
 import { backupAskSchema } from './backup-asks.ts';
 import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
+import { checkAskSchema } from './copy-checks.ts';
+import { compareAskSchema, indexAskSchema } from './copy-comparison.ts';
 import { keptAskSchema } from './kept-data.ts';
 
 export const volumeAskSchema = z.discriminatedUnion('action', [
@@ -34,5 +36,8 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
   standbyAskSchema,
   sendAskSchema,
   receiveAskSchema,
+  checkAskSchema,
+  indexAskSchema,
+  compareAskSchema,
 ]);
 export type VolumeAsk = z.infer<typeof volumeAskSchema>;

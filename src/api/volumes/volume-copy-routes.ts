@@ -1,9 +1,11 @@
 /** Routes that bring a volume to another cell: moves, standby copies and takeovers. */
 import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
+import { drawnIdSchema } from '../../model/volume.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { paths } from '../paths.ts';
 import { waysSchema } from '../status/way-shape.ts';
+import { copyComparisonSchema } from './copy-comparison.ts';
 import { volumeParams } from './volume-routes.ts';
 
 const { everyMs, pauseLimitMs } = standbySettingSchema.shape;
@@ -27,6 +29,8 @@ const takeoverSchema = z.object({
       bytes: z.number().optional(),
       /** The size that the home has reported last. */
       homeBytes: z.number().optional(),
+      /** Why the copy failed its last check. */
+      damage: z.string().optional(),
     }),
   ),
   /** What else the operator should know before deciding. */
@@ -112,6 +116,16 @@ export const volumeCopyRoutes = {
     params: z.object({ guid: processGuidSchema }),
     response: z.object({ volumes }),
   },
+  /** Compares the file metadata of an inactive copy with the active data, to show what deleting it would lose. */
+  compareVolumeCopy: {
+    ...paths.compareVolumeCopy,
+    params: volumeParams,
+    query: z.strictObject({
+      /** The ID of the copy. */
+      set: drawnIdSchema,
+    }),
+    response: copyComparisonSchema,
+  },
   /** Previews a failover to the standby copy. */
   getTakeover: { ...paths.getTakeover, params: volumeParams, response: takeoverSchema },
   /** Fails over to the standby copies. `copies` must contain the IDs from the preview. */
@@ -121,6 +135,8 @@ export const volumeCopyRoutes = {
     body: z.strictObject({
       /** Standby copy IDs from `getTakeover`. */
       copies: z.array(z.string().max(64)).min(1).max(1_000),
+      /** Allows copies that are known to be damaged. */
+      acceptDamage: z.boolean().optional(),
     }),
     response: takeoverSchema,
   },

@@ -34,7 +34,7 @@ export function jobAtLength(volume: VolumeView, now: Millis): string {
 export function copyAge(volume: VolumeView, now: Millis): string {
   const copy = standbyCopyOf(volume);
   if (volume.mirror?.pairedWith !== undefined) return 'mirror';
-  if (copy !== undefined) return roughSpan(now - copy.at);
+  if (copy !== undefined) return copy.damage ? 'damaged' : roughSpan(now - copy.at);
   return volume.standby ? 'none' : '';
 }
 
@@ -44,8 +44,11 @@ export function copyAtLength(volume: VolumeView, now: Millis): string {
   const copy = standbyCopyOf(volume);
   const { pauseLimitMs, pause } = standby;
   const everyMs = Math.min(standby.everyMs, syncIntervalMs(volume.failover?.maxLossMs ?? Infinity));
-  const stands = copy === undefined ? 'none yet' : `on ${copy.cellId}, ${calmSpan(now - copy.at)} old`;
-  const inMs = refreshAt(volume, standby, copy?.epoch === volume.epoch) - now;
+  const stands =
+    copy === undefined
+      ? 'none yet'
+      : `on ${copy.cellId}, ${copy.damage ? 'damaged' : `${calmSpan(now - copy.at)} old`}`;
+  const inMs = refreshAt(volume, standby, copy?.epoch === volume.epoch && !copy.damage) - now;
   const next = inMs > 0 && volume.homeState !== 'away' ? `, next in ${calmSpan(inMs)}` : '';
   const paused = pause === undefined ? '' : `Last pause ${secondsText(pause.ms)}, limit`;
   return `${stands}. Every ${spanOf(everyMs)}${next}. ${paused || 'Pause limit'} ${secondsText(pauseLimitMs)}`;

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
 import { sidecarsMax } from '../../model/sidecar-use.ts';
 import {
+  dataSetSchema,
   discardTermsShape,
   drawnIdSchema,
   volumeDriverSchema,
@@ -12,6 +13,7 @@ import {
 import { mirrorSchema } from '../../model/volume-mirror.ts';
 import { renewPairsRequest } from '../failover/protocol.ts';
 import { changeMirrorRequest } from '../mirror/protocol.ts';
+import { copyCheckSchema } from './copy-checks.ts';
 
 const volumeReportMax = 256;
 
@@ -31,7 +33,13 @@ const toldVolumeSchema = z.object({
   /** Why nothing that mounts it may run. */
   hold: z.string().optional(),
   /** The complete sets that the record places on this cell, with the active copy. */
-  sets: z.array(z.object({ id: drawnIdSchema, bytes: z.number().optional() })),
+  sets: z.array(
+    copyCheckSchema.extend({
+      id: drawnIdSchema,
+      bytes: z.number().optional(),
+      kind: dataSetSchema.shape.kind.optional(),
+    }),
+  ),
   /** Sets of this cell that later copies will overwrite. */
   spares: z.array(drawnIdSchema),
   hasJob: z.boolean(),
@@ -128,6 +136,8 @@ export const volumeRequests = {
         .array(z.object({ ...names, id: drawnIdSchema, bytes: z.number().min(0) }))
         .max(volumeReportMax),
       deleted: z.array(drawnIdSchema).max(volumeReportMax),
+      /** The result of checking a copy. `epoch` is that of the volume when the check began. */
+      checked: copyCheckSchema.extend({ ...names, epoch: z.number(), id: drawnIdSchema }).optional(),
     }),
     result: z.object({}),
   },

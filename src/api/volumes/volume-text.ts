@@ -5,7 +5,7 @@ import { formatBytes } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import type { DataSet, Volume } from '../../model/volume.ts';
+import { type DataSet, type Volume, wasActive } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { backupCell, backupLine } from './backup-text.ts';
 import { copyAge, copyAtLength, jobAtLength, jobText } from './volume-copy-text.ts';
@@ -58,14 +58,14 @@ export const volumeFacts: readonly VolumeFact[] = [
 
 /** As `skep volume rm` takes it: `data@2` for the old copy of epoch 2, otherwise with the id of the set. */
 export function setName(volume: Volume, set: DataSet): string {
-  const alike = volume.sets.filter(({ kind, epoch }) => kind === 'aside' && epoch === set.epoch);
-  return `${volumeText(volume)}@${set.kind === 'aside' && alike.length === 1 ? set.epoch : set.id}`;
+  const alike = volume.sets.filter((one) => wasActive(one) && one.epoch === set.epoch);
+  return `${volumeText(volume)}@${wasActive(set) && alike.length === 1 ? set.epoch : set.id}`;
 }
 
-export function setPlace({ kind, cellId, before }: DataSet): string {
+export function setPlace({ kind, cellId, before, damage }: DataSet): string {
   const snapshot = before ? `snapshot taken before version ${before.to} of ${before.lrp}` : 'snapshot';
   const what = { standby: 'standby copy', snapshot, aside: 'old copy' }[kind];
-  return `${what} on ${cellId}`;
+  return `${what} on ${cellId}${damage ? ` (damaged: ${damage})` : ''}`;
 }
 
 export function setText(set: DataSet, now: Millis): string {

@@ -14,8 +14,11 @@ import { findVolume, parseVolume, volumeArgument } from './find.ts';
 
 const manual = `
 If the volume's host fails, its services restart on the standby host after about a minute.
-Writes since the last sync are lost, but never more than the period you specify. If the
-standby copy is too old for that, Skep waits for you to run 'skep volume takeover'.
+Writes since the last sync are lost, up to the period you specify. If the standby copy is
+too old for that, or damaged, Skep waits for you to run 'skep volume takeover'.
+
+You can lose more if the old host cannot fence itself, because its agent is stopped or its
+virtual machine was paused. Clients that still reach it can then write to the old copy.
 
 A PostgreSQL database gets a synchronous mirror instead, which fails over in seconds with
 every confirmed commit. "lossless" rejects a volume that cannot be mirrored.

@@ -1,5 +1,6 @@
 /** `skep volume files`. */
 
+import { notComparedText } from '../../api/volumes/copy-comparison.ts';
 import type { VolumeFile } from '../../api/volumes/restore-points.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import type { Cli } from '../cli.ts';
@@ -20,9 +21,9 @@ interface Flags {
 
 const manual = `${pointHelp}
 
-With --changed, the default source is the latest old copy. The list then shows what a
-failover or restore left behind: files created, modified or renamed in the old copy after
-the data that replaced it was captured.
+With --changed, the default source is the latest old copy. The list then shows what only
+that copy has: files that are missing or different in the active data, and any others that
+changed after the two diverged. The active version of a file may be the newer one.
 
 Examples:
   $ skep volume files shop/uploads /2026
@@ -49,7 +50,7 @@ export function volumeFilesCommand(host: Host): Command {
 async function list(cli: Cli, text: string, path: string, { at, changed }: Flags): Promise<number> {
   const { params, choice } = parsePoint(cli, text, at);
   const body = { ...choice, path, changed };
-  const { point, rows, isTruncated, changedSince } = await whileAnswering(
+  const { point, rows, isTruncated, changedSince, comparisonError } = await whileAnswering(
     cli,
     'Listing files',
     ({ signal }) =>
@@ -57,7 +58,10 @@ async function list(cli: Cli, text: string, path: string, { at, changed }: Flags
   );
 
   printPoint(cli, params, point);
-  if (changedSince) cli.note(`Showing changes made after ${timeText(cli, changedSince)}.`);
+  if (changedSince)
+    cli.note(
+      `The active data does not include writes made to this copy after ${timeText(cli, changedSince)}.`,
+    );
   await printListing<VolumeFile>(cli, {
     columns: [
       { title: 'TYPE', cell: ({ type }) => type },
@@ -69,6 +73,7 @@ async function list(cli: Cli, text: string, path: string, { at, changed }: Flags
         cell: ({ type, bytes }) => (type === 'file' ? formatBytes(bytes) : '-'),
       },
       { title: 'MODIFIED', cell: ({ modifiedAt }) => timeText(cli, modifiedAt) },
+      ...(changed ? [{ title: 'ACTIVE DATA', cell: (file: VolumeFile) => file.inActiveData ?? '-' }] : []),
       { title: 'NAME', cell: ({ name }) => name },
     ],
     rows,
@@ -76,7 +81,8 @@ async function list(cli: Cli, text: string, path: string, { at, changed }: Flags
     none: changed ? 'No changed files found.' : 'The directory is empty.',
   });
 
-  if (!isTruncated) return exitCodes.done;
+  if (comparisonError !== undefined) cli.warn(notComparedText(point.name ?? text, comparisonError));
+  if (!isTruncated) return comparisonError === undefined ? exitCodes.done : exitCodes.partial;
   cli.warn(
     `Warning: only ${rows.length} entries are shown. Specify a subdirectory or a file to narrow the list.`,
   );

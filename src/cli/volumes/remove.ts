@@ -10,13 +10,15 @@ import { withGlobals } from '../flags.ts';
 import { checkRequest } from '../grammar/check-request.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
+import { printComparison } from './compare.ts';
 import { findVolume, parseVolume } from './find.ts';
 
 const manual = `
 Deletes the data, the standby copy and all old copies, but not the backups. The command asks
 for confirmation, or requires --yes when there is no terminal. It fails if a service or task
 is using the volume. To delete just one old copy, specify VOLUME@EPOCH as listed by
-'skep volume show'.
+'skep volume show'. Skep first compares that copy with the active data, and reports the files
+that only the copy has.
 
 If the volume's host is permanently lost and you have no copy or backup, use --lost to
 abandon the data. Anything that uses the volume then starts with a new, empty one.
@@ -53,22 +55,29 @@ interface Doomed {
 
 /** Every name is looked up before the first volume goes. */
 async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Promise<undefined> {
-  const all: Doomed[] = [];
+  const all = new Map<string, Doomed>();
   for (const text of new Set(texts)) {
     const [name = '', set] = text.split(/@(.*)/s);
     const now = cli.io.clock.now();
-    all.push(
+    all.set(
+      text,
       set === undefined ? whole(await findVolume(cli, name), isLost, now) : await oneSet(cli, name, set),
     );
   }
 
   // Do not ask the user to confirm something that the server would reject.
   if (cli.flags.yes !== true)
-    for (const { text, query } of all)
+    for (const { text, query } of all.values())
       await checkRequest(cli, 'removeVolume', { params: parseVolume(text), query });
 
-  await confirm(cli, [...all.flatMap(({ question }) => question), 'This cannot be undone. Continue?']);
-  for (const { text, query, done } of all) {
+  for (const [name, { text, query }] of all)
+    if (query.set !== undefined) await printComparison(cli, parseVolume(text), query.set, name);
+
+  await confirm(cli, [
+    ...[...all.values()].flatMap(({ question }) => question),
+    'This cannot be undone. Continue?',
+  ]);
+  for (const { text, query, done } of all.values()) {
     await cli.client.call('removeVolume', { params: parseVolume(text), query }, { signal: cli.signal });
     cli.note(done);
   }

@@ -1,7 +1,8 @@
 /** `skep volume standby` and `skep volume takeover`. */
 
+import { checkTimeoutMs } from '../../api/volumes/copy-checks.ts';
 import { standbyCopyOf, whyNoStandby } from '../../api/volumes/standby.ts';
-import { takeoverLines } from '../../api/volumes/takeover-text.ts';
+import { takeoverLines, takeoverRequest } from '../../api/volumes/takeover-text.ts';
 import { copyAtLength } from '../../api/volumes/volume-copy-text.ts';
 import { wayText } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -12,10 +13,12 @@ import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatTime } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
+import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { warnOfDataBeside } from './beside.ts';
+import { printComparison } from './compare.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
 
@@ -133,7 +136,11 @@ async function tellPause(cli: Cli, ids: readonly VolumeId[], pauseLimitMs?: numb
 async function turnOff(cli: Cli, params: VolumeId): Promise<number> {
   const text = volumeText(params);
   const copy = standbyCopyOf(await findVolume(cli, text));
-  if (copy !== undefined) await confirm(cli, `Delete the standby copy of ${text} on ${copy.cellId}?`);
+  if (copy !== undefined) {
+    await printComparison(cli, params, copy.id, `${text}@standby`);
+    await confirm(cli, `Delete the standby copy of ${text} on ${copy.cellId}?`);
+  }
+
   const answer = await cli.client.call('removeStandby', { params }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, answer);
   else cli.print(`Standby copies are disabled for ${answer.volumes.join(', ')}.`);
@@ -142,7 +149,7 @@ async function turnOff(cli: Cli, params: VolumeId): Promise<number> {
 
 export const standbyFlag = [
   '--standby',
-  'keep standby copies of the volumes on another host, synced every 5 minutes',
+  'keep standby copies of the volumes on another host, synced at most every 5 minutes',
 ] as const;
 
 /** For `--standby` of `run` and `update`, before anything is changed: refuses it, or says how long the pause will be. */
@@ -182,6 +189,9 @@ Failing over loses any writes made since the last sync. Skep shows the affected 
 asks for confirmation. If the original host returns, Skep stops the instance there and keeps
 its data as an old copy, which you can reactivate with 'skep volume use'.
 
+Skep checks the copy before activating it. If it finds damage that the plan did not show,
+the command fails. Run it again to review the damage and fail over anyway.
+
 Example:
   $ skep volume takeover data`;
 
@@ -207,10 +217,12 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
   for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(line);
   await warnOfDataBeside(cli, params, plan.to);
   await confirm(cli, `Fail over to the standby copy of ${names} on ${plan.to}?`);
-  const done = await client.call(
-    'takeOverVolume',
-    { params, body: { copies: plan.copies.map(({ id }) => id) } },
-    { signal },
+  const done = await whileAnswering(cli, 'Checking the standby copy', (limits) =>
+    client.call(
+      'takeOverVolume',
+      { params, body: takeoverRequest(plan) },
+      { ...limits, deadlineMs: checkTimeoutMs },
+    ),
   );
   if (isData(cli)) return await printData(cli, done).then(() => undefined);
   cli.print(`Failed over ${names} to ${done.to}.`);

@@ -46,8 +46,10 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   if (wanted === undefined) return await list(cli, name, rows).then(() => undefined);
   // `skep volume show` writes NAME@SET, and NAME@EPOCH for an old copy.
   const which = wanted.replace(`${name}@`, '');
+  const volume = await volumeIfAny(cli, params);
+  const isRetained = (id: string) => volume?.sets.some((one) => one.id === id && one.retainedFor);
   const alike = rows.filter(
-    ({ id, kind, epoch }) => id === which || (kind === 'aside' && String(epoch) === which),
+    ({ id, kind, epoch }) => id === which || (kind === 'aside' && String(epoch) === which && !isRetained(id)),
   );
   const [set] = alike;
   if (set === undefined || alike.length > 1) {
@@ -63,7 +65,6 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
       `The volume's host, ${awayHome}, is unreachable, and its containers may still be writing to the volume.`,
   ].filter((sentence) => sentence !== false);
   // Where no data counts yet, nothing stops and nothing is set aside.
-  const volume = await volumeIfAny(cli, params);
   const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
   await warnOfDataBeside(cli, params, set.cellId);
   // The server refuses the others, and says why.

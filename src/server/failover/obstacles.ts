@@ -1,6 +1,7 @@
 /** Why a group of volumes that are mounted together cannot fail over. */
 import type { StandbyAnswer } from '../../api/failover/protocol.ts';
 import { rebootDelayMs } from '../../api/failover/rules.ts';
+import { damageText } from '../../api/volumes/copy-checks.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { exactSpan, spanOf } from '../../base/core/words.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
@@ -99,6 +100,7 @@ function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): Failov
 
   if (copy?.epoch !== volume.epoch) return { text: 'the standby copy has not finished syncing', hint };
   if (!hasSet(state, copy)) return { text: `the standby copy on ${copy.cellId} is unavailable`, hint };
+  if (copy.damage !== undefined) return { text: `the ${damageText(copy)}`, hint };
   if (copy.at !== leadCopy?.at || copy.cellId !== leadCopy.cellId)
     return {
       text: 'the volumes that are mounted together do not have standby copies from the same sync yet',

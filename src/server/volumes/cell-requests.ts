@@ -1,6 +1,7 @@
 /** Answers what cells ask and report about volumes. A cell changes only what lies on its own disk. */
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
+import { withCheck } from '../../api/volumes/copy-checks.ts';
 import { type DiskWriter, hasDrifted } from '../../api/volumes/volume-protocol.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -248,7 +249,7 @@ export async function recordHostname(
 /** Stores the sizes that a cell has measured, and removes the orders to delete that it has dealt with. */
 export async function reportVolumes(
   context: CellContext,
-  { sizes, deleted }: CellRequestParams<'reportVolumes'>,
+  { sizes, deleted, checked }: CellRequestParams<'reportVolumes'>,
 ): Promise<Record<string, never>> {
   const { cellId, commits } = context;
   for (const { id, bytes, ...names } of sizes) {
@@ -256,6 +257,12 @@ export async function reportVolumes(
       next: volume?.id === names.volumeId ? withSize(volume, { id, cellId }, bytes) : volume,
     }));
   }
+
+  if (checked !== undefined)
+    await settleVolume(context, checked, true, (volume) => {
+      const isCurrent = volume?.id === checked.volumeId && volume.epoch === checked.epoch;
+      return { next: isCurrent ? withCheck(volume, { id: checked.id, cellId }, checked) : volume };
+    });
 
   if (deleted.length > 0)
     await commits.commit({

@@ -33,7 +33,10 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
   const { domain, name, id: volumeId, driver, home, epoch, data, isNew, bytes, failover, mirror } = volume;
   const here = <S extends { cellId: CellId }>(sets: readonly S[]) =>
     sets.filter((set) => set.cellId === cellId);
-  const sets = [...(home === cellId ? [{ id: data, bytes }] : []), ...here(volume.sets)];
+  const sets: AssignedVolume['sets'] = [
+    ...(home === cellId ? [{ id: data, bytes }] : []),
+    ...here(volume.sets),
+  ];
   const pair = failover?.pair;
   const isPaired = pair?.home.cellId === cellId || pair?.standby.cellId === cellId;
   return {
@@ -48,7 +51,13 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
     startsEmpty: volume.startsEmpty,
     ...(isAsRestored(volume) && { isAsRestored: true }),
     hold: volume.hold?.text,
-    sets: sets.map((set) => ({ id: set.id, bytes: set.bytes })),
+    sets: sets.map((set) => ({
+      id: set.id,
+      bytes: set.bytes,
+      kind: set.kind,
+      fingerprint: set.fingerprint,
+      damage: set.damage,
+    })),
     spares: [
       ...here(unfinishedCopies(volume)).map(({ id }) => id),
       ...here(mirror?.followers ?? []).flatMap(({ seed }) => seed ?? []),

@@ -16,6 +16,7 @@ import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { ensureVolume, startingEmpty } from './admit.ts';
+import { compareVolumeCopy } from './changed-files.ts';
 import { foundSets } from './found.ts';
 import { existingVolume, noSuchVolume } from './lookup.ts';
 import { setRemoval, volumeRemoval } from './remove.ts';
@@ -122,4 +123,4 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
   return { revision };
 };
 
-export const volumeHandlers = { listVolumes, getVolume, createVolume, removeVolume };
+export const volumeHandlers = { listVolumes, getVolume, createVolume, removeVolume, compareVolumeCopy };

@@ -10,7 +10,7 @@ import { advice, type Way } from '../../base/core/advice.ts';
 import { formatMb, someOf } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
-import type { Volume } from '../../model/volume.ts';
+import { type Volume, wasActive } from '../../model/volume.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -29,6 +29,7 @@ import { outsideProblems } from './image-data.ts';
 import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
 import { outsideWriterProblems } from './outside-writers.ts';
+import { retainedCopyProblems } from './retained-problems.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
 
@@ -192,6 +193,7 @@ function codedProblems(
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
     ...coded('volume.failed-over', lostWriteProblems(state, volume)),
+    ...coded('volume.retained', retainedCopyProblems(state, volume)),
     ...coded('volume.unprotected', unprotectedProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
     ...coded('volume.drill', drillProblems(volume)),
@@ -258,7 +260,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
     );
   }
   const rank = ({ severity, code }: FoundProblem) =>
-    severity === 'error' ? 2 : Number(code === 'volume.failed-over');
+    severity === 'error' ? 2 : Number(code === 'volume.failed-over' || code === 'volume.retained');
   problems.sort((a, b) => rank(b) - rank(a));
   const more = (count: number): string => `${count} more volume problems: skep volumes`;
   return [...takeovers, ...withFewLines(problems, shownMax, more)];
@@ -277,6 +279,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
   'volume.fenced': (volume) => `${volume} is fenced`,
   'volume.failed-over': (volume) => `${volume} failed over`,
+  'volume.retained': (volume) => `${volume} or its standby copy lost data`,
   'volume.unprotected': (volume) => `${volume} cannot fail over`,
   'volume.standby': (volume) => `standby copy of ${volume} needs attention`,
 };
@@ -303,9 +306,7 @@ const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }
 export function oldCopyNotes(state: ClusterState): string[] {
   const aside = [...state.volumes.all.values()].flatMap(({ value: volume }) =>
     volume.sets
-      .filter(
-        ({ kind, lostWrites }) => kind === 'aside' && !lostWrites && laterSet(state, volume) === undefined,
-      )
+      .filter((set) => wasActive(set) && !set.lostWrites && laterSet(state, volume) === undefined)
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
   if (aside.length === 0) return [];

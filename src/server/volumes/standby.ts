@@ -2,6 +2,7 @@
 
 import { withFailover } from '../../api/failover/setting.ts';
 import { atText } from '../../api/moments.ts';
+import { damageText } from '../../api/volumes/copy-checks.ts';
 import {
   rankCells,
   refreshAt,
@@ -18,7 +19,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { calmSpan, spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { isFuture } from '../../model/stored-time.ts';
-import type { Volume } from '../../model/volume.ts';
+import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -101,9 +102,10 @@ function hasTarget(state: ClusterState, volume: Volume): boolean {
   return false;
 }
 
-/** Whether the standby copy is of this epoch, within reach, and on a cell where it may stay. */
+/** Whether the standby copy is intact, of this epoch, within reach, and on a cell where it may stay. */
 function isInPlace(state: ClusterState, volume: Volume, cell: CellId | undefined): boolean {
   const copy = standbyCopyOf(volume);
+  if (copy?.damage !== undefined) return false;
   if (copy?.epoch !== volume.epoch || !hasSet(state, copy) || !mayTake(state, volume, copy.cellId))
     return false;
   return cell === undefined || cell === copy.cellId || !mayTake(state, volume, cell);
@@ -149,7 +151,7 @@ function offerTakeover(state: ClusterState, volume: Volume) {
   const isAutomatic = volume.failover !== undefined && volume.failover.obstacle === undefined;
   const lostAt = home && !isAutomatic && lostAtOf(state, home);
   if (!standby || !copy || !lostAt || standby.offeredFor === lostAt || !hasSet(state, copy)) return undefined;
-  const message = `its host ${home} is lost. ${copy.cellId} has a standby copy, synced ${atText(copy.at)}. To fail over: skep volume takeover ${volumeText(volume)}`;
+  const message = `its host ${home} is lost. ${copy.cellId} has a ${copy.damage ? 'damaged ' : ''}standby copy, synced ${atText(copy.at)}. To fail over: skep volume takeover ${volumeText(volume)}`;
   return {
     volume: { ...volume, standby: { ...standby, offeredFor: lostAt } },
     line: { type: 'volume.offered', message } as const,
@@ -234,7 +236,7 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
   const text = `synced the standby copy to ${to}. ${pausedMs === 0 ? 'No containers were running' : `The pause took ${secondsText(pausedMs)}`}`;
   const isNews = standbyCopyOf(lead)?.cellId !== to || standby.failed !== undefined;
   await job.finish(
-    (volume) => refreshed(volume, arrival.setOf(volume), pausedMs),
+    (volume) => refreshed(volume, arrival.setOf(volume), pausedMs, arrival.missingSamplesOf(volume)),
     text,
     isNews ? 'volume.copied' : undefined,
   );
@@ -262,16 +264,18 @@ async function failForPause(
   throw new SkepError('Timeout', ranOutText(limitMs), { hint });
 }
 
-/** A copy that is missing, out of reach or older than promised. A lost home is another problem, and the worse one. */
+function copyStatus(copy: DataSet | undefined, now: Millis): string {
+  if (copy === undefined) return 'the volume has no standby copy yet';
+  return copy.damage ? `its ${damageText(copy)}` : `its standby copy is ${calmSpan(now - copy.at)} old`;
+}
+
+/** A copy that is missing, damaged, out of reach or older than promised. A lost home is another problem, and the worse one. */
 export function standbyProblems(state: ClusterState, volume: Volume, now: Millis): VolumeView['problems'] {
   const { standby, home, isNew } = volume;
   if (!standby || volume.mirror || home === undefined || isNew === true || !state.cells.has(home)) return [];
   const copy = standbyCopyOf(volume);
   const warn = (text: string, ...ways: Way[]) => [{ severity: 'warning' as const, text, ...advice(...ways) }];
-  const stands =
-    copy === undefined
-      ? 'the volume has no standby copy yet'
-      : `its standby copy is ${calmSpan(now - copy.at)} old`;
+  const stands = copyStatus(copy, now);
   const run = (flag: string) => ['volume', 'standby', volumeText(volume), flag];
   if (copy?.cellId === home && !hasTarget(state, volume))
     return warn('its standby copy is on the same host as its active copy', {
@@ -291,10 +295,12 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
     });
   if (standby.failed !== undefined) {
     const { why, ways } = failure(state, volume, standby);
-    return warn(`${stands}: ${why}`, ...ways);
+    return warn(`${stands}${copy?.damage ? '. The sync to replace it failed' : ''}: ${why}`, ...ways);
   }
   // With failover, `volume.unprotected` reports the remaining cases.
   if (volume.failover !== undefined) return [];
+  if (copy?.damage !== undefined)
+    return warn(stands, { text: 'Skep will replace it. To do so now', command: run('--now') });
   if (copy !== undefined && standby.obstacle !== undefined)
     return warn(`its standby ${standby.obstacle}`, {
       text: 'show details',

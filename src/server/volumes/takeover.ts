@@ -2,12 +2,12 @@
 
 import { maySwitch } from '../../api/failover/rules.ts';
 import { atText } from '../../api/moments.ts';
+import { retainedAfterTakeover } from '../../api/volumes/retained-copies.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
 import type { Takeover } from '../../api/volumes/volume-copy-routes.ts';
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { CellId } from '../../model/ids.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -15,6 +15,7 @@ import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { latestState } from '../write.ts';
 import { changeVolumes } from './change.ts';
+import { checkCopy } from './check-copy.ts';
 import { refuseOlderHome } from './image-data.ts';
 import { existingVolume } from './lookup.ts';
 import { hasSet, refuseFixed, togetherWith } from './targets.ts';
@@ -64,6 +65,7 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
     lostAt: state.cells.has(from) ? undefined : (state.roster?.value.cells[from]?.lostAt ?? 0),
     copies: pairs.map(describeCopy),
     warnings: [
+      ...pairs.flatMap(damageWarning),
       ...pairs.flatMap(olderDataWarning),
       ...mixedTimesWarning(pairs),
       ...(obstacle === undefined ? [] : [`Currently, ${obstacle}.`]),
@@ -107,7 +109,15 @@ const describeCopy = ({ volume, copy }: Pair): Takeover['copies'][number] => ({
   epoch: volume.epoch,
   bytes: copy.bytes,
   homeBytes: volume.bytes,
+  damage: copy.damage,
 });
+
+function damageWarning({ volume, copy: { damage } }: Pair): string[] {
+  if (damage === undefined) return [];
+  return [
+    `WARNING: the standby copy of ${volumeText(volume)} is damaged: ${damage}. Any or all of the data may be missing, not only recent writes.`,
+  ];
+}
 
 function olderDataWarning({ volume, copy }: Pair): string[] {
   if (copy.epoch === volume.epoch) return [];
@@ -149,7 +159,7 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
   refuseOlderHome(context.replica.state, volumes, to);
   const copyIds = pairs.map(({ copy }) => copy.id);
   if (copyIds.toSorted().join() !== body.copies.toSorted().join()) throw copiesChanged(params);
-  for (const pair of pairs) await confirmCopy(context, to, pair, call.signal);
+  for (const pair of pairs) await confirmCopy(context, call, pair, body.acceptDamage);
 
   await changeVolumes(context, call, volumes, {
     change(volume) {
@@ -159,7 +169,7 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
     },
     line: (volume) => ({
       type: 'volume.takeover',
-      message: `failed over from ${from} to ${to}, using the standby copy synced ${atText(requirePlannedCopy(volume, pairs, params).at)}. Data written after that sync is not included. The previous data is retained on ${from} as ${volumeText(volume)}@${volume.epoch}`,
+      message: `failed over from ${from} to ${to}, using the ${standbyCopyOf(volume)?.damage ? 'damaged ' : ''}standby copy synced ${atText(requirePlannedCopy(volume, pairs, params).at)}. Data written after that sync is not included. The previous data is retained on ${from} as ${volumeText(volume)}@${volume.epoch}`,
     }),
   });
   return takeover;
@@ -177,7 +187,7 @@ export async function failOver(
 ): Promise<void> {
   const [lead] = group;
   const pairs = group.map((volume) => ({ volume, copy: requireCopy(context.replica.state, volume, lead) }));
-  for (const pair of pairs) await confirmCopy(context, pair.copy.cellId, pair, call.signal);
+  for (const pair of pairs) await confirmCopy(context, call, pair);
 
   const now = context.clock.now();
   const lostBy = (volume: Volume) => ({ from: requirePlannedCopy(volume, pairs, lead).at, until: now });
@@ -222,20 +232,32 @@ const copiesChanged = (named: VolumeId): SkepError =>
     },
   );
 
-/** Throws unless the cell says that the copy is ready on its disk. */
+/** Throws unless the copy is on its host's disk and intact, or the user has accepted its known damage. */
 async function confirmCopy(
   context: ApiContext,
-  cellId: CellId,
+  call: Call,
   { volume, copy }: Pair,
-  signal: AbortSignal,
+  acceptDamage = false,
 ): Promise<void> {
-  const set = { isIdle: true, volumeId: volume.id, setId: copy.id };
-  await askCell(context, cellId, 'setReady', set, signal, readyDeadlineMs).catch((error: unknown) => {
+  const { cellId } = copy;
+  const name = volumeText(volume);
+  const fail = (error: unknown): never => {
     throw refusal(
-      `host ${cellId} could not confirm that it has a copy of ${volumeText(volume)}: ${messageOf(error)}`,
+      `host ${cellId} could not confirm that it has a copy of ${name}: ${messageOf(error)}`,
       `for details: skep host show ${cellId}`,
     );
-  });
+  };
+
+  const set = { isIdle: true, volumeId: volume.id, setId: copy.id };
+  await askCell(context, cellId, 'setReady', set, call.signal, readyDeadlineMs).catch(fail);
+  if (acceptDamage && copy.damage !== undefined) return;
+
+  const damage = await checkCopy(context, call, volume, copy).catch(fail);
+  if (damage !== undefined)
+    throw refusal(
+      `the standby copy of ${name} on ${cellId} is damaged: ${damage}`,
+      `bring ${volume.home} back online, or restore a backup. To use the damaged copy anyway, review the new plan: skep volume takeover ${name}`,
+    );
 }
 
 /** Returns the standby copy of a stored volume. Throws when that copy or the epoch has changed since the plan. */
@@ -253,7 +275,11 @@ function switchToCopy(volume: Volume, copy: DataSet, lostAt: number, now: number
     outcome: 'failed',
     text: 'the volume failed over to its standby copy',
   });
-  const next = switchData(idle, copy, lostAt);
+  const next = switchData(
+    { ...idle, sets: [...idle.sets, ...retainedAfterTakeover(volume, copy)] },
+    copy,
+    lostAt,
+  );
   return {
     ...next,
     sets: next.sets.map((set) => (set.id === volume.data ? { ...set, isAwaited: true } : set)),

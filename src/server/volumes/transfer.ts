@@ -1,6 +1,7 @@
 /** Copies the volumes of a job from their home to another cell. The bytes pass through this server unless the cells reach each other. */
 
 import type { ReceiveAsk, SendAsk } from '../../api/volumes/copy-asks.ts';
+import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { free } from '../../base/buffers.ts';
 import { type CopyMessage, type CopyMessageOf, CopyWire, oneOf } from '../../base/copy-wire.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -41,6 +42,8 @@ export interface Arrival {
   readonly pausedMs: number;
   /** The complete set that the receiver has of a volume. */
   setOf(volume: Volume): Omit<DataSet, 'kind'>;
+  /** How many of the files sampled from the previous standby copy are gone. */
+  missingSamplesOf(volume: Volume): number;
 }
 
 /** The pause reached its limit, or the home did not pause because it expected that. */
@@ -82,7 +85,17 @@ function describeNewSet(volume: Volume, id: string, to: CellId, bytes: number): 
   const { id: volumeId, domain, name, epoch } = volume;
   const spares = (volume.spares ?? []).filter(({ cellId }) => cellId === to).map((spare) => spare.id);
   const seed = volume.sets.filter(({ cellId }) => cellId === to).sort((a, b) => b.at - a.at)[0]?.id;
-  return { id, volumeId, domain, name, epoch, bytes, spares, seed };
+  return {
+    id,
+    volumeId,
+    domain,
+    name,
+    epoch,
+    bytes,
+    spares,
+    seed,
+    sample: standbyCopyOf(volume)?.fingerprint?.sample,
+  };
 }
 
 /** The time before which a set or a spare holds every change of the active copy. 0: that is not known. */
@@ -98,7 +111,7 @@ export class Transfer {
   readonly #sets: readonly { readonly volume: Volume; readonly id: string }[];
   readonly #wires = new Map<CellId, CopyWire>();
   /** Resolves when the receiver is done, and rejects when it fails. */
-  #received: Promise<void> = Promise.resolve();
+  #received: Promise<CopyMessageOf<'done'>['sets']> = Promise.resolve([]);
   #text = '';
   #way = '';
   #passes = 0;
@@ -166,16 +179,19 @@ export class Transfer {
       fingerprints: sent.sets.map(({ fingerprint }) => fingerprint),
       samples: sent.sets.map(({ samples = [] }) => samples),
     });
-    await this.#received;
+    const received = await this.#received;
 
     const at = Math.min(sent.at, this.#job.context.clock.now());
     return {
       pausedMs: Math.round(sent.pausedMs),
+      missingSamplesOf: (volume) => received?.[this.#placeOf(volume)]?.missingSamples ?? 0,
       setOf: (volume) => {
         const place = this.#placeOf(volume);
         const { bytes, since = 0 } = sent.sets[place] ?? {};
         const baseline = { data: volume.data, at: since };
-        return { id: this.#sets[place]?.id ?? '', cellId: to, epoch: volume.epoch, at, bytes, baseline };
+        const id = this.#sets[place]?.id ?? '';
+        const fingerprint = received?.[place]?.fingerprint;
+        return { id, cellId: to, epoch: volume.epoch, at, bytes, baseline, fingerprint };
       },
     };
   }
@@ -262,14 +278,14 @@ export class Transfer {
     return await Promise.race([relay(), early()]);
   }
 
-  async #relayBack(): Promise<void> {
+  async #relayBack(): Promise<CopyMessageOf<'done'>['sets']> {
     const { from, to } = this.#route;
     for (;;) {
       const message = await this.#with(to, async (wire) => {
         const next = await wire.next();
         return next instanceof Uint8Array ? next : oneOf(next, ['end', 'flushed', 'done']);
       });
-      if (!(message instanceof Uint8Array) && message.kind === 'done') return;
+      if (!(message instanceof Uint8Array) && message.kind === 'done') return message.sets;
       // Whoever reads from the sender learns why it has left.
       await this.#with(from, (wire) => wire.send(message)).catch(() => undefined);
     }

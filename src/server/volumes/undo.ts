@@ -3,11 +3,12 @@
  * undo changes the definition of its LRP in the same transaction, so no definition ever meets the other one's data.
  */
 
+import { setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { definedBy } from '../../model/definition.ts';
 import { redefineLrp, withSnapshotWaiver } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import { gapsAfter, switchData, type Volume } from '../../model/volume.ts';
+import { type DataSet, gapsAfter, switchData, type Volume } from '../../model/volume.ts';
 import type { JobOf } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpAt } from '../../store/core/definitions.ts';
@@ -16,6 +17,7 @@ import { askCell } from '../ask-cell.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { put, putEvent } from '../write.ts';
 import type { Alongside } from './change.ts';
+import { checkCopy } from './check-copy.ts';
 import { foundSets, withFoundSets } from './found.ts';
 import type { JobKind } from './jobs.ts';
 import { takeLease } from './lease.ts';
@@ -31,6 +33,11 @@ export const undoKind: JobKind<'undo'> = {
   atOnce: 16,
   async run(undo) {
     const { lrp, to } = undo.job;
+    for (const volume of undo.volumes) {
+      const set = snapshotOf(volume);
+      if (set !== undefined) await requireIntact(undo, volume, set);
+    }
+
     const stoppedAt = await stopUsers(undo, `${lrp} and its data are being rolled back to version ${to}`);
 
     for (const volume of undo.volumes) {
@@ -62,6 +69,8 @@ export const switchKind: JobKind<'switch'> = {
   atOnce: 16,
   async run(job) {
     const { set, leastEpoch } = job.job;
+    await checkChosenCopy(job);
+
     const stoppedAt = await stopUsers(job, 'the volume is being switched to another copy');
     const [old] = job.volumes;
     await requireReady(job, old, set, false);
@@ -110,19 +119,41 @@ function switchWithSizes(volume: Volume, set: JobOf<'switch'>['set'], stoppedAt:
 const stopUsers = (job: Job, text: string): Promise<number> =>
   takeLease(job, { text }).then(() => job.context.clock.now());
 
+/** Skips a copy whose damage the user was shown, and one that is newer than a restored store's fingerprint. */
+async function checkChosenCopy(job: RunningJob<'switch'>): Promise<void> {
+  const [volume] = job.volumes;
+  const set = volume.sets.find(({ id }) => id === job.job.set.id);
+  const isNewer = foundSets(job.context.replica.state, volume).some(({ id }) => id === set?.id);
+  if (set !== undefined && set.damage === undefined && !isNewer) await requireIntact(job, volume, set);
+}
+
+/** Runs before the services stop, so that the scan adds no downtime. */
+async function requireIntact(job: Job, volume: Volume, set: DataSet): Promise<void> {
+  const { context, call, signal } = job;
+  const damage = await retryAsk(job, () => checkCopy(context, { ...call, signal }, volume, set));
+  if (damage === undefined) return;
+
+  throw new SkepError('InvalidStateTransition', `${setName(volume, set)} is damaged: ${damage}`, {
+    hint: `to switch to it anyway: skep volume use ${volumeText(volume)} ${set.id}`,
+  });
+}
+
 /** Throws unless the cell says that the set is ready on its disk. */
 async function requireReady(
-  { context, signal }: Job,
+  job: Job,
   { id: volumeId }: Volume,
   set: { readonly id: string; readonly cellId: CellId },
   isIdle: boolean,
 ): Promise<void> {
   const params = { volumeId, setId: set.id, isIdle };
+  await retryAsk(job, () => askCell(job.context, set.cellId, 'setReady', params, job.signal, askDeadlineMs));
+}
+
+async function retryAsk<T>({ context, signal }: Job, ask: () => Promise<T>): Promise<T> {
   const giveUpAt = context.clock.monotonic() + askDeadlineMs;
   for (; ; await context.clock.sleep(1_000, signal)) {
     try {
-      await askCell(context, set.cellId, 'setReady', params, signal, askDeadlineMs);
-      return;
+      return await ask();
     } catch (error) {
       // A new leader may not have the link of the cell yet.
       const mayPass = error instanceof SkepError && error.retryable;

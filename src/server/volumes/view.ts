@@ -26,6 +26,8 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
     ...volume,
     // The superuser's name may come from a secret.
     ...(volume.mirror && { mirror: { ...volume.mirror, database: undefined } }),
+    // A fingerprint would let viewers guess file names.
+    sets: volume.sets.map(({ fingerprint: _hidden, ...set }) => set),
     text: volumeText(volume),
     ...homeState(state, volume),
     ...(disk && volume.adopted?.set !== volume.data && { folder: `${disk.folder}/${volume.data}/data` }),

@@ -23,7 +23,9 @@ export function homesText(state: ClusterState, guid: string): string {
     const copy = standbyCopyOf(homed);
     const none = homed.standby ? '. It has no standby copy yet' : '';
     const standby =
-      copy === undefined ? none : `. Its standby copy on ${copy.cellId} was synced ${atText(copy.at)}`;
+      copy === undefined
+        ? none
+        : `. Its standby copy on ${copy.cellId} was synced ${atText(copy.at)}${copy.damage ? ', but is damaged' : ''}`;
     return `it can run only on ${homed.home}, where volume ${volumeText(homed)} is stored${standby}`;
   }
   return uses.some(({ mount }) => mount.each === true)

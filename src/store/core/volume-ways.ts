@@ -36,9 +36,9 @@ export function waysWithoutHome(
   const holder = copy && state.cells.get(copy.cellId)?.value;
   if (copy && holder && !holder.volumeDisk?.missing?.includes(copy.id))
     ways.push({
-      text: `fail over to the copy on ${copy.cellId} from ${whenText(copy.at)}`,
+      text: `fail over to the ${copy.damage ? 'damaged ' : ''}copy on ${copy.cellId} from ${whenText(copy.at)}`,
       command: ['volume', 'takeover', name],
-      loses: `the writes since ${whenText(copy.at)}`,
+      loses: copy.damage ? 'any or all of its data' : `the writes since ${whenText(copy.at)}`,
     });
   else if (copy && !holder && copy.cellId !== volume.home)
     ways.push({ text: `reconnect host ${copy.cellId}, which has a copy from ${whenText(copy.at)}` });

@@ -4,10 +4,13 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type VolumeView } from '../../../src/api/volumes/volume-routes.ts';
 import type { E2eCluster } from '../../kit/e2e-cluster.ts';
 import { e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
 import { sftpServer } from '../../kit/volumes/sftp-server.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 beforeAll(async () => {
@@ -86,3 +89,39 @@ test('files come back from a backup, a standby copy and an old copy', async () =
     'repository is damaged',
   );
 }, 1_500_000);
+
+longTest(
+  'files survive an emptied standby copy, and then an emptied volume',
+  async () => {
+    const volume = async () =>
+      JSON.parse((await cluster.skep(['volume', 'show', 'docs', '-o', 'json'])).stdout) as VolumeView;
+    const retained = async (reason: string) =>
+      (await volume()).sets.find(({ retainedFor }) => retainedFor === reason)?.id;
+    const inWiki = (script: string) => skep('exec wiki', { script });
+
+    await skep(`run wiki ${testImage} -v docs:/docs --stop-grace 0s`, { script: 'sleep 9999' });
+    await inWiki('cd /docs; seq 2500 | xargs touch');
+    await skep('volume standby docs --every 1h --now --pause-limit 5m --yes');
+    expect(await skep('volume files docs@standby --changed')).toContain('No changed files');
+
+    const { id, cellId } =
+      (await volume()).sets.find(({ kind }) => kind === 'standby') ?? expect.unreachable();
+    execFileSync('find', [
+      join(cluster.folder, cellId, 'data', 'volumes', id, 'data'),
+      '-type',
+      'f',
+      '-delete',
+    ]);
+    await eventually('the damaged copy is replaced', async () => expect(await retained('damaged')).toBe(id));
+    expect(await skep(`volume rm docs@${id} --yes`)).toContain('The active data has every file');
+
+    await inWiki('rm /docs/*; touch /docs/new');
+    await skep('volume standby docs --now');
+    const previous = await retained('emptied');
+    expect(await skep(`volume rm docs@${previous} --plan`)).toContain('has 2500 files');
+    await skep(`volume use docs ${previous} --yes`);
+    await eventually('the files are back', () => inWiki('test -e /docs/2500'));
+    expect(await skep('volume files docs@1 --changed')).toMatch(/missing +new/);
+  },
+  900_000,
+);

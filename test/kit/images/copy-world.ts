@@ -3,10 +3,12 @@
  * with the volumes `data` and `wal`. It stops for a hold and starts at the home, as the brain would have it.
  */
 import { onTestFinished } from 'vitest';
-import { sendData } from '../../../src/agent/links/send.ts';
+import { sendData, sendError } from '../../../src/agent/links/send.ts';
 import type { Container, Runtime } from '../../../src/agent/runtime.ts';
 import { CellCopies } from '../../../src/agent/volumes/cell-copies.ts';
 import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
+import { checkCopy } from '../../../src/agent/volumes/check-copy.ts';
+import { compareWithIndex, sendIndex } from '../../../src/agent/volumes/compare-copy.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog as log } from '../../../src/base/log.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
@@ -72,12 +74,18 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
     void right.closed.then(() => ended.abort(new Error('the stream has ended')));
     const ask = request.kind === 'volume' ? request.ask : undefined;
     if (ask?.action === 'send' && quirks.isLeaderOlder) delete ask.isHomeChecked;
+    const scanning = { folders, clock, signal: ended.signal };
     const serve = async (): Promise<void> => {
       if (ask?.action === 'send' || ask?.action === 'receive') await copies.serve(right, ask, ended.signal);
+      else if (ask?.action === 'check') await sendData(right, await checkCopy(scanning, ask));
+      else if (ask?.action === 'index') await sendIndex(scanning, right, ask);
+      else if (ask?.action === 'compare') await sendData(right, await compareWithIndex(scanning, right, ask));
       else if (ask?.action === 'ready' && (await folders.read(ask.setId))?.isComplete)
         await sendData(right, {});
     };
-    void serve().finally(() => right.close());
+    void serve()
+      .catch((error: unknown) => sendError(right, error).catch(() => undefined))
+      .finally(() => right.close());
     return left;
   };
   return { folders, copier, engine, quirks, sockets, openStream };

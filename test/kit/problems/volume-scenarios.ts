@@ -179,6 +179,14 @@ export const volumeScenarios = {
     ],
     advises: ['volume rm data@1'],
   },
+  'volume.retained': {
+    records: [
+      volume('a', {
+        sets: [{ id: 'old', kind: 'aside', cellId: b, epoch: 1, at: now, retainedFor: 'emptied' }],
+      }),
+    ],
+    advises: ['volume rm data@old'],
+  },
   'volume.standby': [
     {
       records: [

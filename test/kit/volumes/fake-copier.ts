@@ -34,7 +34,7 @@ export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCo
     },
     flush: async () => clock.now(),
     async list(path) {
-      const listing = listingOf(setAt(path).files, clock.now());
+      const listing = listingOf(setAt(path).files);
       sums.set(listing, sumAt(path));
       return { listing, mapped: new Set(), begunAt: { now: clock.now(), monotonic: clock.monotonic() } };
     },

@@ -3,6 +3,7 @@
 import { type Listing, makeDirectory } from '../../../src/agent/volumes/core/listing.ts';
 import type { SetLabel } from '../../../src/agent/volumes/core/set-label.ts';
 import { keepsAge } from '../../../src/agent/volumes/core/set-state.ts';
+import { textHash } from '../../../src/agent/volumes/core/text-hash.ts';
 import type { VolumeDirectories } from '../../../src/agent/volumes/directories.ts';
 import type { HostPaths } from '../../../src/agent/volumes/host-paths.ts';
 import type { Clock } from '../../../src/base/clock.ts';
@@ -13,6 +14,8 @@ export interface FakeSet {
   label: SetLabel;
   /** Contents by path. */
   files: Map<string, string>;
+  /** Its data directory was deleted, but not its label. */
+  lacksDirectory?: boolean;
 }
 
 export interface FakeVolumeDirectories extends VolumeDirectories {
@@ -21,24 +24,27 @@ export interface FakeVolumeDirectories extends VolumeDirectories {
   readonly state: { isMounted: boolean; canSnapshot: boolean; freeBytes: number };
 }
 
-/** Each file has a record that no other listing has, so it always counts as changed. A byte takes a byte on this disk. */
-export function listingOf(files: FakeSet['files'], now: number): Listing {
-  const record = (kind: string, name: string, size: number) =>
-    `${++inodes} 1 0 0.0 ${kind} ${size} ${now / 1_000} 644,0:0 ${encodeURIComponent(name)}/`;
-  const records = [...files].map(([name, text]) => record('f', name, text.length));
+/** Each file gets a new inode, so a sync always copies it. Its mtime follows its content, and blocks are one byte. */
+export function listingOf(files: FakeSet['files'], changedAt = 0): Listing {
+  const record = (kind: string, name: string, text: string) =>
+    `${++inodes} 1 0 0.0 ${kind} ${text.length} ${textHash(text) % 2 ** 31} 644,0:0 ${encodeURIComponent(name)}/`;
+  const records = [...files].map(([name, text]) => record('f', name, text));
   const diskBytes = [...files.values()].reduce((sum, text) => sum + text.length, 0);
   return new Map([
-    ['', { ...makeDirectory({ path: '', record: record('d', 'data', 0) }, records), diskBytes }],
+    ['', { ...makeDirectory({ path: '', record: record('d', 'data', '') }, records), diskBytes, changedAt }],
   ]);
 }
 let inodes = 0;
 
 export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDirectories {
   const sets = new Map<string, FakeSet>();
+  /** Stands in for ctimes, since tests write to the files directly. */
+  const completedWith = new Map<string, string>();
+  const contentOf = (id: string) => JSON.stringify([...existing(id).files]);
   const pauses = new Set<string>();
   const state = { isMounted: true, canSnapshot: true, freeBytes: 50 * 2 ** 30 };
   const root = '/fake/volumes';
-  const find = (id: string) => (state.isMounted ? sets.get(id) : undefined);
+  const find = (id: string) => (state.isMounted && !sets.get(id)?.lacksDirectory ? sets.get(id) : undefined);
   const existing = (id: string): FakeSet => find(id) ?? fail('ResourceNotFound', `set ${id} is missing`);
   const requireMounted = () => state.isMounted || fail('Unavailable', `${root} is not mounted`);
   const change = async (id: string, fields: Partial<SetLabel>) => {
@@ -76,7 +82,14 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
       sets.delete(id);
       await change(newId, { id: newId });
     },
-    complete: (id) => change(id, { isComplete: true }),
+    async complete(id) {
+      completedWith.set(id, contentOf(id));
+      await change(id, { isComplete: true });
+    },
+    async scan(id) {
+      const isChanged = completedWith.has(id) && completedWith.get(id) !== contentOf(id);
+      return listingOf(existing(id).files, isChanged ? clock.now() : 0);
+    },
     stamp: change,
     async copy(from, to, { isSnapshot }) {
       if (existing(to).label.isComplete) fail('InvalidStateTransition', `set ${to} is complete`);
@@ -87,7 +100,7 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
       const pass = (signal: AbortSignal) => this.copy(from, to, { isSnapshot, signal });
       return {
         catchUp: pass,
-        finish: (_pids, signal) => pass(signal).then(() => listingOf(existing(from).files, clock.now())),
+        finish: (_pids, signal) => pass(signal).then(() => listingOf(existing(from).files)),
       };
     },
     async moveAside(id, below) {

@@ -6,12 +6,10 @@ import { afterAll, expect, test } from 'vitest';
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { isLongRun } from '../../kit/long-run.ts';
 import { RandomOperator } from './random-operator.ts';
+import { dataSeeds } from './seeds.ts';
 import { Shop } from './shop.ts';
 
-const [first = 1, last = first] = (process.env['DATA_SEEDS'] ?? (isLongRun ? '1-100' : '1-16'))
-  .split('-')
-  .map(Number);
-const seeds = Array.from({ length: last - first + 1 }, (_, place) => first + place);
+const seeds = dataSeeds(isLongRun ? '1-100' : '1-16');
 const rounds = 2;
 let reads = 0;
 

@@ -41,6 +41,7 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'volume.times': advice,
   'lrp.memory': advice,
   'volume.failed-over': { afterMs: 10 * second },
+  'volume.retained': { afterMs: 10 * second },
   'volume.standby': advice,
   'volume.backup-settings': advice,
   'volume.backup-target': advice,

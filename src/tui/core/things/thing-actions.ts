@@ -22,16 +22,15 @@ import { removeRouteDialog, targetsDialog } from '../routes/route-dialogs.ts';
 import { runsPage, scheduleDialog } from '../schedules/schedule-pages.ts';
 import { problemText, type Target } from '../subject.ts';
 import { applicationRollbackDialog, serviceRollbackDialog } from '../updates/quick-rollback.ts';
+import { removeDialog, standbyOffDialog } from '../volumes/remove-dialogs.ts';
 import {
   backUpDialog,
   cancelDialog,
   firstBackupDialog,
   moveDialog,
   refreshDialog,
-  removeDialog,
   restoreDialog,
   standbyDialog,
-  standbyOffDialog,
   takeoverDialog,
 } from '../volumes/volume-dialogs.ts';
 import { offersTakeover } from '../volumes/volume-lines.ts';

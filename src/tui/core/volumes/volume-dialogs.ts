@@ -10,16 +10,14 @@ import {
 } from '../../../api/volumes/backup-text.ts';
 import { besideText } from '../../../api/volumes/kept-data.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
-import { takeoverLines } from '../../../api/volumes/takeover-text.ts';
+import { takeoverLines, takeoverRequest } from '../../../api/volumes/takeover-text.ts';
 import { undoLines } from '../../../api/volumes/undo-text.ts';
 import { jobText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
-import { removalLines, setName, setText } from '../../../api/volumes/volume-text.ts';
 import { commandText } from '../../../base/core/advice.ts';
 import { errorBodyOf } from '../../../base/core/errors.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import type { Millis, ProcessGuid } from '../../../model/ids.ts';
-import type { DataSet } from '../../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { formatTime } from '../columns-format.ts';
 import { timeText, withLocalTimes } from '../details/lines.ts';
@@ -33,8 +31,8 @@ import { commandInPane } from '../keys.ts';
 import { call, type Page, type PageContext, type Turn } from '../page.ts';
 import { problemText } from '../subject.ts';
 
-const idOf = ({ domain, name }: VolumeId) => ({ domain, name });
-const warnings = (texts: readonly string[]): Line[] => texts.map((text) => ({ text, role: 'warn' }));
+export const idOf = ({ domain, name }: VolumeId) => ({ domain, name });
+export const warnings = (texts: readonly string[]): Line[] => texts.map((text) => ({ text, role: 'warn' }));
 
 const cellsShown = 8;
 
@@ -146,32 +144,6 @@ export function standbyDialog(volume: VolumeView): Page {
   });
 }
 
-export function standbyOffDialog(volume: VolumeView): Page {
-  const { text, homeState, home } = volume;
-  const copy = standbyCopyOf(volume);
-  const isLast = copy !== undefined && homeState === 'away';
-  return question({
-    title: `Disable the standby copy of ${text}`,
-    verb: 'Disable',
-    danger: true,
-    typed: () => (isLast ? text : undefined),
-    parts: {
-      changes: [
-        ...say(
-          copy
-            ? `This deletes the standby copy of ${text} on ${copy.cellId}`
-            : 'No standby copy will be created',
-        ),
-        ...warnings(isLast ? [`The volume's host ${home} is down. This may be the only remaining copy`] : []),
-      ],
-      undo: say(`to create a new copy: skep volume standby ${text}`),
-    },
-    call: call('off', 'removeStandby', { params: idOf(volume) }, true),
-    command: `skep volume standby ${text} --off`,
-    done: `standby copy disabled for ${text}`,
-  });
-}
-
 export const refreshDialog = (volume: VolumeView): Page =>
   question({
     title: `Sync the standby copy of ${volume.text}`,
@@ -249,7 +221,7 @@ export const takeoverDialog = (id: VolumeId): Page =>
     answered(plan, context) {
       const names = plan.copies.map(({ volume }) => volume).join(', ');
       const timeOf = (at: Millis) => formatTime(at, context.settings.times);
-      const body = { copies: plan.copies.map((copy) => copy.id) };
+      const body = takeoverRequest(plan);
       const page = question({
         title: `Fail over to the standby copy of ${names}`,
         verb: 'Fail over',
@@ -331,27 +303,6 @@ function restoreQuestion(
     call: call('restore', 'restoreVolume', { params: idOf(volume), body: { cell, backup: backup.id } }, true),
     command: `skep volume restore ${text} ${backup.id} --host ${cell}`,
     done: `restoring ${text}`,
-  });
-}
-
-/** @param set only this older data. Absent: the whole volume */
-export function removeDialog(volume: VolumeView, now: Millis, set?: DataSet): Page {
-  const name = set === undefined ? volume.text : setName(volume, set);
-  const query = { ifId: volume.id, ...(set && { set: set.id }) };
-  return question({
-    title: `Remove ${name}`,
-    verb: 'Remove',
-    danger: true,
-    typed: () => volume.text,
-    parts: {
-      changes: say(
-        ...(set ? [`This deletes ${name}: ${setText(set, now)}.`] : removalLines(volume, false, now)),
-      ),
-      undo: say('not possible'),
-    },
-    call: call('remove', 'removeVolume', { params: idOf(volume), query }, true),
-    command: `skep volume rm ${name}`,
-    done: `removed ${name}`,
   });
 }
 

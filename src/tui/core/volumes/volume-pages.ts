@@ -19,7 +19,8 @@ import { problemText } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { volumeThing } from '../things/thing.ts';
 import { filesPage } from './files-page.ts';
-import { removeDialog, restoreDialog, standbyOffDialog } from './volume-dialogs.ts';
+import { removeDialog, standbyOffDialog } from './remove-dialogs.ts';
+import { restoreDialog } from './volume-dialogs.ts';
 import { endsOf, offersTakeover, volumeDetails } from './volume-lines.ts';
 
 const everyMs = 2_000;

@@ -1,0 +1,29 @@
+/** Checks a copy just before it is activated. */
+import { checkTimeoutMs, withCheck } from '../../api/volumes/copy-checks.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import type { DataSet, Volume } from '../../model/volume.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { whileHostIsUp } from '../mirror/promotion.ts';
+import { changeVolumes } from './change.ts';
+
+/** Records the result, and returns the damage if there is any. Throws if the host does not respond. */
+export async function checkCopy(
+  context: ApiContext,
+  call: Call,
+  volume: Volume,
+  copy: DataSet,
+): Promise<string | undefined> {
+  // Failover must keep working on hosts that have not been upgraded yet.
+  const host = context.replica.state.cells.get(copy.cellId)?.value;
+  if (host !== undefined && !cellKnows(host, capabilities.copyChecks)) return copy.damage;
+
+  const ask = { volumeId: volume.id, setId: copy.id, expected: copy.fingerprint };
+  const check = await whileHostIsUp(context, copy.cellId, call.signal, (signal) =>
+    askCell(context, copy.cellId, 'checkCopy', ask, signal, checkTimeoutMs),
+  );
+
+  if (check.damage !== copy.damage)
+    await changeVolumes(context, call, [volume], { change: (stored) => withCheck(stored, copy, check) });
+  return check.damage;
+}
