@@ -3,11 +3,11 @@ import { expect, onTestFinished } from 'vitest';
 import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
-import { onlyLongTest } from '../../kit/long-run.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { networkHosts } from '../../kit/services/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
-onlyLongTest(
+longTest(
   'an emptied standby copy is not activated automatically, and its files are found in the old copy',
   async () => {
     const hosts = await networkHosts({ servers: 3 });

@@ -284,6 +284,7 @@ export const applicationAnswers: Readonly<Partial<Record<RouteName, unknown>>> =
   },
   listVolumeBackups: { cell: 'host-a', rows: backups, writers: [{ ...writers[0], image: 'postgres:16' }] },
   listDataBeside: { rows: [] },
+  compareVolumeCopy: { missing: { files: 0, bytes: 0 }, different: { files: 0, bytes: 0 }, examples: [] },
   listCells: {
     rows: ['host-a', 'host-b', 'host-d'].map((cellId, at) => ({
       presence: { cellId, volumeDisk: { freeMb: 10_240 * (at + 1) } },
