@@ -56,7 +56,7 @@ const mirrorDirectories = ({ dataDir, socket }: AgentConfig) => ({
   volatile: join(dirname(socket), 'mirror'),
 });
 
-class PrimaryDirectories implements PrimaryFiles {
+export class PrimaryDirectories implements PrimaryFiles {
   readonly #settings: string;
   readonly #sockets: string;
   readonly #socketNames = new Map<string, Promise<string>>();

@@ -87,6 +87,14 @@ export const dataCapabilities = {
     format: 1,
     fields: { volume: ['sets.fingerprint', 'sets.damage', 'sets.retainedFor'] },
   },
+  // The primary's host reports these again if an older server drops them.
+  mirrorChecks: {
+    what: 'checking mirrors',
+    format: 1,
+    fields: {
+      volume: ['mirror.followers.mark', 'mirror.retired.mark', 'mirror.outage', 'mirror.unreadableFile'],
+    },
+  },
   // Hosts and the leader report these again if an older server drops them.
   standbyChecks: {
     what: 'checking standby hosts',

@@ -22,6 +22,17 @@ export const mirroredDatabaseSchema = z.object({
 });
 export type MirroredDatabase = Readonly<z.infer<typeof mirroredDatabaseSchema>>;
 
+/** Identifies a point in a database's history. A position alone does not, since a restored copy reuses positions. */
+export const walMarkSchema = z.object({
+  lsn: z.number(),
+  /** The same position, as a file in pg_wal and an offset. */
+  file: z.string().regex(/^[0-9A-F]{24}$/),
+  offset: z.number().int().min(0),
+  /** A hash of the log just before that position. */
+  hash: z.string().max(64),
+});
+export type WalMark = Readonly<z.infer<typeof walMarkSchema>>;
+
 /** A copy of the volume that replays the primary's write-ahead log. */
 const followerSchema = z.object({
   id: z.string().regex(/^[a-z0-9]{1,32}$/),
@@ -32,6 +43,8 @@ const followerSchema = z.object({
   seed: z.string().optional(),
   /** When it was last paired or unpaired. It has every commit that was confirmed before then. */
   syncedUntil: z.number().optional(),
+  /** A recent point that it has replayed. Its directory and the primary's must both still contain it. */
+  mark: walMarkSchema.extend({ savedAt: z.number() }).optional(),
 });
 export type MirrorFollower = Readonly<z.infer<typeof followerSchema>>;
 
@@ -41,7 +54,7 @@ const containerSchema = z.object({ image: z.string(), memoryMb: z.number() });
 const retiredSchema = followerSchema.extend({
   database: mirroredDatabaseSchema.optional(),
   container: containerSchema.optional(),
-  /** The primary now runs another database, so only a person may delete this copy. */
+  /** The primary may lack commits that it has, so only a person may delete this copy. */
   isLastCopy: z.boolean().optional(),
 });
 
@@ -70,6 +83,10 @@ export const mirrorSchema = z.object({
   lagMb: z.number().optional(),
   /** Data in the volume that replication does not cover. */
   notMirrored: z.array(z.string()).optional(),
+  /** Why the mirror has blocked the database's clients for longer than it should. */
+  outage: z.string().optional(),
+  /** A file in the data directory that PostgreSQL cannot read, which would make the next clone fail. */
+  unreadableFile: z.string().optional(),
 });
 export type Mirror = Readonly<z.infer<typeof mirrorSchema>>;
 
@@ -103,6 +120,20 @@ export function withFollowersRetired(mirror: Mirror, now: number): Mirror {
   const last = outdatedFollower(asUnpaired(mirror, now));
   return { ...withoutFollowers(mirror), retired: last && { database, container, ...last } };
 }
+
+/** Gives up the followers, and leaves it to a person to delete the last one that was in sync. */
+export function withLastCopyKept(mirror: Mirror, now: number): Mirror {
+  const { retired, ...next } = withFollowersRetired(mirror, now);
+  return { ...next, retired: retired && { ...retired, isLastCopy: true } };
+}
+
+export const withoutFollower = (mirror: Mirror, id: string): Mirror => ({
+  ...mirror,
+  ...(mirror.pairedWith === id && { pairedWith: undefined, lagMb: undefined }),
+  term: mirror.term + 1,
+  followers: mirror.followers.filter((one) => one.id !== id),
+  retired: mirror.retired?.id === id ? undefined : mirror.retired,
+});
 
 export const mirrorAfterRestore = (mirror: Mirror): Mirror => ({
   ...mirror,

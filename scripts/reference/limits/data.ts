@@ -2,10 +2,11 @@
 import { lingerMs } from '../../../src/agent/forward/relays.ts';
 import { treeDeadlineMs } from '../../../src/agent/host/tree-program.ts';
 import { streamsMax } from '../../../src/agent/links/copy-forward.ts';
-import { reconnectMs } from '../../../src/agent/mirror/core/primary-step.ts';
+import { reconnectMs, stalledMaxMs } from '../../../src/agent/mirror/core/primary-step.ts';
 import { inspectEveryMs } from '../../../src/agent/mirror/inspector.ts';
 import { databasesMax } from '../../../src/agent/mirror/postgres/core/queries.ts';
 import { followerTimeoutMs } from '../../../src/agent/mirror/postgres/core/scripts.ts';
+import { lockedOutMs, outageAfterMs } from '../../../src/agent/mirror/primary.ts';
 import { deadlineMs as backupCommandMs } from '../../../src/agent/volumes/backups/command.ts';
 import { checkRest } from '../../../src/agent/volumes/copy-checker.ts';
 import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';
@@ -24,6 +25,7 @@ import { keptDays, keptMax } from '../../../src/model/image-data.ts';
 import { rehearsalLimits } from '../../../src/model/rehearsal.ts';
 import { foundSetsMax } from '../../../src/model/volume-disk.ts';
 import { repeatedForwardMs } from '../../../src/server/copy-forward.ts';
+import { markEveryMs } from '../../../src/server/mirror/status.ts';
 import { reportMs } from '../../../src/server/rehearsals/clean.ts';
 import { patienceMs as drillWaitMs } from '../../../src/server/rehearsals/drills.ts';
 import { logLimits } from '../../../src/server/rehearsals/run.ts';
@@ -66,6 +68,10 @@ export const dataTopics: readonly Topic[] = [
       ],
       ['The same if only the kernel responds', time(databaseSilenceMs.agentDown)],
       ['Interval between inspections of a mirrored database', time(inspectEveryMs)],
+      ["Interval between saves of a mirror's position", time(markEveryMs)],
+      ['Wait for a connected mirror that is not catching up', time(stalledMaxMs)],
+      ['Delay before a database that rejects Skep continues without its mirror', time(lockedOutMs)],
+      ['Delay before blocked writes are reported', time(outageAfterMs)],
       ['Databases in a mirrored server', count(databasesMax)],
       ['Sync delay that triggers a warning', time(graceMs.waiting)],
       ['Delay before replacing a standby host that is down', time(absenceMs)],

@@ -1,5 +1,7 @@
-/** Looks at PostgreSQL's data directory from the host. It opens no files, since a container controls them. */
-import { chmod, chown, lstat, mkdir, opendir, realpath } from 'node:fs/promises';
+/** Looks at PostgreSQL's data directory from the host. A container controls it, so only regular files inside it are read. */
+import { createHash } from 'node:crypto';
+import { constants, type Stats } from 'node:fs';
+import { chmod, chown, lstat, mkdir, open, opendir, readlink, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../../base/core/errno.ts';
 import type { DatabaseFiles } from '../mirror/ports.ts';
@@ -8,14 +10,42 @@ import { isServerFile } from '../mirror/postgres/core/qualify.ts';
 /** The search runs for every volume with failover, so it must stay cheap on a large one. */
 const search = { directories: 64, entries: 100, depth: 3 };
 const otherFilesMax = 5;
+/** The search for unreadable files is breadth-first, since people leave them near the top. */
+const permissionChecksMax = 1_000;
+const hashedBytes = 8_192;
+/** Linux's O_PATH, which resolves a path without opening a device or blocking on a FIFO. */
+const pathOnly = 0o10_000_000;
 /** Skep recreates its own marker when the container starts. */
 const ignoredFiles = ['.skep-joined', '.bash_history', '.ash_history', '.psql_history'];
 
-const statOf = (...parts: string[]) =>
-  lstat(join(...parts)).catch((error: unknown) => {
+const orMissing = <T>(work: Promise<T>): Promise<T | undefined> =>
+  work.catch((error: unknown) => {
     if (errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR') return undefined;
     throw error;
   });
+
+const statOf = (...parts: string[]) => orMissing(lstat(join(...parts)));
+
+/** Undefined unless the path is a regular file, with no symlink below `root`. */
+async function readRange(root: string, below: string, from: number, to: number): Promise<Buffer | undefined> {
+  const path = join(await realpath(root), below);
+  const handle = await open(path, pathOnly | constants.O_NOFOLLOW);
+  try {
+    const pinned = `/proc/self/fd/${handle.fd}`;
+    if (!(await handle.stat()).isFile() || (await readlink(pinned)) !== path) return undefined;
+
+    const file = await open(pinned);
+    return (await file.read(Buffer.alloc(to - from), 0, to - from, from).finally(() => file.close())).buffer;
+  } finally {
+    await handle.close();
+  }
+}
+
+function isReadable(file: Stats, { uid, gid }: Pick<Stats, 'uid' | 'gid'>): boolean {
+  const needed = file.isDirectory() ? 0o5 : 0o4;
+  const shift = file.uid === uid ? 6 : file.gid === gid ? 3 : 0;
+  return ((file.mode >> shift) & needed) === needed;
+}
 
 async function firstEntries(path: string) {
   const entries = [];
@@ -60,6 +90,47 @@ export const databaseFiles: DatabaseFiles = {
       containsLog,
       otherFiles: otherFiles.sort().slice(0, otherFilesMax),
     };
+  },
+
+  async findUnreadable(root, subpath, owner) {
+    const queue = [''];
+    for (const path of queue) {
+      const file = await statOf(root, subpath, path);
+      if (file === undefined || !(file.isFile() || file.isDirectory())) continue;
+      if (!isReadable(file, owner)) return path;
+      if (file.isFile() || path === 'pg_wal' || queue.length >= permissionChecksMax) continue;
+
+      for (const { name } of (await orMissing(firstEntries(join(root, subpath, path)))) ?? [])
+        queue.push(join(path, name));
+    }
+    return undefined;
+  },
+
+  async identify(root, subpath) {
+    const [version, control, databases] = await Promise.all([
+      statOf(root, subpath, 'PG_VERSION'),
+      statOf(root, subpath, 'global/pg_control'),
+      orMissing(firstEntries(join(root, subpath, 'base'))),
+    ]);
+    if (version === undefined || control === undefined || !databases?.length) return undefined;
+
+    // File systems reuse inode numbers.
+    return {
+      files: [control.ino, version.ino, version.birthtimeMs].join(),
+      changedAt: String(version.ctimeMs),
+    };
+  },
+
+  async hashLog(root, subpath, { file, offset }) {
+    const log = join(subpath, 'pg_wal');
+    const bytes = await orMissing(
+      readRange(root, join(log, file), Math.max(0, offset - hashedBytes), offset),
+    );
+    if (bytes !== undefined) return { hash: createHash('sha256').update(bytes).digest('hex').slice(0, 32) };
+
+    for await (const { name } of (await orMissing(opendir(join(root, log)))) ?? [])
+      if (name.length === file.length && name > file) return 'recycled';
+    return 'missing';
   },
 
   async create(root, subpath, { uid, gid }) {

@@ -79,23 +79,27 @@ async function primaryStatus(
   const { host } = mirrors;
   const instance = instanceOn(host, record);
   const status = await inspector.inspect(record, instance, isFresh);
-  if (instance === undefined) return status;
+  const marks = record.mirror && mirrors.primaryOf(record.data, record.epoch).history.marks;
+  if (instance === undefined) return { ...status, marks };
 
   const { identity } = instance.container;
+  const shown = (text: string | undefined) =>
+    text && clipped(host.secrets.hider(identity.instanceGuid)(text), textMax);
   const set = identity.volumes?.find(({ volumeId }) => volumeId === identity.mirrored);
-  if (status.state !== 'running' || set === undefined)
-    return {
-      ...status,
-      reason: status.reason && clipped(host.secrets.hider(identity.instanceGuid)(status.reason), textMax),
-    };
+  const primary = set && mirrors.primaryOf(set.setId, set.epoch);
+  const known = { ...status, marks, outage: shown(primary?.outage) };
+  if (status.state !== 'running' || primary === undefined) return { ...known, reason: shown(status.reason) };
 
-  const { observation, problem } = mirrors.primaryOf(set.setId, set.epoch);
+  if (isFresh) await primary.checkConfig();
+  const { observation, problem } = primary;
+  const config = observation && primary.settings.status;
   const reason = whyUnsafeSettings(observation?.unsafeSettings ?? []) ?? problem ?? mirrors.tunnelError;
   return {
-    ...status,
+    ...known,
     reason: reason && clipped(reason, textMax),
     certificate: await host.ports.tunnel.certificate(),
-    configHash: observation?.configHash,
+    configHash: config?.hash,
+    configError: shown(config?.error),
     streams: observation?.streams.map(({ id, lagBytes }) => ({ id, lagBytes })),
   };
 }
@@ -106,6 +110,7 @@ async function followerStatus(mirrors: CellMirrors, id: string): Promise<Followe
   return {
     ...status,
     error: error && clipped(error, textMax),
+    isAltered: (await mirrors.host.volumes.folders.read(id).catch(() => undefined))?.isAltered,
     certificate: await mirrors.host.ports.tunnel.certificate(),
   };
 }

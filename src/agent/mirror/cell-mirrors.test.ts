@@ -1,13 +1,17 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { MirrorRequest } from '../../api/mirror/protocol.ts';
+import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
+import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
 import type { Container, ContainerSpec } from '../core/container.ts';
 import { MountWait } from '../volumes/mount-wait.ts';
 import type { MirrorOptions } from './cell-mirrors.ts';
 import { CellMirrors } from './cell-mirrors.ts';
+import type { ServerObservation } from './postgres/core/queries.ts';
 import { PostgresServer } from './postgres/server.ts';
+import { MirrorPrimary } from './primary.ts';
 import { admitWriter, copyIntoWriter } from './writers.ts';
 
 const set = { volumeId: 'v', setId: 'd', epoch: 1, isReadOnly: false };
@@ -20,12 +24,60 @@ const stream = {
   replayed: 5,
   unflushedBytes: 0,
   lagBytes: 0,
+  file: '1',
+  offset: 5,
 };
 
+function scriptServer(clock: Clock, life: AbortController) {
+  const scene = {
+    config: '',
+    isBlocked: false,
+    hasQuorum: true,
+    hasData: true,
+    canReload: true,
+    loaded: '',
+    log: { hash: 'h' } as object | string,
+    routes: 0,
+    streams: [stream],
+    steps: [] as string[],
+  };
+
+  const server = PostgresServer.prototype;
+  const observe = async () =>
+    ({
+      startedAt: '1',
+      flushed: 5,
+      unsafeSettings: [] as string[],
+      standbyNames: scene.loaded.includes('skep_f') ? 'skep_f' : '',
+      keepMb: Number(/^wal_keep_size = (\d+)/m.exec(scene.loaded)?.[1]),
+      slotMb: Number(/^max_slot_wal_keep_size = (\d+)/m.exec(scene.loaded)?.[1]),
+      streams: scene.streams,
+    }) as ServerObservation;
+  const spies = [
+    vi.spyOn(server, 'observe').mockImplementation(observe),
+    vi.spyOn(server, 'checkConfig').mockResolvedValue({ hash: 'c' }),
+    vi.spyOn(server, 'reload').mockImplementation(async () => {
+      if (scene.canReload) scene.loaded = scene.config;
+    }),
+    vi.spyOn(server, 'prove').mockImplementation(() => clock.sleep(2_000, life.signal).then(() => 5)),
+  ];
+  onTestFinished(() => {
+    life.abort();
+    for (const spy of spies) spy.mockRestore();
+  });
+
+  return scene;
+}
+
 /** A host whose volume is paired with follower `f`, with a scripted server and quorum. */
-async function startPrimary() {
+async function startPrimary(mark?: object) {
   const [clock, life] = [virtualClock(), new AbortController()];
-  const mirror = { term: 1, pairedWith: 'f', followers: [{ id: 'f', cellId: 'b' }], database: {} };
+  const mirror = {
+    term: 1,
+    pairedWith: 'f',
+    followers: [{ id: 'f', cellId: 'b', certificate: 'pem', syncedUntil: 0, mark }],
+    database: { subpath: '' },
+  };
   const record = {
     volumeId: 'v',
     data: 'd',
@@ -35,27 +87,9 @@ async function startPrimary() {
     failover: { allowsMirror: true },
     mirror,
   };
-  const scene = {
-    config: '',
-    isBlocked: false,
-    hasQuorum: true,
-    hasData: true,
-    streams: [stream],
-    steps: [] as string[],
-  };
   const running: Container[] = [];
 
-  const server = PostgresServer.prototype;
-  const facts = { startedAt: '1', isListening: true, standbyNames: '', unsafeSettings: [], configHash: '' };
-  const spies = [
-    vi.spyOn(server, 'observe').mockImplementation(async () => ({ ...facts, streams: scene.streams })),
-    vi.spyOn(server, 'reload').mockResolvedValue(),
-    vi.spyOn(server, 'prove').mockImplementation(() => clock.sleep(2_000, life.signal).then(() => 5)),
-  ];
-  onTestFinished(() => {
-    life.abort();
-    for (const spy of spies) spy.mockRestore();
-  });
+  const scene = scriptServer(clock, life);
 
   const nothing = async () => [];
   const desired = { mounts: [{ kind: 'volume', path: '/pg' }] };
@@ -76,14 +110,18 @@ async function startPrimary() {
     links: {
       async request(_method: string, { request }: { request: MirrorRequest }) {
         if (!scene.hasQuorum) throw new Error('no quorum');
-        scene.steps.push(request.kind);
+        scene.steps.push(('excluded' in request && request.excluded?.history) || request.kind);
         return { pairedWith: 'f' };
       },
     },
     ports: {
       gate: async (addresses: string[]) => (scene.isBlocked = addresses.length > 0),
-      databaseFiles: { describe: async () => scene.hasData },
-      tunnel: { apply: nothing },
+      databaseFiles: {
+        describe: async () => scene.hasData,
+        identify: async () => ({ files: '1' }),
+        hashLog: async () => scene.log,
+      },
+      tunnel: { apply: async ({ incoming }: { incoming: unknown[] }) => (scene.routes = incoming.length) },
       imageDefaults: async () => ({ args: ['postgres'], env: ['PGDATA=/pg'] }),
       primaryFiles: {
         load: () => undefined,
@@ -151,10 +189,11 @@ test.for([
   ['InvalidConfig', false],
   ['Unavailable', true],
 ] as const)('a server whose sessions fail with %s stays blocked: %s', async ([code, isBlocked]) => {
-  const { after } = await startPrimary();
+  const { mirrors, after } = await startPrimary();
   vi.spyOn(PostgresServer.prototype, 'observe').mockRejectedValue(new SkepError(code, 'no'));
 
   expect(await after(60_000)).toEqual({ isBlocked, waits: isBlocked });
+  expect(mirrors.primaryOf('d', 1).outage).toBe(isBlocked ? 'Skep cannot query PostgreSQL: no' : undefined);
 });
 
 test('a paired server does not start on an emptied directory', async () => {
@@ -162,4 +201,78 @@ test('a paired server does not start on an emptied directory', async () => {
   scene.hasData = false;
 
   await expect(admit(spec)).rejects.toThrow('missing or empty');
+});
+
+test.for([
+  [{ hash: 'other' }, 'diverged'],
+  ['missing', 'diverged'],
+  ['recycled', 'unknown'],
+] as const)('a server whose log is %j starts without a route to its follower', async ([log, history]) => {
+  const { scene, mirrors, container, admit, after } = await startPrimary();
+  await after(4_000);
+  expect(scene.routes).toBe(1);
+
+  scene.log = log;
+  await admit(spec);
+  await mirrors.start(container, async () => expect(scene.routes).toBe(0));
+  expect(await after(5_000)).toEqual({ isBlocked: true, waits: true });
+  expect(scene.steps[2]).toBe(history);
+});
+
+test.for([
+  { lsn: 5, hash: 'other' },
+  { lsn: 6, hash: 'h' },
+])('after a reboot, the stored mark %j reveals a rollback', async (mark) => {
+  const { scene, after } = await startPrimary(mark);
+
+  expect([(await after(5_000)).isBlocked, scene.steps[2]]).toEqual([true, 'diverged']);
+});
+
+test('a follower that is ahead of the server never counts as in sync', async () => {
+  const { scene, after } = await startPrimary();
+  scene.streams = [{ ...stream, replayed: 9, lagBytes: -4 }];
+
+  expect([(await after(5_000)).isBlocked, scene.steps[2]]).toEqual([true, 'diverged']);
+});
+
+test('a new agent adopts a pair without marks, and neither blocks nor unpairs it', async () => {
+  const { scene, record, mirrors, after } = await startPrimary();
+  await after(4_000);
+  mirrors.host.ports.primaryFiles.load = () => ({
+    awaited: 'f',
+    isGateOpen: true,
+    configFile: '/c',
+    startedAt: '1',
+  });
+
+  const applyGates = vi.fn<() => Promise<void>>();
+  const upgraded = new MirrorPrimary(mirrors.host, 'd.1', applyGates);
+  for (let pass = 0; pass < 10; pass++)
+    await Promise.all([upgraded.supervise('c', record as unknown as AssignedVolume), after(10_000)]);
+  expect([applyGates.mock.calls, scene.steps.slice(2), upgraded.history.marks['f']?.lsn]).toEqual([
+    [],
+    [],
+    5,
+  ]);
+});
+
+test('a reload that has no effect is reported as an outage, and retried', async () => {
+  const { scene, mirrors, after } = await startPrimary();
+  await after(4_000);
+  Object.assign(scene, { streams: [], canReload: false });
+  await after(30_000);
+  expect(mirrors.primaryOf('d', 1).outage).toContain('has not reloaded');
+
+  scene.canReload = true;
+  await after(5_000);
+  expect(mirrors.primaryOf('d', 1).outage).toBeUndefined();
+});
+
+test('a proof that keeps failing is reported, and commits do not wait for it indefinitely', async () => {
+  const { scene, mirrors, after } = await startPrimary();
+  vi.spyOn(PostgresServer.prototype, 'prove').mockRejectedValue(new Error('no'));
+
+  expect((await after(80_000)).isBlocked).toBe(false);
+  expect(scene.steps.slice(2)).toEqual(['unpair', 'unpair']);
+  expect(mirrors.primaryOf('d', 1).problem).toContain('cannot confirm');
 });

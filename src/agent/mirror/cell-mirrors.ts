@@ -40,6 +40,7 @@ export class CellMirrors {
   readonly #followers = new Map<string, FollowerRole>();
   readonly #starting = new Set<Container>();
   readonly #gateTurn = limit(1);
+  readonly #tunnelTurn = limit(1);
   /** The background jobs in progress. A slow one delays only its own next run. */
   readonly #busy = new Set<string>();
   #repaired = { routes: '', at: -Infinity };
@@ -85,6 +86,8 @@ export class CellMirrors {
     this.#starting.add(container);
     try {
       await this.#applyGates();
+      // A follower that connected to a server with another history would overwrite its own log.
+      if (this.#hasExcludedFollower(container)) await this.#applyRoutes();
       await start();
     } finally {
       this.#starting.delete(container);
@@ -190,7 +193,7 @@ export class CellMirrors {
     this.#repaired = { routes: text, at: clock.monotonic() };
     this.#hasLeftovers = true;
 
-    this.tunnelError = await ports.tunnel.apply(routes).then(() => undefined, messageOf);
+    await this.#applyRoutes();
     const containers = await runtime.list({ ...replicaOwner(this.host), signal });
     for (const { id, identity } of containers)
       if (!this.#followers.has(identity.instanceGuid) && !volumes.isUsed(identity.instanceGuid))
@@ -201,12 +204,24 @@ export class CellMirrors {
       routes.incoming.length + containers.length + this.#primaries.size + this.#followers.size > 0;
   }
 
+  #hasExcludedFollower(container: Container): boolean {
+    const set = mirroredSet(container);
+    const followers = this.recordOf(set?.volumeId)?.mirror?.followers ?? [];
+    return followers.some(({ id }) => set && this.primaryOf(set.setId, set.epoch).excludes(id));
+  }
+
+  #applyRoutes(): Promise<void> {
+    return this.#tunnelTurn.run(async () => {
+      this.tunnelError = await this.host.ports.tunnel.apply(this.#routes()).then(() => undefined, messageOf);
+    }, this.host.signal);
+  }
+
   #routes(): TunnelRoutes {
     const homed = this.#records.filter(({ home }) => home === this.host.owner().cellId);
     return {
       incoming: homed.flatMap(({ data, epoch, mirror }) =>
         (mirror?.followers ?? []).flatMap(({ id, certificate }) =>
-          certificate && mirror?.database
+          certificate && mirror?.database && !this.primaryOf(data, epoch).excludes(id)
             ? { follower: id, certificate, primaryKey: primaryKey(data, epoch), port: mirror.database.port }
             : [],
         ),

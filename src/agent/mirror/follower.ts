@@ -1,15 +1,19 @@
 /** Builds one follower on this host, keeps it replaying, and seals it for a failover. */
 
 import type { FollowerStatus, WalPosition } from '../../api/mirror/protocol.ts';
+import { alteredText } from '../../api/mirror/text.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { exactBackoffMs } from '../../base/core/backoff.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { mirrorPort } from '../../model/firewall.ts';
+import type { WalMark } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { limit } from '../limit.ts';
 import type { SetLabel } from '../volumes/core/set-label.ts';
 import { requireFreeSpace } from '../volumes/free-space.ts';
+import { compareHistory } from './history.ts';
 import type { MirrorHost } from './ports.ts';
+import { isAheadIn } from './postgres/core/scripts.ts';
 import { PostgresReplica, type ReplicaSetup } from './postgres/replica.ts';
 
 const checkEveryMs = { cloning: 500, following: 2_000, sealed: 60_000 };
@@ -18,6 +22,8 @@ const retryDelay = { firstMs: 1_000, maxMs: 300_000 };
 const recoveredMs = 60_000;
 /** The primary refuses connections until it has received the follower's certificate. */
 const tunnelSetupMs = 20_000;
+
+const altered: FollowerStatus = { phase: 'sealed', isDown: true, error: alteredText };
 
 export class FollowerRole {
   readonly #host: MirrorHost;
@@ -73,12 +79,10 @@ export class FollowerRole {
 
   /** Resolves once the copy is durable, and can never confirm a commit again. */
   seal(record: AssignedVolume): Promise<WalPosition> {
+    // A finished seal is checked again, since the promotion may come much later.
     this.#sealing ??= this.#turn
       .run(() => this.#host.volumes.using(this.#id, () => this.#seal(record)), this.#host.signal)
-      .catch((error: unknown) => {
-        this.#sealing = undefined;
-        throw error;
-      });
+      .finally(() => (this.#sealing = undefined));
     return this.#sealing;
   }
 
@@ -92,10 +96,52 @@ export class FollowerRole {
       if (setup === undefined || label?.isComplete !== true || label.hasCounted === true)
         throw new SkepError('ResourceNotFound', 'the mirror is missing or incomplete');
 
+      if (await this.#stopIfAltered(record, label)) throw new SkepError('ResourceConflict', alteredText);
+
       await volumes.folders.stamp(this.#id, { isSealed: true });
       this.#status = { phase: 'sealed' };
-      return await this.#replica.seal(setup);
+      const fork = await this.#replica.seal(setup);
+      if (fork === null || fork.lsn >= (this.#markIn(record)?.lsn ?? 0)) return fork;
+
+      // Replay ended early, so part of its log is missing.
+      await this.#setAside(record);
+      throw new SkepError('ResourceConflict', alteredText);
     });
+  }
+
+  /** The last point that the copy is known to have replayed, once it has been in sync. */
+  #markIn({ mirror }: AssignedVolume): WalMark | undefined {
+    const follower = [...(mirror?.followers ?? []), mirror?.retired].find((one) => one?.id === this.#id);
+    return follower?.syncedUntil === undefined ? undefined : follower.mark;
+  }
+
+  /** PostgreSQL keeps confirming commits into deleted files, so the directory is checked from outside. */
+  async #stopIfAltered(record: AssignedVolume, label: SetLabel): Promise<boolean> {
+    const { ports, volumes } = this.#host;
+    const setup = this.#setupOf(record);
+    if (setup === undefined || !label.isComplete) return false;
+
+    const [{ root, database }, mark] = [setup, this.#markIn(record)];
+    const directoryId = await this.#identify(setup);
+    const history = mark && (await compareHistory(ports.databaseFiles, root, database.subpath, mark));
+    const isSame = directoryId !== undefined && directoryId === (label.directoryId ?? directoryId);
+    if (label.isAltered || !isSame || history === 'diverged')
+      return await this.#setAside(record).then(() => true);
+
+    // A seed, or a follower that 0.4.0 built, has no ID yet.
+    if (label.directoryId === undefined) await volumes.folders.stamp(this.#id, { directoryId });
+    return false;
+  }
+
+  async #identify({ root, database }: ReplicaSetup): Promise<string | undefined> {
+    const found = await this.#host.ports.databaseFiles.identify(root, database.subpath);
+    return found && `${found.files},${found.changedAt}`;
+  }
+
+  async #setAside(record: AssignedVolume): Promise<void> {
+    this.#host.log.warn('mirror.follower_altered', { volume: volumeText(record), copy: this.#id });
+    await this.#replica.remove();
+    await this.#host.volumes.folders.stamp(this.#id, { isSealed: true, isAltered: true });
   }
 
   #setupOf({ mirror }: AssignedVolume): ReplicaSetup | undefined {
@@ -115,7 +161,9 @@ export class FollowerRole {
   async #advance(record: AssignedVolume): Promise<FollowerStatus> {
     const { ports, volumes, signal } = this.#host;
     const label = (await volumes.folders.read(this.#id)) ?? (await this.#adoptSeed(record));
+    if (label?.isAltered === true) return altered;
     if (label?.isSealed === true || label?.hasCounted === true) return { phase: 'sealed' };
+    if (label !== undefined && (await this.#stopIfAltered(record, label))) return altered;
 
     const setup = record.mirror?.isUnused ? undefined : this.#setupOf(record);
     if (setup === undefined || label === undefined) await this.#replica.remove();
@@ -128,9 +176,12 @@ export class FollowerRole {
 
       const percent = await this.#replica.clone(setup, () => this.#createDirectory(record, setup));
       if (percent !== 'done') return { phase: 'cloning', percent };
+      await volumes.folders.stamp(this.#id, { directoryId: await this.#identify(setup) });
       await volumes.folders.complete(this.#id, { signal });
     }
-    return { phase: 'following', error: await this.#replica.follow(setup) };
+
+    const error = await this.#replica.follow(setup);
+    return { phase: 'following', error, isAhead: isAheadIn(error) };
   }
 
   #connectionError({ home }: AssignedVolume): string | undefined {

@@ -14,6 +14,7 @@ import { subpathOf, uncopiedConfigFiles } from './postgres/core/qualify.ts';
 import { PostgresServer } from './postgres/server.ts';
 
 export const inspectEveryMs = 30_000;
+const pathMax = 500;
 
 export interface DatabaseInstance {
   readonly container: Container;
@@ -83,6 +84,9 @@ export class DatabaseInspector {
 
     const subpath = inVolume(directory);
     const files = subpath === undefined ? undefined : await ports.databaseFiles.describe(root, subpath);
+    // The mirror is about to be needed, and `unsupported` would give it up.
+    if (files === undefined && subpath !== undefined && isPrepared)
+      return { state: 'unresponsive', reason: 'its data directory is missing from the volume' };
     if (subpath === undefined || files === undefined)
       return unsupported('its data directory is outside the volume');
     if (!files.containsLog) return unsupported('its pg_wal directory is a symlink or a separate mount');
@@ -102,6 +106,7 @@ export class DatabaseInspector {
       },
       hasUnloggedTables,
       otherFiles: files.otherFiles,
+      unreadableFile: (await ports.databaseFiles.findUnreadable(root, subpath, files))?.slice(0, pathMax),
     };
   }
 }

@@ -1,7 +1,9 @@
 /** What mirrors need from the host. */
 import { z } from 'zod';
+import { exclusionSchema } from '../../api/mirror/protocol.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
+import { type WalMark, walMarkSchema } from '../../model/volume-mirror.ts';
 import type { SpecOwner } from '../core/container-spec.ts';
 import type { EngineStatus } from '../engine.ts';
 import type { Images } from '../images/pulls.ts';
@@ -19,6 +21,10 @@ export const savedPrimarySchema = z.object({
   configFile: z.string(),
   /** Identifies the run of the server for which the gate was opened. */
   startedAt: z.string().optional(),
+  /** The followers that are not known to share this run's history. The tunnel refuses them. */
+  excluded: z.array(exclusionSchema).readonly().optional(),
+  /** By follower ID. */
+  marks: z.record(z.string(), walMarkSchema).optional(),
 });
 export type SavedPrimary = Readonly<z.infer<typeof savedPrimarySchema>>;
 
@@ -60,6 +66,26 @@ export interface DatabaseFiles {
   hasDatabase(root: string): Promise<boolean>;
   /** Undefined unless a server has run on this directory. */
   describe(root: string, subpath: string): Promise<DataDirectory | undefined>;
+  /** A file that would make a clone fail, relative to the data directory. */
+  findUnreadable(
+    root: string,
+    subpath: string,
+    owner: Pick<DataDirectory, 'uid' | 'gid'>,
+  ): Promise<string | undefined>;
+  /**
+   * Undefined if essential files are missing. PostgreSQL changes neither value: `files` changes if the directory is
+   * replaced, and `changedAt` also if it is overwritten in place or gets new permissions.
+   */
+  identify(
+    root: string,
+    subpath: string,
+  ): Promise<{ readonly files: string; readonly changedAt: string } | undefined>;
+  /** Hashes the log just before a position. `recycled`: only later log is left. */
+  hashLog(
+    root: string,
+    subpath: string,
+    at: Pick<WalMark, 'file' | 'offset'>,
+  ): Promise<{ readonly hash: string } | 'recycled' | 'missing'>;
   create(root: string, subpath: string, owner: Pick<DataDirectory, 'uid' | 'gid'>): Promise<void>;
 }
 

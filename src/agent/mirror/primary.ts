@@ -4,19 +4,28 @@ import type { MirrorRequest } from '../../api/mirror/protocol.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { MirrorFollower } from '../../model/volume-mirror.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import { limit } from '../limit.ts';
-import { nextPrimaryStep, retainedLogMb } from './core/primary-step.ts';
+import { nextPrimaryStep, type PrimaryStep } from './core/primary-step.ts';
+import { PrimaryHistory } from './history.ts';
 import type { MirrorHost, SavedPrimary } from './ports.ts';
-import { followerPrefix, primaryConfig } from './postgres/core/command.ts';
 import type { ServerObservation } from './postgres/core/queries.ts';
-import { PostgresServer } from './postgres/server.ts';
+import { NotListening, PostgresServer } from './postgres/server.ts';
+import { isRejection } from './postgres/session.ts';
+import { PrimarySettings, waitsForFollower } from './settings.ts';
 
 const requestTimeoutMs = 5_000;
-const retentionEveryMs = 10_000;
 const stepsPerPass = 4;
 /** A server that has not responded is retried less often after this many attempts. */
 const quickRetries = 20;
 const slowRetryMs = 3_000;
+/** How long a running server may reject Skep's session before it continues without its follower. */
+export const lockedOutMs = 10_000;
+/** A reload cannot be verified without a session, so it is repeated. */
+const blindReloadEveryMs = 30_000;
+/** Longer than any wait that the safety rules call for. */
+export const outageAfterMs = 20_000;
 
 /** Identifies one period in which a copy is active. */
 export const primaryKey = (setId: string, epoch: number): string => `${setId}.${epoch}`;
@@ -32,41 +41,56 @@ export function requestMirrorChange(host: MirrorHost, record: AssignedVolume, re
 export class MirrorPrimary {
   /** Undefined while the server is not responding. */
   observation: ServerObservation | undefined;
+  readonly settings: PrimarySettings;
+  readonly history: PrimaryHistory;
   readonly #host: MirrorHost;
   readonly #key: string;
   readonly #applyGates: () => Promise<void>;
   readonly #turn = limit(1);
   #state: SavedPrimary | undefined;
   #server: PostgresServer | undefined;
-  #failures = { count: 0, retryAt: 0 };
-  #rejections = 0;
-  #loadedConfig: string | undefined;
+  #failures: { count: number; retryAt: number; reason?: string } = { count: 0, retryAt: 0 };
+  #lockout: { readonly since: number; reloadedAt?: number; wasWaiting?: boolean } | undefined;
   #closedAt: number | undefined;
+  #blockedAt: number | undefined;
   /** Its position is infinite until the checkpoints have finished. */
   #proof: { lsn: number } | undefined;
-  #disk = { freeBytes: 0, readAt: -Infinity };
+  #proofError: string | undefined;
+  #progress: { readonly replayed: number | undefined; readonly at: number } | undefined;
 
   constructor(host: MirrorHost, key: string, applyGates: () => Promise<void>) {
     this.#host = host;
     this.#key = key;
     this.#applyGates = applyGates;
     this.#state = host.ports.primaryFiles.load(key);
+    this.settings = new PrimarySettings(host, key);
+    this.history = new PrimaryHistory(host, this.#state?.marks);
   }
 
   get isGateOpen(): boolean {
     return this.#state?.isGateOpen === true;
   }
 
-  /** Why the server ignores Skep's settings, if it does. */
+  /** What keeps the server from pairing, apart from its own configuration. */
   get problem(): string | undefined {
     if (this.#state === undefined)
       return 'its replication settings were deleted from /run. Restart the service';
+    return this.#proofError && `Skep cannot confirm that commits wait for the mirror: ${this.#proofError}`;
+  }
 
-    const isStuck =
-      this.#state.awaited === undefined && this.observation?.standbyNames.startsWith(followerPrefix);
-    return isStuck
-      ? 'PostgreSQL has not reloaded its configuration. Check its log for syntax errors'
-      : undefined;
+  /** Why clients have been blocked for longer than the safety rules explain. */
+  get outage(): string | undefined {
+    if (this.#host.clock.monotonic() - (this.#blockedAt ?? Infinity) < outageAfterMs) return undefined;
+
+    const { error = 'the cause is unknown' } = this.settings.status;
+    if (this.isGateOpen)
+      return `commits still wait for a missing mirror, because PostgreSQL has not reloaded its configuration: ${error}`;
+    if (this.#failures.reason !== undefined) return `Skep cannot query PostgreSQL: ${this.#failures.reason}`;
+    return this.problem ?? 'the servers have not allowed it to continue without its mirror';
+  }
+
+  excludes(id: string): boolean {
+    return this.#state?.excluded?.some(({ follower }) => follower === id) === true;
   }
 
   /** Writes the settings for a new container, and returns the directories to mount. */
@@ -78,28 +102,40 @@ export class MirrorPrimary {
       const awaited = this.#state
         ? this.#state.awaited
         : (await requestMirrorChange(this.#host, record, { kind: 'start' })).pairedWith;
-      await this.#save({ awaited, isGateOpen: awaited === undefined, configFile }, record);
+      const excluded = await this.history.beginRun(record);
+      this.settings.reset();
+      await this.#save({ awaited, isGateOpen: awaited === undefined, configFile, excluded }, record);
       return await this.#host.ports.primaryFiles.prepare(this.#key);
     }, signal);
   }
 
   supervise(containerId: string, record: AssignedVolume): Promise<void> {
     return this.#turn.run(async () => {
-      const isIdle = this.#state?.awaited === undefined && !record.mirror?.followers.length;
-      if (isIdle && this.isGateOpen && this.#loadedConfig === this.#config(record)) return this.disconnect();
+      const state = this.#state;
+      const isIdle = state?.isGateOpen && state.awaited === undefined && !record.mirror?.followers.length;
+      if (isIdle && this.settings.isSettled(state, record)) return this.disconnect();
 
       if (this.#server?.containerId !== containerId) this.disconnect();
       this.#server ??= new PostgresServer(this.#host, containerId);
       const server = this.#server;
-      for (let steps = 0; steps < stepsPerPass && (await this.#step(server, record)); steps++);
+      try {
+        for (let steps = 0; steps < stepsPerPass && (await this.#step(server, record)); steps++);
+      } finally {
+        this.#trackOutage();
+      }
+    }, this.#host.signal);
+  }
+
+  /** Checks the configuration files now, so that a switchover copies their latest changes. */
+  checkConfig(): Promise<void> {
+    return this.#turn.run(async () => {
+      if (this.#server && this.observation) await this.settings.check(this.#server);
     }, this.#host.signal);
   }
 
   disconnect(): void {
     this.#server?.close();
-    this.#server = undefined;
-    this.observation = undefined;
-    this.#rejections = 0;
+    this.#server = this.observation = this.#lockout = this.#blockedAt = this.#proofError = undefined;
     this.#failures = { count: 0, retryAt: 0 };
   }
 
@@ -108,25 +144,93 @@ export class MirrorPrimary {
     const seen = await this.#observe(server);
     const state = this.#state;
     if (state === undefined) return false;
+    if (seen !== undefined && seen.startedAt !== state.startedAt)
+      return await this.#beginRun(seen, state, record);
+
+    const followers = (record.mirror?.followers ?? []).filter(({ id }) => !this.excludes(id));
+    if (await this.#stopIfReplaced(server, state, record, followers)) return false;
     if (seen === undefined) return await this.#releaseIfLockedOut(server, state, record);
 
-    const now = this.#host.clock.monotonic();
-    const change = (fields: Partial<SavedPrimary>) =>
-      this.#save({ ...state, ...fields }, record).then(() => true);
-    if (seen.startedAt !== state.startedAt)
-      return await change({ startedAt: seen.startedAt, isGateOpen: state.awaited === undefined });
+    const ahead = seen.streams.find(({ id, lagBytes }) => lagBytes < 0 && !this.excludes(id));
+    if (ahead !== undefined) {
+      const excluded = [...(state.excluded ?? []), { follower: ahead.id, history: 'diverged' } as const];
+      return await this.#save({ ...state, excluded }, record).then(() => true);
+    }
 
-    await this.#loadConfig(server, state, record);
-    if (!state.isGateOpen) this.#closedAt ??= now;
-    const step = nextPrimaryStep({
-      awaited: state.awaited,
-      isGateOpen: state.isGateOpen,
+    await this.history.advance(record, followers, seen);
+    await this.settings.apply(server, seen, state, record);
+    return await this.#carryOut(this.#planStep(seen, state, record), server, state, record);
+  }
+
+  /** The history is checked again, since recovery may have stopped early or someone else may have started the container. */
+  async #beginRun(
+    { startedAt, flushed }: ServerObservation,
+    state: SavedPrimary,
+    record: AssignedVolume,
+  ): Promise<true> {
+    // A follower that was placed since `prepareStart` has no mark yet, but it is cloned from this run.
+    const wasPrepared = state.startedAt === undefined;
+    const found = (await this.history.beginRun(record, flushed ?? undefined)).filter(
+      ({ follower, history }) => !this.excludes(follower) && (history === 'diverged' || !wasPrepared),
+    );
+
+    const excluded = [...(state.excluded ?? []), ...found];
+    this.settings.reset();
+    await this.#save({ ...state, startedAt, excluded, isGateOpen: state.awaited === undefined }, record);
+    return true;
+  }
+
+  /** A server whose files were replaced would replicate corrupt pages. Its next start decides which copy is used. */
+  async #stopIfReplaced(
+    { containerId }: PostgresServer,
+    state: SavedPrimary,
+    record: AssignedVolume,
+    followers: readonly MirrorFollower[],
+  ): Promise<boolean> {
+    const { runtime, log, signal } = this.#host;
+    if (state.startedAt === undefined || !(await this.history.isReplaced(record, followers))) return false;
+
+    log.warn('mirror.primary_replaced', { volume: volumeText(record) });
+    await this.#save({ ...state, isGateOpen: false }, record);
+    await runtime.kill(containerId, 'SIGKILL', { signal });
+    return true;
+  }
+
+  #planStep(seen: ServerObservation, state: SavedPrimary, { mirror }: AssignedVolume): PrimaryStep {
+    const { awaited, isGateOpen, excluded = [] } = state;
+    const now = this.#host.clock.monotonic();
+    if (!isGateOpen) this.#closedAt ??= now;
+
+    const proof = this.#proof?.lsn;
+    const replayed = Number.isFinite(proof)
+      ? seen.streams.find(({ id }) => id === awaited)?.replayed
+      : undefined;
+    if (this.#progress === undefined || this.#progress.replayed !== replayed)
+      this.#progress = { replayed, at: now };
+
+    return nextPrimaryStep({
+      awaited,
+      isGateOpen,
       closedForMs: now - (this.#closedAt ?? now),
-      proof: this.#proof?.lsn,
+      // Checkpoints have their own timeout.
+      stalledForMs: proof === Infinity ? 0 : now - this.#progress.at,
+      proof,
       streams: seen.streams,
       isSafe: seen.unsafeSettings.length === 0,
-      mirror: record.mirror,
+      isConfigValid: this.settings.status.hash !== undefined,
+      excluded,
+      mirror,
     });
+  }
+
+  async #carryOut(
+    step: PrimaryStep,
+    server: PostgresServer,
+    state: SavedPrimary,
+    record: AssignedVolume,
+  ): Promise<boolean> {
+    const change = (fields: Partial<SavedPrimary>) =>
+      this.#save({ ...state, ...fields }, record).then(() => true);
 
     switch (step.kind) {
       case 'none':
@@ -140,6 +244,7 @@ export class MirrorPrimary {
         this.#startProof(server, step.follower);
         return false;
       case 'pair':
+      case 'reset':
         await requestMirrorChange(this.#host, record, step);
         return false;
       case 'unpair':
@@ -152,16 +257,23 @@ export class MirrorPrimary {
     const { clock } = this.#host;
     if (clock.monotonic() < this.#failures.retryAt) return undefined;
 
-    // The inspection reports why a server is not responding.
-    let isRejected = false;
-    this.observation = await server.observe().catch((error: unknown) => {
-      isRejected = error instanceof SkepError && error.code === 'InvalidConfig';
-      return undefined;
-    });
-    this.#rejections = isRejected ? this.#rejections + 1 : 0;
-
-    const count = this.observation ? 0 : this.#failures.count + 1;
-    this.#failures = { count, retryAt: count > quickRetries ? clock.monotonic() + slowRetryMs : 0 };
+    try {
+      this.observation = await server.observe();
+      this.#lockout = undefined;
+      this.#failures = { count: 0, retryAt: 0 };
+    } catch (error) {
+      // Any other failure may mean that the server is down, and unpairing would then prevent the failover.
+      const isLockedOut =
+        isRejection(error) || (error instanceof NotListening && this.#state?.awaited !== undefined);
+      const [now, count] = [clock.monotonic(), this.#failures.count + 1];
+      this.observation = undefined;
+      this.#lockout = isLockedOut ? (this.#lockout ?? { since: now }) : undefined;
+      this.#failures = {
+        count,
+        retryAt: count > quickRetries ? now + slowRetryMs : 0,
+        reason: messageOf(error),
+      };
+    }
     return this.observation;
   }
 
@@ -171,16 +283,22 @@ export class MirrorPrimary {
     state: SavedPrimary,
     record: AssignedVolume,
   ): Promise<false> {
-    if (this.#rejections < quickRetries) return false;
+    const [lockout, now] = [this.#lockout, this.#host.clock.monotonic()];
+    if (lockout === undefined || now - lockout.since < lockedOutMs) return false;
 
-    const released = { ...state, awaited: undefined, isGateOpen: true };
-    const config = this.#config(record, released);
-    if (state.isGateOpen && config === this.#loadedConfig) return false;
+    lockout.wasWaiting ||= state.awaited !== undefined;
+    const intervalMs = lockout.wasWaiting ? blindReloadEveryMs : Infinity;
+    if (lockout.reloadedAt !== undefined && now - lockout.reloadedAt < intervalMs) return false;
 
-    if (state.awaited !== undefined) await requestMirrorChange(this.#host, record, { kind: 'unpair' });
-    await this.#save(released, record);
+    if (state.awaited !== undefined) {
+      for (const excluded of state.excluded ?? [])
+        await requestMirrorChange(this.#host, record, { kind: 'reset', excluded });
+      await requestMirrorChange(this.#host, record, { kind: 'unpair' });
+    }
+    this.settings.reset();
+    await this.#save({ ...state, awaited: undefined, isGateOpen: true }, { ...record, mirror: undefined });
     await server.signalReload();
-    this.#loadedConfig = config;
+    lockout.reloadedAt = now;
     return false;
   }
 
@@ -190,41 +308,32 @@ export class MirrorPrimary {
     this.#proof = proof;
 
     server.prove(follower).then(
-      (lsn) => (proof.lsn = lsn),
+      (lsn) => {
+        proof.lsn = lsn;
+        this.#proofError = undefined;
+      },
       (error: unknown) => {
-        this.#host.log.debug('mirror.not_proved', { follower, reason: messageOf(error) });
-        if (this.#proof === proof) this.#proof = undefined;
+        if (this.#proof !== proof) return;
+        this.#proof = undefined;
+        this.#proofError = messageOf(error);
       },
     );
   }
 
-  async #loadConfig(server: PostgresServer, state: SavedPrimary, record: AssignedVolume): Promise<void> {
-    const { ports, volumes, clock } = this.#host;
-    if (clock.monotonic() - this.#disk.readAt >= retentionEveryMs) {
-      const { freeBytes } = await volumes.folders.disk().catch(() => ({ freeBytes: 0 }));
-      this.#disk = { freeBytes, readAt: clock.monotonic() };
-    }
-
-    const config = this.#config(record);
-    if (config === this.#loadedConfig) return;
-    await ports.primaryFiles.save(this.#key, state, config);
-    await server.reload();
-    this.#loadedConfig = config;
+  #trackOutage(): void {
+    const seen = this.observation;
+    const hangs = seen && waitsForFollower(seen) && !seen.streams.some(({ isSynchronous }) => isSynchronous);
+    this.#blockedAt =
+      hangs || !this.isGateOpen ? (this.#blockedAt ?? this.#host.clock.monotonic()) : undefined;
   }
 
-  #config({ mirror, sets, data }: AssignedVolume, state = this.#state): string {
-    const newest = mirror?.followers.at(-1);
-    const bytes = sets.find(({ id }) => id === data)?.bytes ?? 0;
-    const retainMb = newest && retainedLogMb(newest.id === state?.awaited, bytes, this.#disk.freeBytes);
-    return primaryConfig(state?.configFile ?? '', state?.awaited, retainMb);
-  }
-
-  async #save(state: SavedPrimary, record: AssignedVolume): Promise<void> {
+  async #save(fields: SavedPrimary, record: AssignedVolume): Promise<void> {
+    const state = { ...fields, marks: this.history.marks };
     const isNewWait = state.awaited !== this.#state?.awaited || state.startedAt !== this.#state?.startedAt;
-    if (isNewWait) this.#proof = this.#loadedConfig = undefined;
+    if (isNewWait) this.#proof = this.#progress = undefined;
     if (isNewWait || state.isGateOpen) this.#closedAt = undefined;
 
-    await this.#host.ports.primaryFiles.save(this.#key, state, this.#config(record, state));
+    await this.settings.save(state, record);
     this.#state = state;
     await this.#applyGates();
   }

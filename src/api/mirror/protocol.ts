@@ -2,7 +2,11 @@
 import { z } from 'zod';
 import { domainNameSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeNameSchema } from '../../model/volume.ts';
-import { mirrorCertificateSchema, mirroredDatabaseSchema } from '../../model/volume-mirror.ts';
+import { mirrorCertificateSchema, mirroredDatabaseSchema, walMarkSchema } from '../../model/volume-mirror.ts';
+
+/** A follower that has commits that the primary lacks (`diverged`), or that cannot be compared with it (`unknown`). */
+export const exclusionSchema = z.object({ follower: z.string(), history: z.enum(['diverged', 'unknown']) });
+export type Exclusion = Readonly<z.infer<typeof exclusionSchema>>;
 
 const mirrorRequestSchema = z.discriminatedUnion('kind', [
   /** Asks which follower a starting server must wait for. */
@@ -10,8 +14,8 @@ const mirrorRequestSchema = z.discriminatedUnion('kind', [
   /** Asks for permission to confirm commits without a follower. */
   z.object({ kind: z.literal('unpair') }),
   z.object({ kind: z.literal('pair'), follower: z.string(), term: z.number() }),
-  /** Announces a write to the volume that bypasses replication. */
-  z.object({ kind: z.literal('reset') }),
+  /** Announces a write to the volume that bypasses replication, or a follower that must be given up. */
+  z.object({ kind: z.literal('reset'), excluded: exclusionSchema.optional() }),
 ]);
 export type MirrorRequest = z.infer<typeof mirrorRequestSchema>;
 
@@ -52,6 +56,14 @@ export const primaryStatusSchema = z.object({
   hasUnloggedTables: z.boolean().optional(),
   /** Some of the files in the volume that do not belong to the database. */
   otherFiles: z.array(sentence).max(8).optional(),
+  /** A file in the data directory that PostgreSQL cannot read, relative to that directory. */
+  unreadableFile: sentence.optional(),
+  /** An error in the configuration files that would keep a server from starting. */
+  configError: sentence.optional(),
+  /** Why the mirror is blocking clients. */
+  outage: sentence.optional(),
+  /** The last point that each follower was seen to replay, by its ID. */
+  marks: z.record(z.string(), walMarkSchema).optional(),
   /** The followers that are connected. */
   streams: z.array(z.object({ id: z.string(), lagBytes: z.number() })).optional(),
 });
@@ -63,6 +75,10 @@ export const followerStatusSchema = z.object({
   /** The error is its own, rather than a failure to reach the primary. */
   isDown: z.boolean().optional(),
   error: sentence.optional(),
+  /** Its directory was emptied, replaced or rolled back. */
+  isAltered: z.boolean().optional(),
+  /** The primary refuses it, because it has more log than the primary. */
+  isAhead: z.boolean().optional(),
   certificate: mirrorCertificateSchema.optional(),
   /** Identifies the configuration files that it last copied from the primary. */
   configHash: z.string().optional(),

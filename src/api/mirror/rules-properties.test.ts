@@ -1,12 +1,17 @@
 import { expect, test } from 'vitest';
 import { longTest } from '../../../test/kit/long-run.ts';
-import { exploreMirror, type MirrorRules, mirrorRules } from '../../../test/kit/mirror/mirror-model.ts';
+import {
+  exploreMirror,
+  type MirrorRules,
+  mirrorRules,
+  outsideEvents,
+} from '../../../test/kit/mirror/mirror-model.ts';
 import type { PrimaryView } from '../../agent/mirror/core/primary-step.ts';
 
 const timeout = 1_800_000;
 
-function expectNoLoss(followers: readonly string[]): void {
-  const { violation, failovers } = exploreMirror(mirrorRules, followers);
+function expectNoLoss(followers: readonly string[], event?: Parameters<typeof exploreMirror>[2]): void {
+  const { violation, failovers } = exploreMirror(mirrorRules, followers, event);
   expect(violation).toBeUndefined();
   expect(failovers).toBeGreaterThan(20);
 }
@@ -18,6 +23,18 @@ longTest(
   async () => expectNoLoss(['a', 'b']),
   timeout,
 );
+
+for (const [name, event] of Object.entries(outsideEvents))
+  longTest(`no commit is lost if ${name}`, async () => expectNoLoss(['a'], event), timeout);
+
+test.for([
+  ['comparesHistory', "root rolls back the primary's directory"],
+  ['checksFollowerDirectory', "root rolls back the follower's directory"],
+] as const)('without %s, a commit is lost if %s', { timeout }, ([rule, event]) => {
+  expect(exploreMirror({ ...mirrorRules, [rule]: false }, ['a'], outsideEvents[event]).violation).toMatch(
+    / is lost:/,
+  );
+});
 
 const withView = (change: (view: PrimaryView) => Partial<PrimaryView>): Partial<MirrorRules> => ({
   nextPrimaryStep: (view) => mirrorRules.nextPrimaryStep({ ...view, ...change(view) }),

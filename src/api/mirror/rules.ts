@@ -1,8 +1,13 @@
 /** The store's side of a mirror's safety rules. None of them depends on a clock. */
 
 import type { Mirror } from '../../model/volume-mirror.ts';
-import { asUnpaired, withFollowersRetired } from '../../model/volume-mirror.ts';
-import type { MirrorRequest, PrimaryProbe, WalPosition } from './protocol.ts';
+import {
+  asUnpaired,
+  withFollowersRetired,
+  withLastCopyKept,
+  withoutFollower,
+} from '../../model/volume-mirror.ts';
+import type { Exclusion, MirrorRequest, PrimaryProbe, WalPosition } from './protocol.ts';
 
 /** Returns undefined if the request is refused. The caller has checked that it comes from the current primary. */
 export function mirrorAfterRequest(mirror: Mirror, request: MirrorRequest, now: number): Mirror | undefined {
@@ -14,7 +19,9 @@ export function mirrorAfterRequest(mirror: Mirror, request: MirrorRequest, now: 
     case 'start':
       return next;
     case 'reset':
-      return withFollowersRetired(mirror, now);
+      return request.excluded
+        ? mirrorAfterExclusion(mirror, request.excluded, now)
+        : withFollowersRetired(mirror, now);
     case 'unpair':
       return asUnpaired(next, now);
     case 'pair': {
@@ -27,6 +34,17 @@ export function mirrorAfterRequest(mirror: Mirror, request: MirrorRequest, now: 
       return isCurrent ? { ...next, followers, retired, pairedWith: request.follower } : undefined;
     }
   }
+}
+
+/** Keeps an excluded follower if it may be the only copy of some commits. */
+export function mirrorAfterExclusion(mirror: Mirror, { follower, history }: Exclusion, now: number): Mirror {
+  if (follower === mirror.pairedWith) return withLastCopyKept(mirror, now);
+
+  const listed = mirror.followers.find(({ id }) => id === follower);
+  if (listed === undefined) return mirror;
+  if (listed.syncedUntil === undefined || mirror.pairedWith !== undefined)
+    return withoutFollower(mirror, follower);
+  return history === 'diverged' ? withLastCopyKept(mirror, now) : withFollowersRetired(mirror, now);
 }
 
 /** Whether a follower that has been sealed may become the active copy. */

@@ -20,3 +20,5 @@ export function mirrorText({ home, mirror }: Pick<Volume, 'home' | 'mirror'>): s
   const gaps = mirror.notMirrored?.join(', ');
   return `primary on ${home}, ${mirrorSummary({ mirror })}${gaps ? `. Not mirrored: ${gaps}` : ''}`;
 }
+
+export const alteredText = 'its directory was emptied, replaced or rolled back outside Skep';

@@ -24,6 +24,10 @@ export const volumeKinds = {
     means:
       'its host is blocking traffic to its services until it can confirm that the volume has not failed over',
   },
+  'volume.blocked': {
+    ...volumeError,
+    means: 'its database cannot accept writes, because it is still waiting for its mirror',
+  },
   'volume.newer': {
     ...volumeError,
     means:
@@ -67,6 +71,11 @@ export const volumeKinds = {
   'volume.unprotected': {
     ...volumeWarning,
     means: 'failover is enabled, but the volume would not fail over if its host failed now',
+  },
+  'volume.mirror': {
+    ...volumeWarning,
+    means:
+      'an unreadable file prevents a new mirror, or the previous mirror may have commits that the database lacks',
   },
   'volume.standby': {
     ...volumeWarning,

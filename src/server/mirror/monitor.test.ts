@@ -283,3 +283,77 @@ describe('the last mirror that was in sync', () => {
     );
   });
 });
+
+describe('after a change outside Skep', () => {
+  test.for(['primary', 'follower', 'lag'])(
+    'a follower that is ahead according to the %s is kept',
+    async (source) => {
+      const { world, app } = await MirrorWorld.paired();
+      const id = world.followers[0]?.id ?? '';
+      if (source === 'lag') world.primary.streams = [{ id, lagBytes: -1 }];
+      else if (source === 'follower') world.follower.isAhead = true;
+      else await world.request({ kind: 'reset', excluded: { follower: id, history: 'diverged' } });
+      await app.until(() => world.volume.mirror?.pairedWith === undefined);
+      world.follower.isAhead = false;
+      expect(await world.problems()).toContain('may have commits that the database lacks');
+
+      await app.pass(60_000);
+      expect([world.sealed, world.followers.length, app.state.volumes.discards.size]).toEqual([[id], 1, 0]);
+    },
+  );
+
+  test.for([true, false])('an altered follower stops counting (primary host up: %s)', async (isUp) => {
+    const { world, app, home } = await MirrorWorld.paired();
+    world.primary = { state: 'stopped' };
+    world.follower = { phase: 'sealed', isAltered: true };
+    world.probe = 'nothing';
+    world.onSeal = () => Promise.reject(new Error('altered'));
+    await world.setHost(home, isUp);
+    await app.pass(90_000);
+
+    expect([world.volume.home, world.volume.mirror?.pairedWith, world.followers]).toEqual([
+      home,
+      undefined,
+      [],
+    ]);
+  });
+
+  test('blocked writes are an error, and an unreadable file is a warning', async () => {
+    const { world, app } = await MirrorWorld.paired();
+    const healthy = world.primary;
+    world.primary = { ...healthy, outage: 'commits wait', configError: 'line 9', unreadableFile: 'a b' };
+    await app.pass(6_000);
+    expect(await world.problems()).toMatch(
+      /"error".*blocked: commits wait.*line 9.*chown -R 999:999 '.*\/a b'/,
+    );
+
+    world.primary = healthy;
+    await app.pass(6_000);
+    expect(await world.problems()).toBe('[]');
+  });
+
+  test('a server that cannot be queried stops counting as protected', async () => {
+    const { world, app } = await MirrorWorld.paired();
+    world.primary = { state: 'unresponsive', reason: 'timed out' };
+    await app.pass(40_000);
+
+    expect(await world.problems()).toContain('cannot query PostgreSQL');
+  });
+});
+
+test('marks are stored at intervals, and as soon as the primary stops', async () => {
+  const { world, app } = await MirrorWorld.paired();
+  const stored = [];
+  for (const [lsn, state] of [
+    [1, 'running'],
+    [2, 'running'],
+    [3, 'stopped'],
+  ] as const) {
+    const mark = { lsn, file: '0'.repeat(24), offset: lsn, hash: 'h' };
+    world.primary = { ...world.primary, state, marks: { [world.followers[0]?.id ?? '']: mark } };
+    await app.pass(6_000);
+    stored.push(world.followers[0]?.mark?.lsn);
+  }
+
+  expect(stored).toEqual([1, 1, 3]);
+});

@@ -30,9 +30,11 @@ import { changeVolumes } from '../volumes/change.ts';
 import { copyHandlers } from '../volumes/copy-handlers.ts';
 import { hasSet } from '../volumes/targets.ts';
 import { databaseService } from './eligibility.ts';
+import { excludeAltered, excludeFollower } from './exclusions.ts';
 import { chooseFollowerHost, withFollowerOn } from './placement.ts';
 import { failOverToMirror, offerOutdatedFollower, sealFollower, whileHostIsUp } from './promotion.ts';
 import {
+  findingsOn,
   type MirrorReports,
   mirrorObstacle,
   whyUnsupported,
@@ -49,6 +51,8 @@ const patience = { firstMs: 30_000, maxMs: 30 * 60_000 };
 /** Sealing a follower that is out of sync costs a clone if the primary returns. */
 const offerAfterMs = 60_000;
 const sealRetryMs = 30_000;
+/** A paired database counts as protected while it restarts, but not once its settings have been unknown for this long. */
+const unresponsiveMaxMs = 20_000;
 const setupActor = 'mirror setup';
 
 type Mirrored = Volume & { readonly mirror: Mirror; readonly home: CellId };
@@ -108,7 +112,7 @@ export class MirrorMonitor {
     await this.#saveStatus(volume, { obstacle: mayWait ? stopped : await this.#failOverIfLost(volume) });
 
     if (volume.mirror.pairedWith === undefined && lostMs >= offerAfterMs)
-      await offerOutdatedFollower(this.#context, this.#call, volume);
+      await this.#awaitSeal(volume, offerOutdatedFollower(this.#context, this.#call, volume));
     return checkEveryMs.primaryDown;
   }
 
@@ -118,9 +122,17 @@ export class MirrorMonitor {
     const { state } = replica;
     if (!state.cells.has(volume.home)) return 0;
 
+    for (const follower of volume.mirror.followers)
+      if (await excludeFollower(this.#context, this.#call, volume, follower, findingsOn(follower, reports)))
+        return 0;
+
     const next = await this.#change(volume, this.#reconciler(volume, reports));
     if (next.mirror === undefined) return 0;
-    const obstacle = mirrorObstacle(state, next, reports) ?? ofHost ?? clusterObstacle(state, volume.home);
+    const isSilent =
+      this.#duration('unresponsive', reports.primary.state === 'unresponsive' && volume.epoch) >=
+      unresponsiveMaxMs;
+    const obstacle =
+      mirrorObstacle(state, next, reports, isSilent) ?? ofHost ?? clusterObstacle(state, volume.home);
     await this.#saveStatus(next, obstacle ? { obstacle } : { isReady: true });
 
     const isQuiet = isUndisturbed(state, next);
@@ -217,7 +229,7 @@ export class MirrorMonitor {
         return { text: `PostgreSQL is still running on ${home}`, hint: `restart the agent on ${home}` };
 
       if (isPrimaryLost(probe, context.replica.state.cells.has(home), silentMs))
-        await failOverToMirror(context, this.#call, volume, follower);
+        await this.#awaitSeal(volume, failOverToMirror(context, this.#call, volume, follower));
       return undefined;
     } catch (error) {
       return { text: `could not promote the mirror on ${follower.cellId}: ${messageOf(error)}`, hint };
@@ -268,11 +280,18 @@ export class MirrorMonitor {
       return;
 
     this.#since.delete('last copy');
-    await sealFollower(this.#context, volume, retired, this.#call.signal);
+    await this.#awaitSeal(volume, sealFollower(this.#context, volume, retired, this.#call.signal));
     await this.#change(volume, (stored) => ({
       ...stored,
       mirror: stored.mirror && { ...stored.mirror, retired: undefined },
     }));
+  }
+
+  async #awaitSeal(volume: Volume, sealing: Promise<unknown>): Promise<void> {
+    await sealing.catch(async (error: unknown) => {
+      await excludeAltered(this.#context, this.#call, volume);
+      throw error;
+    });
   }
 
   async #restartOnce(volume: Volume): Promise<void> {

@@ -10,6 +10,7 @@ import { type CellContext, eventPuts } from '../cell-report.ts';
 import { settleVolume } from '../volumes/cell-requests.ts';
 import { discardGivenUp } from '../volumes/change.ts';
 import { laterStateProblem } from '../volumes/later-state.ts';
+import { exclusionText } from './exclusions.ts';
 
 export async function changeMirror(
   context: CellContext,
@@ -43,7 +44,14 @@ export async function changeMirror(
   return { pairedWith };
 }
 
-function eventText(before: Mirror, after: Mirror, { kind }: MirrorRequest): string | undefined {
+function eventText(before: Mirror, after: Mirror, request: MirrorRequest): string | undefined {
+  const { kind } = request;
+  if (kind === 'reset' && request.excluded !== undefined) {
+    const { follower, history } = request.excluded;
+    const listed = before.followers.find(({ id }) => id === follower);
+    return listed && exclusionText(listed, history);
+  }
+
   if (before.pairedWith === after.pairedWith) return undefined;
   if (kind === 'pair') return `the mirror on ${pairedFollower(after)?.cellId} is in sync`;
   if (kind === 'reset')

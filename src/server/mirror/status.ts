@@ -4,7 +4,12 @@ import type { FollowerStatus, PrimaryStatus } from '../../api/mirror/protocol.ts
 import { imageToRun } from '../../model/image-name.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverObstacle } from '../../model/volume-failover.ts';
-import { type Mirror, pairedFollower, withFollowersRetired } from '../../model/volume-mirror.ts';
+import {
+  type Mirror,
+  type MirrorFollower,
+  pairedFollower,
+  withFollowersRetired,
+} from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting, mountersOf } from '../../store/core/volumes.ts';
@@ -13,6 +18,8 @@ import { copiesHint, databaseService, noDatabaseText, notMirroredIn, whyNoMirror
 
 /** A failover must first replay the backlog. */
 export const replayLagMaxMb = 1_024;
+/** Limits how often a busy database changes its record. */
+export const markEveryMs = 15_000;
 
 export interface MirrorReports {
   readonly primary: PrimaryStatus;
@@ -52,6 +59,25 @@ function roundedLagMb(bytes: number): number {
   return mb;
 }
 
+/** What rules out a follower. A 0.4.0 host does not act on a negative lag itself. */
+export function findingsOn({ id }: MirrorFollower, { primary, followers }: MirrorReports) {
+  const { isAltered, isAhead } = followers.get(id) ?? {};
+  return { isAltered, isAhead: isAhead || primary.streams?.some((one) => one.id === id && one.lagBytes < 0) };
+}
+
+function latestMark(
+  { id, mark }: MirrorFollower,
+  { state, marks }: PrimaryStatus,
+  now: number,
+): MirrorFollower['mark'] {
+  // A 0.4.0 host does not keep it up to date.
+  if (state === 'running' && marks === undefined) return undefined;
+
+  const reported = marks?.[id];
+  const isDue = mark === undefined || state !== 'running' || Math.abs(now - mark.savedAt) >= markEveryMs;
+  return isDue && reported && reported.lsn > (mark?.lsn ?? 0) ? { ...reported, savedAt: now } : mark;
+}
+
 export function withReports(
   state: ClusterState,
   volume: Volume,
@@ -79,17 +105,27 @@ export function withReports(
 
     followers: mirror.followers
       .slice(isSettled ? -1 : 0)
-      .map((one) => ({ ...one, certificate: reports.followers.get(one.id)?.certificate ?? one.certificate })),
+      .map((one) => ({
+        ...one,
+        certificate: reports.followers.get(one.id)?.certificate ?? one.certificate,
+        mark: latestMark(one, primary, now),
+      })),
     lagMb: lagBytes === undefined ? undefined : roundedLagMb(lagBytes),
     notMirrored: primary.database ? notMirroredIn(primary) : mirror.notMirrored,
+    unreadableFile: primary.database ? primary.unreadableFile : mirror.unreadableFile,
+    outage: primary.outage,
   };
 }
 
-/** Undefined if the mirror has every commit and could be sealed promptly. */
+/**
+ * Undefined if the mirror has every commit and could be sealed promptly.
+ * @param isSilent the server has been unresponsive for longer than a restart takes
+ */
 export function mirrorObstacle(
   state: ClusterState,
   volume: Volume,
   reports: MirrorReports,
+  isSilent: boolean,
 ): FailoverObstacle | undefined {
   const { primary } = reports;
   const { mirror } = volume;
@@ -97,7 +133,8 @@ export function mirrorObstacle(
   if (unsupported !== undefined) return { text: unsupported, hint: copiesHint(volume) };
 
   const paired = pairedFollower(mirror);
-  const ofServer = paired && primary.state !== 'running' ? undefined : serverObstacle(state, volume, primary);
+  const ofServer =
+    paired && primary.state !== 'running' && !isSilent ? undefined : serverObstacle(state, volume, primary);
   if (ofServer !== undefined) return ofServer;
 
   const follower = paired ?? mirror?.followers.at(-1);
@@ -118,6 +155,11 @@ export function mirrorObstacle(
   const isOutdated = primary.configHash !== undefined && report.configHash !== primary.configHash;
   return isOutdated && report.error ? { text: about(progressOf(report)), hint } : undefined;
 }
+
+export const configObstacle = (error: string): FailoverObstacle => ({
+  text: `PostgreSQL's configuration has an error, so it may not start again: ${error}`,
+  hint: 'fix the file. The database does not need a restart',
+});
 
 const waitHint = (volume: Volume): string => `to follow its progress: skep volume show ${volumeText(volume)}`;
 
@@ -145,6 +187,7 @@ function serverObstacle(
       text: 'PostgreSQL has not restarted with its replication settings yet',
       hint: `if this persists, check service networking with 'skep doctor', then run: skep restart ${service}`,
     };
+  if (primary.configError !== undefined) return configObstacle(primary.configError);
   if (primary.reason !== undefined) return { text: primary.reason, hint: copiesHint(volume) };
 
   const task = writingTask(state, volume);

@@ -15,7 +15,7 @@ import type { RunningJob } from '../volumes/running-job.ts';
 import { inspectDatabase } from './eligibility.ts';
 import { whyNoFollower, withFollowerOn } from './placement.ts';
 import { promoted, sealFollower, whileHostIsUp } from './promotion.ts';
-import { progressOf, writingTask } from './status.ts';
+import { configObstacle, progressOf, writingTask } from './status.ts';
 
 type Move = RunningJob<'move'>;
 
@@ -91,6 +91,11 @@ async function awaitFollower(move: Move): Promise<PrimaryStatus> {
       throw new SkepError('ResourceConflict', 'an unlogged table was created during the move', {
         hint: 'try again',
       });
+
+    if (primary.configError !== undefined) {
+      const { text, hint } = configObstacle(primary.configError);
+      throw new SkepError('InvalidConfig', text, { hint });
+    }
 
     const status =
       follower?.cellId === to ? await askFollower(context, volume, follower, primary, signal) : undefined;

@@ -22,6 +22,7 @@ import {
   lostWriteProblems,
   unprotectedProblems,
 } from '../failover/problems.ts';
+import { blockedProblems, mirrorProblems } from '../mirror/problems.ts';
 import { restoredSettingsProblems } from './backups/restored-settings.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
@@ -189,12 +190,14 @@ function codedProblems(
     ...coded('volume.conflict', foundProblems(state, volume)),
     ...coded('volume.fenced', fencedProblems(state, volume)),
     ...coded('volume.outside-writer', outsideWriterProblems(state, volume)),
+    ...coded('volume.blocked', blockedProblems(state, volume)),
     ...coded('volume.newer', laterWriterProblems(state, volume)),
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
     ...coded('volume.failed-over', lostWriteProblems(state, volume)),
     ...coded('volume.retained', retainedCopyProblems(state, volume)),
     ...coded('volume.unprotected', unprotectedProblems(state, volume)),
+    ...coded('volume.mirror', mirrorProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
     ...coded('volume.drill', drillProblems(volume)),
     ...coded('volume.backup-late', lateBackupProblems(volume, now)),
@@ -278,6 +281,8 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.backup-target': (volume) => `${volume} needs another backup target`,
   'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
   'volume.fenced': (volume) => `${volume} is fenced`,
+  'volume.blocked': (volume) => `writes to ${volume} are blocked`,
+  'volume.mirror': (volume) => `mirror of ${volume} needs attention`,
   'volume.failed-over': (volume) => `${volume} failed over`,
   'volume.retained': (volume) => `${volume} or its standby copy lost data`,
   'volume.unprotected': (volume) => `${volume} cannot fail over`,

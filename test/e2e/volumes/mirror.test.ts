@@ -1,4 +1,4 @@
-/** A mirrored PostgreSQL on real hosts. The longer proofs are reliability scenarios 180 to 186. */
+/** A mirrored PostgreSQL on real hosts. The longer proofs are reliability scenarios 180 to 187. */
 import { expect, onTestFinished, test } from 'vitest';
 import { MirroredShop } from '../../kit/mirror/database.ts';
 import { MirrorFaults } from '../../kit/mirror/faults.ts';

@@ -12,7 +12,7 @@ interface Roles {
 }
 
 const ballast = '/var/lib/docker/ballast';
-const containerOf = (label: string): string => `$(docker ps -q --filter label=${label})`;
+export const containerOf = (label: string): string => `$(docker ps -q --filter label=${label})`;
 
 /** The log's segments are allocated in advance, so a full disk is noticed only when it needs another. */
 const growLog = `yes 'select txid_current(), pg_switch_wal();' | head -n 4 | timeout 3 psql "host=$(hostname) user=postgres password=${ledgerPassword}"`;

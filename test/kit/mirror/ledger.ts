@@ -14,6 +14,7 @@ const schema = `create table if not exists ledger (
 export class Ledger {
   readonly #rig: Rig;
   readonly #hosts: readonly string[];
+  readonly #forgotten = new Set<string>();
 
   /** @param hosts each of them may lead to the database on port 5432 */
   constructor(rig: Rig, hosts: readonly string[]) {
@@ -59,9 +60,19 @@ export class Ledger {
   }
 
   async audit(since = 0): Promise<{ confirmed: number; missing: number }> {
+    const confirmed = new Set(this.#rows().flatMap(({ id, at }) => (at >= since ? id : []))).size;
+    return { confirmed, missing: (await this.missingRows(since)).length };
+  }
+
+  async missingRows(since = 0): Promise<string[]> {
     const confirmed = new Set(this.#rows().flatMap(({ id, at }) => (at >= since ? id : [])));
     const stored = new Set((await this.sql(`select id from ledger where at >= ${since}`)).split('\n'));
-    return { confirmed: confirmed.size, missing: [...confirmed].filter((id) => !stored.has(id)).length };
+    return [...confirmed].filter((id) => !stored.has(id) && !this.#forgotten.has(id));
+  }
+
+  /** For rows that the test has deliberately left behind in another copy. */
+  forget(ids: readonly string[]): void {
+    for (const id of ids) this.#forgotten.add(id);
   }
 
   #rows(offset = 0): { id: string; at: number }[] {

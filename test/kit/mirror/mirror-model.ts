@@ -25,6 +25,8 @@ export const mirrorRules = {
   startsBehindGate: true,
   asksQuorumAtBoot: true,
   resetsForOtherWriters: true,
+  comparesHistory: true,
+  checksFollowerDirectory: true,
 };
 export type MirrorRules = typeof mirrorRules;
 
@@ -44,6 +46,12 @@ interface World {
   /** The position at which a follower took over. The store forgets the takeover if it is restored. */
   fork: number | undefined;
   isReplaced: boolean;
+  /** The first follower has a commit that root has removed from the primary. */
+  hasDiverged: boolean;
+  /** Root has removed a commit from the first follower. */
+  isAltered: boolean;
+  /** A temporary outside event is in effect. */
+  isDisturbed: boolean;
 }
 
 type Move = readonly [name: string, apply: (world: World) => void];
@@ -63,7 +71,19 @@ function runAgent(rules: MirrorRules, world: World, closedForMs: number, deliver
   const { primary, followers, isGateOpen, proof, isSafe, seen: mirror } = world;
   const streams = fakePostgres.streams(primary, followers);
   const awaited = primary.configured || undefined;
-  const step = rules.nextPrimaryStep({ awaited, isGateOpen, closedForMs, proof, streams, isSafe, mirror });
+  const diverged = world.hasDiverged && rules.comparesHistory ? followers.slice(0, 1) : [];
+  const step = rules.nextPrimaryStep({
+    awaited,
+    isGateOpen,
+    closedForMs,
+    stalledForMs: closedForMs,
+    proof,
+    streams,
+    isSafe,
+    isConfigValid: !world.isDisturbed,
+    excluded: diverged.map(({ id }) => ({ follower: id, history: 'diverged' })),
+    mirror,
+  });
 
   if (step.kind === 'open' || step.kind === 'close') world.isGateOpen = step.kind === 'open';
   if (step.kind === 'await') waitFor(world, step.follower);
@@ -71,7 +91,7 @@ function runAgent(rules: MirrorRules, world: World, closedForMs: number, deliver
     if (rules.checkpointsBeforeProof) fakePostgres.runCheckpointer(primary);
     world.proof = primary.written;
   }
-  if (step.kind !== 'pair' && step.kind !== 'unpair') return;
+  if (step.kind !== 'pair' && step.kind !== 'unpair' && step.kind !== 'reset') return;
 
   const skips =
     !rules.awaitsGrant ||
@@ -159,11 +179,14 @@ function followerMoves(rules: MirrorRules, id: string, index: number): Move[] {
       follower.isConnected = false;
       if (!rules.followerSyncs) follower.received = 0;
     },
-    seal: (follower) => fakePostgres.seal(follower),
+    seal(follower, { isAltered }) {
+      if (!(index === 0 && isAltered && rules.checksFollowerDirectory)) fakePostgres.seal(follower);
+    },
     promote(follower, world) {
       if (world.isReplaced || (rules.sealsFirst && !follower.isSealed) || !rules.mayPromote(world.stored, id))
         return;
-      world.fork = follower.received;
+      // Such a follower reports its position as usual, but does not have the primary's commit.
+      world.fork = index === 0 && (world.hasDiverged || world.isAltered) ? 0 : follower.received;
       world.isReplaced = true;
     },
   };
@@ -172,6 +195,32 @@ function followerMoves(rules: MirrorRules, id: string, index: number): Move[] {
     (world) => apply(world.followers[index] as FakeFollower, world),
   ]);
 }
+
+interface OutsideEvent {
+  apply(world: World, rules: MirrorRules): void;
+  /** The moves that are impossible until a temporary event is repaired. */
+  readonly blocks?: RegExp;
+}
+
+const toggle = (world: World): void => void (world.isDisturbed = !world.isDisturbed);
+
+/** With a single commit, emptying, replacing and rolling back a directory all remove that commit. */
+export const outsideEvents = {
+  "root rolls back the primary's directory": {
+    apply(world, rules) {
+      if (world.fork !== undefined || world.followers[0]?.received === 0) return;
+      Object.assign(world.primary, { written: 0, confirmed: 0 });
+      Object.assign(world, { hasDiverged: true, wasRead: false });
+      restart(rules, world);
+    },
+  },
+  "root rolls back the follower's directory": {
+    apply: (world) => void (world.isAltered ||= world.followers[0]?.isSealed === false),
+  },
+  "the follower's disk mounts late": { apply: toggle, blocks: /^(connect|replicate|seal)/ },
+  'the configuration breaks': { apply: toggle, blocks: /^(reload|checkpointer)/ },
+  'connections run out': { apply: toggle, blocks: /^agent \(/ },
+} satisfies Record<string, OutsideEvent>;
 
 function violationIn(
   rules: MirrorRules,
@@ -212,12 +261,15 @@ function keyOfWorld({ primary, followers, stored, seen, late, ...rest }: World):
 export function exploreMirror(
   rules: MirrorRules,
   ids: readonly string[],
+  event?: OutsideEvent,
 ): { violation?: string; failovers: number; states: number } {
   const moves = [
     ...primaryMoves(rules),
     ...storeMoves(rules, ids),
     ...ids.flatMap((id, at) => followerMoves(rules, id, at)),
   ];
+  if (event) moves.push(['outside event', (world) => event.apply(world, rules)]);
+
   const start = (isSafe: boolean): World => ({
     primary: newPrimary(),
     followers: ids.map((id) => cloneOf(newPrimary(), id)),
@@ -231,6 +283,9 @@ export function exploreMirror(
     hasOtherWrite: false,
     fork: undefined,
     isReplaced: false,
+    hasDiverged: false,
+    isAltered: false,
+    isDisturbed: false,
   });
 
   const known = new Set<string>();
@@ -244,6 +299,8 @@ export function exploreMirror(
       if (before.isReplaced) failovers += 1;
 
       for (const [name, apply] of moves) {
+        if (before.isDisturbed && event?.blocks?.test(name)) continue;
+
         const world = {
           ...before,
           primary: { ...before.primary },

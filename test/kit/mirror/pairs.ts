@@ -68,7 +68,7 @@ export function fakePair(): ReplicatedPair {
   };
 }
 
-async function docker(...args: string[]): Promise<string> {
+export async function docker(...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await run('docker', args, { deadlineMs: 300_000 });
   if (code !== 0) throw new Error(`docker ${args.join(' ')}: ${stderr}`);
   return stdout.trim();
@@ -254,7 +254,7 @@ export class RealPair implements ReplicatedPair {
   #writeConfig(awaited: string | undefined): void {
     writeFileSync(
       join(this.#folder, 'config/postgresql.conf'),
-      primaryConfig(this.#paths.config, awaited, 128),
+      primaryConfig(this.#paths.config, awaited, { keepMb: 128, slotMb: 128 }),
     );
   }
 }

@@ -164,6 +164,17 @@ export const volumeScenarios = {
       volume('a'),
     ],
   },
+  'volume.blocked': {
+    records: [volume('a', { mirror: { term: 1, followers: [], outage: 'Skep cannot query PostgreSQL' } })],
+  },
+  'volume.mirror': {
+    records: [
+      volume('a', {
+        mirror: { term: 1, followers: [], retired: { id: 'old', cellId: b, isLastCopy: true } },
+      }),
+    ],
+    advises: ['volume show data'],
+  },
   'volume.unprotected': {
     records: [volume('a', { failover: { maxLossMs: 180_000 } })],
     advises: ['volume show data'],

@@ -10,7 +10,10 @@ import {
   whyUnsupportedVersion,
 } from './core/qualify.ts';
 import {
+  commitModeQuery,
+  configQuery,
   contentsQuery,
+  loadedSettingsQuery,
   observationQuery,
   type PostgresFacts,
   proofQuery,
@@ -19,40 +22,77 @@ import {
   serverQuery,
   versionQuery,
 } from './core/queries.ts';
+import { movedSocketText } from './core/scripts.ts';
 import { PsqlSession } from './session.ts';
 
 type Host = Pick<MirrorHost, 'runtime' | 'clock' | 'signal'>;
 
 const checkpointTimeoutMs = 30 * 60_000;
+/** A dump from `pg_dumpall --clean` drops the `postgres` database and then creates it again. */
+const recreateMs = 5_000;
+
+const isDatabaseMissing = (error: unknown): boolean => messageOf(error).startsWith('database "postgres"');
+
+/** The configuration files on disk. Only valid ones have a hash. */
+export interface ConfigStatus {
+  readonly hash?: string;
+  readonly error?: string;
+}
+
+export class NotListening extends SkepError {
+  constructor() {
+    super('Unavailable', 'it is not listening on the network yet');
+  }
+}
 
 export class PostgresServer {
   readonly containerId: string;
   readonly #host: Host;
   readonly #session: PsqlSession;
+  /** Connects only if the first session cannot see the server's own `synchronous_commit`. */
+  readonly #physical: PsqlSession;
 
   constructor(host: Host, containerId: string) {
     this.containerId = containerId;
     this.#host = host;
     this.#session = new PsqlSession(host, containerId);
+    this.#physical = new PsqlSession(host, containerId, 'physical');
   }
 
   /** Returns the facts about a server that can be mirrored, or the reason why it cannot. */
   async check(): Promise<PostgresFacts | string> {
     try {
-      return await this.#inNewSession(inspect);
+      return await this.#inNewSession(inspect).catch(async (error: unknown) => {
+        if (!isDatabaseMissing(error)) throw error;
+        await this.#host.clock.sleep(recreateMs, this.#host.signal);
+        return await this.#inNewSession(inspect);
+      });
     } catch (error) {
       const message = messageOf(error);
+      if (message === movedSocketText) return message;
       if (/password|authentication|pg_hba\.conf/.test(message)) return untrustedSocketText;
       if (/^role .* (does not exist|is not permitted)/.test(message))
         return 'POSTGRES_USER does not name a superuser';
-      if (message.startsWith('database "postgres"'))
-        return 'its "postgres" database is missing or refuses connections';
+      if (isDatabaseMissing(error)) return 'its "postgres" database is missing or refuses connections';
       throw error;
     }
   }
 
-  observe(): Promise<ServerObservation> {
-    return observe(this.#session);
+  async observe(): Promise<ServerObservation> {
+    const observation = await observe(this.#session, this.#physical);
+    // PostgreSQL gives other sessions five seconds to leave. The next one connects once the lock is released.
+    if (observation.isDatabaseLocked) this.#session.close();
+    return observation;
+  }
+
+  async checkConfig(): Promise<ConfigStatus> {
+    const result = await this.#session.query(configQuery);
+    if ('failure' in result) return { error: result.failure };
+    return result.error === null ? { hash: result.hash } : { error: result.error };
+  }
+
+  async loadedSettings(): Promise<Record<string, string>> {
+    return (await this.#session.query(loadedSettingsQuery)).settings;
   }
 
   async reload(): Promise<void> {
@@ -68,7 +108,7 @@ export class PostgresServer {
   prove(follower: string): Promise<number> {
     // A new session inherits the postmaster's settings, which shows that the checkpointer has been signalled.
     return this.#inNewSession(async (session) => {
-      const { standbyNames } = await observe(session);
+      const { standbyNames } = await session.query(observationQuery);
       if (standbyNames !== followerPrefix + follower)
         throw new SkepError('Unavailable', 'PostgreSQL has not reloaded its configuration');
 
@@ -77,28 +117,36 @@ export class PostgresServer {
   }
 
   close(): void {
+    this.#physical.close();
     this.#session.close();
   }
 
-  #inNewSession<T>(work: (session: PsqlSession) => Promise<T>): Promise<T> {
-    const session = new PsqlSession(this.#host, this.containerId);
-    return work(session).finally(() => session.close());
+  #inNewSession<T>(work: (session: PsqlSession, physical: PsqlSession) => Promise<T>): Promise<T> {
+    const other = new PostgresServer(this.#host, this.containerId);
+    return work(other.#session, other.#physical).finally(() => other.close());
   }
 }
 
-async function observe(session: PsqlSession): Promise<ServerObservation> {
+async function observe(session: PsqlSession, physical: PsqlSession): Promise<ServerObservation> {
   const observation = await session.query(observationQuery);
-  if (observation.isListening) return observation;
+  if (!observation.isListening) {
+    // This is usually the entrypoint's temporary server, whose scripts may need the database to themselves.
+    session.close();
+    throw new NotListening();
+  }
 
-  // This is the entrypoint's temporary server, whose scripts may need the database to themselves.
-  session.close();
-  throw new SkepError('Unavailable', 'it is not listening on the network yet');
+  if (
+    !observation.isCommitModeHidden ||
+    ['on', 'remote_apply'].includes(await physical.query(commitModeQuery))
+  )
+    return observation;
+  return { ...observation, unsafeSettings: [...observation.unsafeSettings, 'synchronous_commit'] };
 }
 
-async function inspect(session: PsqlSession): Promise<PostgresFacts | string> {
+async function inspect(session: PsqlSession, physical: PsqlSession): Promise<PostgresFacts | string> {
   const reason =
     whyUnsupportedVersion(await session.query(versionQuery)) ??
-    whyUnsafeSettings((await observe(session)).unsafeSettings);
+    whyUnsafeSettings((await observe(session, physical)).unsafeSettings);
   if (reason !== undefined) return reason;
 
   const server = await session.query(serverQuery);

@@ -15,13 +15,19 @@ const responseMaxChars = 2 ** 20;
 /** psql exits at the end of its input, unless a query hangs. */
 const exitGraceMs = 5_000;
 
+/** The values of libpq's `replication` parameter. Replication connections do not count towards max_connections. */
+const connections = { ordinary: 'false', logical: 'database', physical: 'true' } as const;
+type Connection = keyof typeof connections;
+
 export class PsqlSession {
   readonly #host: Host;
   readonly #containerId: string;
+  readonly #connection: Connection;
   #open: { readonly psql: ProcessStream; readonly lines: AsyncGenerator<string, never> } | undefined;
   #stop = new AbortController();
 
-  constructor(host: Host, containerId: string) {
+  constructor(host: Host, containerId: string, connection: Connection = 'ordinary') {
+    this.#connection = connection;
     this.#host = host;
     this.#containerId = containerId;
   }
@@ -30,10 +36,20 @@ export class PsqlSession {
    * Runs one query at a time. Any failure ends the session, and the next query opens a new one.
    * Throws `InvalidConfig` if a running server or its container rejects the session.
    */
-  async query<T>({ sql, schema }: SqlQuery<T>, timeoutMs = queryTimeoutMs): Promise<T> {
+  query<T>(query: SqlQuery<T>, timeoutMs = queryTimeoutMs): Promise<T> {
+    return this.#run(query, timeoutMs, this.#connection).catch((error: unknown) => {
+      // The pool may be full. The server says so in its own language, so any rejection gets a second try.
+      if (this.#connection !== 'ordinary' || !isRejection(error)) throw error;
+      return this.#run(query, timeoutMs, 'logical');
+    });
+  }
+
+  async #run<T>({ sql, schema }: SqlQuery<T>, timeoutMs: number, connection: Connection): Promise<T> {
     const late = () => new SkepError('Timeout', `a query timed out after ${spanOf(timeoutMs)}`);
     try {
-      return schema.parse(JSON.parse(await within(this.#host.clock, timeoutMs, late, this.#send(sql))));
+      return schema.parse(
+        JSON.parse(await within(this.#host.clock, timeoutMs, late, this.#send(sql, connection))),
+      );
     } catch (error) {
       this.close();
       throw error;
@@ -49,10 +65,15 @@ export class PsqlSession {
     this.#stop = new AbortController();
   }
 
-  async #send(sql: string): Promise<string> {
+  async #send(sql: string, connection: Connection): Promise<string> {
     if (this.#open === undefined) {
       const signal = AbortSignal.any([this.#host.signal, this.#stop.signal]);
-      const command = { args: ['sh', '-c', sessionScript], tty: false, stdin: true, signal };
+      const command = {
+        args: ['sh', '-c', sessionScript, 'sh', connections[connection]],
+        tty: false,
+        stdin: true,
+        signal,
+      };
       const psql = await this.#host.runtime.exec(this.#containerId, command);
       this.#open = { psql, lines: responses(psql) };
     }
@@ -63,6 +84,9 @@ export class PsqlSession {
     return (await lines.next()).value;
   }
 }
+
+export const isRejection = (error: unknown): boolean =>
+  error instanceof SkepError && error.code === 'InvalidConfig';
 
 async function* responses({ output }: ProcessStream): AsyncGenerator<string, never> {
   const decoder = new TextDecoder();
@@ -75,7 +99,7 @@ async function* responses({ output }: ProcessStream): AsyncGenerator<string, nev
     if (line.length > responseMaxChars) throw new SkepError('TooLarge', 'psql printed too much output');
     if (!line.endsWith('\n')) continue;
     yield line;
-    line = '';
+    [line, errors] = ['', ''];
   }
 
   const reason = /(?:FATAL|ERROR): +(.*)/.exec(errors)?.[1] ?? errors.trim().split('\n')[0];

@@ -25,6 +25,10 @@ export const setLabelSchema = z.object({
   filling: z.string().optional(),
   /** It was a mirror's follower, and must never connect to that primary again. */
   isSealed: z.boolean().optional(),
+  /** Identifies the files of a follower's data directory. */
+  directoryId: z.string().optional(),
+  /** It was a follower until something else changed its files. Only an operator activates or removes it. */
+  isAltered: z.boolean().optional(),
   writtenBy: z.array(diskWriterSchema).optional(),
   /** When this file was written, in ms since 1970. A new name of the volume does not change it. */
   at: z.number(),

@@ -25,6 +25,8 @@ export type Stamp = Partial<
     | 'writtenBy'
     | 'isSealed'
     | 'importedFrom'
+    | 'directoryId'
+    | 'isAltered'
   >
 >;
 
@@ -47,7 +49,7 @@ function isAhead(label: SetLabel, record: AssignedVolume): boolean {
 export const isDiscarded = ({ discards }: AssignedVolumes, label: SetLabel): boolean =>
   discards.some(({ id, isCopy, ifEpoch = Infinity, ifNamed = volumeText(label) }) => {
     const isAsExpected = isCopy !== true && label.epoch <= ifEpoch && ifNamed === volumeText(label);
-    return id === label.id && (isAsExpected || label.hasCounted !== true);
+    return id === label.id && (isAsExpected || !(label.hasCounted || label.isAltered));
   });
 
 /** What the label of a set must learn from the record. Undefined: nothing. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { retainedLogMb } from '../../core/primary-step.ts';
+import { walRetention } from '../../core/retention.ts';
 import { primaryConfig, serverArgs, userConfigFile } from './command.ts';
 import { subpathOf, whyUnsupportedServer, whyUnsupportedVersion } from './qualify.ts';
 import type { PostgresFacts } from './queries.ts';
@@ -37,14 +37,28 @@ test.each([
 test.each([0, 100, 2_000, 50_000])(
   'a 1 TB database retains at most an eighth of %d free MB, also for a clone',
   (freeMb) => {
-    const mb = retainedLogMb(false, 2 ** 40, freeMb * 2 ** 20);
+    const retention = walRetention({
+      isPaired: false,
+      lagBytes: 2 ** 40,
+      volumeBytes: 2 ** 40,
+      freeBytes: freeMb * 2 ** 20,
+    });
+    const mb = retention.slotMb;
 
     expect(mb).toBeLessThanOrEqual(freeMb / 8);
-    expect(primaryConfig('/c', undefined, mb)).toContain(
+    expect(primaryConfig('/c', undefined, retention)).toContain(
       `\nwal_keep_size = ${mb}MB\nmax_slot_wal_keep_size = ${mb}MB`,
     );
   },
 );
+
+test.each([
+  [0, 128],
+  [580, 4_096],
+])('a paired follower that lags by %d MB gets %d MB, even without a slot', (lagMb, keepMb) => {
+  const input = { isPaired: true, lagBytes: lagMb * 2 ** 20, volumeBytes: 0, freeBytes: 2 ** 39 };
+  expect(walRetention(input)).toEqual({ keepMb, slotMb: 65_536 });
+});
 
 test('only known versions and extensions qualify', () => {
   const versions = [12, 13, 18, 19].filter(

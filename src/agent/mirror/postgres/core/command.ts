@@ -2,6 +2,7 @@
 
 import { isServerCommand, isSocketDirectory } from '../../../../model/volume-mirror.ts';
 import type { ContainerSpec } from '../../../core/container.ts';
+import type { WalRetention } from '../../core/retention.ts';
 
 export const socketDirectory = '/var/run/postgresql';
 const configDirectory = '/skep-mirror';
@@ -67,19 +68,25 @@ export function asPrimary(
   };
 }
 
-/** @param retainMb undefined while there is no follower to retain log for */
+const quoted = (text: string): string => `'${text.replaceAll(/['\\]/g, '\\$&').replaceAll('\n', '\\n')}'`;
+
+/**
+ * @param user the path of the user's file, or the settings to use in its place
+ * @param retention undefined while there is no follower to retain log for
+ */
 export function primaryConfig(
-  userFile: string,
+  user: string | Readonly<Record<string, string>>,
   awaited: string | undefined,
-  retainMb: number | undefined,
+  retention: WalRetention | undefined,
 ): string {
   return [
-    `include '${userFile.replaceAll(/['\\]/g, '\\$&')}'`,
+    ...(typeof user === 'string'
+      ? [`include ${quoted(user)}`]
+      : Object.entries(user).map(([name, value]) => `${name} = ${quoted(value)}`)),
     ...(awaited === undefined ? [] : [`synchronous_standby_names = '${followerPrefix}${awaited}'`]),
-    // A clone holds a temporary slot, which must not fill the disk either.
-    ...(retainMb === undefined
+    ...(retention === undefined
       ? []
-      : [`wal_keep_size = ${retainMb}MB`, `max_slot_wal_keep_size = ${retainMb}MB`]),
+      : [`wal_keep_size = ${retention.keepMb}MB`, `max_slot_wal_keep_size = ${retention.slotMb}MB`]),
     '',
   ].join('\n');
 }

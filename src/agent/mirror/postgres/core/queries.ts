@@ -1,5 +1,6 @@
 /** The queries that Skep runs on a primary. Each returns one line of JSON. */
 import { z } from 'zod';
+import { walMarkSchema } from '../../../../model/volume-mirror.ts';
 import { followerPrefix, mirrorConfigFile } from './command.ts';
 
 export const configFiles = ['postgresql.conf', 'postgresql.auto.conf', 'pg_hba.conf', 'pg_ident.conf'];
@@ -13,10 +14,36 @@ export type SqlQuery<T> = ReturnType<typeof query<T>>;
 
 const names = z.array(z.string());
 
+/** Returns `{ failure }` after an error, instead of ending the session. */
+const fallible = <T>({ sql, schema }: SqlQuery<T>): SqlQuery<T | { failure: string }> => ({
+  sql: `\\set ON_ERROR_STOP off\n${sql}
+    \\if :ERROR
+      select jsonb_build_object('failure', :'LAST_ERROR_MESSAGE'::text);
+    \\endif
+    \\set ON_ERROR_STOP on`,
+  schema: z.union([z.object({ failure: z.string() }), schema]),
+});
+
+/** A setting from any other source applies only to some sessions, and hides the server's value from them. */
+const serverSources = "('default', 'environment variable', 'configuration file', 'command line')";
+
 export const observationQuery = query(
   `select pg_postmaster_start_time()::text as "startedAt",
     current_setting('listen_addresses') <> '' as "isListening",
     current_setting('synchronous_standby_names') as "standbyNames",
+    pg_size_bytes(current_setting('wal_keep_size', true)) / 1048576 as "keepMb",
+    pg_size_bytes(current_setting('max_slot_wal_keep_size', true)) / 1048576 as "slotMb",
+    case when not pg_is_in_recovery() then pg_current_wal_flush_lsn() - '0/0' end as flushed,
+    exists(select from pg_stat_activity where wait_event = 'SyncRep') as "hasWaitingCommits",
+    case when exists(
+      select from pg_stat_activity where state = 'active' and query ~* '(drop|alter|create)\\s+database'
+    ) then exists(
+      select from pg_locks join pg_database d on d.oid = objid where classid = 'pg_database'::regclass
+        and datname = current_database() and mode in ('ShareLock', 'AccessExclusiveLock')
+    ) else false end as "isDatabaseLocked",
+    (
+      select source not in ${serverSources} from pg_settings where name = 'synchronous_commit'
+    ) as "isCommitModeHidden",
     array(
       select name from pg_settings where case name
         when 'fsync' then setting <> 'on'
@@ -31,17 +58,23 @@ export const observationQuery = query(
         'id', substr(application_name, ${followerPrefix.length + 1}), 'isStreaming', state = 'streaming',
         'isSynchronous', sync_state = 'sync', 'replayed', replay_lsn - '0/0',
         'unflushedBytes', pg_current_wal_flush_lsn() - coalesce(flush_lsn, replay_lsn),
-        'lagBytes', pg_current_wal_flush_lsn() - replay_lsn)
+        'lagBytes', pg_current_wal_flush_lsn() - replay_lsn,
+        'file', pg_walfile_name(replay_lsn), 'offset', (pg_walfile_name_offset(replay_lsn)).file_offset)
       from pg_stat_replication
       where starts_with(application_name, '${followerPrefix}') and client_port = -1 and replay_lsn is not null
       order by backend_start desc
-    ) as streams,
-    md5(concat(${configFiles.map((file) => `md5(pg_read_binary_file('${file}', 0, 1048576, true))`).join(', ')}))
-      as "configHash"`,
+    ) as streams`,
   z.object({
     startedAt: z.string(),
     isListening: z.boolean(),
     standbyNames: z.string(),
+    keepMb: z.number().nullable(),
+    slotMb: z.number().nullable(),
+    flushed: z.number().nullable(),
+    hasWaitingCommits: z.boolean(),
+    /** A statement such as DROP DATABASE is waiting for this session to leave. */
+    isDatabaseLocked: z.boolean(),
+    isCommitModeHidden: z.boolean(),
     unsafeSettings: names,
     streams: z.array(
       z.object({
@@ -51,12 +84,60 @@ export const observationQuery = query(
         replayed: z.number(),
         unflushedBytes: z.number(),
         lagBytes: z.number(),
+        ...walMarkSchema.pick({ file: true, offset: true }).shape,
       }),
     ),
-    configHash: z.string(),
   }),
 );
 export type ServerObservation = z.infer<typeof observationQuery.schema>;
+
+/** For a physical replication connection, which has no role or database settings and cannot run SQL. */
+export const commitModeQuery: SqlQuery<string> = {
+  sql: `SHOW synchronous_commit \\gset\n\\echo '"':synchronous_commit'"'`,
+  schema: z.string(),
+};
+
+/**
+ * Locates the first error in the configuration files. A valid setting that needs a restart is listed as an error too,
+ * and reading the list sets its `pending_restart`, so the two are read in that order.
+ */
+export const configErrorSql = `
+  with errors as materialized (
+    select array_agg(entry) as entries from pg_file_settings entry where error is not null
+  )
+  select concat(error, ' in ' || sourcefile || ', line ' || sourceline) from errors, unnest(entries) entry
+    where error !~ 'without restarting' and case when entry.name is null then true else lower(entry.name) not in (
+      select lower(name) from pg_settings where pending_restart
+    ) end
+  union all select concat('invalid rule in ', current_setting('hba_file'), ', line ', line_number)
+    from pg_hba_file_rules where type is null
+  limit 1`;
+
+/** Errors are hidden while Skep's file stands in for the user's, which it does only if that has one. */
+export const substituteSql = `
+  select 'they have an error' from pg_file_settings where sourcefile = '${mirrorConfigFile}'
+    and name not in ('synchronous_standby_names', 'wal_keep_size', 'max_slot_wal_keep_size')
+  limit 1`;
+
+export const configQuery = fallible(
+  query(
+    `select (${configErrorSql}) as error,
+      md5(concat(${configFiles.map((file) => `md5(pg_read_binary_file('${file}', 0, 1048576, true))`).join(', ')})) as hash`,
+    z.object({ error: z.string().nullable(), hash: z.string() }),
+  ),
+);
+
+/** The settings that the server loaded from the user's files. Those that this session cannot see are read again. */
+export const loadedSettingsQuery = query(
+  `select coalesce(jsonb_object_agg(name, value order by seqno), '{}') as settings from (
+      select name, reset_val as value, sourcefile, 0 as seqno from pg_settings where source = 'configuration file'
+      union all select entry.name, entry.setting, entry.sourcefile, seqno
+        from pg_file_settings entry left join pg_settings known on lower(known.name) = lower(entry.name)
+        where error is null and coalesce(source not in ${serverSources}, entry.name like '%.%')
+    ) loaded
+    where value is not null and sourcefile not like '%/postgresql.auto.conf' and name <> 'synchronous_standby_names'`,
+  z.object({ settings: z.record(z.string(), z.string()) }),
+);
 
 export const reloadQuery = query('select pg_reload_conf()', z.object({}));
 
@@ -78,7 +159,10 @@ export const serverQuery = query(
     current_setting('port')::int as port,
     array(
       select name || '=' || setting from pg_settings where name in ('max_prepared_transactions',
-        'max_locks_per_transaction', 'track_commit_timestamp', 'wal_level', 'wal_log_hints') order by name
+        'max_locks_per_transaction', 'track_commit_timestamp', 'wal_level', 'wal_log_hints')
+        or name in ('min_wal_size', 'max_wal_size')
+          and boot_val::bigint * 1048576 < 2 * pg_size_bytes(current_setting('wal_segment_size'))
+      order by name
     ) as settings,
     array(
       select name from pg_settings where case

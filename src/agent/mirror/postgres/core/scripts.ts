@@ -2,7 +2,7 @@
 import type { WalPosition } from '../../../../api/mirror/protocol.ts';
 import type { MirroredDatabase } from '../../../../model/volume-mirror.ts';
 import { followerPrefix, socketDirectory } from './command.ts';
-import { configFiles } from './queries.ts';
+import { configErrorSql, configFiles, substituteSql } from './queries.ts';
 
 const sessionOptions = [
   'search_path=pg_catalog',
@@ -12,14 +12,24 @@ const sessionOptions = [
   'log_min_duration_statement=-1',
 ].map((setting) => `-c ${setting}`);
 
+export const movedSocketText = `unix_socket_directories must include ${socketDirectory}`;
+
+/** Takes the value of libpq's `replication` parameter. Line 5 of postmaster.pid is the first socket directory. */
 export const sessionScript = `
+replication=$1
 user=\${POSTGRES_USER:-postgres}
 [ -z "$POSTGRES_USER_FILE" ] || read -r user <"$POSTGRES_USER_FILE" || true
 set -- ${socketDirectory}/.s.PGSQL.*[0-9]
-[ -S "$1" ] || { echo 'there is no server socket in ${socketDirectory}' >&2; exit 1; }
+if [ ! -S "$1" ]; then
+  pid=$PGDATA/postmaster.pid
+  if grep -qs ^ready "$pid" && ! sed -n 5p "$pid" | grep -q /run/postgresql; then echo '${movedSocketText}'
+  else echo 'there is no server socket in ${socketDirectory}'
+  fi >&2
+  exit 1
+fi
 unset PGHOSTADDR PGSERVICE
 export PGAPPNAME=skep PGOPTIONS='${sessionOptions.join(' ')}' LC_ALL=C
-exec psql -XqAtw -v ON_ERROR_STOP=1 -h ${socketDirectory} -p "\${1##*.}" -U "$user" -d postgres`;
+exec psql -XqAtw -v ON_ERROR_STOP=1 -h ${socketDirectory} -p "\${1##*.}" -U "$user" -d "dbname=postgres replication=$replication"`;
 
 export const cloneScript = `
 pg_basebackup --no-password --pgdata "$PGDATA" --wal-method stream --checkpoint fast --progress
@@ -48,18 +58,24 @@ export function followerOptions({ settings }: MirroredDatabase, follower: string
     synchronous_standby_names= shared_preload_libraries= max_worker_processes=0 autovacuum=off archive_mode=off
     shared_buffers=64MB huge_pages=off restart_after_crash=off logging_collector=off log_destination=stderr
     log_line_prefix= lc_messages=C wal_keep_size=64MB wal_receiver_timeout=5s wal_receiver_status_interval=1s
-    wal_retrieve_retry_interval=500ms`.split(/\s+/);
+    wal_retrieve_retry_interval=500ms wal_receiver_create_temp_slot=on`.split(/\s+/);
 
   return [...settings, ...fixed, `primary_conninfo=${follower ? source : ''}`].flatMap((one) => ['-c', one]);
 }
 
-/** The log does not carry configuration files, so a failover would otherwise undo ALTER SYSTEM. */
+/**
+ * The log does not carry configuration files, so a failover would otherwise undo ALTER SYSTEM. Files with errors are
+ * not copied, because the server could not start with them. A replication connection works even if the pool is full.
+ */
 export const copyConfigScript = `
 cd "$PGDATA"
 umask 077
+ask() { PGOPTIONS='-c search_path=pg_catalog' psql -XAtw -d 'dbname=postgres replication=database' -c "$1"; }
+error=$(ask "select coalesce((${configErrorSql}), (${substituteSql}))")
+[ -z "$error" ] || { echo "$error" >&2; exit 1; }
 for file in ${configFiles.join(' ')}; do
   [ -f $file ] || continue
-  text=$(psql -XAtw -d postgres -c "select pg_catalog.encode(pg_catalog.pg_read_binary_file('$file'), 'base64')")
+  text=$(ask "select encode(pg_read_binary_file('$file'), 'base64')")
   [ "$text" != "$(base64 $file)" ] || continue
   echo "$text" | base64 -d >config.tmp
   sync config.tmp
@@ -103,6 +119,10 @@ export function shutdownIn(controlData: string): WalPosition {
 
 export const percentIn = (lines: readonly string[]): number =>
   Number(lines.flatMap((line) => / kB \((\d+)%\)/.exec(line)?.[1] ?? []).at(-1) ?? 0);
+
+/** The primary has refused a follower because of its position or its timeline. */
+export const isAheadIn = (failure: string | undefined): boolean =>
+  /is ahead of the WAL flush position|of the primary is behind recovery timeline/.test(failure ?? '');
 
 export const failureIn = (lines: readonly string[]): string | undefined =>
   lines.flatMap((line) => /(?:^FATAL|^PANIC|: error): +(.*)/.exec(line)?.[1] ?? []).at(-1);
