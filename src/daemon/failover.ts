@@ -14,7 +14,7 @@ import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { hostBootHere } from '../base/host-boot.ts';
 import type { Log } from '../base/log.ts';
-import { copyPort } from '../model/firewall.ts';
+import { copyPort } from '../model/reserved-ports.ts';
 import { type StrandedClients } from '../router/kernel/stranded-clients.ts';
 import { askHost } from '../router/watch.ts';
 import type { AgentConfig } from './core/agent-config.ts';

@@ -2,12 +2,7 @@
 import { defaultPorts } from './defaults.ts';
 import { isPublicIp } from './ip.ts';
 import { defaultMeshPort, meshInterface } from './mesh.ts';
-import { alivePort } from './reserved-ports.ts';
-
-/** Copies of volumes go straight to this port of a cell. */
-export const copyPort = 7404;
-/** PostgreSQL mirrors connect to this port on the primary's host. */
-export const mirrorPort = 7405;
+import { alivePort, copyPort, mirrorPort } from './reserved-ports.ts';
 
 export const usualPorts = { ...defaultPorts, mesh: defaultMeshPort } as const;
 export type HostPorts = Readonly<Record<keyof typeof usualPorts, number>>;

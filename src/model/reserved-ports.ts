@@ -1,4 +1,7 @@
 /** The ports of hosts that operators cannot publish. */
+import { defaultPorts } from './defaults.ts';
+import { defaultMeshPort } from './mesh.ts';
+import { frontPorts } from './route.ts';
 
 /** Skep gives these ports of hosts to containers by itself. */
 export const chosenPorts = { from: 20_000, to: 32_767 } as const;
@@ -10,17 +13,21 @@ export const triedPorts = [
   { port: 32_767, protocol: 'tcp' },
   { port: 32_767, protocol: 'udp' },
 ] as const;
-/** The API, etcd (two ports), the mesh, volume copies, DNS, the liveness probe, and HAProxy in front of an old proxy. */
+/** Copies of volumes go straight to this port of a cell. */
+export const copyPort = 7404;
+/** PostgreSQL mirrors connect to this port on the primary's host. */
+export const mirrorPort = 7405;
+/** Skep's DNS servers listen here, which leaves port 53 to the host. Firewall rules redirect queries to it. */
+export const namePort = 7453;
+
 const ownPorts: ReadonlySet<number> = new Set([
-  7_400,
-  7_401,
-  7_402,
-  7_403,
-  7_404,
-  7_453,
+  ...Object.values(defaultPorts),
+  defaultMeshPort,
+  copyPort,
+  mirrorPort,
+  namePort,
   alivePort,
-  7_455,
-  7_456,
+  ...Object.values(frontPorts),
 ]);
 
 export const isChosen = (port: number): boolean => port >= chosenPorts.from && port <= chosenPorts.to;

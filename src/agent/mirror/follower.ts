@@ -5,7 +5,7 @@ import { alteredText } from '../../api/mirror/text.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { exactBackoffMs } from '../../base/core/backoff.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { mirrorPort } from '../../model/firewall.ts';
+import { mirrorPort } from '../../model/reserved-ports.ts';
 import type { WalMark } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { limit } from '../limit.ts';

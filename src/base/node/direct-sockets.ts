@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket as Connection } from 'node:net';
 import { withPort } from '../../model/address.ts';
-import { copyPort } from '../../model/firewall.ts';
+import { copyPort } from '../../model/reserved-ports.ts';
 import { errnoOf } from '../core/errno.ts';
 import type { DirectSockets, Socket } from '../socket.ts';
 import { dialWith, wsAccept } from './ws-socket.ts';

@@ -4,11 +4,11 @@
  */
 import type { ListedService } from '../../api/services/service-list.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
+import { namePort } from '../../model/reserved-ports.ts';
 import { applicationZone, fullName, isHostName, networkZone, serviceZone } from '../../model/service.ts';
 import {
   type HostLine,
   hostLines,
-  namePort,
   nameServers,
   ownServers,
   type Resolver,

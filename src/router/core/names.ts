@@ -2,14 +2,13 @@
  * The names of services as text: hosts files for the two name servers of a host, and the resolv.conf of its containers.
  * Names may come from users, so only those that are host names get into a file.
  */
+
 import { networkOwners } from '../../api/services/network-names.ts';
 import type { ListedService } from '../../api/services/service-list.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { ipv4Range, ipv4Text } from '../../model/ipv4-range.ts';
+import { namePort } from '../../model/reserved-ports.ts';
 import { applicationZone, fullName, isHostName, networkZone, serviceZone } from '../../model/service.ts';
-
-/** A port of their own, so that whatever holds port 53 of the host may keep it. The rules of the kernel lead here. */
-export const namePort = 7453;
 
 /** The addresses of the two name servers: the first two of the range. */
 export function nameServers(range: string): readonly [string, string] {

@@ -4,10 +4,10 @@
  */
 import { ipv4Halves, ipv4Range, ipv4RangeText } from '../../model/ipv4-range.ts';
 import { meshInterface } from '../../model/mesh.ts';
-import { alivePort, triedPorts } from '../../model/reserved-ports.ts';
+import { alivePort, namePort, triedPorts } from '../../model/reserved-ports.ts';
 import { isOfBinding } from './binding.ts';
 import type { Difference } from './elements.ts';
-import { namePort, nameServers } from './names.ts';
+import { nameServers } from './names.ts';
 
 /** The mark of what these rules have translated, and of what they let through. packaging/network.sh has it too. */
 const ours = '0x1000';

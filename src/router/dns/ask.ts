@@ -2,7 +2,7 @@
 
 import { Resolver } from 'node:dns/promises';
 import { withPort } from '../../model/address.ts';
-import { namePort } from '../core/names.ts';
+import { namePort } from '../../model/reserved-ports.ts';
 
 const timeoutMs = 500;
 

@@ -9,9 +9,9 @@ import type { ListenersAnswer } from '../../api/services/listener-shapes.ts';
 import { newFields, serviceAddresses } from '../../model/cell.ts';
 import { defaultPorts } from '../../model/defaults.ts';
 import type { DesiredLrp, DesiredLrpInput } from '../../model/desired-lrp.ts';
-import { copyPort } from '../../model/firewall.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { defaultMeshPort } from '../../model/mesh.ts';
+import { copyPort } from '../../model/reserved-ports.ts';
 import { encode } from '../../store/core/codec.ts';
 import { serviceKey } from '../../store/core/keys.ts';
 

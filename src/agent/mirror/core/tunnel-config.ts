@@ -1,7 +1,7 @@
 /** The HAProxy configuration that connects a Unix socket on a follower's host to the primary's, over mutual TLS. */
 
 import { withPort } from '../../../model/address.ts';
-import { mirrorPort } from '../../../model/firewall.ts';
+import { mirrorPort } from '../../../model/reserved-ports.ts';
 import { quoted } from '../../../router/routes/core/haproxy-text.ts';
 
 export const tunnelDomain = 'mirror.skep.internal';

@@ -1,15 +1,8 @@
 /** What `skep host add` says about ports and firewalls. */
 
 import { plural, someOf } from '../../../base/core/text.ts';
-import {
-  anywhere,
-  copyPort,
-  firewallRules,
-  mirrorPort,
-  portRanges,
-  sourcesOf,
-} from '../../../model/firewall.ts';
-import { alivePort, chosenPorts, isChosen } from '../../../model/reserved-ports.ts';
+import { anywhere, firewallRules, portRanges, sourcesOf } from '../../../model/firewall.ts';
+import { alivePort, chosenPorts, copyPort, isChosen, mirrorPort } from '../../../model/reserved-ports.ts';
 import { renderTable } from '../../core/table.ts';
 import { isClosed, needsOf, type Peer, type Tried } from './ports.ts';
 

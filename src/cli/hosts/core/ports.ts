@@ -1,8 +1,8 @@
 /** Which ports the hosts of a plan need from each other, and what the tries of port-script.ts say about them. */
 import { isLoopback, splitPort } from '../../../model/address.ts';
-import { copyPort, type FirewallNeeds } from '../../../model/firewall.ts';
+import { type FirewallNeeds } from '../../../model/firewall.ts';
 import { ipAddress, isPublicIp } from '../../../model/ip.ts';
-import { alivePort, triedPorts } from '../../../model/reserved-ports.ts';
+import { alivePort, copyPort, triedPorts } from '../../../model/reserved-ports.ts';
 import type { Facts } from './facts.ts';
 import type { HostPlan, Seen } from './plan.ts';
 
