@@ -25,6 +25,7 @@ import { keptDays, keptMax } from '../../../src/model/image-data.ts';
 import { rehearsalLimits } from '../../../src/model/rehearsal.ts';
 import { foundSetsMax } from '../../../src/model/volume-disk.ts';
 import { repeatedForwardMs } from '../../../src/server/copy-forward.ts';
+import { recoveredAfterMs } from '../../../src/server/mirror/restarts.ts';
 import { markEveryMs } from '../../../src/server/mirror/status.ts';
 import { reportMs } from '../../../src/server/rehearsals/clean.ts';
 import { patienceMs as drillWaitMs } from '../../../src/server/rehearsals/drills.ts';
@@ -72,6 +73,7 @@ export const dataTopics: readonly Topic[] = [
       ['Wait for a connected mirror that is not catching up', time(stalledMaxMs)],
       ['Delay before a database that rejects Skep continues without its mirror', time(lockedOutMs)],
       ['Delay before blocked writes are reported', time(outageAfterMs)],
+      ["Uptime that resets a mirrored database's crash count", time(recoveredAfterMs)],
       ['Databases in a mirrored server', count(databasesMax)],
       ['Sync delay that triggers a warning', time(graceMs.waiting)],
       ['Delay before replacing a standby host that is down', time(absenceMs)],

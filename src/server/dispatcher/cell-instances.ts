@@ -27,6 +27,7 @@ import {
   settleReport,
   slotOf,
 } from '../cell-report.ts';
+import { restartPolicyOf } from '../mirror/restarts.ts';
 import { endingDecision } from './cell-endings.ts';
 import type { CellLine } from './cell-events.ts';
 import { briefCause } from './crash-line.ts';
@@ -211,7 +212,7 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
       return refuse(new SkepError('ResourceNotFound', `no record found for ${name}`));
     }
     const key = { instanceGuid: params.instanceGuid, cellId: context.cellId };
-    const policy = lrpOf(context.replica.state, ordinary.value)?.restart;
+    const policy = restartPolicyOf(context.replica.state, lrpOf(context.replica.state, ordinary.value));
     const move = crash(ordinary.value, key, params.reason, context.clock.now(), params.crashCause, policy);
     if (!move.ok) {
       const message = `cannot mark ${name} as crashed: ${describe(ordinary.value)}`;

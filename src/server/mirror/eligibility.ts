@@ -2,7 +2,9 @@
 
 import type { PrimaryStatus } from '../../api/mirror/protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import { isWithin } from '../../model/host-mounts.ts';
 import type { Volume } from '../../model/volume.ts';
 import { allowsMirror, type FailoverSetting, isLossless } from '../../model/volume-failover.ts';
 import {
@@ -27,7 +29,7 @@ import { hasSet } from '../volumes/targets.ts';
 
 const inspectionTimeoutMs = 20_000;
 
-export type DatabaseUser = Workload & Pick<DesiredLrpSpec, 'instances' | 'placement' | 'action'>;
+export type DatabaseUser = Workload & Pick<DesiredLrpSpec, 'instances' | 'placement' | 'action' | 'env'>;
 
 export const copiesHint = (volume: VolumeId): string =>
   `fix the cause, or use periodic copies instead: set "failover: {maxLoss: 15m, mirror: false}" in x-skep, or run 'skep volume failover ${volumeText(volume)} 15m --no-mirror'`;
@@ -52,7 +54,7 @@ export const databaseService = (state: ClusterState, volume: Volume): DesiredLrp
 
 /** Options that the running server would be rejected for. Finding them in the command stops an update in time. */
 const unsupportedOption =
-  /^(--|-c ?)?((fsync|full.page.writes|synchronous.commit)=(off|false|no|0|local|remote_write)|archive.mode=(on|always)|wal.level=minimal|synchronous.standby.names=.+)$/;
+  /^(--|-c ?)?((fsync|full.page.writes|synchronous.commit)=(off|false|no|0|local|remote_write)|archive.mode=(on|always)|wal.level=minimal|synchronous.standby.names=.+|unix.socket.directories=(?!.*\/run\/postgresql).*)$/;
 
 /** What the definitions of the services that mount a volume rule out. */
 export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): string | undefined {
@@ -75,7 +77,27 @@ export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): strin
   const [second] = users.flatMap((one) =>
     volumeMounts(one).filter((mount) => !mountsOf(one, id).includes(mount)),
   );
-  return second && `it is mounted together with volume ${second.volume}`;
+  return second && (anonymousVolumeText(service) ?? `it is mounted together with volume ${second.volume}`);
+}
+
+/** An image's `VOLUME` becomes a second volume that the user never declared, unless something is mounted there. */
+function anonymousVolumeText(service: DatabaseUser): string | undefined {
+  const mounts = volumeMounts(service);
+  const anonymous = mounts.find(
+    ({ volume, path, each }) =>
+      each && isWithin(path, '/var/lib/postgresql') && volume.endsWith(unnamedVolumeOf('', path)),
+  );
+  const [named, ...others] = mounts.filter((one) => one !== anonymous);
+  if (anonymous === undefined || named === undefined || others.length > 0) return undefined;
+
+  // A tmpfs is safe only if the database is known to be elsewhere.
+  const directory = service.env.findLast(({ name }) => name === 'PGDATA')?.value ?? '';
+  const isInside = isWithin(directory, anonymous.path) && isWithin(anonymous.path, named.path);
+  const fix =
+    isWithin(directory, named.path) && !isInside
+      ? `PGDATA is in volume ${named.volume}, so add "tmpfs: [${anonymous.path}]" to the service`
+      : `The database may be stored there instead of in volume ${named.volume}. For a new database, mount ${named.volume} at ${anonymous.path}. A new major version needs a dump and restore`;
+  return `its image declares VOLUME ${anonymous.path}, which adds a second volume. ${fix}`;
 }
 
 /**

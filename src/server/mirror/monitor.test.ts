@@ -55,9 +55,17 @@ describe('the plan', () => {
     const { app } = await MirrorWorld.paired();
     const plan = (options: string) => app.plan(databaseSpec('15m', { db: `command: "postgres ${options}"` }));
 
-    for (const options of ['-c fsync=off', '--synchronous-commit=local', '-carchive_mode=on'])
+    for (const options of [
+      '-c fsync=off',
+      '--synchronous-commit=local',
+      '-carchive_mode=on',
+      '-c unix_socket_directories=/tmp',
+    ])
       await expect(plan(options)).rejects.toThrow('unsupported value');
-    expect((await plan('-c fsync=on -c wal_level=logical')).hasChanges).toBe(true);
+    expect(
+      (await plan('-c fsync=on -c wal_level=logical -c unix_socket_directories=/tmp,/var/run/postgresql'))
+        .hasChanges,
+    ).toBe(true);
   });
 });
 
