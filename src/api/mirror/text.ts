@@ -2,6 +2,7 @@
 import { formatMb } from '../../base/core/text.ts';
 import type { Volume } from '../../model/volume.ts';
 import { pairedFollower } from '../../model/volume-mirror.ts';
+import { volumeText } from '../../model/volume-use.ts';
 
 /** Such as `mirror on b, lag <1 MiB`. Empty if the volume has no mirror. */
 export function mirrorSummary({ mirror }: Pick<Volume, 'mirror'>): string {
@@ -22,3 +23,20 @@ export function mirrorText({ home, mirror }: Pick<Volume, 'home' | 'mirror'>): s
 }
 
 export const alteredText = 'its directory was emptied, replaced or rolled back outside Skep';
+
+/**
+ * The warning for an operation that discards a volume's mirror. Empty if it has none.
+ * @param cause such as `the restore`
+ */
+export function rebuildWarnings(
+  volume: Pick<Volume, 'domain' | 'name' | 'mirror'> | undefined,
+  cause: string,
+): string[] {
+  if (!volume?.mirror?.followers.length) return [];
+  return [
+    `${cause} discards the mirror of volume ${volumeText(volume)}, so the database cannot fail over until a new mirror is in sync`,
+  ];
+}
+
+export const mirrorRemovalText = (volume: string): string =>
+  `this deletes the mirror of volume ${volume}, so recent commits can be lost if its host fails`;

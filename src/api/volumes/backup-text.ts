@@ -8,6 +8,7 @@ import type { CellPresence } from '../../model/cell.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup, BackupSettings, Retention, Writer } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { rebuildWarnings } from '../mirror/text.ts';
 import { atText, sinceText } from '../moments.ts';
 import type { VolumeProblem } from './volume-routes.ts';
 
@@ -151,7 +152,8 @@ export function oldCopyText(
 ): string {
   if (volume?.home === undefined || volume.isNew === true) return 'The volume has no data yet.';
   const what = backup === undefined ? 'The current data is' : `All writes ${sinceText(backup.at)} are`;
-  const kept = `${what} retained as a separate copy on ${volume.home} until you delete it.`;
+  const retained = `${what} retained as a separate copy on ${volume.home} until you delete it`;
+  const kept = `${[retained, ...rebuildWarnings(volume, 'This')].join('. ')}.`;
   return volume.homeState === 'away'
     ? `${kept} ${volume.home} is unreachable and may still be writing to the volume.`
     : `${kept} Containers that mount the volume will stop briefly.`;

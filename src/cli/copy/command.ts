@@ -13,6 +13,7 @@ import { parseTarget } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, listInstances } from '../lookup.ts';
+import { confirmCopyInto } from '../volumes/mirror-warning.ts';
 import { type Owner, parseOwner, parseRemote, type Remote } from './core/paths.ts';
 import { Tally, withProgress } from './progress.ts';
 import { copyIn, copyOut } from './transfer.ts';
@@ -115,6 +116,9 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
     }
     return code;
   }
+
+  if (isIn && container.task !== true && container.sidecar === undefined)
+    await confirmCopyInto(cli, parseTarget(container.target).name, remote.path);
 
   const tally = new Tally();
   const transfer = {

@@ -12,6 +12,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
 import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
+import { confirmTaskMounts } from '../volumes/mirror-warning.ts';
 import { getSchedule, printChanged } from './show.ts';
 
 type Body = RouteInput<'setSchedule'>['body'];
@@ -103,11 +104,14 @@ export function scheduleAddCommand(host: Host): Command {
     .details(addManual)
     .plannable()
     .action((name: string, cron: string, words: string[], flags: AddFlags) =>
-      runCli(host, command, (cli) => {
+      runCli(host, command, async (cli) => {
         refuseSplitCron(cron);
         const timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
         const job = jobOf(cli, words, flags);
-        return store(cli, name, { cron, timeZone, ...timingOf(flags), job, replace: flags.replace });
+        if (job.kind === 'image') await confirmTaskMounts(cli, job.task, 'schedule');
+        if (job.kind === 'like')
+          await confirmTaskMounts(cli, { like: job.service, mounts: job.change?.mounts }, 'schedule');
+        return await store(cli, name, { cron, timeZone, ...timingOf(flags), job, replace: flags.replace });
       }),
     );
   return withGlobals(command);

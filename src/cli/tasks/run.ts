@@ -21,6 +21,7 @@ import { type ServiceFlags, serviceFieldsOf, withReachFlags } from '../lrps/serv
 import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
 import { uploadsOf, withUploadFlag } from '../lrps/step-flags.ts';
 import { confirm } from '../prompt.ts';
+import { confirmTaskMounts } from '../volumes/mirror-warning.ts';
 import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
 import { prepareCopy, prepareTool, withProjectEnv } from './tool-service.ts';
@@ -51,6 +52,9 @@ own. Skep waits without a timeout, and asks for confirmation if the task would b
 sidecar such as a VPN. In a Compose project directory, you can also use a service whose
 profile is not enabled.
 
+A task with write access to a mirrored PostgreSQL volume discards the mirror, so Skep warns
+first and prompts in a terminal. Use 'skep exec' for psql and pg_dump.
+
 Add --build to get the behaviour of 'docker compose run --build'. The task then uses the
 current Compose files and sources, and gets its own anonymous volumes. The service's
 dependencies are deployed first, but the service itself is not changed.
@@ -73,7 +77,7 @@ Examples:
       --upload /tmp/sum.csv=https://files.example/sums -- python3 /app/sum.py
   $ skep task run scan scanner:2 --result-file /out.json --callback https://ci.example/done
   $ skep task run --like web --build -- rake db:migrate
-  $ skep task run -it --like shop_db -- psql -h db -U postgres`;
+  $ skep task run -it --like web -- rails console`;
 
 const waitManual = `
 Exits with the status of the task's command.
@@ -185,6 +189,7 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
       ...serviceFieldsOf({ mayReach: flags.mayReach, egress: flags.egress }),
       ...fields,
     };
+    await confirmTaskMounts(cli, body, 'task');
     return (await inFlags(client.call('desireTask', { body }, { signal }))).task;
   }
   const [target, sidecar] = splitSidecar(source.like);
@@ -195,6 +200,8 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
   const { service, ...own } = flags.build
     ? await prepareCopy(cli, typed, flags.deps)
     : { service: await prepareTool(cli, typed) };
+  await confirmTaskMounts(cli, { like: service, mounts: fields.mounts }, 'task');
+
   const desire = async (allowed: Record<string, true>): Promise<RouteOutput<'desireTaskLike'>> => {
     const input = {
       params: { guid: service },

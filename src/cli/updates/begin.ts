@@ -13,6 +13,7 @@ import { awaitEveryCell } from '../lrps/await-every-cell.ts';
 import { awaitLrp } from '../lrps/await-lrp.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
 import { askPlan, confirm, confirmName, printPlan } from '../prompt.ts';
+import { taskMirrorWarnings } from '../volumes/mirror-warning.ts';
 import type { PolicyFlags } from './policy-flags.ts';
 import { refuseUnknownWaiver } from './snapshot-flag.ts';
 import { skipsWatch } from './until-flag.ts';
@@ -27,6 +28,9 @@ const scaleTimeoutMs = 5 * 60_000;
 export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: PolicyFlags): Promise<number> {
   const { client, signal } = cli;
   const plan = await planOf(cli, guid, body);
+  if (body?.before !== undefined)
+    for (const warning of await taskMirrorWarnings(cli, { like: guid }, '--before'))
+      cli.warn(`Warning: ${warning}`);
   if (flags.plan === true) {
     if (cli.format === 'table' || cli.format === 'wide') show(cli, guid, plan, cli.print);
     else await printPlan(cli, plan);

@@ -1,5 +1,6 @@
 /** `skep volume failover`. */
 
+import { mirrorRemovalText } from '../../api/mirror/text.ts';
 import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type FailoverSetting, failoverSettingSchema } from '../../model/volume-failover.ts';
@@ -9,7 +10,7 @@ import { Command } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { confirm, confirmSurprise } from '../prompt.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 
 const manual = `
@@ -60,11 +61,12 @@ function parseSetting(text: string, mirror: boolean): FailoverSetting {
 
 async function enable(cli: Cli, params: VolumeId, body: FailoverSetting): Promise<undefined> {
   const name = volumeText(params);
-  await findVolume(cli, name);
+  const { mirror } = await findVolume(cli, name);
 
   const { volumes, notes, warnings } = await cli.client.call('planFailover', { params, body }, cli);
   for (const note of notes) cli.note(note);
   for (const warning of warnings) cli.warn(`Warning: ${warning}`);
+  if (body.mirror === false && mirror?.followers.length) cli.warn(`Warning: ${mirrorRemovalText(name)}`);
   await confirm(cli, `Enable automatic failover for ${volumes.join(', ')}?`);
 
   await cli.client.call('setFailover', { params, body }, cli);
@@ -78,6 +80,8 @@ async function enable(cli: Cli, params: VolumeId, body: FailoverSetting): Promis
 async function disable(cli: Cli, params: VolumeId): Promise<undefined> {
   const name = volumeText(params);
   const { standby, mirror } = await findVolume(cli, name);
+  if (mirror?.followers.length)
+    await confirmSurprise(cli, mirrorRemovalText(name), { plan: cli.endAtQuestion !== undefined });
 
   const result = await cli.client.call('removeFailover', { params }, cli);
   if (isData(cli)) return await printData(cli, result);

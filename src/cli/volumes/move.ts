@@ -1,12 +1,13 @@
 /** `skep volume move`. */
 
+import { rebuildWarnings } from '../../api/mirror/text.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { confirm, confirmName, mayAsk } from '../prompt.ts';
+import { confirm, confirmName, confirmSurprise, mayAsk } from '../prompt.ts';
 import { warnOfDataBeside } from './beside.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
@@ -45,10 +46,20 @@ export function volumeMoveCommand(host: Host): Command {
       runCli(host, command, async (cli) => {
         const params = parseVolume(text);
         await askAboutDataBeside(cli, params, cell, flags);
+        await askAboutMirror(cli, text);
         return await moveVolume(cli, params, cell, flags.detach);
       }),
     );
   return withGlobals(command);
+}
+
+/** The previous primary becomes the new mirror only if replication covers the whole volume. */
+async function askAboutMirror(cli: Cli, name: string): Promise<void> {
+  const volume = await findVolume(cli, name);
+  if (!volume.mirror?.notMirrored?.length) return;
+
+  for (const warning of rebuildWarnings(volume, 'the move'))
+    await confirmSurprise(cli, warning, { plan: cli.endAtQuestion !== undefined });
 }
 
 async function askAboutDataBeside(cli: Cli, params: VolumeId, cell: string, flags: Flags): Promise<void> {

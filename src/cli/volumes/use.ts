@@ -1,5 +1,6 @@
 /** `skep volume use`: lists the sets of a volume's data, and makes another one count. */
 
+import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
@@ -67,6 +68,8 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   // Where no data counts yet, nothing stops and nothing is set aside.
   const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
   await warnOfDataBeside(cli, params, set.cellId);
+  if (set.kind !== 'current')
+    for (const warning of rebuildWarnings(volume, 'switching')) cli.warn(`Warning: ${warning}`);
   // The server refuses the others, and says why.
   if (set.kind !== 'current' && set.kind !== 'standby' && !isFirst)
     await confirm(cli, sentences.with(-1, `${sentences.at(-1)} Continue?`));

@@ -2,7 +2,9 @@
 
 import { failoverText } from '../../api/failover/setting.ts';
 import type { PrimaryStatus } from '../../api/mirror/protocol.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
+import { mirrorRemovalText } from '../../api/mirror/text.ts';
+import { allowsMirror } from '../../model/volume-failover.ts';
+import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { bindMountWarnings, costText, fencingWarning } from '../failover/outlook.ts';
 import { mirrorCostText, mirrorWarnings, planMirror } from '../mirror/eligibility.ts';
@@ -87,8 +89,30 @@ export function failoverWarnings({ state, target, current }: Prepared, databases
   return [
     ...(isChanged ? [fencingWarning] : []),
     ...[...databases].flatMap(([name, status]) => mirrorWarnings({ domain: target.name, name }, status)),
+    ...discardedMirrorWarnings({ state, target }, databases),
     ...bindMountWarnings(covered),
     ...uncovered,
     ...omitted,
   ];
+}
+
+/** The mirrors that the deployment disables, or that its schedules would discard on every run. */
+function discardedMirrorWarnings(
+  { state, target }: Pick<Prepared, 'state' | 'target'>,
+  databases: Databases,
+): string[] {
+  return withVolumeFailover(state, target).volumes.flatMap(({ name, failover }) => {
+    const text = volumeText({ domain: target.name, name });
+    const isMirrored = recordsOf(state, target, name).some(({ mirror }) => mirror?.followers.length);
+    if (!isMirrored && !databases.has(name)) return [];
+    if (failover !== undefined && !allowsMirror(failover || undefined)) return mirrorRemovalText(text);
+
+    return target.services
+      .filter(({ lrp }) => volumeMounts(lrp).some(({ volume, readOnly }) => volume === name && !readOnly))
+      .flatMap(({ schedules = [] }) => schedules.filter((one) => one.in !== true))
+      .map(
+        (one) =>
+          `each run of schedule ${one.name} discards the mirror of volume ${text}. To keep it, set "in: true"`,
+      );
+  });
 }

@@ -2,7 +2,7 @@
 
 import type { PrimaryStatus } from '../../api/mirror/protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { unnamedVolumeOf } from '../../model/application-names.ts';
+import { slugOf } from '../../model/application-names.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -85,7 +85,7 @@ function anonymousVolumeText(service: DatabaseUser): string | undefined {
   const mounts = volumeMounts(service);
   const anonymous = mounts.find(
     ({ volume, path, each }) =>
-      each && isWithin(path, '/var/lib/postgresql') && volume.endsWith(unnamedVolumeOf('', path)),
+      each && isWithin(path, '/var/lib/postgresql') && volume.endsWith(slugOf(path)),
   );
   const [named, ...others] = mounts.filter((one) => one !== anonymous);
   if (anonymous === undefined || named === undefined || others.length > 0) return undefined;

@@ -51,6 +51,18 @@ describe('the plan', () => {
     );
   });
 
+  test.for([
+    ['off', '', 'deletes the mirror'],
+    [
+      '15m',
+      'x-skep: {schedules: {dump: {cron: "0 3 * * *", command: [pg_dump]}}}',
+      'dump discards the mirror',
+    ],
+  ] as const)('with %s %s warns that the mirror is lost', async ([setting, db, warning]) => {
+    const { app } = await MirrorWorld.paired();
+    expect((await app.plan(databaseSpec(setting, { db }))).warnings.join()).toContain(warning);
+  });
+
   test('stops an update whose command would disable the mirror', async () => {
     const { app } = await MirrorWorld.paired();
     const plan = (options: string) => app.plan(databaseSpec('15m', { db: `command: "postgres ${options}"` }));

@@ -1,5 +1,6 @@
 /** Decides to which snapshots an LRP can return, and says what updates mean for its data. */
 
+import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
 import { type Advice, advice } from '../../base/core/advice.ts';
@@ -82,6 +83,7 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
       warnings.push(`volume ${volumeText(volume)} uses a driver, so its data will not be rolled back`);
     else if (writesTo(old, volume) && isTouched(volume, desired, before))
       throw noSnapshot(state, desired, [volume], ` from version ${before.from}`);
+    if (snapshot !== undefined) warnings.push(...rebuildWarnings(volume, 'the rollback'));
 
     return {
       domain: volume.domain,

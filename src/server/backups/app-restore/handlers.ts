@@ -1,6 +1,7 @@
 /** Restores one application from a cluster backup: in place through a deployment, or as a copy through a rehearsal. */
 
 import { authorize } from '../../../api/access.ts';
+import { rebuildWarnings } from '../../../api/mirror/text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import { defaultDomain } from '../../../model/defaults.ts';
@@ -99,6 +100,9 @@ function inPlaceWarnings(
   ];
   return [
     ...lists.flatMap(([text, names]) => (names.length === 0 ? [] : `${text}: ${names.join(', ')}`)),
+    ...volumesOfApplication(state, spec.name).flatMap((one) =>
+      untouched.includes(one) ? [] : rebuildWarnings(one, 'the restore'),
+    ),
     ...(state.follows.has(spec.name)
       ? [`Git deployments will be paused. To resume them: skep app resume ${spec.name}`]
       : []),

@@ -1,0 +1,72 @@
+/** Warns before a command gives anything other than PostgreSQL write access to a mirrored volume. */
+import { posix } from 'node:path';
+import { rebuildWarnings } from '../../api/mirror/text.ts';
+import type { VolumeView } from '../../api/volumes/volume-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { isWithin } from '../../model/host-mounts.ts';
+import type { Mount } from '../../model/mount.ts';
+import type { Cli } from '../cli.ts';
+import { findLrp } from '../lookup.ts';
+import { confirmSurprise } from '../prompt.ts';
+
+interface TaskMounts {
+  /** The service whose application and mounts the task inherits. */
+  readonly like?: string | undefined;
+  readonly domain?: string | undefined;
+  /** These replace inherited mounts at the same path. */
+  readonly mounts?: readonly Mount[] | null | undefined;
+}
+
+async function listMirrored(cli: Cli): Promise<VolumeView[]> {
+  const { rows } = await cli.client
+    .call('listVolumes', { query: {} }, { signal: cli.signal })
+    .catch((error: unknown) => {
+      // The server's version has no volumes.
+      if (error instanceof SkepError && error.code === 'ResourceNotFound') return { rows: [] };
+      throw error;
+    });
+  return rows.filter(({ mirror }) => mirror?.followers.length);
+}
+
+const writablePaths = ({ users }: VolumeView, service: string | undefined): string[] =>
+  users.flatMap(({ kind, guid, readOnly, path }) =>
+    kind === 'lrp' && guid === service && !readOnly ? path : [],
+  );
+
+/** One warning for each mirror that a task would discard. */
+export async function taskMirrorWarnings(cli: Cli, task: TaskMounts, cause: string): Promise<string[]> {
+  const mounts = task.mounts ?? [];
+  const written = mounts.flatMap((one) => (one.kind === 'volume' && !one.readOnly ? one.volume : []));
+  const mirrored = task.like === undefined && written.length === 0 ? [] : await listMirrored(cli);
+  if (mirrored.length === 0) return [];
+
+  const service = task.like === undefined ? undefined : (await findLrp(cli, task.like)).desired;
+  const domain = service?.domain ?? task.domain ?? 'default';
+  const isWritten = (volume: VolumeView): boolean =>
+    (volume.domain === domain && written.includes(volume.name)) ||
+    writablePaths(volume, service?.guid).some((path) => mounts.every((one) => one.path !== path));
+  return mirrored.filter(isWritten).flatMap((volume) => rebuildWarnings(volume, cause));
+}
+
+export async function confirmTaskMounts(
+  cli: Cli,
+  task: TaskMounts,
+  kind: 'task' | 'schedule',
+): Promise<void> {
+  const [cause, instead] = kind === 'task' ? ['this task', "'skep exec'"] : ['each run', '--in'];
+  for (const warning of await taskMirrorWarnings(cli, task, cause))
+    await confirmSurprise(cli, `${warning}. To keep it, use ${instead} or mount the volume read-only.`, {
+      plan: cli.endAtQuestion !== undefined,
+    });
+}
+
+export async function confirmCopyInto(cli: Cli, service: string, destination: string): Promise<void> {
+  const target = posix.resolve('/', destination);
+  const volume = (await listMirrored(cli)).find((one) =>
+    writablePaths(one, service).some((path) => isWithin(target, posix.resolve(path))),
+  );
+  for (const warning of rebuildWarnings(volume, 'this copy'))
+    await confirmSurprise(cli, `${warning}. To keep it, copy to a path outside the volume, such as /tmp.`, {
+      plan: cli.endAtQuestion !== undefined,
+    });
+}
