@@ -1,6 +1,6 @@
 /** What happens to a mirrored PostgreSQL when people and other programs change it. See mirror.test.ts for the images. */
 import { expect, onTestFinished } from 'vitest';
-import { onlyLongTest } from '../kit/long-run.ts';
+import { longTest } from '../kit/long-run.ts';
 import { buildPostgresImage, postgresImage } from '../kit/mirror/database.ts';
 import { docker } from '../kit/mirror/pairs.ts';
 import { poll, SupervisedPair } from '../kit/mirror/supervised-pair.ts';
@@ -35,7 +35,7 @@ function scenario(
   options: readonly string[] = [],
 ): void {
   for (const image of images)
-    onlyLongTest(`${title} (${image})`, async () => play(await startPair(image, options)), timeout);
+    longTest(`${title} (${image})`, async () => play(await startPair(image, options)), timeout);
 }
 
 async function commitAndAwaitMark(pair: SupervisedPair) {

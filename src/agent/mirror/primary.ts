@@ -266,11 +266,12 @@ export class MirrorPrimary {
       const isLockedOut =
         isRejection(error) || (error instanceof NotListening && this.#state?.awaited !== undefined);
       const [now, count] = [clock.monotonic(), this.#failures.count + 1];
+      const delayMs = count > quickRetries ? slowRetryMs : 0;
       this.observation = undefined;
       this.#lockout = isLockedOut ? (this.#lockout ?? { since: now }) : undefined;
       this.#failures = {
         count,
-        retryAt: count > quickRetries ? now + slowRetryMs : 0,
+        retryAt: now + (this.#lockout?.reloadedAt === undefined ? delayMs : blindReloadEveryMs),
         reason: messageOf(error),
       };
     }
@@ -295,6 +296,8 @@ export class MirrorPrimary {
         await requestMirrorChange(this.#host, record, { kind: 'reset', excluded });
       await requestMirrorChange(this.#host, record, { kind: 'unpair' });
     }
+
+    // Retention is dropped too, since it could not be adjusted later.
     this.settings.reset();
     await this.#save({ ...state, awaited: undefined, isGateOpen: true }, { ...record, mirror: undefined });
     await server.signalReload();

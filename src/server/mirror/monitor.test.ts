@@ -338,6 +338,23 @@ describe('after a change outside Skep', () => {
     ]);
   });
 
+  test('a kept follower is still sealed if the database fails over first', async () => {
+    const { world, app, home } = await MirrorWorld.paired();
+    const id = world.followers[0]?.id ?? '';
+    world.onSeal = () => world.sealed.at(-1) === id && Promise.reject(new Error('not now'));
+    await world.request({ kind: 'reset', excluded: { follower: id, history: 'diverged' } });
+    await app.until(() => world.followers.length > 0);
+    await world.pair();
+    world.probe = 'nothing';
+    await world.setHost(home, false);
+    await app.until(() => world.volume.home !== home);
+
+    world.onSeal = () => undefined;
+    world.sealed.length = 0;
+    await app.pass(120_000);
+    expect([world.sealed, world.volume.mirror?.retired]).toEqual([[id], undefined]);
+  });
+
   test('blocked writes are an error, and an unreadable file is a warning', async () => {
     const { world, app } = await MirrorWorld.paired();
     const healthy = world.primary;

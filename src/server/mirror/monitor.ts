@@ -51,6 +51,8 @@ const patience = { firstMs: 30_000, maxMs: 30 * 60_000 };
 /** Sealing a follower that is out of sync costs a clone if the primary returns. */
 const offerAfterMs = 60_000;
 const sealRetryMs = 30_000;
+/** A host does not report an unrecorded copy until its label is this old. */
+const lastCopyReportMs = 60_000;
 /** A paired database counts as protected while it restarts, but not once its settings have been unknown for this long. */
 const unresponsiveMaxMs = 20_000;
 const setupActor = 'mirror setup';
@@ -63,6 +65,7 @@ export class MirrorMonitor {
   /** When each condition that currently holds began. */
   readonly #since = new Map<string, { readonly subject: unknown; readonly at: number }>();
   #replacements = 0;
+  #lastCopy: { readonly id: string; readonly dueAt: number; readonly isSealed: boolean } | undefined;
 
   constructor(context: ApiContext, call: Call) {
     this.#context = context;
@@ -272,18 +275,24 @@ export class MirrorMonitor {
 
   /** Seals the copy of a database that the primary no longer has. Its host then reports it, and a person decides. */
   async #releaseLastCopy(volume: Mirrored): Promise<void> {
+    const { clock, replica } = this.#context;
     const { retired } = volume.mirror;
-    if (
-      this.#duration('last copy', retired?.isLastCopy === true && retired.id) < sealRetryMs ||
-      retired === undefined
-    )
-      return;
+    const known = this.#lastCopy?.id === retired?.id ? this.#lastCopy : undefined;
+    if (retired?.isLastCopy !== true || (known && clock.monotonic() < known.dueAt)) return;
 
-    this.#since.delete('last copy');
-    await this.#awaitSeal(volume, sealFollower(this.#context, volume, retired, this.#call.signal));
+    const { id, cellId } = retired;
+    const isMember =
+      replica.state.cells.has(cellId) || replica.state.roster?.value.cells[cellId] !== undefined;
+    if (isMember && known?.isSealed !== true) {
+      this.#lastCopy = { id, dueAt: clock.monotonic() + sealRetryMs, isSealed: false };
+      await this.#awaitSeal(volume, sealFollower(this.#context, volume, retired, this.#call.signal));
+      this.#lastCopy = { id, dueAt: clock.monotonic() + lastCopyReportMs, isSealed: true };
+      return;
+    }
+
     await this.#change(volume, (stored) => ({
       ...stored,
-      mirror: stored.mirror && { ...stored.mirror, retired: undefined },
+      mirror: stored.mirror?.retired?.id === id ? { ...stored.mirror, retired: undefined } : stored.mirror,
     }));
   }
 

@@ -26,7 +26,7 @@ export function mirrorProblems(state: ClusterState, volume: Volume): Problems {
     problems.push({
       severity: 'warning',
       text: `its previous mirror on ${retired.cellId} may have commits that the database lacks, so Skep keeps it as copy ${retired.id}`,
-      hint: `in about two minutes, you can switch to that copy or delete it. For details: skep volume show ${volumeText(volume)}`,
+      hint: `after about a minute, you can switch to that copy or delete it. For details: skep volume show ${volumeText(volume)}`,
     });
 
   const service = unreadableFile && databaseService(state, volume)?.guid;

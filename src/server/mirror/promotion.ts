@@ -43,9 +43,13 @@ export const sealFollower = (
 
 /** Throws if the primary was allowed to continue alone in the meantime. */
 export function promoted(volume: Volume, sealed: MirrorFollower, now: number): Volume {
-  if (mayPromote(volume.mirror, sealed.id)) return { ...switchData(volume, sealed, now), hold: undefined };
+  if (!mayPromote(volume.mirror, sealed.id))
+    throw new SkepError('ResourceConflict', `the mirror on ${sealed.cellId} is no longer in sync`);
 
-  throw new SkepError('ResourceConflict', `the mirror on ${sealed.cellId} is no longer in sync`);
+  // A last copy stays in the record until it is sealed. Otherwise, it would start as a read-only replica.
+  const next = switchData(volume, sealed, now);
+  const retired = volume.mirror?.retired?.isLastCopy ? volume.mirror.retired : undefined;
+  return { ...next, hold: undefined, mirror: next.mirror && { ...next.mirror, retired } };
 }
 
 export async function failOverToMirror(

@@ -103,13 +103,11 @@ export function withReports(
     hasRestarted: primary.state === 'running' ? undefined : mirror.hasRestarted,
     primary: address && certificate ? { address, certificate } : mirror.primary,
 
-    followers: mirror.followers
-      .slice(isSettled ? -1 : 0)
-      .map((one) => ({
-        ...one,
-        certificate: reports.followers.get(one.id)?.certificate ?? one.certificate,
-        mark: latestMark(one, primary, now),
-      })),
+    followers: mirror.followers.slice(isSettled ? -1 : 0).map((one) => ({
+      ...one,
+      certificate: reports.followers.get(one.id)?.certificate ?? one.certificate,
+      mark: latestMark(one, primary, now),
+    })),
     lagMb: lagBytes === undefined ? undefined : roundedLagMb(lagBytes),
     notMirrored: primary.database ? notMirroredIn(primary) : mirror.notMirrored,
     unreadableFile: primary.database ? primary.unreadableFile : mirror.unreadableFile,

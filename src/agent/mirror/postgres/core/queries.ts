@@ -27,8 +27,9 @@ const fallible = <T>({ sql, schema }: SqlQuery<T>): SqlQuery<T | { failure: stri
 /** A setting from any other source applies only to some sessions, and hides the server's value from them. */
 const serverSources = "('default', 'environment variable', 'configuration file', 'command line')";
 
+/** `pg_stat_file` fails for a role that is not a superuser, which would otherwise see no followers. */
 export const observationQuery = query(
-  `select pg_postmaster_start_time()::text as "startedAt",
+  `select pg_postmaster_start_time()::text as "startedAt", pg_stat_file('.', true),
     current_setting('listen_addresses') <> '' as "isListening",
     current_setting('synchronous_standby_names') as "standbyNames",
     pg_size_bytes(current_setting('wal_keep_size', true)) / 1048576 as "keepMb",
