@@ -20,6 +20,7 @@ import { createSurvivalWatch } from '../src/scheduler/survival-watch.ts';
 import { applier } from '../src/server/applications/applier.ts';
 import { applyApplication, planApplication } from '../src/server/applications/handlers.ts';
 import type { ApiContext } from '../src/server/context.ts';
+import { createContext } from '../src/server/create-context.ts';
 import { encode } from '../src/store/core/codec.ts';
 import { actualKey, leaderKey, presenceKey } from '../src/store/core/keys.ts';
 import { createReplica } from '../src/store/follow-replica.ts';
@@ -132,7 +133,7 @@ async function serverOf(units: number, signal: AbortSignal): Promise<ApiContext>
     close() {},
   };
   const names = { clusterId: 'bench', server: 'bench', version: 'bench' };
-  return {
+  return createContext({
     bbs,
     replica,
     dispatcher,
@@ -140,7 +141,7 @@ async function serverOf(units: number, signal: AbortSignal): Promise<ApiContext>
     planner: createPlanner(survival.cellsOf),
     ...tools,
     ...names,
-  };
+  });
 }
 
 async function measurePlans(samples: number, { quick, say }: BenchOptions, signal: AbortSignal) {

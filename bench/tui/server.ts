@@ -9,6 +9,7 @@ import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { wsAccept } from '../../src/base/node/ws-socket.ts';
 import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
+import { createContext } from '../../src/server/create-context.ts';
 import { createApi } from '../../src/server/http/app.ts';
 import { listenApi } from '../../src/server/http/listen.ts';
 import { encode } from '../../src/store/core/codec.ts';
@@ -55,24 +56,26 @@ const replica: Replica = {
   run: () => Promise.resolve(),
 };
 const cells = startCells(state);
-const api = createApi({
-  identify: () => ({ name: 'bench', roles: [], how: 'open', address: undefined, actor: 'bench' }),
-  replica,
-  bbs: memoryBbs({ clock: systemClock }),
-  dispatcher: cells.dispatcher,
-  figures: cells.figures,
-  planner: createPlanner(),
-  explainer: createExplainer(),
-  survives: () => undefined,
-  clusterId: 'bench',
-  server: 'bench',
-  version: '0.0.0-bench',
-  clock: systemClock,
-  rng: seededRng(1),
-  log: silentLog,
-  ready: () => undefined,
-  accept: wsAccept,
-});
+const api = createApi(
+  createContext({
+    identify: () => ({ name: 'bench', roles: [], how: 'open', address: undefined, actor: 'bench' }),
+    replica,
+    bbs: memoryBbs({ clock: systemClock }),
+    dispatcher: cells.dispatcher,
+    figures: cells.figures,
+    planner: createPlanner(),
+    explainer: createExplainer(),
+    survives: () => undefined,
+    clusterId: 'bench',
+    server: 'bench',
+    version: '0.0.0-bench',
+    clock: systemClock,
+    rng: seededRng(1),
+    log: silentLog,
+    ready: () => undefined,
+    accept: wsAccept,
+  }),
+);
 const listening = await listenApi(api, {
   socketPath,
   socketGroup: 'no-such-group',

@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type Cell, type CellConfig, startCell } from '../agent/cell.ts';
 import { meteredRuntime, readCell } from '../agent/cell-metrics.ts';
+import { type CellOptions } from '../agent/cell-parts.ts';
 import { dockerNetworks } from '../agent/docker/docker-networks.ts';
 import { dockerRuntime } from '../agent/docker/docker-runtime.ts';
 import { engineUsage } from '../agent/docker/engine-usage.ts';
@@ -37,6 +38,7 @@ import { volumeFiles } from '../agent/host/volume-files.ts';
 import type { EngineUsage, Installer } from '../agent/host.ts';
 import type { ImageEngine } from '../agent/images/ports.ts';
 import type { Runtime } from '../agent/runtime.ts';
+import { type BackupTools } from '../agent/volumes/backups/ports.ts';
 import type { VolumeDirectories } from '../agent/volumes/directories.ts';
 import { networkProber } from '../agent/workloads/prober.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -71,6 +73,9 @@ const createEmulator: CreateEmulator = async (options) => {
   const { xtermEmulator } = await import('../agent/terminal/xterm-emulator.ts');
   return await xtermEmulator(options);
 };
+
+/** Only tests may omit a part. The exception is the network, which a host may not have. */
+type ProductionOptions = Required<Omit<CellOptions, keyof NonNullable<ReturnType<typeof hostRouter>>>>;
 
 /** Runs until the signal aborts; containers run on. */
 export async function runCell(
@@ -132,7 +137,7 @@ export async function runCell(
       if (!server.isRunning) certificates?.want(epoch);
     },
     signal,
-  });
+  } satisfies ProductionOptions);
   restart.concerns(cell);
   context.mesh?.onServers(cell.meet);
   settings.onChange(() => {
@@ -212,7 +217,7 @@ function measuringParts(
   };
 }
 
-function backupTools(context: AgentContext, engine: ImageEngine) {
+function backupTools(context: AgentContext, engine: ImageEngine): Required<BackupTools> {
   const options = resticOptions(context, 'restic-cache');
   return {
     repositories: resticRepositories(options),

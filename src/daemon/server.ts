@@ -11,7 +11,7 @@ import { SkepError } from '../base/core/errors.ts';
 import { tcpProblem } from '../base/node/tcp-probe.ts';
 import { wsAccept } from '../base/node/ws-socket.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
-import { type Brain, createBrain } from '../scheduler/brain.ts';
+import { type Brain, type BrainOptions, createBrain } from '../scheduler/brain.ts';
 import { BrainMetrics, readBrain } from '../scheduler/brain-metrics.ts';
 import { DecisionTrace, type ExplainSink } from '../scheduler/decision-trace.ts';
 import { createExplainer, createPlanner } from '../scheduler/planner.ts';
@@ -22,7 +22,8 @@ import { nodeSender } from '../server/alerts/channels/node/node-sender.ts';
 import { watchMajority } from '../server/alerts/majority.ts';
 import { leavingOf } from '../server/auth/leave.ts';
 import type { ApiContext } from '../server/context.ts';
-import { createDispatcher } from '../server/dispatcher/dispatcher.ts';
+import { createContext } from '../server/create-context.ts';
+import { createDispatcher, type DispatcherOptions } from '../server/dispatcher/dispatcher.ts';
 import { UnhealthyHosts } from '../server/dispatcher/unhealthy-hosts.ts';
 import { systemGit } from '../server/follow/git/system-git.ts';
 import { createApi } from '../server/http/app.ts';
@@ -30,6 +31,7 @@ import { identifier } from '../server/http/identify.ts';
 import { listenApi } from '../server/http/listen.ts';
 import { localTickets } from '../server/http/local-tickets.ts';
 import { meteredAccept, serveMetrics } from '../server/http/metrics.ts';
+import { type ApiOptions } from '../server/http/options.ts';
 import { groupIdOf, socketGroup } from '../server/http/unix-socket.ts';
 import { leaderLoops } from '../server/leader-loops.ts';
 import { LiveMetrics } from '../server/live-metrics.ts';
@@ -191,7 +193,10 @@ class Server implements RunningServer {
     return nodeAcme({ ...this.#context, ...lego, nameServers: acme.nameServers, httpPort: 80 });
   }
 
-  #outsideForHandlers(): Pick<ApiContext, 'addressesOf' | 'checkProvider' | 'git' | 'repositories'> {
+  #outsideForHandlers(): Pick<
+    Required<ApiContext>,
+    'addressesOf' | 'checkProvider' | 'git' | 'repositories'
+  > {
     const { config, clock } = this.#context;
     const reader = async () => (await import('../cli/git/reader/program.ts')).readerProgram;
     const folder = `${config.dataDir}/git`;
@@ -211,7 +216,7 @@ class Server implements RunningServer {
     };
   }
 
-  #runLeaderLoops(api: ApiContext): void {
+  #runLeaderLoops(api: Required<ApiContext>): void {
     const { dnsCommand } = this.#context.config.acme;
     const context = { ...api, maker: x509Maker, acme: this.#acme(), dnsCommand };
     for (const loop of leaderLoops) void this.#guard(loop.run(context, this.#campaign.signal));
@@ -250,7 +255,10 @@ class Server implements RunningServer {
       server: config.name,
       own: () => this.#context.lacks.troubles,
     });
-    const dispatcher = createDispatcher({ ...common, onPresence: (presence) => hosts.heard(presence) });
+    const dispatcher = createDispatcher({
+      ...common,
+      onPresence: (presence) => hosts.heard(presence),
+    } satisfies Required<DispatcherOptions>);
     const { members, memberStatuses } = store;
     // After the first snapshot, reads work without the store, and say how old they are.
     const ready = (): string | undefined =>
@@ -260,15 +268,12 @@ class Server implements RunningServer {
     const isOpen = certificates === undefined;
     const backups = startBackups(this.#context, { store, replica, clusterId, signal: this.#signal });
     this.#closers.push(() => backups.done);
-    const options = {
+    const options: Required<ApiOptions> = createContext({
       ...common,
       backups: backups.keeper,
       backupLock: vault,
       doctor: serverDoctor({ context: this.#context, store, replica, backups: backups.keeper, vault }),
-      etcdFigures:
-        members === undefined
-          ? undefined
-          : ({ signal }: { readonly signal: AbortSignal }) => ownEtcdMetrics(config, signal),
+      etcdFigures: members && (({ signal }) => ownEtcdMetrics(config, signal)),
       ...this.#planning(replica),
       tickets,
       certificates: isOpen ? undefined : x509Maker,
@@ -286,7 +291,7 @@ class Server implements RunningServer {
       ready,
       ...this.#outsideForHandlers(),
       accept: meteredAccept(wsAccept, metrics),
-    };
+    });
     const api = createApi(options);
     this.#runLeaderLoops(options);
     this.#watchMajority(options);
@@ -348,7 +353,7 @@ class Server implements RunningServer {
       routes: ear,
       servingSince: clock.monotonic(),
       observers: [new DecisionTrace(explain), new BrainMetrics(metrics)],
-    });
+    } satisfies Required<BrainOptions>);
     readBrain(metrics, brain, replica);
     const { bbs, members, memberStatuses: statuses } = store;
     const ours = members === undefined || statuses === undefined ? undefined : { members, statuses };

@@ -160,6 +160,7 @@ export interface Tickets {
   userOf(ticket: string): number | undefined;
 }
 
+/** Tests can omit the optional parts. The daemon's context is `Required`, so it cannot omit one by accident. */
 export interface ApiContext {
   readonly replica: Replica;
   readonly bbs: Bbs;
@@ -205,10 +206,10 @@ export interface ApiContext {
   readonly survives?: (() => Survives | undefined) | undefined;
   /** Explains why an instance is where it is. */
   readonly explainer?: Explainer | undefined;
-  /** Asks cells about images. `createApi` sets it. */
-  readonly images?: ImageLookup | undefined;
-  /** The open views. `createApi` sets it. */
-  readonly views?: ViewHub | undefined;
+  /** Asks cells about images. */
+  readonly images: ImageLookup;
+  /** The open views. */
+  readonly views: ViewHub;
   /** Signs certificates. Absent without TLS. */
   readonly certificates?: CertificateMaker | undefined;
   /** Encrypts secrets and passwords. */

@@ -31,6 +31,7 @@ import {
   volumeKey,
 } from '../store/core/keys.ts';
 import type { ApiContext, Call } from './context.ts';
+import { createContext } from './create-context.ts';
 import { operations } from './http/operations.ts';
 import { leaderLoops } from './leader-loops.ts';
 import { rehearsalKey } from './rehearsals/records.ts';
@@ -156,7 +157,11 @@ async function lead(loop: (typeof leaderLoops)[number], successor?: string) {
   const dispatcher = { isConnected: () => false, lateCells: () => [] };
   const tools = { clock, rng: seededRng(1), log: silentLog, vault: testVault(), maker: x509Maker };
   const parts = { bbs, replica, dispatcher, planner: createPlanner(), server: 'host-a' };
-  const context = { ...tools, ...parts, alertSender: new FakeSender(clock) } as unknown as Issuing;
+  const context = createContext({
+    ...tools,
+    ...parts,
+    alertSender: new FakeSender(clock),
+  } as unknown as Issuing);
   const prepared = work[loop.name]?.(context, { actor: 'ann', signal: life.signal });
   await Promise.all([prepared, clock.advance(1_000)]);
 

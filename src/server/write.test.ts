@@ -9,6 +9,7 @@ import { StoreFailure } from '../store/core/failure.ts';
 import { serverKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import type { ApiContext } from './context.ts';
+import { createContext } from './create-context.ts';
 import { put, putEvent, write } from './write.ts';
 
 const key = '/skep/v1/desired/web';
@@ -24,17 +25,18 @@ beforeEach(async () => {
   abort = new AbortController();
   const replica = createReplica({ bbs, clock, log: silentLog });
   following = replica.run(abort.signal);
-  contextWith = (used) => ({
-    bbs: used,
-    replica,
-    clock,
-    rng: seededRng(1),
-    log: silentLog,
-    clusterId: 'c',
-    server: 's',
-    version: '1',
-    dispatcher: undefined as never,
-  });
+  contextWith = (used) =>
+    createContext({
+      bbs: used,
+      replica,
+      clock,
+      rng: seededRng(1),
+      log: silentLog,
+      clusterId: 'c',
+      server: 's',
+      version: '1',
+      dispatcher: undefined as never,
+    });
   await clock.settle();
 });
 afterEach(async () => {

@@ -169,7 +169,7 @@ export function put(key: string, record: RecordValue, leaseId?: string): Put {
 
 /** An event. Write it together with the change that it describes. */
 export function putEvent(
-  context: ApiContext,
+  context: Pick<ApiContext, 'clock' | 'rng'>,
   call: Partial<Pick<Call, 'actor' | 'requestId'>>,
   event: {
     readonly type: EventType;

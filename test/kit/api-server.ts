@@ -21,6 +21,7 @@ import { type Client, createClient } from '../../src/client/client.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
 import type { ApiContext, Dispatcher } from '../../src/server/context.ts';
+import { createContext } from '../../src/server/create-context.ts';
 import { createApi } from '../../src/server/http/app.ts';
 import { identifier } from '../../src/server/http/identify.ts';
 import { type Listening, listenApi } from '../../src/server/http/listen.ts';
@@ -129,7 +130,7 @@ export async function startApiServer({
     rng: systemRng,
     log: silentLog,
   });
-  const context: Parameters<typeof createApi>[0] = {
+  const context: Parameters<typeof createApi>[0] = createContext({
     tickets,
     vault: testVault(),
     identify: identifier({
@@ -156,7 +157,7 @@ export async function startApiServer({
     ready: () => state.notReady,
     accept: wsAccept,
     ...more,
-  };
+  });
   const api = createApi(context);
   const metrics = metricRegistry(new Set(['server']));
   serveMetrics(api, { metrics, log: silentLog });

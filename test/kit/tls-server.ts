@@ -18,6 +18,7 @@ import type { Role } from '../../src/model/identity.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import { issueCertificate } from '../../src/server/auth/issue.ts';
 import { recordPuts } from '../../src/server/auth/records.ts';
+import { createContext } from '../../src/server/create-context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
 import { type Api, createApi } from '../../src/server/http/app.ts';
 import { identifier } from '../../src/server/http/identify.ts';
@@ -132,17 +133,19 @@ export async function startTlsServer({
     rng: systemRng,
     log,
   });
-  const api = createApi({
-    ...common,
-    dispatcher,
-    tickets,
-    certificates: x509Maker,
-    identify: identifier({ ...common, isOpen: false, tickets, socketRoles: ['operator', 'console'] }),
-    version: '0.0.0-test',
-    ready: () => undefined,
-    accept: wsAccept,
-    ...more,
-  });
+  const api = createApi(
+    createContext({
+      ...common,
+      dispatcher,
+      tickets,
+      certificates: x509Maker,
+      identify: identifier({ ...common, isOpen: false, tickets, socketRoles: ['operator', 'console'] }),
+      version: '0.0.0-test',
+      ready: () => undefined,
+      accept: wsAccept,
+      ...more,
+    }),
+  );
   prepare(api);
   let own = (await holderOf(authorities, clock.now(), 'host-a', ['server', 'cell'])).current() as TlsMaterial;
   const listeners = new Set<() => void>();

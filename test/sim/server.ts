@@ -9,9 +9,9 @@ import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
 import type { AlertSender } from '../../src/server/alerts/channels/sender.ts';
 import { watchMajority } from '../../src/server/alerts/majority.ts';
 import type { ApiContext } from '../../src/server/context.ts';
+import { createContext } from '../../src/server/create-context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
 import type { Git } from '../../src/server/follow/git.ts';
-import { CellImageLookup } from '../../src/server/images/images.ts';
 import { leaderLoops } from '../../src/server/leader-loops.ts';
 import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { Fence } from '../../src/store/bbs.ts';
@@ -149,7 +149,7 @@ export class SimServer {
       git: this.#options.git ?? siteRepository(clock),
       alertSender: this.#options.senderOf(process),
     };
-    const api = { ...parts, images: hasApplications ? new CellImageLookup(parts) : undefined };
+    const api = createContext(parts);
     for (const { name: loop, run } of leaderLoops) {
       const bbs = new StoreView({
         ...connection,

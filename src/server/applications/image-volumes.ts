@@ -210,7 +210,6 @@ export async function declaredBy(
   cells: readonly CellId[],
   signal: AbortSignal,
 ): Promise<Declared> {
-  if (context.images === undefined) return [];
   let silent = cells;
   for (let tries = 0; tries < triesMax && silent.length > 0; tries++) {
     const held = await context.images.held(silent, image, signal);

@@ -76,7 +76,7 @@ export function sidecarWarnings(context: ApiContext, services: readonly ServiceC
   const starting = services.filter(({ action, update }) => action === 'create' || update);
   const unknown = starting
     .flatMap(({ next }) => next?.sidecars ?? [])
-    .filter((one) => context.images?.volumesOf(imageToRun(one)) === undefined)
+    .filter((one) => context.images.volumesOf(imageToRun(one)) === undefined)
     .map(({ name }) => name);
   const unseen = `cannot check which VOLUME paths the image for sidecar ${unknown.join(', ')} declares, because no reachable host has the image yet. Data in a VOLUME that is not listed under \`volumes\` may not be carried over when an instance is replaced`;
   return [

@@ -190,7 +190,7 @@ export async function advanceRotation(
       : 'CA rotation complete: the servers no longer trust the old CAs';
   const compare = stepKeys.map((key, place) => ({ key, revision: records[place]?.revision ?? 0 }));
   const actor = { actor: `server ${server}`, signal };
-  const told = line(context as ApiContext, actor, message);
+  const told = line(context, actor, message);
   const [outcome] = await context.bbs.commit([{ compare, puts: [...puts, told] }], { signal });
   return outcome?.committed === true;
 }
@@ -216,7 +216,7 @@ export const pinOf = (context: ApiContext, certificate: string): string =>
 
 const namesOf = (hosts: readonly TrustHost[]): string => hosts.map(({ name }) => name).join(', ');
 
-const line = (context: ApiContext, call: Call, message: string) =>
+const line = (context: Pick<ApiContext, 'clock' | 'rng'>, call: Call, message: string) =>
   putEvent(context, call, { type: 'auth.rotation', subject: 'authorities', message });
 
 function notYet(trust: Trust | undefined): SkepError {

@@ -3,7 +3,6 @@ import { messageOf } from '../../base/core/errors.ts';
 import type { Follow } from '../../model/follow.ts';
 import { gitActor } from '../../model/secret-origin.ts';
 import type { ApiContext } from '../context.ts';
-import { CellImageLookup } from '../images/images.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { pauseMsOf } from './core/decide.ts';
 import { isBusy, rehearsalOf } from './core/view.ts';
@@ -21,9 +20,7 @@ export const follower = leaderLoop({
   wakesOn: ({ follows, applications, definitions, rehearsals }) =>
     follows || applications || definitions || rehearsals,
   begin(context, term) {
-    // Without it, a plan would pin no image, check no grant for one, and miss the data in its VOLUMEs.
-    const images = context.images ?? new CellImageLookup(context);
-    return passOf({ ...context, images }, { ...term, call: { ...term.call, actor: gitActor } });
+    return passOf(context, { ...term, call: { ...term.call, actor: gitActor } });
   },
 });
 

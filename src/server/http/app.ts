@@ -21,11 +21,9 @@ import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { hasHostRole, type Right } from '../../model/identity.ts';
 import type { Handler } from '../context.ts';
-import { CellImageLookup } from '../images/images.ts';
 import { limitedCall } from '../limits/limited-call.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';
 import { refuseInDrill } from '../recovery/core/drill-routes.ts';
-import { ViewHub } from '../views/hub.ts';
 import { serveBackup } from './backup.ts';
 import { errorAnswers, parseBodies, translate } from './errors.ts';
 import { refuseBrowsers } from './identify.ts';
@@ -54,9 +52,8 @@ const largeBodyMaxBytes = 8 * bodyMaxBytes;
 const paramMaxChars = 4_096;
 
 /** Creates the application without opening a port. The caller must call `close`. */
-export function createApi(baseOptions: ApiOptions): Api {
-  const views = new ViewHub(baseOptions);
-  const options: ApiOptions = { ...baseOptions, views, images: new CellImageLookup(baseOptions) };
+export function createApi(options: ApiOptions): Api {
+  const { views } = options;
   const refusals = refusalLog(options.log, options.clock);
   const errors = errorAnswers(options, refusals);
 

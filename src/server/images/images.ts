@@ -80,19 +80,18 @@ export async function pinImage(
 ): Promise<string | undefined> {
   const { images, clock } = context;
   if (isExact(image)) return undefined;
-  images?.forget(image);
+  images.forget(image);
   const since = clock.monotonic();
   const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state, capabilities.definitions);
   const cells = askable(context, state);
   // Ask the cells while the store answers. An election delays the store, and a dead host delays the cells.
-  const asked = mayAsk ? images?.held(cells, image, signal, firstAnswerMs) : undefined;
+  const asked = mayAsk ? images.held(cells, image, signal, firstAnswerMs) : undefined;
   // It fails only when the signal aborts, and a pushed image never waits for it.
   asked?.catch(() => undefined);
   const pushed = await pushedId(context, image, signal, domain);
   if (pushed !== undefined) return pushed;
   if (pull === 'always' || isBuiltName(image)) return undefined;
-  if (asked === undefined || images === undefined)
-    return digestToPin(image, before, { reason: 'not checked' });
+  if (asked === undefined) return digestToPin(image, before, { reason: 'not checked' });
   const held = await asked;
   // The name of an image that is only on hosts is nobody else's business.
   if (isOnlyOnHosts(held)) return undefined;
@@ -108,7 +107,7 @@ export function pinNotes(
   image: string | undefined,
   digest: string | undefined,
 ): string[] {
-  const said = image === undefined || digest !== undefined ? undefined : images?.lastAnswer(image);
+  const said = image === undefined || digest !== undefined ? undefined : images.lastAnswer(image);
   return image !== undefined && said !== undefined && 'isUnanswered' in said ? [notPinned(image)] : [];
 }
 
@@ -147,7 +146,7 @@ export async function cellsWithout(
 ): Promise<CellId[]> {
   const { images } = context;
   const { image, pull = before.pull } = change ?? {};
-  if (images === undefined || image === undefined || imageDigest !== undefined || isExact(image)) return [];
+  if (image === undefined || imageDigest !== undefined || isExact(image)) return [];
   const held = await images.held(askable(context, state), image, signal);
   const asking = { withinMs: patienceMs, signal };
   // This policy pins no digest, even when the registry has the image.
@@ -167,8 +166,7 @@ export async function imageOutlook(
   signal: AbortSignal,
 ): Promise<ImageOutlook> {
   const { images } = context;
-  if (images === undefined || hasOlderHost(state, capabilities.definitions))
-    return { warnings: [], deletes: [] };
+  if (hasOlderHost(state, capabilities.definitions)) return { warnings: [], deletes: [] };
   const platforms = [...state.cells.values()].map(({ value: { os, arch } }) => ({ os, arch }));
   const factsOf = async (named: Pick<Defined, 'image' | 'imageDigest'>) => {
     const isFree = named.imageDigest === undefined && !isExact(named.image);

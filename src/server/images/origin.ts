@@ -25,6 +25,6 @@ export async function isProvenInRegistry(
 
   const cells = [...new Set([cellId, ...askable(context, state)])];
   const limits = { withinMs: registryDeadlineMs, signal };
-  const answer = await context.images?.inRegistry(cells, `${name}@${digest}`, limits);
-  return answer !== undefined && 'digest' in answer;
+  const answer = await context.images.inRegistry(cells, `${name}@${digest}`, limits);
+  return 'digest' in answer;
 }

@@ -73,8 +73,8 @@ export function sidecarNotes(context: ApiContext, guid: string, work: Work | und
   return (work?.sidecars ?? []).flatMap((sidecar) => {
     const { name, image, imageDigest } = sidecar;
     const declared = (
-      context.images?.volumesOf(imageToRun(sidecar)) ??
-      context.images?.volumesOf(image) ??
+      context.images.volumesOf(imageToRun(sidecar)) ??
+      context.images.volumesOf(image) ??
       []
     ).map(plainDirectory);
     const folders = unmounted(declared, sidecar).filter((path) => volumeAbove(sidecar, path) === undefined);

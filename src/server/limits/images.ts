@@ -48,9 +48,9 @@ async function needsOf(
   const [pushed] = await readPushed(bbs, [exact], signal);
   if (pushed !== undefined || isEnginesName(named.image)) return granted;
   const cells = askable(context, replica.state);
-  const held = await images?.held(cells, exact, signal, firstAnswerMs);
-  if (held !== undefined && isOnlyOnHosts(held)) return granted;
-  if (cells.length > 0 && held?.size === 0)
+  const held = await images.held(cells, exact, signal, firstAnswerMs);
+  if (isOnlyOnHosts(held)) return granted;
+  if (cells.length > 0 && held.size === 0)
     throw new SkepError('Unavailable', `could not verify who owns image ${named.image}: no host responded`, {
       hint: 'try again',
     });

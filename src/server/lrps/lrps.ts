@@ -126,7 +126,7 @@ export async function createLrp(
     ...mountNotes(state, undefined, written.result),
     ...pinNotes(context, body.image, imageDigest),
     ...sidecarNotes(context, body.guid, body),
-    ...newImageNotes(state, written.result, context.images?.volumesOf(body.image)),
+    ...newImageNotes(state, written.result, context.images.volumesOf(body.image)),
   ]);
   return { revision: written.revision, desired: written.result, ...told };
 }

@@ -45,7 +45,7 @@ export async function newestImages(
       notes.push(`${guid} has a newer version of ${image}. Instances started from now on will use it.`);
       return { ...container, imageDigest };
     }
-    const answer = context.images?.lastAnswer(image);
+    const answer = context.images.lastAnswer(image);
     if (answer !== undefined && 'reason' in answer)
       notes.push(`${guid} keeps its current version of ${image}: ${answer.reason}`);
     return container;

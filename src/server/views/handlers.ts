@@ -17,7 +17,6 @@ const view: Handler<'view'> = (context, { query: { q } }, call) =>
 /** The rows of a query, once they are sorted. */
 export async function rowsOf(context: ApiContext, query: CheckedQuery, call: Call): Promise<RowsMessage> {
   const { views, clock, replica } = context;
-  if (views === undefined) throw new SkepError('Unavailable', 'views are not available on this server');
   await currentState(context, call.signal);
   const leave = views.enter();
   try {

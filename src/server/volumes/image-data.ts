@@ -26,7 +26,7 @@ import { parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
-import { CellImageLookup, runningImages } from '../images/images.ts';
+import { runningImages } from '../images/images.ts';
 import { localPlaces, mountedDataLeft, placesOnCells } from './data-places.ts';
 import { keptPlaces } from './kept-places.ts';
 
@@ -70,7 +70,7 @@ export async function directoriesAtStake(
 
 /** All `VOLUME`s of the images that run, as far as the records say or the cells have just answered. */
 export function imageDirectories({ images, replica: { state } }: ApiContext, lrp: DesiredLrp): string[] {
-  const declared = runningImages(state, lrp).flatMap(([, image]) => images?.volumesOf(image) ?? []);
+  const declared = runningImages(state, lrp).flatMap(([, image]) => images.volumesOf(image) ?? []);
   const recorded = instancesOf(state, lrp.guid).flatMap(({ imageData }) => imageData?.folders ?? []);
   return [...declared.map(plainDirectory), ...recorded.map(pathIn)];
 }
@@ -81,9 +81,10 @@ export async function directoriesWithData(
   lrp: DesiredLrp,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const lookup = new CellImageLookup(context);
   const running = runningImages(context.replica.state, lrp);
-  const answers = await Promise.all(running.map(([cellId, image]) => lookup.held([cellId], image, signal)));
+  const answers = await Promise.all(
+    running.map(([cellId, image]) => context.images.held([cellId], image, signal)),
+  );
   const images = answers.flatMap((held) => [...held.values()].flatMap((image) => image ?? []));
   if (running.length > 0 && images.length === 0) {
     throw new SkepError(

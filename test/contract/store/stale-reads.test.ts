@@ -8,6 +8,7 @@ import { silentLog } from '../../../src/base/log.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { wsAccept } from '../../../src/base/node/ws-socket.ts';
 import type { Dispatcher } from '../../../src/server/context.ts';
+import { createContext } from '../../../src/server/create-context.ts';
 import { type Api, createApi } from '../../../src/server/http/app.ts';
 import { identifier } from '../../../src/server/http/identify.ts';
 import { type EtcdBbs, etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
@@ -78,14 +79,16 @@ function serverOn(name: string, etcd: TestEtcd, peers: TcpProxy): Server {
   const replica = createReplica({ bbs, clock, log: silentLog });
   following.push(replica.run(over.signal));
   const common = { replica, bbs, clusterId: 'test', server: name, clock, rng, log: silentLog };
-  const api = createApi({
-    ...common,
-    dispatcher: noCells,
-    version: '0.0.0-test',
-    identify: identifier({ ...common, isOpen: true, socketRoles: ['admin'] }),
-    ready: () => (replica.staleReason === undefined ? 'loading the cluster state' : undefined),
-    accept: wsAccept,
-  });
+  const api = createApi(
+    createContext({
+      ...common,
+      dispatcher: noCells,
+      version: '0.0.0-test',
+      identify: identifier({ ...common, isOpen: true, socketRoles: ['admin'] }),
+      ready: () => (replica.staleReason === undefined ? 'loading the cluster state' : undefined),
+      accept: wsAccept,
+    }),
+  );
   return { name, etcd, peers, bbs, api, last: { warning: '' } };
 }
 

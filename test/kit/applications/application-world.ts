@@ -27,6 +27,7 @@ import { createBrain } from '../../../src/scheduler/brain.ts';
 import { createPlanner } from '../../../src/scheduler/planner.ts';
 import { applier } from '../../../src/server/applications/applier.ts';
 import type { ApiContext, Dispatcher } from '../../../src/server/context.ts';
+import { createContext } from '../../../src/server/create-context.ts';
 import {
   reportCrashed,
   reportStarted,
@@ -34,7 +35,6 @@ import {
 } from '../../../src/server/dispatcher/cell-instances.ts';
 import { follower } from '../../../src/server/follow/loop.ts';
 import { operations } from '../../../src/server/http/operations.ts';
-import { CellImageLookup } from '../../../src/server/images/images.ts';
 import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
 import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
@@ -190,7 +190,7 @@ export class ApplicationWorld {
       ...names,
       ...tools,
     };
-    this.#context = { ...context, images: new CellImageLookup(context) };
+    this.#context = createContext(context);
   }
 
   #fromRegistry(request: StreamRequest): object | undefined {
@@ -301,8 +301,7 @@ export class ApplicationWorld {
     void scheduleRunner.run(this.#context, signal);
     void imageWatcher.run(this.#context, signal);
     void rehearser.run(this.#context, signal);
-    // The daemon gives its loops no image desk.
-    void follower.run({ ...this.#context, images: undefined }, signal);
+    void follower.run(this.#context, signal);
   }
 
   /** Calls a handler as the HTTP server would. */

@@ -27,8 +27,8 @@ import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
 import { clusterBackupProblems } from '../../../src/server/backups/core/problems.ts';
 import { clusterBackups } from '../../../src/server/backups/loop.ts';
 import type { ApiContext, Call } from '../../../src/server/context.ts';
+import { createContext } from '../../../src/server/create-context.ts';
 import { operations } from '../../../src/server/http/operations.ts';
-import { CellImageLookup } from '../../../src/server/images/images.ts';
 import { backupJob } from '../../../src/server/volumes/backups/backup-job.ts';
 import { restoreJob } from '../../../src/server/volumes/backups/restore-job.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
@@ -88,7 +88,7 @@ export class BackupWorld {
       },
     };
     const context = { ...tools, ...parts, server: 'a', clusterId, version: '9.9.9' } as unknown as ApiContext;
-    this.context = { ...context, images: new CellImageLookup(context) };
+    this.context = createContext(context);
     onTestFinished(() => life.abort());
   }
 

@@ -171,7 +171,7 @@ async function runRestoreJob(onStopped: (world: ApplicationWorld) => Promise<unk
     return left;
   };
   void volumeJobs(jobKinds).run(
-    { ...world.context, images: undefined, dispatcher: { ...dispatcher, openStream } },
+    { ...world.context, dispatcher: { ...dispatcher, openStream } },
     world.server.life.signal,
   );
 

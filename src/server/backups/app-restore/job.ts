@@ -4,7 +4,6 @@ import { jobEnded } from '../../../api/volumes/volume-jobs.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
-import { CellImageLookup } from '../../images/images.ts';
 import { updateLrp } from '../../lrps/lrps.ts';
 import { fetchVolumes, prepareSwitch, restoreJob } from '../../volumes/backups/restore-job.ts';
 import { stopServices } from '../../volumes/backups/stop-services.ts';
@@ -46,9 +45,8 @@ async function restoreApplication(running: Job, backup: string): Promise<void> {
 
   let warning = '';
   try {
-    const images = context.images ?? new CellImageLookup(context);
     await deployDefinition(
-      { ...context, images },
+      context,
       { ...call, actor: job.by ?? call.actor },
       definition ?? (await readDefinition()),
       backup,

@@ -14,7 +14,7 @@ import type { ApiContext, Call } from '../../context.ts';
 import { leaderLoop } from '../../leader-loop.ts';
 import { write } from '../../write.ts';
 import { isOnlyOnHosts } from '../core/image-outlook.ts';
-import { askable, CellImageLookup, runningImages } from '../images.ts';
+import { askable, runningImages } from '../images.ts';
 import { pushedId } from '../pushed.ts';
 import { sourcesOf } from '../registry-sources.ts';
 import {
@@ -99,7 +99,7 @@ async function isOwnImage(context: ApiContext, lrp: DesiredLrp, signal: AbortSig
   // Only a registry gives a digest.
   if (lrp.imageDigest !== undefined) return false;
   const cells = askable(context, context.replica.state);
-  return isOnlyOnHosts(await new CellImageLookup(context).held(cells, lrp.image, signal));
+  return isOnlyOnHosts(await context.images.held(cells, lrp.image, signal));
 }
 
 /** Undefined: no cell is connected yet. Other problems report a cluster without cells. */
