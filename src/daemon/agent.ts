@@ -75,6 +75,7 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
     const metrics = agentMetrics(config, context.version);
     const lacks = watchHost({
       dataDir: config.dataDir,
+      volumeDir: config.cell.volumeDir,
       addressProblems: () => addressProblems(config),
       logProblem: () => output.trouble?.reason,
       clock: systemClock,

@@ -19,6 +19,8 @@ export interface DiskLook {
   readonly writeMs: number;
   /** The engine keeps containers here. */
   readonly ofEngine?: boolean;
+  /** It holds only volumes, so it needs no reserve for images or etcd. */
+  readonly onlyVolumes?: boolean;
 }
 
 export interface HostLook {
@@ -49,14 +51,14 @@ export function findHostProblems({ disks, openFiles, openFilesMax, memory, log }
   return problems;
 }
 
-function diskProblems({ path, space, error, writeMs }: DiskLook): HostProblem[] {
+function diskProblems({ path, space, error, writeMs, onlyVolumes }: DiskLook): HostProblem[] {
   const hasNoFile = space !== undefined && space.files > 0 && space.freeFiles === 0;
   if (hasNoFile) return [{ code: 'disk.files', path }];
   if (error === 'ENOSPC' || error === 'EDQUOT') return [{ code: 'disk.full', path, figure: 0 }];
   if (error === 'EROFS') return [{ code: 'disk.readonly', path }];
   if (error !== '') return [{ code: 'disk.failing', path, reason: error }];
   const problems: HostProblem[] = [];
-  if (space !== undefined && space.freeMb < freeMbMin)
+  if (space !== undefined && space.freeMb < (onlyVolumes ? 1 : freeMbMin))
     problems.push({ code: 'disk.full', path, figure: roughly(space.freeMb) });
   if (writeMs >= slowMs) problems.push(slowDisk(path, writeMs));
   return problems;

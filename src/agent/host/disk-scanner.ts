@@ -97,11 +97,14 @@ export class DiskScanner {
         bfree = 0,
         bavail = 0,
         bsize = 0,
+        files = 0,
+        ffree = 0,
       } = (await statfs(path).catch(() => undefined)) ?? {};
       const space = {
         totalBytes: blocks * bsize,
         usedBytes: (blocks - bfree) * bsize,
         freeBytes: bavail * bsize,
+        ...(files > 0 && { inodes: { total: files, used: files - ffree } }),
       };
       if (blocks > 0) disks.push({ path, type, device, ...space });
     }

@@ -22,6 +22,8 @@ import { usualContainersPath } from './host-facts.ts';
 
 export interface HostWatchOptions {
   readonly dataDir: string;
+  /** Undefined: the volumes are in the data directory. */
+  readonly volumeDir: string | undefined;
   /** Why the log cannot be written now. Undefined: it can. */
   logProblem(): string | undefined;
   addressProblems(): Promise<readonly HostProblem[]>;
@@ -127,21 +129,19 @@ class Watch implements HostWatch {
   }
 
   async #disks(): Promise<DiskLook[]> {
-    const { clock, dataDir } = this.#options;
+    const { clock, dataDir, volumeDir = join(dataDir, 'volumes') } = this.#options;
     const containersPath = this.#containersPath;
-    const [own, engines] = await Promise.all([deviceOf(dataDir), deviceOf(containersPath)]);
+    const [own, engines, volumes] = await Promise.all([dataDir, containersPath, volumeDir].map(deviceOf));
     const since = clock.monotonic();
     const error = await writeOnce(join(dataDir, '.disk-look'));
     const writeMs = clock.monotonic() - since;
     const space = await spaceOf(dataDir);
     const disks: DiskLook[] = [{ path: dataDir, space, error, writeMs, ofEngine: engines === own }];
-    if (engines !== undefined && engines !== own) {
-      const refusal = await access(containersPath, constants.W_OK).then(() => '', wordOf);
-      // An agent without root may not write there. That says nothing about the disk.
-      const error = refusal === 'EACCES' ? '' : refusal;
-      const space = await spaceOf(containersPath);
-      disks.push({ path: containersPath, space, error, writeMs: 0, ofEngine: true });
-    }
+
+    if (engines !== undefined && engines !== own)
+      disks.push({ ...(await inspectDisk(containersPath)), ofEngine: true });
+    if (volumes !== undefined && volumes !== own && volumes !== engines)
+      disks.push({ ...(await inspectDisk(volumeDir)), onlyVolumes: true });
     return disks;
   }
 
@@ -184,6 +184,13 @@ async function writeOnce(path: string): Promise<string> {
     const word = wordOf(error);
     return ofTheAgent.includes(word) ? '' : word;
   }
+}
+
+/** Checks a disk without writing to it. */
+async function inspectDisk(path: string): Promise<DiskLook> {
+  const refusal = await access(path, constants.W_OK).then(() => '', wordOf);
+  // An agent without root may not write there. That says nothing about the disk.
+  return { path, space: await spaceOf(path), error: refusal === 'EACCES' ? '' : refusal, writeMs: 0 };
 }
 
 async function deviceOf(path: string): Promise<number | undefined> {

@@ -30,6 +30,8 @@ const fileSystemSchema = z.object({
   usedBytes: z.number(),
   /** Excludes the space reserved for root, like `df`. */
   freeBytes: z.number(),
+  /** Absent if the file system has no inode limit. */
+  inodes: z.object({ total: z.number(), used: z.number() }).optional(),
   /** What uses the space, largest first. Empty until the first scan finishes. */
   consumers: z.array(consumerSchema),
 });
@@ -71,8 +73,11 @@ export const usedPercent = ({
 export const freeSpaceText = ({ freeBytes, totalBytes }: FileSystemUsage): string =>
   `${formatBytes(freeBytes)} free of ${formatBytes(totalBytes)}`;
 
+const inodeText = ({ inodes }: FileSystemUsage): string =>
+  inodes ? `, ${Math.floor((100 * inodes.used) / inodes.total)}% of inodes used` : '';
+
 export const fileSystemText = (disk: FileSystemUsage): string =>
-  `${disk.path} is ${Math.round(usedPercent(disk))}% full (${freeSpaceText(disk)})`;
+  `${disk.path} is ${Math.round(usedPercent(disk))}% full (${freeSpaceText(disk)}${inodeText(disk)})`;
 
 export function diskSummary(disk: FileSystemUsage): string {
   const largest = disk.consumers
