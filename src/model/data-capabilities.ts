@@ -65,6 +65,12 @@ export const dataCapabilities = {
     format: 1,
     fields: { presence: ['lastStarts.withAnonymousVolume'] },
   },
+  // If an older server drops these, the stored message still explains the failure.
+  failureCauses: {
+    what: 'failure causes',
+    format: 1,
+    fields: { schedule: ['runs.blockedBy'], volume: ['standby.failed.ranOut'] },
+  },
   // These hosts also report damage with its own error code.
   backupChecks: { cells: 'backup-checks', what: 'checking backup repositories', format: 1 },
   volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },

@@ -99,6 +99,8 @@ export const runSchema = z.object({
   exitCode: z.number().int().optional(),
   /** Why it did not succeed. */
   reason: z.string().optional(),
+  /** For a missed run: the unfinished earlier run, or the service without a ready instance. */
+  blockedBy: z.object({ task: taskGuidSchema.optional(), service: processGuidSchema.optional() }).optional(),
 });
 export type Run = Readonly<z.infer<typeof runSchema>>;
 

@@ -39,6 +39,8 @@ export const standbySchema = z.object({
       cellId: cellIdSchema.optional(),
       /** The home did not pause the containers, because it expected a pause of this length. */
       expectedMs: z.number().optional(),
+      /** The last of them failed because the pause reached its limit. */
+      ranOut: z.boolean().optional(),
     })
     .optional(),
   /** The loss of the home, by its time, for which an event has offered the takeover. */

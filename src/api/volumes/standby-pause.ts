@@ -39,7 +39,6 @@ export interface PauseOutlook {
 
 const limitText = (ms: number): string => `${ms / 1_000} s`;
 
-/** Stored job results are matched against this message, so its wording must not change. */
 export const ranOutText = (limitMs: number): string => `the pause reached its limit of ${limitText(limitMs)}`;
 
 export const declinedText = (expectedMs: number, limitMs: number): string =>

@@ -228,6 +228,7 @@ describe('a standby copy', () => {
     });
     expect([copyOf(world), world.rowsOf(before), engine.isPaused]).toEqual([before, '1', false]);
     expect(world.cells.c.folders.sets.get(before.id)?.label.isComplete).toBe(true);
+    expect(world.volume().standby).toMatchObject({ failed: { ranOut: true } });
     for (const words of ['status', 'volume show data', 'events data'])
       expect((await world.skep(words)).text).toContain(said);
   });

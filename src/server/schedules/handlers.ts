@@ -144,7 +144,7 @@ const runSchedule: Handler<'runSchedule'> = async (context, { params: { name } }
     const obstacle = obstacleOf(state, schedule, at);
     if (obstacle !== undefined) {
       const hint = `try again later; to see its runs: skep schedule show ${name}`;
-      throw new SkepError('InvalidStateTransition', `${name} cannot run now: ${obstacle}`, { hint });
+      throw new SkepError('InvalidStateTransition', `${name} cannot run now: ${obstacle.reason}`, { hint });
     }
     const guid = runName(name, at, (one) => state.tasks.has(one));
     const task = await taskOfRun(context, schedule, guid, call.signal);

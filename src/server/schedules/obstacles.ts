@@ -48,21 +48,23 @@ function mayStillRun(state: ClusterState, schedule: Schedule, run: Run, now: Mil
   return isOpenTask(task) || (isStopped && Math.abs(now - (task.firstCompletedAt ?? 0)) < stoppingMs);
 }
 
-// Alerts find the cause of a missed run by these reasons.
-// Alerts compare stored reasons with these two messages, so their wording must not change.
-export const earlierRunText = (task: Run['task']): string => `the previous run ${task} has not finished`;
+type Obstacle = { readonly reason: string } & Pick<Run, 'blockedBy'>;
+
 export const noInstanceText = (service: ProcessGuid): string => `${service} has no ready instance`;
 
 /** What a run can wait for. */
-export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis): string | undefined {
+export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis): Obstacle | undefined {
   const { job, overlap, runs } = schedule;
   const open = runs.filter((run) => mayStillRun(state, schedule, run, now));
-  if (open[0] !== undefined && overlap !== true) return earlierRunText(open[0].task);
-  if (open.length >= scheduleLimits.openRuns) return `${open.length} previous runs have not finished`;
+  if (open[0] !== undefined && overlap !== true)
+    return { reason: `the previous run ${open[0].task} has not finished`, blockedBy: { task: open[0].task } };
+  if (open.length >= scheduleLimits.openRuns)
+    return { reason: `${open.length} previous runs have not finished` };
   if (job.kind !== 'in' || serviceFault(state, job) !== undefined) return undefined;
   const instance = instanceFor(state, job.service);
-  if (instance === undefined) return noInstanceText(job.service);
-  return isNextInUpdate(state, instance) ? `${job.service} is being updated` : undefined;
+  if (instance === undefined)
+    return { reason: noInstanceText(job.service), blockedBy: { service: job.service } };
+  return isNextInUpdate(state, instance) ? { reason: `${job.service} is being updated` } : undefined;
 }
 
 /** An update will replace it soon. One that waits for an operator may take days, so it does not count. */

@@ -164,6 +164,7 @@ describe('slots', () => {
     await add('* * * * *');
     for (const time of ['00:01', '00:02', '00:03']) await at(`2027-01-10T${time}`);
     expect(runs()[0]?.reason).toBe('the previous run night-20270110-000100 has not finished');
+    expect(runs()[0]?.blockedBy).toEqual({ task: 'night-20270110-000100' });
     await expect(world.call('runSchedule', { params })).rejects.toThrow('has not finished');
     await end();
     expect(history()).toEqual(['01-10T00:01 succeeded', '01-10T00:02 missed', '01-10T00:03 open']);

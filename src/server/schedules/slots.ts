@@ -41,11 +41,17 @@ export function dueSlots(state: ClusterState, schedule: Schedule, now: Millis): 
   const calendar = calendarOf(schedule);
   const missed: Run[] = [];
   let done = schedule.doneUntil;
-  const missUntil = (end: Millis, reason: string): void => {
+  const missUntil = (end: Millis, reason: string, blockedBy?: Run['blockedBy']): void => {
     const last = end > done ? lastRun(calendar, done, end) : undefined;
     if (last === undefined) return;
     const at = Math.min(nextRun(calendar, done) ?? last, last);
-    missed.push({ at, ...(last > at && { until: last }), result: 'missed', reason });
+    missed.push({
+      at,
+      ...(last > at && { until: last }),
+      result: 'missed',
+      reason,
+      ...(blockedBy && { blockedBy }),
+    });
     done = last;
   };
   missUntil(Math.min(state.restored?.value.at ?? 0, now), restoredReason);
@@ -60,6 +66,6 @@ export function dueSlots(state: ClusterState, schedule: Schedule, now: Millis): 
     const replaced = (lastRun(calendar, done, ledSince) ?? done) - 1;
     missUntil(Math.min(end, Math.max(replaced, ledSince - schedule.startWithinMs)), lateReason);
   }
-  missUntil(end, obstacle ?? lateReason);
+  missUntil(end, obstacle?.reason ?? lateReason, obstacle?.blockedBy);
   return isLate || obstacle !== undefined ? { missed } : { missed, slot: newest };
 }

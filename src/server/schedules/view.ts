@@ -22,7 +22,7 @@ export function scheduleView(state: ClusterState, schedule: Schedule, now: Milli
     obstacle:
       serviceFault(state, schedule.job) ??
       (isAheadOfClock(schedule, now) ? clockText(schedule) : undefined) ??
-      (isDue ? obstacleOf(state, schedule, now) : undefined),
+      (isDue ? obstacleOf(state, schedule, now)?.reason : undefined),
   };
 }
 

@@ -47,6 +47,8 @@ class PauseDeclined extends SkepError {
   }
 }
 
+class PauseRanOut extends SkepError {}
+
 export const standbyKind: JobKind<'copy'> = {
   atOnce: 4,
   due(state, volume, now) {
@@ -69,7 +71,12 @@ export const standbyKind: JobKind<'copy'> = {
     const cellId = error instanceof CellFault && error.cellId !== home ? error.cellId : undefined;
     const isFull = error instanceof CellFault && error.code === 'InsufficientResources';
     const expectedMs = error instanceof PauseDeclined ? error.expectedMs : undefined;
-    const failed = { count: (standby.failed?.count ?? 0) + 1, cellId, expectedMs };
+    const failed = {
+      count: (standby.failed?.count ?? 0) + 1,
+      cellId,
+      expectedMs,
+      ...(error instanceof PauseRanOut && { ranOut: true }),
+    };
     return { ...volume, standby: { ...standby, failed }, spares: isFull ? undefined : spares };
   },
 };
@@ -261,7 +268,7 @@ async function failForPause(
   const pause = { at: clock.now(), ms: Math.round(lateMs ?? limitMs), ranOut: true };
   await job.save((volume) => ({ ...volume, standby: volume.standby && { ...volume.standby, pause } }));
   const { hint } = pauseAdvice({ ...facts, pause, expectedMs: undefined });
-  throw new SkepError('Timeout', ranOutText(limitMs), { hint });
+  throw new PauseRanOut('Timeout', ranOutText(limitMs), { hint });
 }
 
 function copyStatus(copy: DataSet | undefined, now: Millis): string {
@@ -325,7 +332,7 @@ function failure(
   if (expectedMs !== undefined)
     return { why: declinedText(expectedMs, limitMs), ways: pauseAdvice(facts).ways };
   // The record keeps a pause that ran out, also when a later try has failed for another reason.
-  if (standby.pause?.ranOut === true && said?.startsWith(ranOutText(limitMs)) !== false)
+  if (standby.pause?.ranOut === true && (said === undefined || standby.failed?.ranOut === true))
     return { why: ranOutText(limitMs), ways: pauseAdvice(facts).ways };
   const command = ['volume', 'standby', volumeText(volume), '--now'];
   return { why: said ?? 'the last attempt failed', ways: [{ text: 'try again', command }] };

@@ -8,14 +8,13 @@ import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import { lossesSurvived } from '../../../model/quorum.ts';
 import { stormsOf } from '../../../model/roster.ts';
-import { lastBadRun, serviceOf } from '../../../model/schedule.ts';
+import { lastBadRun } from '../../../model/schedule.ts';
 import type { Task } from '../../../model/task.ts';
 import { volumesOf, volumeText } from '../../../model/volume-use.ts';
 import { chosenEdgeHosts } from '../../../store/core/edge-hosts.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { UnhealthyInstance } from '../../lrps/unhealthy.ts';
-import { earlierRunText, noInstanceText } from '../../schedules/obstacles.ts';
 import { taskOf as taskOfRun } from '../../schedules/runs.ts';
 import { hostOf, lrpOf, targetsOf, taskOf, volumeIn } from './subjects.ts';
 
@@ -193,10 +192,9 @@ export class Causes {
     const schedule = state.schedules.get(subject)?.value;
     const run = schedule && lastBadRun(schedule);
     if (schedule === undefined || run === undefined) return undefined;
-    const service = serviceOf(schedule.job);
-    if (service !== undefined && run.reason === noInstanceText(service))
-      return this.#find(['lrp.unhealthy'], service);
-    const earlier = schedule.runs.find(({ task }) => run.reason === earlierRunText(task));
+    const { blockedBy } = run;
+    if (blockedBy?.service !== undefined) return this.#find(['lrp.unhealthy'], blockedBy.service);
+    const earlier = blockedBy && schedule.runs.find(({ task }) => task === blockedBy.task);
     const task = taskOfRun(state, schedule, earlier ?? run);
     return task && this.#ofTaskHost(task);
   }

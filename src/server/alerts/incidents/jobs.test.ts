@@ -29,7 +29,7 @@ const task = (change: object) => ({
 });
 
 const failed = { task: 'run', result: 'failed' };
-const missed = (reason: string) => ({ result: 'missed', reason });
+const missed = (blockedBy?: object) => ({ result: 'missed', reason: 'any text', blockedBy });
 const ended = { state: 'COMPLETED', failed: true, firstCompletedAt: builtAt };
 const waits = refused({ code: 'volume-home', cellId: 'b' as CellId });
 const down = lrp('shop_db', [{ ...running, cellId: 'b', presence: 'SUSPECT' }]);
@@ -38,10 +38,10 @@ const incidents = (parts: ClusterRecords[]) => look([lostHosts(['b']), down, ...
 test.each<[string, ClusterRecords[]]>([
   ['ran there', [night(like, failed), task({ ...ended, cellId: 'b', cause: { code: 'task-lost' } })]],
   ['needs its volume', [night(like, failed), task({ ...ended, ...waits, cause: { code: 'task-expired' } })]],
-  ['has no instance to run in', [night(inside, missed('shop_db has no ready instance'))]],
+  ['has no instance to run in', [night(inside, missed({ service: 'shop_db' }))]],
   [
     'waits for a run that needs its volume',
-    [night(like, missed('the previous run run has not finished'), { task: 'run' }), task(waits)],
+    [night(like, missed({ task: 'run' }), { task: 'run' }), task(waits)],
   ],
 ])('a lost host names a job that %s', (_name, parts) => {
   expect(incidents(parts)).toMatchObject([
@@ -55,7 +55,7 @@ test.each<[string, ClusterRecords[]]>([
     'ran too long there',
     [night(like, failed), task({ ...ended, cellId: 'b', cause: { code: 'task-limit' } })],
   ],
-  ['was missed for another reason', [night(inside, missed('no server led the cluster in time'))]],
+  ['was missed for another reason', [night(inside, missed())]],
 ])('a job that %s is an incident of its own', (_name, parts) => {
   expect(incidents(parts).map(({ key }) => key)).toContain('schedule.failed night');
 });
