@@ -80,8 +80,12 @@ export const gapSchema = z.object({
   /** A whole sentence, with the name. */
   text: z.string(),
 });
+const manifestGapSchema = gapSchema.extend({
+  /** The services and schedules that use a `host` or `unmounted` directory. */
+  users: z.array(z.string()).optional(),
+});
 /** Something that a backup does not hold. */
-export type Gap = Readonly<z.infer<typeof gapSchema>>;
+export type Gap = Readonly<z.infer<typeof manifestGapSchema>>;
 
 export const manifestSchema = z.object({
   format: z.literal(manifestFormat),
@@ -106,7 +110,7 @@ export const manifestSchema = z.object({
   volumes: z.array(volumeSchema),
   imagesPassword: z.string(),
   images: z.array(imageSchema),
-  gaps: z.array(gapSchema),
+  gaps: z.array(manifestGapSchema),
 });
 export type Manifest = Readonly<z.infer<typeof manifestSchema>>;
 

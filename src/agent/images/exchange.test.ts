@@ -204,3 +204,11 @@ test('the leader forgets a push that is gone, unless it is named, the last one, 
   await census.forgetGone(server.signal);
   expect(await pushedTags(world)).toBe('web:1 web:2 web:3 web:5');
 });
+
+test('a copy is retried if the only host with the image does not respond', async () => {
+  const { a, load, need } = await imageWorld();
+  await load(archive, '--cell', 'a');
+  vi.spyOn(a.exchange, 'serve').mockImplementationOnce(async (socket) => socket.close());
+
+  expect(await need('c', pushed)).toBe(good.id);
+});

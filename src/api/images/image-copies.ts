@@ -1,6 +1,7 @@
 /** Images that travel without a registry: what is asked, which cells get a push, and whose copy is believed. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { type CellId, cellIdSchema } from '../../model/ids.ts';
 import { digestSchema, type ImageContent, layersMax, platformText } from '../../model/image-content.ts';
@@ -116,3 +117,6 @@ export function doubtAbout(
   );
   return other && `host ${other.cellId} has a different image with this name`;
 }
+
+export const uncheckedImageText = (image: string, silent: readonly string[]): string =>
+  `could not check whether any host has image ${image}: ${someOf(silent, 5)} did not respond`;

@@ -90,7 +90,12 @@ export const imageListRoutes = {
       /** Name of the image. */
       image: z.string().min(1).max(1_024),
     }),
-    response: z.object({ id: z.string().optional(), isOnCells: z.boolean() }),
+    response: z.object({
+      id: z.string().optional(),
+      isOnCells: z.boolean(),
+      /** Hosts that did not respond and may have the image. Only set if `isOnCells` is false. */
+      silent: z.array(cellIdSchema).optional(),
+    }),
   },
   /**
    * Removes an image from one or all hosts. Fails with `InvalidStateTransition` if it is in use. `failed` lists

@@ -1,6 +1,7 @@
 /** Builds the images of an application with this machine's Docker, and sends them to the cells. */
 
 import { hash } from 'node:crypto';
+import { uncheckedImageText } from '../../api/images/image-copies.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { allPages } from '../../client/pages.ts';
 import {
@@ -158,7 +159,8 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   let pushed = await pushedAs(cli, name);
   if (pushed?.isOnCells !== true || inputs.isAlwaysBuilt || site.pull === true || site.cache === false) {
     if (site.plan === true) {
-      if (pushed?.isOnCells === false) site.missing.add(name);
+      if (pushed?.silent) site.warnings.add(uncheckedImageText(name, pushed.silent));
+      else if (pushed?.isOnCells === false) site.missing.add(name);
       for (const one of [...inputs.bases, build])
         if (one.command) site.warnings.add(commandWarning(one, { folder: site.folder, platform }));
       cli.note(`'skep up' will build ${image} first, and update ${service} if the image changes.`);

@@ -53,6 +53,8 @@ export interface Comparing {
   readonly kept: Kept;
   /** The updates keep no snapshots. */
   readonly noSnapshot: boolean | undefined;
+  /** See `PlanRequest`. */
+  readonly pendingImages?: readonly string[] | undefined;
   readonly now: number;
 }
 

@@ -84,7 +84,7 @@ export async function compareKeepingData(
     services: changes.map((change, at) => explainChange(change, planned[at]?.mounts, missed[at])),
     dataWarnings: [
       ...missed.flat().map(({ warning }) => warning),
-      ...unknownImageWarnings(planned),
+      ...unknownImageWarnings(comparing, planned),
       ...planned.flatMap(noVolumeWarnings),
     ],
   };
@@ -314,13 +314,20 @@ const withMounts = (revision: Revision, images: readonly ServiceImage[]): Revisi
 });
 
 /** Warns about services that get new instances of an image whose `VOLUME`s no cell knows. */
-function unknownImageWarnings(all: readonly ServiceNeeds[]): string[] {
+function unknownImageWarnings(
+  { target, pendingImages = [] }: Comparing,
+  all: readonly ServiceNeeds[],
+): string[] {
   const unknown = all
     .filter(({ getsNewInstances, declared }) => getsNewInstances && declared === undefined)
+    .filter(
+      ({ service: { lrp } }) =>
+        !pendingImages.includes(imageToRun({ ...lrp, imageDigest: target.digests[lrp.guid] })),
+    )
     .map(({ service }) => service.name);
   if (unknown.length === 0) return [];
   return [
-    `cannot check which VOLUME paths the image for ${unknown.join(', ')} declares, because no reachable host has the image yet. Data in a VOLUME that is not listed under \`volumes\` may not be carried over when an instance is replaced`,
+    `cannot check which VOLUME paths the image for ${unknown.join(', ')} declares, because no host has reported having the image yet. Data in a VOLUME that is not listed under \`volumes\` may not be carried over when an instance is replaced`,
   ];
 }
 

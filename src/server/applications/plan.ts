@@ -25,18 +25,24 @@ import { play } from './play.ts';
 import type { Prepared } from './prepare.ts';
 import { withPauses } from './standby-pauses.ts';
 
+/** What a restore does before it deploys. */
+interface Restore {
+  readonly pendingImages: readonly string[];
+  readonly replacesData: boolean;
+}
+
 export async function planAnswer(
   context: ApiContext,
   prepared: Prepared,
   call: Call,
-  { isRestore = false } = {},
+  restore?: Restore,
 ): Promise<ApplicationPlan> {
   const { application, target, services, routes, secrets, differences, basis, hasChanges } = prepared;
   const [databases, played, outlooks] = await Promise.all([
     // A restore replaces the databases, so the state of the running ones must not block it.
-    isRestore ? new Map<string, never>() : planMirrors(context, call, prepared),
+    restore ? new Map<string, never>() : planMirrors(context, call, prepared),
     play(context, prepared.state, services, call),
-    Promise.all(services.map((service) => outlookOf(context, service, call))),
+    Promise.all(services.map((service) => outlookOf(context, service, call, restore))),
   ]);
   const { volumes, warnings: ofPauses } = withPauses(prepared, databases);
   const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
@@ -94,16 +100,25 @@ async function outlookOf(
   context: ApiContext,
   { action, before, next, update }: ServiceChange,
   { signal }: Call,
+  restore: Restore | undefined,
 ): Promise<(ImageOutlook & Pick<ServicePlan, 'snapshots' | 'snapshotsEarly'>) | undefined> {
   if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
-  const { warnings, deletes } = await imageOutlook(context, context.replica.state, next, next, signal);
+  const { warnings, deletes } = await imageOutlook(
+    context,
+    context.replica.state,
+    next,
+    next,
+    signal,
+    restore?.pendingImages,
+  );
   if (before === undefined) return { warnings, deletes: [] };
   const { warnings: ofData, ...snapshots } = snapshotOutlook(context.replica.state, before, next);
   return {
     ...snapshots,
     warnings: [
       ...warnings,
-      ...ofData,
+      // A restored volume keeps its previous data as an old copy, so it needs no snapshot.
+      ...(restore?.replacesData ? [] : ofData),
       ...awayEdgeWarnings(context.replica.state, before.guid),
       ...endedJobWarnings(context.replica.state, before.guid),
     ],

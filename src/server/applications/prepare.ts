@@ -101,7 +101,7 @@ export async function prepare(
     ...rightsWarnings(state, services),
     ...hostPathWarnings(state, services),
     ...hostnameWarnings(state, services),
-    ...sidecarWarnings(context, services),
+    ...sidecarWarnings(context, services, request.pendingImages),
     ...handoverWarnings(state, target, services),
     ...portWarnings,
     ...bindWarnings,
@@ -130,10 +130,11 @@ async function computeChanges(
 
   // Comparing the services can amend the revision, for example by adding a volume for an image's VOLUME.
   const now = context.clock.now();
-  const { noSnapshot, refill } = request;
+  const { noSnapshot, refill, pendingImages } = request;
   const inputs = { state, after: projected, application, current, target: revision, kept, noSnapshot, now };
   const { target, services, dataWarnings, hostWarnings } = await compareOnOneCell(inputs, {
-    compare: (amended) => compareWithoutReruns(context, { ...inputs, target: amended }, adoptions, signal),
+    compare: (amended) =>
+      compareWithoutReruns(context, { ...inputs, target: amended, pendingImages }, adoptions, signal),
     play: (changes) => play(context, withVolumes, changes, { signal }),
   });
 

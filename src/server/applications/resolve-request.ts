@@ -27,6 +27,8 @@ import { withWholeSidecars } from './sidecars.ts';
 export type PlanRequest = HandlerInput<'planApplication'>['body'] & {
   /** Set by a restore: the images and the completed one-shot services in the backup. */
   readonly restored?: Pick<Revision, 'digests'> & Pick<Apply, 'completed'>;
+  /** The images that a restore loads before it deploys. Its plan does not report them as missing. */
+  readonly pendingImages?: readonly string[];
 };
 
 /** An application as it is now. Before its first deployment, it has no record and no revision. */

@@ -72,13 +72,18 @@ function withImageVolumes(
   return more.length > 0 && mountsSchema.safeParse(mounts).success ? { ...sidecar, mounts } : sidecar;
 }
 
-export function sidecarWarnings(context: ApiContext, services: readonly ServiceChange[]): string[] {
+export function sidecarWarnings(
+  context: ApiContext,
+  services: readonly ServiceChange[],
+  pendingImages: readonly string[] = [],
+): string[] {
   const starting = services.filter(({ action, update }) => action === 'create' || update);
   const unknown = starting
     .flatMap(({ next }) => next?.sidecars ?? [])
+    .filter((one) => !pendingImages.includes(imageToRun(one)))
     .filter((one) => context.images.volumesOf(imageToRun(one)) === undefined)
     .map(({ name }) => name);
-  const unseen = `cannot check which VOLUME paths the image for sidecar ${unknown.join(', ')} declares, because no reachable host has the image yet. Data in a VOLUME that is not listed under \`volumes\` may not be carried over when an instance is replaced`;
+  const unseen = `cannot check which VOLUME paths the image for sidecar ${unknown.join(', ')} declares, because no host has reported having the image yet. Data in a VOLUME that is not listed under \`volumes\` may not be carried over when an instance is replaced`;
   return [
     ...starting.flatMap(({ guid, next }) => sidecarNotes(context, guid, next)),
     ...(unknown.length > 0 ? [unseen] : []),

@@ -188,7 +188,8 @@ describe('a backup', () => {
     expect(world.target.changes).toEqual([]);
     await world.backUpTo();
     await world.backUpNow();
-    expect((await world.manifests())[0]?.gaps).toEqual(plan.gaps);
+    const gaps = plan.gaps.map((gap) => (gap.kind === 'driver' ? gap : { ...gap, users: ['web'] }));
+    expect((await world.manifests())[0]?.gaps).toEqual(gaps);
     expect(loss(world)).toContain('not backed up: shared, /srv/uploads, /cache');
   });
 

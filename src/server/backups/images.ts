@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { askedCopiesMax } from '../../api/images/image-copies.ts';
 import { messageOf } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
 import { inSlices } from '../../base/slices.ts';
 import {
   type Gap,
@@ -20,7 +21,7 @@ import { readRevision } from '../applications/records.ts';
 import { askCell } from '../ask-cell.ts';
 import { awayCells } from '../away-cells.ts';
 import type { ApiContext } from '../context.ts';
-import { askForCopies } from '../images/holders.ts';
+import { askForCopies, silentAmong } from '../images/holders.ts';
 import { scheduledPushes } from '../images/named.ts';
 import { isProvenInRegistry } from '../images/origin.ts';
 import { readPushed } from '../images/pushed.ts';
@@ -70,6 +71,8 @@ export interface OwnImage {
   /** Undefined: it was not pushed, and no cell that answers has it. */
   readonly id: string | undefined;
   readonly holders: readonly CellId[];
+  /** Hosts that did not respond, and may have it. */
+  readonly silent: readonly CellId[];
 }
 
 /**
@@ -88,6 +91,7 @@ export async function ownImages(
     const some = names.slice(at, at + askedCopiesMax);
     const pushes = await readPushed(context.bbs, some, signal);
     const answers = await askForCopies(context, cells, some, signal, answerDeadlineMs);
+    const silent = silentAmong(cells, answers);
     for (const [place, name] of some.entries()) {
       const holders = answers.flatMap(({ cellId, copies }) =>
         copies.some(({ image }) => image === name) ? cellId : [],
@@ -97,10 +101,10 @@ export async function ownImages(
       const earlier = before.find((one) => one.names.includes(name));
       // Only a digest proves that an image on an unreachable host came from a registry.
       const mayBeOnLostHost =
-        !isExact(name) && (answers.length < cells.length || awayCells(context.replica.state).length > 0);
+        !isExact(name) && (silent.length > 0 || awayCells(context.replica.state).length > 0);
       if (found === 'unknown' && (earlier || mayBeOnLostHost || holders.length > 0 || isBuiltName(name)))
-        own.push({ name, id: earlier?.id, holders: [] });
-      else if (typeof found === 'object') own.push({ name, ...found });
+        own.push({ name, id: earlier?.id, holders: [], silent: [...silent, ...holders] });
+      else if (typeof found === 'object') own.push({ name, ...found, silent });
     }
   }
   return own;
@@ -141,7 +145,9 @@ export async function backUpImages(
   let snapshots = own.length === 0 ? [] : await snapshotsAt(context, repository, signal);
   for (const [id, same] of Map.groupBy(own, (one) => one.id ?? one.name)) {
     const names = same.map(({ name }) => name);
-    let failure = 'no reachable host has the image';
+    const silent = [...new Set(same.flatMap((one) => one.silent))];
+    let failure =
+      silent.length > 0 ? `${someOf(silent, 3)} did not respond` : 'no reachable host has the image';
     for (const { image, cellId } of same.flatMap(({ name, holders }) =>
       holders.map((cellId) => ({ image: name, cellId })),
     )) {

@@ -171,7 +171,9 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
       ownTarget: volume.backup?.ofCluster === undefined ? volume.backup?.target : undefined,
     })),
     images: images.map(({ name }) => shortName(name)),
-    gaps: lastingGaps(state).filter(({ kind }) => kind !== 'empty'),
+    gaps: lastingGaps(state).flatMap(({ kind, name, text }) =>
+      kind === 'empty' ? [] : { kind, name, text },
+    ),
     warnings: [
       ...(localTo === undefined
         ? []

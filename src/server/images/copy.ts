@@ -1,16 +1,22 @@
 /** Gives a cell an image from another cell. It passes through this server. */
 
-import { type CopyQuery, doubtAbout, type Holder } from '../../api/images/image-copies.ts';
+import {
+  type CopyQuery,
+  doubtAbout,
+  type Holder,
+  uncheckedImageText,
+} from '../../api/images/image-copies.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs, ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
 import type { Socket } from '../../base/socket.ts';
 import { newFields } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
+import { type CellId } from '../../model/ids.ts';
 import { platformText } from '../../model/image-content.ts';
 import { fullImageName, imageIdOf, splitImage } from '../../model/image-name.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
 import type { ApiContext } from '../context.ts';
-import { askForCopies, batchesOf, cellsRunning } from './holders.ts';
+import { askForCopies, batchesOf, cellsRunning, silentAmong } from './holders.ts';
 import { type PushedImage, readPushed } from './pushed.ts';
 import { relay } from './relay.ts';
 
@@ -26,7 +32,9 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
     if (platform === undefined) return;
     const exact = pushed === undefined ? image : `${splitImage(image).name}@${pushed.id}`;
     const reasons: string[] = [];
-    for await (const holders of holdersOf(context, exact, platform, pushed, wire.signal)) {
+    const unchecked: CellId[] = [];
+    for await (const { holders, silent } of holdersOf(context, exact, platform, pushed, wire.signal)) {
+      unchecked.push(...silent);
       const first = query.tried % holders.length;
       for (const { cellId } of [...holders.slice(first), ...holders.slice(0, first)]) {
         const refusal = await copyFrom(context, { cellId, image: exact, pushed, holders }, wire);
@@ -34,6 +42,8 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
         reasons.push(`host ${cellId}: ${refusal}`);
       }
     }
+    if (reasons.length === 0 && unchecked.length > 0)
+      throw new SkepError('Timeout', uncheckedImageText(splitImage(image).name, unchecked));
     throw new SkepError('ResourceNotFound', reasons[0] ?? 'no reachable host has the image');
   };
   await wire
@@ -70,7 +80,7 @@ async function* holdersOf(
   platform: string,
   pushed: PushedImage | undefined,
   signal: AbortSignal,
-): AsyncGenerator<Holder[]> {
+): AsyncGenerator<{ holders: Holder[]; silent: CellId[] }> {
   const { cells } = context.replica.state;
   const name = fullImageName(image);
   const running = await cellsRunning(context, (one) => fullImageName(one) === name, signal);
@@ -83,7 +93,7 @@ async function* holdersOf(
     const holders = answers.flatMap(({ cellId, copies: [copy] }) =>
       copy === undefined ? [] : [{ ...copy, cellId, runsIt: running.has(cellId) }],
     );
-    yield holders;
+    yield { holders, silent: silentAmong(batch, answers) };
     // Others must not overrule the cells that have disagreed.
     if (pushed === undefined && holders.length > 0) return;
   }

@@ -16,7 +16,7 @@ import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { putEvent, write } from '../write.ts';
 import { gonePushes } from './census.ts';
-import { isOnCells } from './holders.ts';
+import { locatePushed } from './holders.ts';
 import { namedImages } from './named.ts';
 import { forgetPushes, listPushes, readPushed } from './pushed.ts';
 import { listWatchedImages } from './watch/view.ts';
@@ -37,7 +37,7 @@ const getPushedImage: Handler<'getPushedImage'> = async (
   const state = await currentState(context, signal);
   const [pushed] = await readPushed(context.bbs, [image], signal, caller?.application);
   if (pushed === undefined) return { isOnCells: false };
-  return { id: pushed.id, isOnCells: await isOnCells(context, state, pushed, signal, listDeadlineMs) };
+  return { id: pushed.id, ...(await locatePushed(context, state, pushed, signal, listDeadlineMs)) };
 };
 
 async function imagesOfCells(

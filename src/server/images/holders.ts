@@ -50,21 +50,32 @@ export async function askForCopies(
   return answers.map(({ cellId, answer }) => ({ ...answer, cellId }));
 }
 
-/** Whether a cell that answers has it. Those that got the push are asked first. */
-export async function isOnCells(
+export function silentAmong(
+  cells: readonly CellId[],
+  answers: readonly { readonly cellId: CellId }[],
+): CellId[] {
+  const answered = new Set(answers.map(({ cellId }) => cellId));
+  return cells.filter((cellId) => !answered.has(cellId));
+}
+
+/** Asks the hosts that received the push first. The image is known to be missing only if no host is `silent`. */
+export async function locatePushed(
   asking: Asking,
   state: ClusterState,
   pushed: PushedImage,
   signal: AbortSignal,
   deadlineMs: number,
-): Promise<boolean> {
+): Promise<{ isOnCells: boolean; silent?: CellId[] }> {
   const exact = `${splitImage(pushed.image).name}@${pushed.id}`;
   const cells = [...new Set([...pushed.cells, ...state.cells.keys()])].filter((one) => state.cells.has(one));
+
+  const silent: CellId[] = [];
   for (const batch of batchesOf(cells)) {
     const answers = await askForCopies(asking, batch, [exact], signal, deadlineMs);
-    if (answers.some(({ copies }) => copies.length > 0)) return true;
+    if (answers.some(({ copies }) => copies.length > 0)) return { isOnCells: true };
+    silent.push(...silentAmong(batch, answers));
   }
-  return false;
+  return { isOnCells: false, ...(silent.length > 0 && { silent }) };
 }
 
 /**

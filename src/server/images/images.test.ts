@@ -36,12 +36,13 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
   const clock = virtualClock();
   const asked: string[] = [];
   const answerOf = (cell: FakeCell, request: StreamRequest): unknown => {
+    if (cell.held === 'silence') return undefined;
     if (request.kind === 'imageCopy' && request.action === 'list')
       return {
         store: 's',
         copies: cell.held ? request.images.map((name) => ({ image: name, layers: [] })) : [],
       };
-    if (request.kind !== 'image' || cell.held === 'silence') return undefined;
+    if (request.kind !== 'image') return undefined;
     if (!request.inRegistry) return { held: cell.held };
     return cell.registry === 'silence' ? undefined : (cell.registry ?? 'manifest unknown');
   };
@@ -177,13 +178,15 @@ test('an LRP keeps its digest when the same name is given and the registry is aw
 test.each([
   [{}, [expect.stringMatching(/^no reachable host has image web:1, .* skep image push web:1$/)]],
   [{ held: loaded }, []],
+  [{ held: 'silence' as const }, ['could not check whether any host has image web:1: a did not respond']],
 ])('the outlook of a pushed image, when the only cell has %j', async (cell, warnings) => {
-  const { state, context } = desk({ a: cell });
+  const { state, context, clock } = desk({ a: cell });
   const value = JSON.stringify({ v: 1, image: 'web:1', id: digest('a'), platform: 'linux/x64', cells: [] });
   const bbs = { read: async () => ({ records: [{ value }] }) };
   const lrp = { ...buildDesired({ image: 'web:1' }), imageDigest: digest('a') };
-  const look = await imageOutlook({ ...context, bbs } as never, state(), lrp, lrp, never);
-  expect(look.warnings).toEqual(warnings);
+  const look = imageOutlook({ ...context, bbs } as never, state(), lrp, lrp, never);
+  await clock.advance(60_000);
+  expect((await look).warnings).toEqual(warnings);
 });
 
 test('the outlook names the folders whose data goes, and cells with different images', async () => {
@@ -224,4 +227,14 @@ test.each([
   const answer = cellsWithout(context, state(), before, { change: { image } } as never, undefined, never);
   await clock.advance(5_000);
   expect(await answer).toEqual(lacking);
+});
+
+test('a plan does not report an unpinned image as missing while a host is not responding', async () => {
+  const { state, context, clock, pin } = desk({ a: {}, b: { held: 'silence' } });
+  await pin();
+  const lrp = buildDesired({ image });
+  const look = imageOutlook(context, state(), lrp, lrp, never);
+  await clock.advance(60_000);
+
+  expect((await look).warnings).toEqual([expect.stringMatching(/^could not check .*: b did not respond/)]);
 });

@@ -3,6 +3,7 @@
  * engines and registries. A definition then pins the digest, and all cells run the same image.
  */
 
+import { uncheckedImageText } from '../../api/images/image-copies.ts';
 import { type HeldImage, type RegistryImage } from '../../api/images/image-shapes.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { pause, untilAborted, withDeadline } from '../../base/clock.ts';
@@ -35,7 +36,7 @@ import {
   notPinned,
   outlookOf,
 } from './core/image-outlook.ts';
-import { isOnCells } from './holders.ts';
+import { locatePushed } from './holders.ts';
 import type { ImageLookup } from './lookup.ts';
 import { pushedId, readPushed } from './pushed.ts';
 import { sourcesOf } from './registry-sources.ts';
@@ -157,6 +158,7 @@ export async function cellsWithout(
 /**
  * What an update means for images and data.
  * @param after the definition that is to run, with its digest
+ * @param pendingImages images that a restore loads first, and that are therefore not missing
  */
 export async function imageOutlook(
   context: ApiContext,
@@ -164,19 +166,28 @@ export async function imageOutlook(
   before: Pick<DesiredLrp, 'guid'>,
   after: Defined,
   signal: AbortSignal,
+  pendingImages: readonly string[] = [],
 ): Promise<ImageOutlook> {
   const { images } = context;
   if (hasOlderHost(state, capabilities.definitions)) return { warnings: [], deletes: [] };
   const platforms = [...state.cells.values()].map(({ value: { os, arch } }) => ({ os, arch }));
   const factsOf = async (named: Pick<Defined, 'image' | 'imageDigest'>) => {
     const isFree = named.imageDigest === undefined && !isExact(named.image);
-    const held = await images.held(isFree ? askable(context, state) : [], named.image, signal);
-    const said = images.lastAnswer(named.image);
+    const cells = isFree ? askable(context, state) : [];
+    const held = await images.held(cells, named.image, signal);
+    const silent = cells.filter((cellId) => !held.has(cellId));
+    const said = pendingImages.includes(imageToRun(named)) ? undefined : images.lastAnswer(named.image);
     const isAbout = said === undefined || !('digest' in said) || said.digest === named.imageDigest;
-    return { guid: before.guid, after: named, held, found: isAbout ? said : undefined, platforms };
+    return { guid: before.guid, after: named, held, silent, found: isAbout ? said : undefined, platforms };
   };
   const [lost, main, sidecars, running] = await Promise.all([
-    lostImageWarnings(context, state, before, after, signal),
+    lostImageWarnings(
+      context,
+      state,
+      before,
+      imagesToRun(after).filter((image) => !pendingImages.includes(image)),
+      signal,
+    ),
     factsOf(after),
     Promise.all((after.sidecars ?? []).map(factsOf)),
     Promise.all(
@@ -282,7 +293,9 @@ export class CellImageLookup implements ImageLookup {
     await Promise.race([Promise.all(cells.map(ask)), enough.promise, untilAborted(signal)]).finally(() =>
       timer.cancel(),
     );
-    remember(this.#volumes, image, [...new Set([...held.values()].flatMap((one) => one?.volumes ?? []))]);
+    // A timeout must not replace the known `VOLUME`s with none.
+    if (held.size > 0 || cells.length === 0)
+      remember(this.#volumes, image, [...new Set([...held.values()].flatMap((one) => one?.volumes ?? []))]);
     return new Map(cells.filter((cellId) => held.has(cellId)).map((cellId) => [cellId, held.get(cellId)]));
   }
 
@@ -356,11 +369,11 @@ async function lostImageWarnings(
   context: ApiContext,
   state: ClusterState,
   before: Pick<DesiredLrp, 'guid'>,
-  after: Defined,
+  images: readonly string[],
   signal: AbortSignal,
 ): Promise<string[]> {
   const running = runningImages(state, before).map(([, image]) => image);
-  const pinned = imagesToRun(after).filter((image) => isExact(image) && !running.includes(image));
+  const pinned = images.filter((image) => isExact(image) && !running.includes(image));
   if (pinned.length === 0) return [];
   const late = () => new SkepError('Timeout', 'timed out reading the cluster state');
   // A plan also works without a majority.
@@ -369,12 +382,17 @@ async function lostImageWarnings(
   ).catch(() => []);
   const warnings: string[] = [];
   for (const pushed of pushes) {
-    if (pushed === undefined || (await isOnCells(context, state, pushed, signal, lostDeadlineMs))) continue;
+    if (pushed === undefined) continue;
+    const { isOnCells, silent } = await locatePushed(context, state, pushed, signal, lostDeadlineMs);
+    if (isOnCells) continue;
+
     const way = isBuiltName(pushed.image)
       ? "Rebuild the image by running 'skep up' with the original source files"
       : `Push the image again: skep image push ${pushed.image}`;
     warnings.push(
-      `no reachable host has image ${pushed.image}, so ${before.guid} cannot start with it. ${way}`,
+      silent
+        ? uncheckedImageText(pushed.image, silent)
+        : `no reachable host has image ${pushed.image}, so ${before.guid} cannot start with it. ${way}`,
     );
   }
   return warnings;

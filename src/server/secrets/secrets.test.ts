@@ -14,6 +14,7 @@ import { definitionKey, desiredKey, leaderKey, rolloutKey, sealedPrefix } from '
 import { returnUpdate } from '../../store/core/updates.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { ApiContext } from '../context.ts';
+import { createContext } from '../create-context.ts';
 import { AssignmentTracker } from '../dispatcher/cell-assignments.ts';
 import { put } from '../write.ts';
 import { beginDueUpdates } from './updater.ts';
@@ -66,7 +67,7 @@ function pass(volumes: string[] | null = []): Promise<void> {
   };
   const tools = { clock: systemClock, rng: systemRng, log: silentLog };
   const context = { ...tools, bbs, replica, server: 'host-b', dispatcher: { openStream } };
-  return beginDueUpdates(context as unknown as ApiContext, { actor: 'server host-b', signal });
+  return beginDueUpdates(createContext(context as unknown as ApiContext), { actor: 'server host-b', signal });
 }
 
 async function ask(cellId: string, name: string, version?: number): Promise<string> {

@@ -1,5 +1,7 @@
 /** Gives the new hosts the images of the backup. That needs no cluster, so a host may begin while it gets the store. */
+
 import { messageOf } from '../../../base/core/errors.ts';
+import { isExact } from '../../../model/image-name.ts';
 import type { Cli } from '../../cli.ts';
 import type { Visits } from '../members.ts';
 import type { RestorePlan } from './core/plan.ts';
@@ -55,9 +57,11 @@ export function imageLoads(cli: Cli, visits: Visits, { images, move }: RestorePl
         cli.note(`Loading image ${nameOf(image)}…`);
         const errors = await Promise.all([...loads.values()].flatMap((own) => own.get(image) ?? []));
         cli.signal.throwIfAborted();
-        if (errors.every((error) => error !== undefined))
+        const failed = errors.filter((error) => error !== undefined);
+        // Hosts copy an image from each other only by digest.
+        if (image.names.every(isExact) ? failed.length === errors.length : failed.length > 0)
           failures.push(
-            `Could not load image ${nameOf(image)}: ${errors[0]}. Run this command again, or rebuild the image: skep up`,
+            `Could not load image ${nameOf(image)}: ${failed[0]}. Run this command again, or rebuild the image: skep up`,
           );
       }
       return failures;

@@ -241,17 +241,18 @@ async function findInTarget(
       restic,
       signal,
     ),
-    manifest.images.length === 0 ? 'null' : restic.snapshots(from).catch(() => 'null'),
+    manifest.images.length === 0
+      ? []
+      : restic.snapshots(from).then((json) => taggedIn(json).map(({ id }) => id), messageOf),
   ]);
-  const restorable = restorableFrom(
-    manifest,
-    { volumes, images: taggedIn(images).map(({ id }) => id), faults },
-    until,
-  );
+  const restorable = restorableFrom(manifest, { volumes, images, faults }, until);
 
   return {
     images: restorable.images.map((image) => ({ ...image, from })),
-    damage: restorable.damaged.map(({ text }) => text),
+    damage: [
+      ...restorable.damaged.map(({ text }) => text),
+      ...(typeof images === 'string' ? [`the images: their repository cannot be read: ${images}`] : []),
+    ],
     dataOf(volume) {
       const own = restorable.volumes.find(({ entry }) => entry.id === volume.id);
       const gap = manifest.gaps.find(({ name }) => name === volumeText(volume));

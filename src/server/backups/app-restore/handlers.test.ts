@@ -1,4 +1,4 @@
-/** What an application restore reverts and what it leaves. The reliability tests cover volumes and images. */
+/** What an application restore reverts and what it leaves. The reliability tests cover volumes. */
 
 import { expect, test } from 'vitest';
 import {
@@ -15,6 +15,8 @@ import { saveStore } from '../../../../test/sim/store-backups.ts';
 import { sendControl, sendData } from '../../../agent/links/send.ts';
 import {
   clusterTag,
+  imagesPath,
+  type Manifest,
   manifestFile,
   manifestText,
   repositoryAt,
@@ -49,7 +51,7 @@ const shopWith = (value: string, more = {}) =>
     { secrets: [buildSecret('shop_own', value), buildSecret('shop_shared', value)] },
   );
 
-async function backedUpShop(more = {}) {
+async function backedUpShop(more = {}, gaps: Manifest['gaps'] = [], image?: string) {
   const world = await ApplicationWorld.begin();
   const { clock, bbs, life } = world.server;
   world.registry.set('web:1.0', { digest: `sha256:${'a'.repeat(64)}` });
@@ -58,15 +60,19 @@ async function backedUpShop(more = {}) {
   const memory = new MemoryTarget(clock);
   Object.assign(world.context, memory.serverParts());
   const store = memory.open(repositoryAt(target, storePath, login, passphrase));
+  const imageStore = memory.open(repositoryAt(target, imagesPath, login, 'images'));
+  await imageStore.create();
+  const saved = { id: 'sha256:1', platform: 'linux/x64', bytes: 1, snapshot: await imageStore.write({}, []) };
+  const images = image === undefined ? [] : [{ ...saved, names: [image] }];
   const about = {
     release: '1',
     clusterId: 'test',
     at: clock.now(),
     hasMesh: false,
     hosts: [],
-    imagesPassword: '',
+    imagesPassword: 'images',
   };
-  const manifest = Buffer.from(manifestText({ ...about, volumes: [], images: [], gaps: [] }));
+  const manifest = Buffer.from(manifestText({ ...about, volumes: [], images, gaps }));
   await store.create();
   const backup = await store.write(
     { [storeFile]: await saveStore(bbs.store, about.at), [manifestFile]: manifest },
@@ -224,4 +230,69 @@ test.each([
   ],
 ])('a %s restore restarts the services that it stopped', async (outcome, interrupt) => {
   expect(await runRestoreJob(interrupt)).toEqual([outcome, 'current', 'side:new', 2]);
+});
+
+/** Restores a service whose image was built on a host. Returns the plan and the hosts that loaded the image. */
+async function restoreLocalImage(constraints: string[], hosts: Record<string, 'has it' | 'silent'>) {
+  const image = 'local:1';
+  const { world } = await backedUpShop(
+    { image, placement: { constraints }, watchImage: undefined },
+    [],
+    image,
+  );
+  await world.up(shopWith('new'));
+  world.imageVolumes.set(image, undefined);
+
+  const loaded: string[] = [];
+  const { dispatcher } = world.context;
+  const original = dispatcher.openStream;
+  dispatcher.openStream = async (cellId, request, options) => {
+    const isLoad = request.kind === 'volume' && request.ask.action === 'backup';
+    if (!isLoad && request.kind !== 'imageCopy') return await original(cellId, request, options);
+    if (hosts[cellId] === 'silent') throw new Error('timed out');
+    if (isLoad) loaded.push(cellId);
+
+    const { left, right } = socketPair();
+    void sendData(right, { store: cellId, copies: hosts[cellId] ? [{ image, layers: [] }] : [] })
+      .then(() => sendControl(right, { kind: 'exit' }))
+      .catch(() => undefined);
+    return left;
+  };
+
+  const plan = await world.call('planAppRestore', { params, body: {} });
+  await world.call('restoreAppData', { params, body: { volumes: [] } });
+  return { plan, loaded };
+}
+
+const onB = ['node.hostname==b'];
+
+test.each([
+  ['on the host that its service is pinned to', onB, {}, ['b']],
+  ['there even if another host has it', onB, { a: 'has it' }, ['b']],
+  ['on every host that can run its service', [], {}, ['a', 'b']],
+  ['only on hosts that report it missing', [], { a: 'silent' }, ['b']],
+] as const)('a host-built image is loaded %s', async (_name, constraints, hosts, expected) => {
+  const { plan, loaded } = await restoreLocalImage([...constraints], hosts);
+
+  expect(loaded).toEqual(expected);
+  expect(plan.deployment?.warnings).toEqual([]);
+});
+
+test("a restore fails if the service's only host does not report whether it has the image", async () => {
+  await expect(restoreLocalImage(onB, { b: 'silent' })).rejects.toThrow('b did not respond');
+});
+
+test("the plan reports only the gaps of the application's own services", async () => {
+  const gap = { kind: 'host', name: '/srv' } as const;
+  const { world } = await backedUpShop({}, [
+    { ...gap, text: 'own', users: ['shop_web'] },
+    { ...gap, text: 'schedule shop_web', users: ['schedule shop_web'] },
+    { ...gap, text: '/srv of shop_web in an older backup' },
+  ]);
+  const { warnings } = await world.call('planAppRestore', { params, body: {} });
+
+  expect(warnings.filter((one) => one.startsWith('not fully covered'))).toEqual([
+    expect.stringMatching(/own$/),
+    expect.stringMatching(/older backup$/),
+  ]);
 });

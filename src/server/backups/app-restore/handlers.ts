@@ -29,7 +29,8 @@ import { latestState } from '../../write.ts';
 import { shortName } from '../images.ts';
 import { deployDefinition, deployerOf, requestOf } from './deploy.ts';
 import { findSavedApplication, restoredDefinition } from './saved-application.ts';
-import { findSavedData, hostForImage, loadImages } from './saved-data.ts';
+import { findSavedData } from './saved-data.ts';
+import { loadImages } from './saved-images.ts';
 
 type Input = HandlerInput<'planAppRestore'>;
 
@@ -43,7 +44,6 @@ async function readDefinition(context: ApiContext, { params, body }: Input, call
 async function readBackup(context: ApiContext, input: Input, call: Call) {
   const { saved, definition } = await readDefinition(context, input, call);
   const data = await findSavedData(context, call, saved, definition, input.body);
-  for (const image of data.images) hostForImage(context.replica.state, image);
   return { saved, definition, ...data };
 }
 type Found = Awaited<ReturnType<typeof readBackup>>;
@@ -60,7 +60,7 @@ function withRestoredVolumes(state: ClusterState, volumes: readonly Volume[]): C
   return withParts(state, { volumes: withParts(state.volumes, { all }) });
 }
 
-async function planInPlace(context: ApiContext, call: Call, { definition, items }: Found) {
+async function planInPlace(context: ApiContext, call: Call, { definition, items, images }: Found) {
   const { name } = definition.spec;
   for (const item of items) refuseItem(context.replica.state, item);
 
@@ -69,7 +69,8 @@ async function planInPlace(context: ApiContext, call: Call, { definition, items 
     items.map(({ into, to }) => ({ ...into, home: to })),
   );
   const projected = { ...context, replica: withParts(context.replica, { state }) };
-  const prepared = await prepareFor(projected, name, requestOf(definition), deployerOf(context, name, call));
+  const request = { ...requestOf(definition), pendingImages: images.flatMap(({ names }) => names) };
+  const prepared = await prepareFor(projected, name, request, deployerOf(context, name, call));
 
   const replaced = prepared.services.filter(
     ({ guid, action, update }) => (action === 'remove' || update !== undefined) && !hasCompleted(state, guid),
@@ -189,24 +190,9 @@ const planAppRestore: Handler<'planAppRestore'> = async (context, input, call) =
 
   const { projected, prepared, stops } = await planInPlace(context, call, found);
   plan.warnings.push(...inPlaceWarnings(context.replica.state, found, prepared, stops));
-  const deployment = await planAnswer(projected, prepared, call, { isRestore: true });
-  // A restored volume keeps its previous data as an old copy, so it needs no snapshot.
-  const isMoot = (warning: string) => plan.volumes.length > 0 && warning.startsWith('no snapshot of ');
-  const remaining = deployment.warnings.filter(
-    (warning) => !isFixedByLoading(found, warning) && !isMoot(warning),
-  );
-  return { ...plan, deployment: { ...deployment, warnings: remaining } };
+  const restore = { pendingImages: images.flatMap(({ names }) => names), replacesData: items.length > 0 };
+  return { ...plan, deployment: await planAnswer(projected, prepared, call, restore) };
 };
-
-/** The deployment is planned before the backup's images are loaded, so it reports them as missing. */
-const isFixedByLoading = ({ images }: Found, warning: string): boolean =>
-  images
-    .flatMap(({ names }) => names)
-    .some(
-      (name) =>
-        warning.includes(`no reachable host has image ${name.split('@')[0]},`) ||
-        warning.includes('no reachable host has the image yet'),
-    );
 
 const restoreAppData: Handler<'restoreAppData'> = async (context, input, call) => {
   const { params, body } = input;

@@ -55,8 +55,13 @@ interface UsedPlace {
 
 const gapsOf = (kind: Gap['kind'], all: readonly UsedPlace[], why: string): Gap[] =>
   [...Map.groupBy(all, ({ place }) => placeText(place))].map(([name, uses]) => {
-    const users = someOf([...new Set(uses.map(({ user }) => user))], 3);
-    return { kind, name: uses[0]?.place.source ?? name, text: `${name} of ${users} ${why}` };
+    const users = [...new Set(uses.map(({ user }) => user))];
+    return {
+      kind,
+      name: uses[0]?.place.source ?? name,
+      text: `${name} of ${someOf(users, 3)} ${why}`,
+      users,
+    };
   });
 
 function hostPlaces({ desired, schedules }: ClusterState): UsedPlace[] {

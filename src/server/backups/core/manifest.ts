@@ -96,7 +96,7 @@ export function summaryOf(id: string, contents: Contents): NonNullable<ClusterBa
     .filter(({ kind }) => kind !== 'empty')
     .toSorted((a, b) => Number(isFailure(b)) - Number(isFailure(a)))
     .slice(0, gapsMax)
-    .map((gap) => ({ ...gap, text: clipReason(gap.text) }));
+    .map(({ kind, name, text }) => ({ kind, name, text: clipReason(text) }));
   const oldestAt = Math.min(at, ...volumes.map(({ backup }) => backup.at));
   return {
     id,

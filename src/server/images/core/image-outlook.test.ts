@@ -90,11 +90,11 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
     running: [],
     platforms: [x64],
   };
-  expect(outlookOf({ ...nothing, ...facts }).warnings).toEqual(warnings);
+  expect(outlookOf({ ...nothing, silent: [], ...facts }).warnings).toEqual(warnings);
 });
 
 test('the folders of all images that run are named once', () => {
   const running = [has('1', { volumes: ['/data'] }), undefined, has('2', { volumes: ['/data', '/conf'] })];
   const facts = { guid: 'web', after: pinned, held: held({}), found: undefined, running, platforms: [x64] };
-  expect(outlookOf(facts)).toEqual({ warnings: [], deletes: ['/conf', '/data'] });
+  expect(outlookOf({ ...facts, silent: [] })).toEqual({ warnings: [], deletes: ['/conf', '/data'] });
 });

@@ -1,5 +1,6 @@
 /** What the answers of cells and registries about an image mean: which digest to pin, and what a plan warns of. */
 
+import { uncheckedImageText } from '../../../api/images/image-copies.ts';
 import type { HeldImage, Platform, RegistryImage } from '../../../api/images/image-shapes.ts';
 import { someOf } from '../../../base/core/text.ts';
 import type { Defined } from '../../../model/definition.ts';
@@ -50,6 +51,8 @@ export interface OutlookFacts {
   readonly after: Named;
   /** Only asked when no digest is pinned. */
   readonly held: Held;
+  /** The hosts that are missing from `held` because they did not respond. */
+  readonly silent: readonly CellId[];
   /** Undefined: nobody asked. */
   readonly found: InRegistry | undefined;
   /** What the cells with instances run. Undefined: the cell did not answer. */
@@ -98,12 +101,16 @@ function differing({ after, held }: OutlookFacts): string | undefined {
   return `hosts have different images named ${after.image}: ${named.join(' | ')}`;
 }
 
-function nowhere({ after, held, found }: OutlookFacts): string | undefined {
+function nowhere({ after, held, silent, found }: OutlookFacts): string | undefined {
   const isSomewhere = [...held.values()].some((image) => image !== undefined);
   if (!isSomewhere && isBuiltName(after.image))
-    return `image ${after.image} is not on any host yet. To build it, run 'skep up' from its source directory`;
+    return silent.length > 0
+      ? uncheckedImageText(after.image, silent)
+      : `image ${after.image} is not on any host yet. To build it, run 'skep up' from its source directory`;
   if (isSomewhere || found === undefined || 'digest' in found) return undefined;
   if (found.isUnanswered === true) return notPinned(after.image);
+  if (silent.length > 0)
+    return `${uncheckedImageText(after.image, silent)}. It is not available from its registry: ${found.reason}`;
   const why = `could not get image ${after.image} from the registry: ${found.reason}`;
   return held.size === 0
     ? `${why}. Instances can start only on a host that has the image or can pull it. To see which hosts have it: skep image ls`

@@ -2,6 +2,7 @@
 
 import type { ImageNews } from '../../../api/images/image-shapes.ts';
 import { messageOf } from '../../../base/core/errors.ts';
+import { someOf } from '../../../base/core/text.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { platformText } from '../../../model/image-content.ts';
@@ -9,7 +10,7 @@ import { fullImageName, registryHostOf, repositoryOf } from '../../../model/imag
 import { keyOf } from '../../../store/core/keys.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { askCell } from '../../ask-cell.ts';
+import { askCell, askCells, toEach } from '../../ask-cell.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { leaderLoop } from '../../leader-loop.ts';
 import { write } from '../../write.ts';
@@ -78,11 +79,16 @@ async function askRegistry(context: ApiContext, watched: readonly Watched[], cal
     const now = clock.now();
     const due = group.find(({ lrp, watch }) => askAt(watch, lrp, now) <= now);
     if (due === undefined) continue;
-    const isOwn = await isOwnImage(context, due.lrp, call.signal);
-    const asking = group.filter(({ lrp }) => whyUnwatchable(lrp, isOwn) === undefined);
+    const { isOwn, silent = [] } = await findOrigin(context, due.lrp, call.signal);
+    const unknown =
+      silent.length > 0
+        ? `could not check where the image came from: ${someOf(silent, 3)} did not respond`
+        : undefined;
+    const whySkipped = (lrp: DesiredLrp) => whyUnwatchable(lrp, isOwn) ?? unknown;
+    const asking = group.filter(({ lrp }) => whySkipped(lrp) === undefined);
     const news = asking[0] && (await ask(context, replica.state, asking, asking[0], call.signal));
     for (const { lrp } of group) {
-      const failure = whyUnwatchable(lrp, isOwn);
+      const failure = whySkipped(lrp);
       const own = failure === undefined ? news : { failure };
       if (own === undefined) continue;
       await changeWatch(context, call, lrp.guid, (old) =>
@@ -93,13 +99,22 @@ async function askRegistry(context: ApiContext, watched: readonly Watched[], cal
   }
 }
 
-/** It was pushed, or loaded on a host. A registry may have a stranger's image of that name. */
-async function isOwnImage(context: ApiContext, lrp: DesiredLrp, signal: AbortSignal): Promise<boolean> {
-  if ((await pushedId(context, lrp.image, signal, lrp.domain)) !== undefined) return true;
+const originDeadlineMs = 8_000;
+
+/** Whether the image was pushed, or loaded on a host. A registry may have an unrelated image of that name. */
+async function findOrigin(
+  context: ApiContext,
+  lrp: DesiredLrp,
+  signal: AbortSignal,
+): Promise<{ isOwn: boolean; silent?: string[] }> {
+  if ((await pushedId(context, lrp.image, signal, lrp.domain)) !== undefined) return { isOwn: true };
   // Only a registry gives a digest.
-  if (lrp.imageDigest !== undefined) return false;
-  const cells = askable(context, context.replica.state);
-  return isOnlyOnHosts(await context.images.held(cells, lrp.image, signal));
+  if (lrp.imageDigest !== undefined) return { isOwn: false };
+
+  const questions = toEach(askable(context, context.replica.state), { image: lrp.image });
+  const { answers, silent } = await askCells(context, 'heldImage', questions, signal, originDeadlineMs);
+  const held = new Map(answers.map(({ cellId, answer }) => [cellId, answer.held]));
+  return { isOwn: isOnlyOnHosts(held), silent: silent.map(({ cellId }) => cellId) };
 }
 
 /** Undefined: no cell is connected yet. Other problems report a cluster without cells. */

@@ -266,3 +266,13 @@ test('a new image for another platform restarts nothing, and a deleted tag hides
   await world.pass(3 * minute);
   expect(world.lrp('db')?.image).toBe('db:17.4');
 });
+
+test('no registry is queried until the hosts have reported where an unpinned image came from', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(shopOf({ everyMs: minute }));
+  world.missedImageQuestions = Infinity;
+  await world.pass(3 * minute);
+
+  expect(world.newsQuestions).toEqual([]);
+  expect(problems(world)).toEqual([expect.stringMatching(/^image.unchecked .*did not respond/)]);
+});

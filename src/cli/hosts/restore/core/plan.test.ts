@@ -292,3 +292,10 @@ test('the plan lists the backup settings that a volume reverts to', () => {
     /Will not be restored: volume data: .*retention last=1, no dump command/,
   );
 });
+
+test('an image without a digest is loaded on every host, because hosts do not copy it', () => {
+  const images = [image('linux/x64'), { ...image('linux/x64'), names: [`app:2@sha256:${'a'.repeat(64)}`] }];
+  const planned = plan({ images }, { hosts: [host('a'), host('b'), host('c')] });
+
+  expect(planned.images.map(({ hosts }) => hosts.length)).toEqual([3, 2]);
+});

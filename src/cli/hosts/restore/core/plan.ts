@@ -4,14 +4,14 @@ import { SkepError } from '../../../../base/core/errors.ts';
 import { formatBytes, someOf } from '../../../../base/core/text.ts';
 import { hostIn, meets, parseConstraint, withHeirs } from '../../../../model/constraint.ts';
 import type { CellId } from '../../../../model/ids.ts';
-import { fullImageName } from '../../../../model/image-name.ts';
+import { fullImageName, isExact } from '../../../../model/image-name.ts';
 import { type Heirs, heirOf, type Move } from '../../../../model/recovery.ts';
 import { volumeText } from '../../../../model/volume-use.ts';
 import type { Saved, SavedVolume, SavedWork } from './saved.ts';
 
 /** For Skep, Docker and the images of registries. */
 const reserveBytes = 1_024 ** 3;
-/** As a push does. Other cells copy it from these. */
+/** As a push does. Other hosts copy the image from these, but only if it is pinned to a digest. */
 const imageCopies = 2;
 
 export interface NewHost {
@@ -196,7 +196,7 @@ function planImages({ saved, hosts, begun }: PlanInput, free: Free): RestorePlan
       );
     // Any cell may need it. After a cut, the cells that have it would count it twice.
     if (begun === undefined) for (const host of able) free.set(host, (free.get(host) ?? 0) - image.bytes);
-    return { image, hosts: able.slice(0, imageCopies) };
+    return { image, hosts: image.names.every(isExact) ? able.slice(0, imageCopies) : able };
   });
 }
 
