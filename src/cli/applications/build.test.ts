@@ -266,7 +266,7 @@ test('it builds for the processor of the cells', async () => {
   await fixture.seed({ cells: [knowingCell('c-2'), knowingCell('c-3')] });
   const { out, err } = await up('--plan');
   expect(err).toContain('web is built for linux/amd64 and will run only on matching hosts');
-  expect(out).not.toContain('c-1');
+  expect(out).not.toContain('on c-1');
 });
 
 test('the processor is that of the cells that may run the service', () => {

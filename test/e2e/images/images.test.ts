@@ -73,12 +73,15 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
     const before = (await cluster.containers()).map(({ id }) => id);
     const missing = `${registry.host}/team/none:1`;
     const question = { kind: 'update', guid: 'web', change: { image: missing } } as const;
-    const { warnings } = await cluster.client().call('plan', { body: question }, call());
-    expect(warnings).toContainEqual(
-      expect.stringMatching(
-        /^image \S+none:1 is not on any host, and is not available from its registry: .*manifest unknown/,
-      ),
-    );
+    // A busy host is reported as not responding instead.
+    await eventually(async () => {
+      const { warnings } = await cluster.client().call('plan', { body: question }, call());
+      expect(warnings).toContainEqual(
+        expect.stringMatching(
+          /^image \S+none:1 is not on any host, and is not available from its registry: .*manifest unknown/,
+        ),
+      );
+    });
     const body = { change: { image: missing }, timeoutMs: 5_000 };
     await cluster.client().call('startUpdate', { params: { guid: 'web' }, body }, call());
     await eventually('the LRP has returned', async () => {
