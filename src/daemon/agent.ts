@@ -19,7 +19,12 @@ import { systemRng } from '../base/node/system-rng.ts';
 import { version } from '../base/node/version.ts';
 import { splitPort } from '../model/address.ts';
 import type { ExplainSink } from '../scheduler/decision-trace.ts';
-import { type ConfigOverrides, keepStartFlags, readAgentConfig } from './agent-config-file.ts';
+import {
+  type ConfigOverrides,
+  defaultConfigPath,
+  keepStartFlags,
+  readAgentConfig,
+} from './agent-config-file.ts';
 import { runCell } from './cell.ts';
 import { preparePki } from './certificates.ts';
 import type { BaseContext } from './context.ts';
@@ -148,7 +153,7 @@ async function run(
   paceCollections();
 
   // Take ownership of the data directory.
-  const membership = membershipPath(configPath, flags, config.dataDir);
+  const membership = membershipPath(configPath ?? defaultConfigPath, flags, config.dataDir);
   checkMembership(membership, config);
   openDataDirectory(config.dataDir, log);
   const lock = await lockDataDirectory(config.dataDir);

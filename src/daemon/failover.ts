@@ -15,11 +15,11 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { hostBootHere } from '../base/host-boot.ts';
 import type { Log } from '../base/log.ts';
 import { copyPort } from '../model/reserved-ports.ts';
+import { isUp } from '../router/kernel/address-probe.ts';
 import { type StrandedClients } from '../router/kernel/stranded-clients.ts';
 import { askHost } from '../router/watch.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { applyFence, failoverFiles } from './fence.ts';
-import { listenAddressOf } from './listen-address.ts';
 
 /** Long enough for TCP to resend a lost probe. */
 const probeTimeoutMs = 2_000;
@@ -75,6 +75,10 @@ function signer(): FailoverPorts['sign'] {
     return createHmac('sha256', secret).update(text).digest('base64');
   };
 }
+
+/** Behind 1:1 NAT, the host's address is on none of its interfaces. */
+export const listenAddressOf = ({ address, mesh }: Pick<AgentConfig, 'address' | 'mesh'>): string =>
+  mesh || isUp(address) ? address : '0.0.0.0';
 
 function datagrams({ config, log, signal }: Options): Pick<FailoverPorts, 'listen' | 'send'> {
   let socket: Socket | undefined;

@@ -10,7 +10,6 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import { mayWrite } from '../base/may-write.ts';
-import { type ConfigOverrides, defaultConfigPath } from './agent-config-file.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { hasRestoredClusterId, readClusterId } from './data-directory.ts';
 import { hasStore } from './serving-file.ts';
@@ -19,15 +18,14 @@ type Settings = Pick<AgentConfig, 'dataDir' | 'server' | 'join' | 'etcdEndpoints
 
 /** An installed agent cannot write to /etc, so it uses the installer's directory, which `--purge` deletes. */
 export function membershipPath(
-  configPath: string | undefined,
-  flags: ConfigOverrides,
+  configPath: string,
+  flags: { readonly dataDir?: unknown },
   dataDir: string,
 ): string {
-  const file = resolve(configPath ?? defaultConfigPath);
-  if (file.endsWith(defaultConfigPath) && flags['dataDir'] === undefined) {
-    const installer = `${file.slice(0, -defaultConfigPath.length)}/var/lib/skep-install`;
-    if (existsSync(installer)) return join(installer, 'cluster-id');
-  }
+  const file = resolve(configPath);
+  const installer = file.replace(/\/etc\/skep\/agent\.yaml$/, '/var/lib/skep-install');
+  if (installer !== file && flags.dataDir === undefined && existsSync(installer))
+    return join(installer, 'cluster-id');
 
   // Agents that are started manually can share a configuration directory.
   const name = `cluster-id-${createHash('sha256').update(dataDir).digest('hex').slice(0, 12)}`;

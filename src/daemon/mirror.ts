@@ -17,8 +17,8 @@ import { writeDurably } from '../base/durable.ts';
 import type { StrandedClients } from '../router/kernel/stranded-clients.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
+import { listenAddressOf } from './failover.ts';
 import { applyFence } from './fence.ts';
-import { listenAddressOf } from './listen-address.ts';
 import { createDirectory, HaproxyTunnel } from './mirror-tunnel.ts';
 
 interface Options extends Pick<BaseContext, 'config' | 'clock' | 'log'> {
