@@ -1,6 +1,6 @@
 /** Sends frames of a stream to a server. */
 import { type ChannelName, type Control, packFrame } from '../../api/cells/stream-frames.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { errorBodyOf } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 
 /** Resolves when the connection has taken the frame. Throws `Unavailable` when it has ended. */
@@ -15,9 +15,8 @@ export async function sendData(socket: Socket, data: unknown): Promise<void> {
 
 /** The last frame when the stream could not be served. */
 export async function sendError(socket: Socket, error: unknown): Promise<void> {
-  const known = error instanceof SkepError ? error : new SkepError('Internal', messageOf(error));
-  const hint = known.hint === undefined ? {} : { hint: known.hint };
-  await sendControl(socket, { kind: 'error', code: known.code, message: known.message, ...hint });
+  const { code, message, hint, field } = errorBodyOf(error);
+  await sendControl(socket, { kind: 'error', code, message, hint, field });
 }
 
 /** Reads and drops what the client sends, to notice when it disconnects. */

@@ -5,13 +5,17 @@ import { parseTarget } from '../../model/backup-target.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { faultsAffecting } from '../../model/restorable.ts';
 
+/** Released clients expect the code `Unavailable`, so `field` is what marks the damage. */
+export const damageError = (message: string): SkepError =>
+  new SkepError('Unavailable', message, { field: 'repository' });
+
 export const reportsDamage = (error: unknown): boolean =>
-  error instanceof SkepError && error.code === 'RepositoryDamaged';
+  error instanceof SkepError && error.code === 'Unavailable' && error.field === 'repository';
 
 /** For an error from the check of a repository that has just been listed. */
 export function asDamage(error: unknown): unknown {
-  if (error instanceof SkepError && error.code !== 'Unavailable' && !reportsDamage(error)) return error;
-  return new SkepError('RepositoryDamaged', `the repository is damaged: ${messageOf(error)}`);
+  if (error instanceof SkepError && error.code !== 'Unavailable') return error;
+  return damageError(`the repository is damaged: ${messageOf(error)}`);
 }
 
 /** Classifies text that comes without an error code: the output of restic, or an error from a host before 0.5.0. */

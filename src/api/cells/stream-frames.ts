@@ -63,7 +63,13 @@ export const controlSchema = z.discriminatedUnion('kind', [
     /** For a log: how its container ended. Absent while it runs. */
     end: logEndSchema.optional(),
   }),
-  z.object({ kind: z.literal('error'), code: z.string(), message: z.string(), hint: z.string().optional() }),
+  z.object({
+    kind: z.literal('error'),
+    code: z.string(),
+    message: z.string(),
+    hint: z.string().optional(),
+    field: z.string().optional(),
+  }),
 ]);
 export type Control = z.infer<typeof controlSchema>;
 

@@ -202,5 +202,6 @@ function isEnd(json: string, peer: string): boolean {
   if (control.kind !== 'error') return control.kind === 'exit' || control.kind === 'endInput';
   throw new SkepError(isErrorCode(control.code) ? control.code : 'Unavailable', control.message, {
     hint: control.hint,
+    field: control.field,
   });
 }

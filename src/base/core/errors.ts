@@ -27,8 +27,6 @@ export const errorCatalogue = {
   Timeout: { status: 504, exit: 6, retryable: true },
   /** No quorum, no server, no cell, no engine: whatever was asked cannot be reached now. */
   Unavailable: { status: 503, exit: 7, retryable: true },
-  /** A backup repository has missing or corrupt data. */
-  RepositoryDamaged: { status: 503, exit: 7, retryable: false },
   TooLarge: { status: 413, exit: 2, retryable: false },
   Busy: { status: 429, exit: 7, retryable: true },
   Cancelled: { status: 499, exit: 10, retryable: false },

@@ -85,6 +85,7 @@ test('a check finds a missing pack file that a new backup relies on', async () =
   shell('rm "$(ls -S data/*/* | head -n 1)"', repository.target);
   await backUpData();
   await expect(serve({ action: 'checkBackups', repository })).rejects.toMatchObject({
-    code: 'RepositoryDamaged',
+    code: 'Unavailable',
+    field: 'repository',
   });
 });

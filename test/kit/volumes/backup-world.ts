@@ -183,8 +183,8 @@ export class BackupWorld {
           await sendData(right, answer);
           await sendControl(right, { kind: 'exit' });
         },
-        ({ code = 'Unavailable', message }: Error & Partial<Pick<SkepError, 'code'>>) =>
-          sendControl(right, { kind: 'error', code, message }),
+        ({ code = 'Unavailable', message, field }: Error & Partial<Pick<SkepError, 'code' | 'field'>>) =>
+          sendControl(right, { kind: 'error', code, message, field }),
       )
       .catch(() => undefined);
     return left;

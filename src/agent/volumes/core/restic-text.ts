@@ -1,7 +1,7 @@
 /** What restic is told, and what its answers mean. */
 
 import { z } from 'zod';
-import { describesDamage } from '../../../api/backups/damage.ts';
+import { damageError, describesDamage } from '../../../api/backups/damage.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
 import { orderOf } from '../../../model/backup-manifest.ts';
@@ -236,10 +236,7 @@ export function lastingFailure(target: string, line: string, sshSaid: () => stri
   // Hundreds of errors about the files that are missing then would push this one out.
   const [, file] = /ignoring error for (.*): ciphertext verification failed/.exec(line) ?? [];
   if (file !== undefined)
-    return new SkepError(
-      'RepositoryDamaged',
-      `the repository at ${target} is damaged: cannot decrypt ${file.slice(0, 300)}`,
-    );
+    return damageError(`the repository at ${target} is damaged: cannot decrypt ${file.slice(0, 300)}`);
   const [, request, reason = ''] = /^(.*) returned error, retrying after \S+: (.*)/.exec(line) ?? [];
   if (request?.startsWith('Stat(<config'))
     return resticFailure(target, `unable to open config file: ${reason}`, sshSaid());
@@ -258,10 +255,8 @@ export function resticFailure(target: string, raw: string, sshSaid = ''): SkepEr
   // A line about one file says more than the last one, which only says that it has failed.
   const reasons = new Set([lines.find((line) => /error/i.test(line)) ?? last, last]);
   const reason = sshSaid.trim().split('\n').at(-1) || [...reasons].join('; ').replace('Fatal: ', '');
-  return new SkepError(
-    describesDamage(reason) ? 'RepositoryDamaged' : 'Unavailable',
-    `restic failed for ${target}: ${reason.slice(0, 500) || 'the process was killed'}`,
-  );
+  const message = `restic failed for ${target}: ${reason.slice(0, 500) || 'the process was killed'}`;
+  return describesDamage(reason) ? damageError(message) : new SkepError('Unavailable', message);
 }
 
 const networkDisks = /^(nfs|cifs|smb|ceph|glusterfs|lustre|fuse\.(sshfs|rclone|s3fs|glusterfs|ceph))/;

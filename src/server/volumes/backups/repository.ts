@@ -2,7 +2,7 @@
 
 import { json } from 'node:stream/consumers';
 import type { z } from 'zod';
-import { describesDamage } from '../../../api/backups/damage.ts';
+import { damageError, describesDamage } from '../../../api/backups/damage.ts';
 import {
   type BackupAsk,
   dataOf,
@@ -87,9 +87,7 @@ export async function askAboutBackups<T>(
   } catch (error) {
     signal.throwIfAborted();
     const isOlderHost = !cellKnows(context.replica.state.cells.get(cellId)?.value, capabilities.backupChecks);
-    throw isOlderHost && describesDamage(messageOf(error))
-      ? new SkepError('RepositoryDamaged', messageOf(error))
-      : error;
+    throw isOlderHost && describesDamage(messageOf(error)) ? damageError(messageOf(error)) : error;
   } finally {
     socket.close(1000, 'the stream has ended');
   }
