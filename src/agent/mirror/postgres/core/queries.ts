@@ -100,13 +100,10 @@ export const commitModeQuery: SqlQuery<string> = {
 
 /**
  * Locates the first error in the configuration files. A valid setting that needs a restart is listed as an error too,
- * and reading the list sets its `pending_restart`, so the two are read in that order.
+ * and reading the list sets its `pending_restart`, so the CASE keeps pg_settings from being read first.
  */
 export const configErrorSql = `
-  with errors as materialized (
-    select array_agg(entry) as entries from pg_file_settings entry where error is not null
-  )
-  select concat(error, ' in ' || sourcefile || ', line ' || sourceline) from errors, unnest(entries) entry
+  select concat(error, ' in ' || sourcefile || ', line ' || sourceline) from pg_file_settings entry
     where error !~ 'without restarting' and case when entry.name is null then true else lower(entry.name) not in (
       select lower(name) from pg_settings where pending_restart
     ) end

@@ -65,17 +65,18 @@ export function followerOptions({ settings }: MirroredDatabase, follower: string
 
 /**
  * The log does not carry configuration files, so a failover would otherwise undo ALTER SYSTEM. Files with errors are
- * not copied, because the server could not start with them. A replication connection works even if the pool is full.
+ * not copied, because the server could not start with them, and each is read and checked in one statement.
+ * A replication connection works even if the pool is full.
  */
 export const copyConfigScript = `
 cd "$PGDATA"
 umask 077
-ask() { PGOPTIONS='-c search_path=pg_catalog' psql -XAtw -d 'dbname=postgres replication=database' -c "$1"; }
-error=$(ask "select coalesce((${configErrorSql}), (${substituteSql}))")
-[ -z "$error" ] || { echo "$error" >&2; exit 1; }
+export PGOPTIONS='-c search_path=pg_catalog'
 for file in ${configFiles.join(' ')}; do
   [ -f $file ] || continue
-  text=$(ask "select encode(pg_read_binary_file('$file'), 'base64')")
+  text=$(psql -XAtw -d 'dbname=postgres replication=database' -c "select concat(
+    encode(pg_read_binary_file('$file'), 'base64'), '!' || coalesce((${configErrorSql}), (${substituteSql})))")
+  case $text in *!*) echo "$text" | sed -n 's/^[^!]*!//p' >&2 && exit 1 ;; esac
   [ "$text" != "$(base64 $file)" ] || continue
   echo "$text" | base64 -d >config.tmp
   sync config.tmp
