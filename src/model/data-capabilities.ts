@@ -71,7 +71,7 @@ export const dataCapabilities = {
     format: 1,
     fields: { schedule: ['runs.blockedBy'], volume: ['standby.failed.ranOut'] },
   },
-  // These hosts also report damage with its own error code.
+  // These hosts also mark the errors that mean damage.
   backupChecks: { cells: 'backup-checks', what: 'checking backup repositories', format: 1 },
   volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
   // The record of the recovery keeps older releases away.
@@ -99,6 +99,10 @@ export const dataCapabilities = {
     format: 1,
     fields: {
       volume: ['mirror.followers.mark', 'mirror.retired.mark', 'mirror.outage', 'mirror.unreadableFile'],
+      presence: ['found', 'moreFound'].flatMap((list) => [
+        `volumeDisk.${list}.isSealed`,
+        `volumeDisk.${list}.isAltered`,
+      ]),
     },
   },
   // Hosts and the leader report these again if an older server drops them.

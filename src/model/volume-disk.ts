@@ -18,6 +18,10 @@ const foundSetSchema = z.object({
   epoch: z.number().int().min(1),
   /** Containers may have written to it. Otherwise it is only a copy. */
   hasCounted: z.boolean().optional(),
+  /** It was a PostgreSQL mirror. */
+  isSealed: z.boolean().optional(),
+  /** That mirror's directory was changed outside Skep. */
+  isAltered: z.boolean().optional(),
   /** Another set has counted since this epoch. */
   replacedIn: z.number().int().optional(),
   /** When it was completed, began to count or was replaced, in ms since 1970. */

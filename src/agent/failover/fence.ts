@@ -6,17 +6,23 @@ import type { FailoverPorts, GuardedInstance } from './ports.ts';
 export class Fence {
   readonly #ports: Pick<FailoverPorts, 'fence'>;
   readonly #log: Log;
+  readonly #kind: 'fence' | 'gate';
   readonly #kill: (instanceGuids: readonly string[]) => void;
   #instances: readonly GuardedInstance[] = [];
   /** False at first, since an earlier agent may have left a fence. */
   #isOpen = false;
 
-  /** @param kill the last resort if the kernel rejects the fence */
+  /**
+   * @param kill the last resort if the kernel rejects the fence
+   * @param kind a mirror's gate closes briefly at every start, which is no cause for a warning
+   */
   constructor(
     ports: Pick<FailoverPorts, 'fence'>,
     log: Log,
     kill: (instanceGuids: readonly string[]) => void,
+    kind: 'fence' | 'gate' = 'fence',
   ) {
+    this.#kind = kind;
     this.#ports = ports;
     this.#log = log;
     this.#kill = kill;
@@ -35,8 +41,7 @@ export class Fence {
     if (instances.length === 0 && this.#isOpen) return;
 
     const [before, after] = [namesOf(this.#instances), namesOf(instances)];
-    if (after === '' && before !== '') this.#log.info('failover.unfenced', { services: before });
-    else if (after !== before) this.#log.warn('failover.fenced', { services: after });
+    if (after !== before) this.#logChange(before, after);
     this.#instances = instances;
     this.#isOpen = false;
 
@@ -47,6 +52,14 @@ export class Fence {
       this.#log.error('failover.fence_failed', { reason: messageOf(error) });
       this.#kill(instances.map(({ instanceGuid }) => instanceGuid));
     }
+  }
+
+  #logChange(before: string, after: string): void {
+    const fields = { services: after || before };
+    if (this.#kind === 'gate')
+      this.#log.info(after === '' ? 'mirror.gate_opened' : 'mirror.gate_closed', fields);
+    else if (after === '') this.#log.info('failover.unfenced', fields);
+    else this.#log.warn('failover.fenced', fields);
   }
 }
 

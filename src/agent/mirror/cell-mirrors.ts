@@ -51,10 +51,15 @@ export class CellMirrors {
   constructor(host: MirrorOptions) {
     this.host = host;
     this.#hasLeftovers = host.ports.wasUsed;
-    this.gate = new Fence({ fence: host.ports.gate }, host.log, (instanceGuids) => {
-      for (const one of host.running() ?? [])
-        if (instanceGuids.includes(one.identity.instanceGuid)) this.#kill(one);
-    });
+    this.gate = new Fence(
+      { fence: host.ports.gate },
+      host.log,
+      (instanceGuids) => {
+        for (const one of host.running() ?? [])
+          if (instanceGuids.includes(one.identity.instanceGuid)) this.#kill(one);
+      },
+      'gate',
+    );
   }
 
   /** Starts the loop if there is work. Call it whenever the assignments change. */

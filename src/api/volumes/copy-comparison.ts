@@ -33,13 +33,18 @@ export const copyComparisonSchema = z.object({
   ...totals,
   /** The paths of some of these files, missing ones first. Empty without the `console` role. */
   examples: z.array(z.string()),
+  /** For a mirrored database, how to interpret the differences. */
+  note: z.string().optional(),
 });
 export type CopyComparison = z.infer<typeof copyComparisonSchema>;
 
 const totalText = ({ files, bytes }: z.infer<typeof totalSchema>): string =>
   `${plural(files, 'file')} (${formatBytes(bytes)})`;
 
-export function comparisonLines(name: string, { missing, different, examples }: CopyComparison): string[] {
+export function comparisonLines(
+  name: string,
+  { missing, different, examples, note }: CopyComparison,
+): string[] {
   const files = missing.files + different.files;
   if (files === 0)
     return [`The active data has every file in ${name}, with the same size and modification time.`];
@@ -49,7 +54,8 @@ export function comparisonLines(name: string, { missing, different, examples }: 
     missing.files > 0 && `WARNING: ${name} has ${totalText(missing)} that the active data does not have.`,
     different.files > 0 && `${name} has a different version of ${totalText(different)}.`,
     examples.length > 0 && `Affected files: ${paths}${andMore(files - examples.length)}`,
-    `To list them: skep volume files ${name} --changed`,
+    note ?? false,
+    `To list them before deleting the copy: skep volume files ${name} --changed`,
   ].filter((line) => line !== false);
 }
 

@@ -114,7 +114,7 @@ async function tellEnd(
   const guid = failed.kind === 'service' ? services.find((one) => one.name === failed.name)?.guid : undefined;
   if (guid !== undefined)
     cli.warn(
-      `  hint: run 'skep why ${guid}' and 'skep logs ${guid}'${failed.action === 'update' ? ' --previous' : ''}`,
+      `  hint: run 'skep why ${guid}' and 'skep logs ${guid}${failed.action === 'update' ? ' --previous' : ''}'`,
     );
   const lrp = guid && (await ifAny(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
   if (lrp?.rollout?.data !== undefined) cli.warn(`Warning: ${lrp.rollout.data}`);

@@ -37,7 +37,7 @@ export function parseMount(flag: MountFlag, text: string): Mount {
     const [application, name] = source.split('/');
     throw refuse(
       'a volume can only be mounted by services and tasks in its own application',
-      `to use a volume from ${application}: --app ${application} ${flag} ${name}:${path}. For a bind mount, start the path with "/"`,
+      `to use a volume from ${application}: --app ${application} ${flag} ${name}:${path}${list ? `:${list}` : ''}. With --like, omit --app. For a bind mount, start the path with "/"`,
     );
   }
   const options = list?.split(',') ?? [];

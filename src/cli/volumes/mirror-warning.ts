@@ -1,8 +1,10 @@
 /** Warns before a command gives anything other than PostgreSQL write access to a mirrored volume. */
+
 import { posix } from 'node:path';
 import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { shellWord } from '../../base/core/text.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Mount } from '../../model/mount.ts';
 import type { Cli } from '../cli.ts';
@@ -33,8 +35,8 @@ const writablePaths = ({ users }: VolumeView, service: string | undefined): stri
     kind === 'lrp' && guid === service && !readOnly ? path : [],
   );
 
-/** One warning for each mirror that a task would discard. */
-export async function taskMirrorWarnings(cli: Cli, task: TaskMounts, cause: string): Promise<string[]> {
+/** The mirrored volumes that a task would mount for writing. */
+async function writtenMirrors(cli: Cli, task: TaskMounts): Promise<VolumeView[]> {
   const mounts = task.mounts ?? [];
   const written = mounts.flatMap((one) => (one.kind === 'volume' && !one.readOnly ? one.volume : []));
   const mirrored = task.like === undefined && written.length === 0 ? [] : await listMirrored(cli);
@@ -45,7 +47,12 @@ export async function taskMirrorWarnings(cli: Cli, task: TaskMounts, cause: stri
   const isWritten = (volume: VolumeView): boolean =>
     (volume.domain === domain && written.includes(volume.name)) ||
     writablePaths(volume, service?.guid).some((path) => mounts.every((one) => one.path !== path));
-  return mirrored.filter(isWritten).flatMap((volume) => rebuildWarnings(volume, cause));
+  return mirrored.filter(isWritten);
+}
+
+/** One warning for each mirror that a task would discard. */
+export async function taskMirrorWarnings(cli: Cli, task: TaskMounts, cause: string): Promise<string[]> {
+  return (await writtenMirrors(cli, task)).flatMap((volume) => rebuildWarnings(volume, cause));
 }
 
 export async function confirmTaskMounts(
@@ -54,10 +61,13 @@ export async function confirmTaskMounts(
   kind: 'task' | 'schedule',
 ): Promise<void> {
   const [cause, instead] = kind === 'task' ? ['this task', "'skep exec'"] : ['each run', '--in'];
-  for (const warning of await taskMirrorWarnings(cli, task, cause))
-    await confirmSurprise(cli, `${warning}. To keep it, use ${instead} or mount the volume read-only.`, {
-      plan: cli.endAtQuestion !== undefined,
-    });
+  for (const volume of await writtenMirrors(cli, task)) {
+    const given = task.mounts?.find((one) => one.kind === 'volume' && one.volume === volume.name);
+    const { path = 'PATH' } = given ?? volume.users.find(({ readOnly }) => !readOnly) ?? {};
+    const advice = `To keep it, use ${instead}, or mount the volume read-only with -v ${shellWord(`${volume.name}:${path}:ro`)}`;
+    for (const warning of rebuildWarnings(volume, cause))
+      await confirmSurprise(cli, `${warning}. ${advice}`, { plan: cli.endAtQuestion !== undefined });
+  }
 }
 
 export async function confirmCopyInto(cli: Cli, service: string, destination: string): Promise<void> {

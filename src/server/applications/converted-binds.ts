@@ -101,7 +101,7 @@ async function inspect(context: ApiContext, conversion: Conversion, signal: Abor
 }
 
 const override = ({ name }: Volume): string =>
-  `To ignore the directory and keep the volume's data, add --empty ${name}`;
+  `To ignore the directory, add --empty ${name}. That flag never deletes a volume's existing data`;
 
 function judge(
   { volume, path }: Conversion,

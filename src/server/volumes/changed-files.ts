@@ -1,4 +1,5 @@
 /** Reports what only an inactive copy has, for `skep volume files --changed` and before the copy is deleted. */
+
 import { may } from '../../api/access.ts';
 import {
   divergedAt,
@@ -18,7 +19,7 @@ import { copyPoint } from './backups/points.ts';
 import { recordAccess } from './backups/record-access.ts';
 import { askAboutBackups } from './backups/repository.ts';
 import { compareCopy } from './compare-copy.ts';
-import { foundSets } from './found.ts';
+import { formerMirrorText, foundSets } from './found.ts';
 import { existingVolume } from './lookup.ts';
 
 const examplesMax = 5;
@@ -98,6 +99,16 @@ export async function listChangedFiles(
   }
 }
 
+function databaseNote(state: ClusterState, volume: Volume, setId: string): string | undefined {
+  const found = foundSets(state, volume).find(({ id }) => id === setId);
+  const mirror = found && formerMirrorText(found);
+  if (mirror !== undefined) return `WARNING: this copy is ${mirror}.`;
+  return (
+    volume.mirror &&
+    'Two copies of a PostgreSQL database normally differ in most files, so this does not show whether any commits are missing.'
+  );
+}
+
 export const compareVolumeCopy: Handler<'compareVolumeCopy'> = async (context, { params, query }, call) => {
   const state = await currentState(context, call.signal);
   const volume = existingVolume(state, params);
@@ -109,5 +120,5 @@ export const compareVolumeCopy: Handler<'compareVolumeCopy'> = async (context, {
   const examples = maySeeNames ? rows.slice(0, examplesMax).map(({ name }) => name) : [];
   if (examples.length > 0)
     await recordAccess(context, call, params, 'a comparison with the active data', point);
-  return { missing, different, examples };
+  return { missing, different, examples, note: databaseNote(state, volume, copy.setId) };
 };

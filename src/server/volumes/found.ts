@@ -44,6 +44,14 @@ export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
 export const foundLabel = ({ hasCounted, replacedIn }: Found): string =>
   hasCounted !== true ? 'a copy' : replacedIn === undefined ? 'data' : 'older data';
 
+/** Why Skep has kept a former mirror. Undefined for any other copy. */
+export function formerMirrorText({ isSealed, isAltered, hasCounted }: Found): string | undefined {
+  if (isSealed !== true || hasCounted === true) return undefined;
+  return isAltered
+    ? 'a former mirror whose directory was changed outside Skep'
+    : 'a former mirror that may have commits that the database lacks';
+}
+
 /** The active copy, if its label has another name than the restored store knows. */
 export const renamedSet = (found: readonly Found[], volume: Volume): Found | undefined =>
   found.find(

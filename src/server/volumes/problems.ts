@@ -25,7 +25,7 @@ import {
 import { blockedProblems, mirrorProblems } from '../mirror/problems.ts';
 import { restoredSettingsProblems } from './backups/restored-settings.ts';
 import { backupDueAt } from './backups/schedule.ts';
-import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
+import { earlierData, type Found, formerMirrorText, foundLabel, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
 import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
@@ -214,12 +214,15 @@ export const volumeProblems = (state: ClusterState, volume: Volume, now: Millis)
 export function foundProblem(set: Found): VolumeProblem {
   const { cellId, folder, epoch, id } = set;
   const name = volumeText(set);
+  const mirror = formerMirrorText(set);
   return {
     severity: 'warning',
-    text: `${cellId} has ${foundLabel(set)} from epoch ${epoch} in ${folder} that is not recorded in the cluster state`,
+    text: mirror
+      ? `${cellId} has ${mirror}, in ${folder}`
+      : `${cellId} has ${foundLabel(set)} from epoch ${epoch} in ${folder} that is not recorded in the cluster state`,
     ...advice(
       {
-        text: 'switch to it',
+        text: mirror ? 'switch to it, keeping the current data as an old copy' : 'switch to it',
         command: ['volume', 'use', name, id],
         loses: 'any writes missing from that copy',
       },
