@@ -15,7 +15,7 @@ test('a cluster starts, runs and scales a service, shows it in the UI and opens 
   const open = (...args: string[]) => {
     const env = { SKEP_SERVER: cluster.agents[0]?.api, HOME: cluster.folder };
     const terminal = openTerminal([...skepProgram, ...args], { columns: 80, rows: 24, env });
-    onTestFinished(async () => void (await terminal.close()));
+    onTestFinished(() => terminal.close());
     return terminal;
   };
 

@@ -35,7 +35,11 @@ async function readRange(root: string, below: string, from: number, to: number):
     if (!(await handle.stat()).isFile() || (await readlink(pinned)) !== path) return undefined;
 
     const file = await open(pinned);
-    return (await file.read(Buffer.alloc(to - from), 0, to - from, from).finally(() => file.close())).buffer;
+    try {
+      return (await file.read(Buffer.alloc(to - from), 0, to - from, from)).buffer;
+    } finally {
+      await file.close();
+    }
   } finally {
     await handle.close();
   }

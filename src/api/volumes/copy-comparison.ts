@@ -54,7 +54,7 @@ export function comparisonLines(
     missing.files > 0 && `WARNING: ${name} has ${totalText(missing)} that the active data does not have.`,
     different.files > 0 && `${name} has a different version of ${totalText(different)}.`,
     examples.length > 0 && `Affected files: ${paths}${andMore(files - examples.length)}`,
-    note ?? false,
+    note !== undefined && note,
     `To list them before deleting the copy: skep volume files ${name} --changed`,
   ].filter((line) => line !== false);
 }
