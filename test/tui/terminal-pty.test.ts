@@ -154,7 +154,7 @@ describe('the terminal is given to others', () => {
     terminal.type('\x1b[A\x03');
     await terminal.untilScreen(/<"\\u001b\[A\\u0003">/);
     terminal.type('\x1d');
-    await terminal.untilScreen(/back/);
+    await terminal.untilScreen(/^back *$/m);
     terminal.type('q');
     expect(await restored(terminal)).toBe(0);
   });
