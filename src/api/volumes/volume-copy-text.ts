@@ -4,6 +4,7 @@ import { formatMb } from '../../base/core/text.ts';
 import { calmSpan, roughSpan, spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
 import { jobLabels, type VolumeJob } from '../../model/volume-job.ts';
+import { isAutomatic, periodicSyncOf, protectionOf } from '../../model/volume-protection.ts';
 import { syncIntervalMs } from '../failover/rules.ts';
 import { failoverText } from '../failover/setting.ts';
 import { refreshAt, secondsText, standbyCopyOf } from './standby.ts';
@@ -39,8 +40,9 @@ export function copyAge(volume: VolumeView, now: Millis): string {
 }
 
 export function copyAtLength(volume: VolumeView, now: Millis): string {
-  const { standby } = volume;
-  if (!standby || volume.mirror) return '';
+  const standby = periodicSyncOf(volume);
+  if (standby === undefined) return '';
+
   const copy = standbyCopyOf(volume);
   const { pauseLimitMs, pause } = standby;
   const everyMs = Math.min(standby.everyMs, syncIntervalMs(volume.failover?.maxLossMs ?? Infinity));
@@ -54,11 +56,14 @@ export function copyAtLength(volume: VolumeView, now: Millis): string {
   return `${stands}. Every ${spanOf(everyMs)}${next}. ${paused || 'Pause limit'} ${secondsText(pauseLimitMs)}`;
 }
 
-export function protectionText({ failover, mirror, failsOverTo, homeState }: VolumeView): string {
-  if (failover === undefined) return '';
+export function protectionText(volume: VolumeView): string {
+  const protection = protectionOf(volume);
+  if (!isAutomatic(protection)) return '';
 
-  const setting = failoverText(failover, mirror !== undefined);
+  const { failsOverTo, homeState } = volume;
+  const { kind, failover } = protection;
+  const setting = failoverText(failover, kind === 'mirror');
   if (failsOverTo !== undefined) return `${setting}. Ready to fail over to ${failsOverTo}`;
   if (failover.obstacle !== undefined) return `${setting}. Not ready: ${failover.obstacle.text}`;
-  return `${setting}. ${homeState === 'away' ? 'In progress' : `Not ready until the ${mirror ? 'mirror' : 'standby copy'} is synced and checked`}`;
+  return `${setting}. ${homeState === 'away' ? 'In progress' : `Not ready until the ${kind === 'mirror' ? 'mirror' : 'standby copy'} is synced and checked`}`;
 }

@@ -6,6 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { Volume } from '../../model/volume.ts';
+import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -87,7 +88,7 @@ export function failoverDifferences(
     ? [
         {
           field: 'failover',
-          before: failoverText(changed.failover, changed.mirror !== undefined),
+          before: failoverText(changed.failover, isMirrored(changed)),
           after: failoverText(failover),
         },
       ]

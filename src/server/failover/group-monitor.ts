@@ -10,6 +10,7 @@ import { alivePort } from '../../model/reserved-ports.ts';
 import type { Volume } from '../../model/volume.ts';
 import { standbyHostOf } from '../../model/volume.ts';
 import type { Failover, FailoverObstacle } from '../../model/volume-failover.ts';
+import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
@@ -51,12 +52,13 @@ export class GroupMonitor {
   async check(group: Group, home: CellId): Promise<number> {
     const { state } = this.#context.replica;
     const ofHost = await this.#checkStandbyHost(group);
-    if (group[0].failover === undefined) return checkEveryMs.manual;
+    const [lead, ...others] = group;
+    const protection = protectionOf(lead);
+    if (!isAutomatic(protection)) return checkEveryMs.manual;
 
-    const [{ mirror }, ...others] = group;
-    if (mirror !== undefined) {
-      await this.#disarm(others, group[0]);
-      return await this.#mirror.check({ ...group[0], mirror, home }, ofHost);
+    if (protection.kind === 'mirror') {
+      await this.#disarm(others, lead);
+      return await this.#mirror.check({ ...lead, mirror: protection.mirror, home }, ofHost);
     }
 
     if (!state.cells.has(home)) {

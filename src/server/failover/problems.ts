@@ -9,6 +9,7 @@ import { advice, type Way } from '../../base/core/advice.ts';
 import { someLines } from '../../base/core/text.ts';
 import type { Volume } from '../../model/volume.ts';
 import { pairedFollower } from '../../model/volume-mirror.ts';
+import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -24,7 +25,7 @@ export function unprotectedProblems(state: ClusterState, volume: Volume): Proble
   if (failoverTarget(state, volume) !== undefined) return [];
 
   const { text, hint } = failover.obstacle ?? {
-    text: volume.mirror ? 'its mirror is not ready' : 'the standby host has not been checked yet',
+    text: isMirrored(volume) ? 'its mirror is not ready' : 'the standby host has not been checked yet',
     hint: `for details: skep volume show ${volumeText(volume)}`,
   };
   return [{ severity: 'warning', text: `it cannot fail over automatically: ${text}`, hint }];

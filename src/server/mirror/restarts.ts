@@ -2,6 +2,7 @@
 
 import type { RestartPolicy } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { isMirrored } from '../../model/volume-protection.ts';
 import { volumesOf } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -11,6 +12,6 @@ export const recoveredAfterMs = 10_000;
 
 export function restartPolicyOf(state: ClusterState, lrp: DesiredLrp | undefined): RestartPolicy | undefined {
   const uses = lrp ? volumesOf(lrp, { index: 0 }) : [];
-  const isPrimary = uses.some((use) => !use.mount.readOnly && volumeOf(state, use)?.mirror !== undefined);
+  const isPrimary = uses.some((use) => !use.mount.readOnly && isMirrored(volumeOf(state, use)));
   return isPrimary ? { windowMs: recoveredAfterMs, ...lrp?.restart } : lrp?.restart;
 }

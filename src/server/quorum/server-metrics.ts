@@ -6,6 +6,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Metrics } from '../../base/core/metrics.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { VolumeBackup } from '../../model/volume-backup.ts';
+import { periodicSyncOf } from '../../model/volume-protection.ts';
 import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -78,11 +79,10 @@ export function readServer(metrics: Metrics, options: ServerMetricsOptions): voi
 
 function readStandbys(metrics: Metrics, { replica, clock }: ServerMetricsOptions): void {
   const each = (figure: (volume: Volume, standby: Standby) => number) => () =>
-    [...replica.state.volumes.all.values()].flatMap(({ value: volume }) =>
-      volume.standby && !volume.mirror
-        ? [{ labels: { volume: volumeText(volume) }, value: figure(volume, volume.standby) }]
-        : [],
-    );
+    [...replica.state.volumes.all.values()].flatMap(({ value: volume }) => {
+      const standby = periodicSyncOf(volume);
+      return standby ? [{ labels: { volume: volumeText(volume) }, value: figure(volume, standby) }] : [];
+    });
   const age = each((volume, { since }) => (clock.now() - (standbyCopyOf(volume)?.at ?? since)) / 1_000);
   const stale = each((volume) => standbyProblems(replica.state, volume, clock.now()).length);
   metrics.read('skep_volume_standby_age_seconds', age);

@@ -9,6 +9,7 @@ import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { jobLabels } from '../../model/volume-job.ts';
+import { isMirrored } from '../../model/volume-protection.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
@@ -167,7 +168,7 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
   const volume = existingVolume(state, params);
   const all = togetherWith(state, volume);
   for (const one of all) refuseFixed(state, one);
-  if (now === true && volume.mirror !== undefined)
+  if (now === true && isMirrored(volume))
     throw refusal(
       `volume ${volumeText(volume)} has a mirror, which syncs continuously`,
       `for its status: skep volume show ${volumeText(volume)}`,

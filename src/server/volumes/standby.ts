@@ -20,6 +20,7 @@ import { calmSpan, spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { isFuture } from '../../model/stored-time.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
+import { periodicSyncOf } from '../../model/volume-protection.ts';
 import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -52,14 +53,16 @@ class PauseRanOut extends SkepError {}
 export const standbyKind: JobKind<'copy'> = {
   atOnce: 4,
   due(state, volume, now) {
-    if (!volume.standby || volume.mirror) return undefined;
+    const standby = periodicSyncOf(volume);
+    if (standby === undefined) return undefined;
+
     const volumes = copiedTogether(state, volume);
     const at = dueAt(state, volume, leadOf(volumes)?.standby.cell);
     if (at === undefined) return undefined;
     // The leader's clock was ahead during the last sync. A home whose clock is ahead delays the next by one interval at most.
     const endedAt = volume.ended?.['copy']?.at ?? 0;
-    const isMisdated = isFuture(Math.max(standbyCopyOf(volume)?.at ?? 0, volume.standby.pause?.at ?? 0), now);
-    const latest = isFuture(endedAt, now) ? now : isMisdated ? endedAt + volume.standby.everyMs : Infinity;
+    const isMisdated = isFuture(Math.max(standbyCopyOf(volume)?.at ?? 0, standby.pause?.at ?? 0), now);
+    const latest = isFuture(endedAt, now) ? now : isMisdated ? endedAt + standby.everyMs : Infinity;
     return { at: Math.min(at, latest), job: { kind: 'copy' }, volumes };
   },
   note: (state, volume, now) =>

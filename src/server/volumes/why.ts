@@ -7,6 +7,7 @@ import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { advice } from '../../base/core/advice.ts';
 import type { Refusal } from '../../model/actual-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
+import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeIdOf, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -18,7 +19,8 @@ export function homesText(state: ClusterState, guid: string): string {
   const uses = lrp === undefined || lrp.removedAt !== undefined ? [] : volumesOf(lrp);
   const shared = uses.filter(({ mount }) => mount.each !== true).flatMap((use) => volumeOf(state, use) ?? []);
   const homed = shared.find(({ home }) => home !== undefined);
-  if (homed?.mirror !== undefined) return `volume ${volumeText(homed)} has its ${mirrorText(homed)}`;
+  if (homed !== undefined && isMirrored(homed))
+    return `volume ${volumeText(homed)} has its ${mirrorText(homed)}`;
   if (homed !== undefined) {
     const copy = standbyCopyOf(homed);
     const none = homed.standby ? '. It has no standby copy yet' : '';

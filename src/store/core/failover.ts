@@ -1,16 +1,19 @@
 /** Whether a volume is protected by automatic failover, for the status and for plans. */
+
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { pairedFollower } from '../../model/volume-mirror.ts';
+import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import type { ClusterState } from './state.ts';
 import { lrpsMounting } from './volumes.ts';
 
 /** The host that would take over if the volume's home failed now. */
 export function failoverTarget(state: ClusterState, volume: Volume | undefined): CellId | undefined {
-  const { isReady, pair } = volume?.failover ?? {};
-  const target = (volume?.mirror ? pairedFollower(volume.mirror) : pair?.standby)?.cellId;
-  const areBothUp = [volume?.home, target].every((host) => host !== undefined && state.cells.has(host));
-  return isReady === true && areBothUp ? target : undefined;
+  const protection = protectionOf(volume ?? {});
+  if (!isAutomatic(protection)) return undefined;
+
+  const { failover, pairedHost } = protection;
+  const areBothUp = [volume?.home, pairedHost].every((host) => host !== undefined && state.cells.has(host));
+  return failover.isReady === true && areBothUp ? pairedHost : undefined;
 }
 
 /** Whether draining the volume's host moves it to its mirror, once that is in sync. A failed move is not repeated. */

@@ -6,6 +6,7 @@ import type { CellId } from '../../../model/ids.ts';
 import { addResources, noResources, type Resources, withOverhead } from '../../../model/resources.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { standbyHostOf } from '../../../model/volume.ts';
+import { isAutomatic, protectionOf } from '../../../model/volume-protection.ts';
 import { isSameVolume, volumesOf } from '../../../model/volume-use.ts';
 import { claimant } from '../../../store/core/claims.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -44,10 +45,12 @@ function largestNeed(
 
 /** A volume has no pair right after a failover, when its instances still have to be scheduled on the new home. */
 function isExpectedOn(volume: Volume, cellId: CellId): boolean {
-  const { failover, mirror, standby, home } = volume;
+  const { standby, home } = volume;
   if (!standby || standby.obstacle !== undefined) return false;
-  if (failover === undefined) return standbyHostOf(volume) === cellId;
-  return ((mirror ? standbyHostOf(volume) : failover.pair?.standby.cellId) ?? home) === cellId;
+
+  const protection = protectionOf(volume);
+  if (!isAutomatic(protection)) return standbyHostOf(volume) === cellId;
+  return ((protection.kind === 'mirror' ? standbyHostOf(volume) : protection.pairedHost) ?? home) === cellId;
 }
 
 function unplacedNeeds(state: ClusterState, volumes: readonly Volume[], cellId: CellId): Resources {
