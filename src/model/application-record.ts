@@ -112,5 +112,16 @@ export const applicationSchema = z.object({
   /** The names of the middlewares in its newest revision. */
   middlewares: z.array(z.string()),
   apply: applySchema,
+  /** The result of the last failover drill. */
+  lastDrill: z
+    .object({
+      at: z.number(),
+      hasPassed: z.boolean(),
+      /** Such as `became healthy on host-b in 12 s`, or the cause of the failure. */
+      text: z.string(),
+      /** The rehearsal that has the full report. */
+      rehearsal: z.string(),
+    })
+    .optional(),
 });
 export type Application = Readonly<z.infer<typeof applicationSchema>>;

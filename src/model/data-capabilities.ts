@@ -74,6 +74,13 @@ export const dataCapabilities = {
   // These hosts also mark the errors that mean damage.
   backupChecks: { cells: 'backup-checks', what: 'checking backup repositories', format: 1 },
   volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
+  failoverDrills: {
+    servers: 'failover-drills',
+    cells: 'failover-drills',
+    what: 'failover drills',
+    format: 6,
+    fields: { application: ['lastDrill'] },
+  },
   // The record of the recovery keeps older releases away.
   recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },
   failover: {

@@ -126,6 +126,7 @@ export function afterApply(
     secrets: [...owned.values()],
     filled: filledAfter(prepared),
     middlewares: Object.keys(target.middlewares),
+    ...(application?.lastDrill && { lastDrill: application.lastDrill }),
     apply: {
       ...author,
       kind: from === undefined ? 'up' : 'rollback',
