@@ -1,6 +1,13 @@
 /** The rows of `capabilities.ts` for backups, restores and failover. */
 
 export const dataCapabilities = {
+  // Groups form automatically, so they must not block a rollback. Without the fields, each volume keeps its own pair.
+  recoveryGroups: {
+    servers: 'recovery-groups',
+    what: 'recovery groups',
+    format: 1,
+    fields: { volume: ['sets.recoveryGroup', 'standby.separation'] },
+  },
   // As the leader, an older server would back nothing up. An older cell would remove backups that a manifest names.
   clusterBackups: {
     servers: 'cluster-backups',

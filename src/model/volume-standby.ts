@@ -24,6 +24,20 @@ export const standbySettingSchema = z.strictObject({
 });
 export type StandbySetting = Readonly<z.infer<typeof standbySettingSchema>>;
 
+const separationSchema = z.object({
+  text: z.string(),
+  hint: z.string().optional(),
+  at: z.number(),
+  /** How many times in a row this has happened, which sets the retry delay. */
+  count: z.number().int(),
+  /** The IDs of the volumes that could not sync together. */
+  volumes: z.array(z.string()),
+  /** Their pause limit at the time. Raising it ends the retry delay. */
+  pauseLimitMs: z.number(),
+  /** The volume has left the group, as opposed to never having joined. */
+  wasMember: z.boolean(),
+});
+
 export const standbySchema = z.object({
   ...standbySettingSchema.shape,
   /** When it was turned on. */
@@ -47,6 +61,8 @@ export const standbySchema = z.object({
   offeredFor: z.number().optional(),
   /** Why the standby host could not run the services that mount the volume. */
   obstacle: z.string().optional(),
+  /** Why the volume syncs separately from its application's recovery group. */
+  separation: separationSchema.optional(),
 });
 export type Standby = Readonly<z.infer<typeof standbySchema>>;
 

@@ -64,6 +64,8 @@ export const dataSetSchema = z.object({
     .optional(),
   /** Of a standby copy: where the next copy may continue. */
   baseline: baselineSchema.optional(),
+  /** Shared by the standby copies that one sync made for an application's recovery group. */
+  recoveryGroup: z.string().optional(),
   /** What the copy contained at its sync, or else at its first check. */
   fingerprint: fingerprintSchema.optional(),
   /** Why the copy failed its last check. */
@@ -223,7 +225,13 @@ export function switchData(
     // The pauses of one disk say nothing about another.
     ...(standby &&
       next.cellId !== home && {
-        standby: { ...standby, pause: undefined, failed: undefined, obstacle: undefined },
+        standby: {
+          ...standby,
+          pause: undefined,
+          failed: undefined,
+          obstacle: undefined,
+          separation: undefined,
+        },
       }),
     ...(failover && { failover: disarmed(failover) }),
     ...(mirror && { mirror: withoutFollowers(mirror) }),

@@ -1,11 +1,7 @@
 /** The problems that automatic failover reports before, during and after a failover. */
 
 import { mirrorText } from '../../api/mirror/text.ts';
-import { withTimes } from '../../api/moments.ts';
-import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { setName } from '../../api/volumes/volume-text.ts';
-import { advice, type Way } from '../../base/core/advice.ts';
 import { someLines } from '../../base/core/text.ts';
 import type { Volume } from '../../model/volume.ts';
 import { pairedFollower } from '../../model/volume-mirror.ts';
@@ -15,9 +11,6 @@ import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 type Problems = VolumeView['problems'];
-
-/** Clients print problems without converting their times. */
-const utcText = (at: number): string => `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 
 export function unprotectedProblems(state: ClusterState, volume: Volume): Problems {
   const { failover, home, isNew } = volume;
@@ -61,25 +54,6 @@ export function homeDownProblem({ failover, mirror }: Volume, manual: Problems[n
   const hint = `wait for the automatic failover to ${pair.standby.cellId}, which takes about a minute`;
   return { severity: manual.severity, text: manual.text, hint };
 }
-
-/** Each one lasts until someone deletes the old copy or switches back to it. */
-export const lostWriteProblems = (state: ClusterState, volume: Volume): Problems =>
-  volume.sets.flatMap((set) => {
-    if (set.lostWrites === undefined) return [];
-
-    const name = setName(volume, set);
-    const review: Way = state.cells.has(set.cellId)
-      ? { text: 'list the affected files', command: ['volume', 'files', name, '--changed'], onlyReads: true }
-      : { text: `bring ${set.cellId} back online to recover the lost writes` };
-    const discard: Way = {
-      text: 'delete the old copy',
-      command: ['volume', 'rm', name],
-      loses: 'those writes',
-    };
-
-    const text = `it failed over from ${set.cellId}. Writes ${withTimes(lostPeriodText(set.lostWrites), utcText)} exist only in old copy ${name}`;
-    return { severity: 'warning', text, oldCopy: set.id, ...advice(review, discard) };
-  });
 
 const notesMax = 5;
 

@@ -16,12 +16,8 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
-import {
-  fencedProblems,
-  homeDownProblem,
-  lostWriteProblems,
-  unprotectedProblems,
-} from '../failover/problems.ts';
+import { lostWriteProblems } from '../failover/lost-writes.ts';
+import { fencedProblems, homeDownProblem, unprotectedProblems } from '../failover/problems.ts';
 import { blockedProblems, mirrorProblems } from '../mirror/problems.ts';
 import { restoredSettingsProblems } from './backups/restored-settings.ts';
 import { backupDueAt } from './backups/schedule.ts';

@@ -1,0 +1,154 @@
+/**
+ * A recovery group is an application's volumes on one host whose standby copies come from the same sync. Membership is
+ * stored on the copies, so it changes in the same transaction as the data. See docs/internals/failover.md.
+ */
+import { capabilities } from '../../model/capabilities.ts';
+import { standbyHostOf, type Volume } from '../../model/volume.ts';
+import type { FailoverObstacle } from '../../model/volume-failover.ts';
+import { periodicSyncOf, protectionOf } from '../../model/volume-protection.ts';
+import { type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { olderServer } from './older-hosts.ts';
+import type { ClusterState } from './state.ts';
+import { linkedVolumes, volumeOf } from './volumes.ts';
+
+/** Volumes that are mounted together. They join and leave a group as one. */
+export type MountSet = readonly [Volume, ...Volume[]];
+
+const isCopied = (volume: Volume): boolean => protectionOf(volume).kind === 'copies' && volume.isNew !== true;
+
+const currentCopyOf = ({ sets, epoch }: Volume) =>
+  sets.findLast((set) => set.kind === 'standby' && set.epoch === epoch);
+
+const showHint = (volume: Volume): string => `for details: skep volume show ${volumeText(volume)}`;
+
+function mountSetOf(state: ClusterState, volume: Volume): MountSet {
+  const linked = linkedVolumes(state, [volume]).flatMap((id) => volumeOf(state, id) ?? []);
+  return [volume, ...linked.filter(({ id, home }) => id !== volume.id && home === volume.home)];
+}
+
+/** Whether the volume belongs to one of several instances, which should not end up on the same host. */
+export function isReplicaVolume(state: ClusterState, { domain, name }: VolumeId): boolean {
+  return state.volumes.lrpsNaming(name).some((guid) => {
+    const lrp = state.desired.get(guid)?.value;
+    const mount = volumeMounts(lrp ?? {}).find(({ each, volume }) => each && name.startsWith(`${volume}.`));
+    if (lrp?.domain !== domain || mount === undefined) return false;
+    return lrp.instances > 1 || name !== `${mount.volume}.0`;
+  });
+}
+
+/** Why these volumes cannot be in any group. */
+function whyExcluded(state: ClusterState, set: MountSet): FailoverObstacle | undefined {
+  const older = olderServer(state, capabilities.recoveryGroups);
+  if (older !== undefined)
+    return { text: `server ${older} is running an older Skep version`, hint: 'to upgrade it: skep upgrade' };
+
+  const uncopied = set.find((volume) => !isCopied(volume));
+  if (uncopied !== undefined)
+    return {
+      text: `it is mounted together with ${volumeText(uncopied)}, which has no standby copy to fail over to`,
+      hint: showHint(uncopied),
+    };
+
+  const held = set.find(({ hold }) => hold !== undefined);
+  if (held) return { text: `${volumeText(held)} is locked: ${held.hold?.text}`, hint: showHint(held) };
+
+  if (!set.every((volume) => isReplicaVolume(state, volume))) return undefined;
+  return { text: 'per-instance volumes stay spread across hosts', hint: showHint(set[0]) };
+}
+
+/** The application's periodically copied volumes on the volume's host, starting with its own mount set. */
+function neighboursOf(state: ClusterState, volume: Volume): MountSet[] {
+  const { home, domain } = volume;
+  if (home === undefined || !isCopied(volume) || !state.applications.has(domain)) return [];
+
+  const sets = [mountSetOf(state, volume)];
+  for (const key of state.volumes.byCell.get(home) ?? []) {
+    const other = state.volumes.all.get(key)?.value;
+    if (other?.domain !== domain || other.home !== home || !isCopied(other)) continue;
+    if (!sets.some((set) => set.some(({ id }) => id === other.id))) sets.push(mountSetOf(state, other));
+  }
+  return sets;
+}
+
+/** The mount sets that could share a group with the volume, starting with its own. Empty if it is excluded. */
+export function groupCandidates(state: ClusterState, volume: Volume): MountSet[] {
+  const sets = neighboursOf(state, volume).filter((set) => whyExcluded(state, set) === undefined);
+  return sets[0]?.[0] === volume ? sets : [];
+}
+
+/** The ID of the group that all of these volumes are in. */
+export function groupIdOf(volumes: readonly Volume[]): string | undefined {
+  const ids = new Set(volumes.map((volume) => currentCopyOf(volume)?.recoveryGroup));
+  return ids.size === 1 ? [...ids][0] : undefined;
+}
+
+/** The volumes that fail over together, starting with this one: its group, or else those it is mounted with. */
+export function failoverGroupOf(state: ClusterState, volume: Volume): [Volume, ...Volume[]] {
+  const own = mountSetOf(state, volume);
+  const id = groupIdOf(own);
+  const others = id === undefined ? [] : groupCandidates(state, volume).slice(1);
+  return [...own, ...others.filter((set) => groupIdOf(set) === id).flat()];
+}
+
+/** The volumes that would come back from the same instant now, starting with this one. */
+export function recoveryGroupOf(state: ClusterState, volume: Volume): Volume[] {
+  const copy = periodicSyncOf(volume) && currentCopyOf(volume);
+  if (copy === undefined) return [volume];
+
+  return failoverGroupOf(state, volume).filter((other) => {
+    const { at, cellId } = (periodicSyncOf(other) && currentCopyOf(other)) ?? {};
+    return at === copy.at && cellId === copy.cellId;
+  });
+}
+
+export const pinnedHostOf = (volumes: readonly Volume[]) =>
+  volumes.map((volume) => periodicSyncOf(volume)?.cell).find(Boolean);
+
+/** Why a periodically copied volume is not in its application's group on its host. */
+export function whySeparate(state: ClusterState, volume: Volume): FailoverObstacle | undefined {
+  const [own, ...others] = neighboursOf(state, volume);
+  if (own === undefined || others.length === 0) return undefined;
+
+  const excluded = whyExcluded(state, own);
+  if (excluded !== undefined) return excluded;
+
+  const main = mainSetOf(groupCandidates(state, volume)) ?? own;
+  if (failoverGroupOf(state, volume).some(({ id }) => id === main[0].id)) return undefined;
+
+  const [host, mainHost] = [standbyHostOf(volume), standbyHostOf(main[0])];
+  const pinned = pinnedHostOf(own);
+  if (pinned !== undefined && pinned !== mainHost)
+    return {
+      text: `its standby copy is pinned to ${pinned}`,
+      hint: `to unpin it: skep volume standby ${volumeText(volume)} --any-cell`,
+    };
+
+  const { text, hint } = periodicSyncOf(volume)?.separation ?? volume.failover?.obstacle ?? {};
+  if (text !== undefined) return { text, hint: hint ?? showHint(volume) };
+
+  if (host !== undefined && mainHost !== undefined && host !== mainHost)
+    return {
+      text: `its standby copy is on ${host}, but that of ${volumeText(main[0])} is on ${mainHost}`,
+      hint: 'Skep moves them to one standby host as soon as one can run all their services',
+    };
+  return {
+    text: `it has not synced together with ${volumeText(main[0])} yet`,
+    hint: 'wait for the next sync',
+  };
+}
+
+/** The mount set that the others are compared with: one of the largest group, or else one that has no problem. */
+function mainSetOf(sets: readonly MountSet[]): MountSet | undefined {
+  const rankOf = (set: MountSet): number[] => [
+    -sets.filter((other) => other === set || groupIdOf([...set, ...other]) !== undefined).length,
+    Number(pinnedHostOf(set) !== undefined),
+    Number(periodicSyncOf(set[0])?.failed !== undefined || set[0].failover?.isReady !== true),
+    Number(periodicSyncOf(set[0])?.separation !== undefined),
+  ];
+  const ranked = sets.map((set) => ({ set, rank: rankOf(set), names: set.map(volumeText).sort().join() }));
+
+  ranked.sort(
+    (a, b) => a.rank.map((n, at) => n - (b.rank[at] ?? 0)).find(Boolean) ?? (a.names < b.names ? -1 : 1),
+  );
+  return ranked[0]?.set;
+}
