@@ -119,6 +119,18 @@ export const dataCapabilities = {
       ]),
     },
   },
+  mirrorFallback: {
+    servers: 'mirror-fallback',
+    what: 'periodic copies for databases that cannot be mirrored',
+    format: 6,
+    fields: { volume: ['fallback'] },
+  },
+  // If an older server drops this, the next successful check or deployment sets it again.
+  fallbackConsent: {
+    what: 'allowing a mirror to fall back',
+    format: 1,
+    fields: { volume: ['mirror.mayFallBack'] },
+  },
   // Hosts and the leader report these again if an older server drops them.
   standbyChecks: {
     what: 'checking standby hosts',

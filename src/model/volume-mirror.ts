@@ -73,6 +73,8 @@ export const mirrorSchema = z.object({
   failedCopy: z.string().optional(),
   /** Skep has restarted the database to enable replication, and will not do so again. */
   hasRestarted: z.boolean().optional(),
+  /** Absent for a database that 0.4.0 left unprotected, until a plan has announced the pauses and fencing of copies. */
+  mayFallBack: z.boolean().optional(),
   database: mirroredDatabaseSchema.optional(),
   primary: z.object({ address: z.string(), certificate: mirrorCertificateSchema }).optional(),
   /** How followers run. */
@@ -90,15 +92,28 @@ export const mirrorSchema = z.object({
 });
 export type Mirror = Readonly<z.infer<typeof mirrorSchema>>;
 
-export const newMirror: Mirror = { term: 0, followers: [] };
+/** A database that gets periodic copies, because it cannot be mirrored. */
+export const fallbackSchema = z.object({
+  reason: z.string(),
+  /** The volume's epoch when it lost its mirror. Absent if it never had one. */
+  mirroredEpoch: z.number().int().optional(),
+  /** The last follower that was in sync. It is kept until a copy is verified and paired. */
+  retired: retiredSchema.optional(),
+  /** Why commits still wait for that follower. */
+  outage: z.string().optional(),
+});
+export type Fallback = Readonly<z.infer<typeof fallbackSchema>>;
+
+export const newMirror: Mirror = { term: 0, followers: [], mayFallBack: true };
 
 export const pairedFollower = (mirror: Mirror | undefined): MirrorFollower | undefined =>
   mirror?.followers.find(({ id }) => id === mirror.pairedWith);
 
 /** The mirror of a volume whose active copy has been replaced. */
-export const withoutFollowers = ({ term, database, container }: Mirror): Mirror => ({
+export const withoutFollowers = ({ term, mayFallBack, database, container }: Mirror): Mirror => ({
   term: term + 1,
   followers: [],
+  mayFallBack,
   database,
   container,
 });

@@ -15,17 +15,28 @@ export type Protection =
   | { readonly kind: 'none' }
   /** A periodic copy, which only a person can activate. */
   | { readonly kind: 'manual'; readonly standby: Standby }
-  | ({ readonly kind: 'copies'; readonly standby: Standby } & Automatic)
+  | ({
+      readonly kind: 'copies';
+      readonly standby: Standby;
+      /** Why the database in the volume cannot be mirrored. */
+      readonly fallbackReason: string | undefined;
+    } & Automatic)
   | ({ readonly kind: 'mirror'; readonly mirror: Mirror } & Automatic);
 
-type Fields = Pick<Volume, 'standby' | 'failover' | 'mirror'>;
+type Fields = Pick<Volume, 'standby' | 'failover' | 'mirror' | 'fallback'>;
 
-export function protectionOf({ standby, failover, mirror }: Fields): Protection {
+export function protectionOf({ standby, failover, mirror, fallback }: Fields): Protection {
   if (failover !== undefined && mirror !== undefined)
     return { kind: 'mirror', failover, mirror, pairedHost: pairedFollower(mirror)?.cellId };
   if (!standby) return { kind: 'none' };
   if (failover === undefined) return { kind: 'manual', standby };
-  return { kind: 'copies', standby, failover, pairedHost: failover.pair?.standby.cellId };
+  return {
+    kind: 'copies',
+    standby,
+    failover,
+    pairedHost: failover.pair?.standby.cellId,
+    fallbackReason: fallback?.reason,
+  };
 }
 
 export const isAutomatic = (protection: Protection): protection is Extract<Protection, Automatic> =>

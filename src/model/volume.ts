@@ -10,7 +10,7 @@ import { restoredDataSchema, suspendedBackupSchema, volumeBackupSchema } from '.
 import { disarmed, failoverSchema } from './volume-failover.ts';
 import { fingerprintSchema } from './volume-fingerprint.ts';
 import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
-import { mirrorSchema, pairedFollower, withoutFollowers } from './volume-mirror.ts';
+import { fallbackSchema, mirrorSchema, pairedFollower, withoutFollowers } from './volume-mirror.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
 /** Servers and cells say that they know volumes. An older one would start an instance without its data. */
@@ -120,6 +120,8 @@ export const volumeSchema = z.object({
   failover: failoverSchema.optional(),
   /** Present if failover uses a PostgreSQL mirror instead of the standby copy. */
   mirror: mirrorSchema.optional(),
+  /** Replaces `mirror` if the database cannot be mirrored. */
+  fallback: fallbackSchema.optional(),
   spares: z.array(spareSchema).optional(),
   /** Its size. The home reports it when it has changed by a tenth. */
   bytes: z.number().optional(),
@@ -283,10 +285,14 @@ export const discardSchema = z.object({
 export type Discard = Readonly<z.infer<typeof discardSchema>>;
 
 /** The copies that are not ready to be used, and so are not among a volume's `sets`. */
-export const unfinishedCopies = ({ spares = [], mirror }: Volume): Pick<DataSet, 'id' | 'cellId'>[] => [
+export const unfinishedCopies = ({
+  spares = [],
+  mirror,
+  fallback,
+}: Volume): Pick<DataSet, 'id' | 'cellId'>[] => [
   ...spares,
   ...(mirror?.followers ?? []),
-  ...(mirror?.retired ? [mirror.retired] : []),
+  ...[mirror?.retired, fallback?.retired].filter((one) => one !== undefined),
 ];
 
 /** The host that is being kept ready to run the volume's services. */

@@ -1,12 +1,12 @@
 /** The last lines of the plan of a Compose file, and of `skep up --check`. */
+
 import { someOf } from '../../base/core/text.ts';
 import type { Project } from '../../compose/read/project.ts';
 import { cellSettingLines } from '../../compose/translate/cell-settings.ts';
 import { hasNoPolicy } from '../../compose/translate/deploy.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellPresence } from '../../model/cell.ts';
-import { isDataDirectory, isWithin } from '../../model/host-mounts.ts';
-import { allMounts } from '../../model/volume-use.ts';
+import { bindsAsVolumesLine, convertibleBinds } from '../../model/convertible-binds.ts';
 import type { Cli } from '../cli.ts';
 
 /** The defaults that differ from Compose on purpose. */
@@ -37,27 +37,14 @@ export function defaultLines(project: Project, spec: ApplicationSpec): string[] 
   ].filter((line) => line !== false);
 }
 
-const fileName = /[^./]\.(?!d$)[a-z]\w{0,5}$/;
+/** Suggests volumes for the host directories that services write to. With failover, the plan's warnings do. */
+function bindMountLines({ services, volumes, failover }: ApplicationSpec): string[] {
+  const paths = convertibleBinds(services.map(({ lrp }) => lrp));
+  if (paths.length === 0 || failover) return [];
 
-/** Suggests volumes for the host directories that services write to. */
-function bindMountLines({ services, volumes }: ApplicationSpec): string[] {
-  const binds = services
-    .flatMap(({ lrp }) => (lrp.everyCell ? [] : allMounts(lrp)))
-    .filter((one) => one.kind === 'host');
-  const directories = binds.filter(({ source }) => isDataDirectory(source) && !fileName.test(source));
-  const written = directories
-    .map(({ source }) => source)
-    .filter((path) => directories.some(({ source, readOnly }) => !readOnly && isWithin(source, path)));
-  const paths = [...new Set(written)].filter(
-    (path) => !written.some((one) => one !== path && isWithin(path, one)),
-  );
-  if (paths.length === 0) return [];
-
-  const list = [...volumes.flatMap(({ hostPath }) => hostPath ?? []), ...paths].map((path) =>
-    /^[\w./-]+$/.test(path) ? path : JSON.stringify(path),
-  );
+  const line = bindsAsVolumesLine([...volumes.flatMap(({ hostPath }) => hostPath ?? []), ...paths]);
   return [
-    `Skep cannot back up, move or fail over bind mounts. To store their data in volumes, add this top-level key: x-skep: {bindsAsVolumes: [${list.join(', ')}]}`,
+    `Skep cannot back up, move or fail over bind mounts. To store their data in volumes, add this top-level key: x-skep: {${line}}`,
   ];
 }
 

@@ -2,6 +2,7 @@
 
 import type { ApplicationVolume } from '../../model/application.ts';
 import { slugOf, unnamedVolumeOf } from '../../model/application-names.ts';
+import { convertedVolumeName } from '../../model/convertible-binds.ts';
 import { dockerVolumePatternSchema } from '../../model/docker-volume.ts';
 import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import { fillTemplates } from '../../model/templates.ts';
@@ -161,7 +162,7 @@ export class Volumes {
 
     const [hostPath] = listed.filter((one) => isWithin(path, one)).sort((a, b) => b.length - a.length);
     if (hostPath === undefined) return undefined;
-    const name = `${slugOf(hostPath)}.host`;
+    const name = convertedVolumeName(hostPath);
     if (!this.#all.has(name)) spot.note(`${hostPath} is stored in volume ${name} instead of on the host.`);
     this.#add({ name, hostPath }, spot);
     return { volume: name, ...(path !== hostPath && { subpath: path.slice(hostPath.length + 1) }) };
