@@ -188,14 +188,69 @@ scenario(
   ['-c', 'max_connections=50'],
 );
 
-scenario('a configuration that cannot be reloaded at all is an outage until it is fixed', async (pair) => {
-  pair.shell(pair.id, 'echo work_mme=8MB >>postgresql.auto.conf');
-  await pair.controlFollower('pause');
-  await poll(async () => expect((await pair.primaryStatus(false)).outage).toContain('postgresql.auto.conf'));
+scenario('an error in postgresql.auto.conf does not block commits', async (pair) => {
+  await pair.sql("alter system set work_mem = '7MB'");
+  await pair.sql('select pg_reload_conf()');
+  const describe = () => pair.shell(pair.id, 'stat -c %a postgresql.auto.conf; cat postgresql.auto.conf');
 
-  pair.shell(pair.id, ': >postgresql.auto.conf');
-  await pair.sql(insert);
+  for (const change of [
+    'echo work_mme=8MB >>postgresql.auto.conf',
+    `echo "work_mme = 'unclosed" | tee -a postgresql.conf postgresql.auto.conf`,
+  ]) {
+    pair.shell(pair.id, change);
+    const before = describe();
+    await pair.controlFollower('pause');
+    await pair.sql(insert);
+    expect(await pair.sql('show work_mem')).toBe('7MB');
+    await poll(() => expect([pair.isGateClosed, describe()]).toEqual([false, before]));
+    expect((await pair.primaryStatus()).configError).toContain('.conf, line');
+
+    pair.shell(pair.id, 'sed -i /work_mme/d postgresql.conf postgresql.auto.conf');
+    await pair.controlFollower('unpause');
+    await pair.paired();
+  }
+
+  // This is what a power cut during the reload leaves behind.
+  await pair.stopPrimary();
+  pair.shell(pair.id, 'chmod 1300 postgresql.auto.conf');
+  await pair.startPrimary();
+  expect(await poll(() => pair.sql('show work_mem'))).toBe('7MB');
+});
+
+scenario('blocked commits are an outage even while Skep is locked out', async (pair) => {
+  pair.shell(pair.id, "sed -i '1i local all all reject' pg_hba.conf; echo work_mme=8MB >>postgresql.conf");
+  await pair.sql('select pg_reload_conf()');
+  await pair.sql("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'skep'");
+  await pair.controlFollower('pause');
+  const committing = pair.sql(insert).catch(() => undefined);
+  await poll(async () =>
+    expect((await pair.primaryStatus(false)).outage).toMatch(/commits still wait.*pg_hba/),
+  );
+
+  pair.shell(pair.id, 'sed -i /work_mme/d postgresql.conf');
+  await committing;
   await poll(async () => expect((await pair.primaryStatus(false)).outage).toBeUndefined());
+  await pair.sql(insert);
+});
+
+scenario("the primary's files show whether a retired follower is the last copy", async (pair) => {
+  pair.shell(pair.id, archive);
+  const mark = { ...(await commitAndAwaitMark(pair)), savedAt: 0 };
+  const { followers, database } = pair.mirror;
+  const retired = { ...(followers[0] ?? expect.unreachable()), database };
+  const hasHistory = async (fields: object) => {
+    pair.mirror = { term: 0, followers: [], retired: { ...retired, ...fields } };
+    return (await pair.primaryStatus(false)).hasRetiredHistory;
+  };
+
+  expect(await hasHistory({ mark })).toBe(true);
+  expect(await hasHistory({ database: { ...database, systemId: '1' } })).toBe(false);
+  await pair.sql(insert);
+  await pair.stopPrimary();
+  for (const change of [changes.replaces, changes.empties]) {
+    pair.shell(pair.id, change);
+    expect(await hasHistory({ mark })).toBe(false);
+  }
 });
 
 scenario('a server that moves its socket runs without the mirror', async (pair) => {

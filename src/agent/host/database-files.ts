@@ -27,23 +27,37 @@ const orMissing = <T>(work: Promise<T>): Promise<T | undefined> =>
 const statOf = (...parts: string[]) => orMissing(lstat(join(...parts)));
 
 /** Undefined unless the path is a regular file, with no symlink below `root`. */
-async function readRange(root: string, below: string, from: number, to: number): Promise<Buffer | undefined> {
+async function withRegularFile<T>(
+  root: string,
+  below: string,
+  work: (pinned: string, stats: Stats) => Promise<T>,
+): Promise<T | undefined> {
   const path = join(await realpath(root), below);
   const handle = await open(path, pathOnly | constants.O_NOFOLLOW);
   try {
-    const pinned = `/proc/self/fd/${handle.fd}`;
-    if (!(await handle.stat()).isFile() || (await readlink(pinned)) !== path) return undefined;
+    const [pinned, stats] = [`/proc/self/fd/${handle.fd}`, await handle.stat()];
+    return stats.isFile() && (await readlink(pinned)) === path ? await work(pinned, stats) : undefined;
+  } finally {
+    await handle.close();
+  }
+}
 
+const readRange = (root: string, below: string, from: number, to: number): Promise<Buffer | undefined> =>
+  withRegularFile(root, below, async (pinned) => {
     const file = await open(pinned);
     try {
       return (await file.read(Buffer.alloc(to - from), 0, to - from, from)).buffer;
     } finally {
       await file.close();
     }
-  } finally {
-    await handle.close();
-  }
-}
+  });
+
+/** A hidden file is sticky, and keeps its read bits in its execute bits, so that it can be restored after a power cut. */
+const hiding = {
+  isHidden: (mode: number): boolean => (mode & 0o1444) === 0o1000,
+  hide: (mode: number): number => 0o1000 | (mode & 0o222) | ((mode & 0o444) >> 2),
+  restore: (mode: number): number => (mode & 0o222) | ((mode & 0o111) << 2),
+};
 
 function isReadable(file: Stats, { uid, gid }: Pick<Stats, 'uid' | 'gid'>): boolean {
   const needed = file.isDirectory() ? 0o5 : 0o4;
@@ -135,6 +149,20 @@ export const databaseFiles: DatabaseFiles = {
     for await (const { name } of (await orMissing(opendir(join(root, log)))) ?? [])
       if (name.length === file.length && name > file) return 'recycled';
     return 'missing';
+  },
+
+  async readSystemId(root, subpath) {
+    const bytes = await orMissing(readRange(root, join(subpath, 'global/pg_control'), 0, 8));
+    return bytes?.readBigInt64LE().toString();
+  },
+
+  async setAutoConfigHidden(root, subpath, isHidden) {
+    await orMissing(
+      withRegularFile(root, join(subpath, 'postgresql.auto.conf'), async (pinned, { mode }) => {
+        if (hiding.isHidden(mode) !== isHidden)
+          await chmod(pinned, isHidden ? hiding.hide(mode) : hiding.restore(mode));
+      }),
+    );
   },
 
   async create(root, subpath, { uid, gid }) {

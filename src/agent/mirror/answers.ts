@@ -12,6 +12,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { clipped } from '../../base/core/text.ts';
 import { latestEpoch } from '../../model/volume-disk.ts';
 import type { CellMirrors, MirrorOptions } from './cell-mirrors.ts';
+import { hasRetiredHistory } from './history.ts';
 import { DatabaseInspector, type DatabaseInstance } from './inspector.ts';
 import type { MirrorHost } from './ports.ts';
 import { whyUnsafeSettings } from './postgres/core/qualify.ts';
@@ -40,7 +41,10 @@ export function mirrorAnswers(mirrors: CellMirrors | undefined): (ask: MirrorAsk
 
     switch (ask.action) {
       case 'primary':
-        return await primaryStatus(mirrors, inspector, record, ask.isFresh === true);
+        return {
+          ...(await primaryStatus(mirrors, inspector, record, ask.isFresh === true)),
+          hasRetiredHistory: await hasRetiredHistory(mirrors.host, record),
+        };
       case 'shutdown':
         return await readShutdown(mirrors.host, record);
       case 'follower':

@@ -119,6 +119,7 @@ async function startPrimary(mark?: object) {
       databaseFiles: {
         describe: async () => scene.hasData,
         identify: async () => ({ files: '1' }),
+        setAutoConfigHidden: nothing,
         hashLog: async () => scene.log,
       },
       tunnel: { apply: async ({ incoming }: { incoming: unknown[] }) => (scene.routes = incoming.length) },

@@ -19,6 +19,19 @@ export async function compareHistory(
   return log !== 'missing' && log.hash === mark.hash ? 'shared' : 'diverged';
 }
 
+/** Whether the active copy continues the retired follower's database. It needs no running server. */
+export async function hasRetiredHistory(
+  { ports, volumes }: MirrorHost,
+  { data, mirror }: AssignedVolume,
+): Promise<boolean | undefined> {
+  const { database, mark } = mirror?.retired ?? {};
+  if (database === undefined) return undefined;
+
+  const [files, root] = [ports.databaseFiles, volumes.folders.pathOf(data)];
+  if ((await files.readSystemId(root, database.subpath)) !== database.systemId) return false;
+  return mark === undefined || (await compareHistory(files, root, database.subpath, mark)) !== 'diverged';
+}
+
 export class PrimaryHistory {
   /** By follower ID. These are more recent than the record's, which survive a reboot. */
   marks: Readonly<Record<string, WalMark>>;

@@ -19,6 +19,8 @@ export const savedPrimarySchema = z.object({
   isGateOpen: z.boolean(),
   /** The user's configuration file, which Skep's includes. */
   configFile: z.string(),
+  /** The data directory within the volume. Commits may still wait after the record has lost its mirror. */
+  subpath: z.string().optional(),
   /** Identifies the run of the server for which the gate was opened. */
   startedAt: z.string().optional(),
   /** The followers that are not known to share this run's history. The tunnel refuses them. */
@@ -86,6 +88,9 @@ export interface DatabaseFiles {
     subpath: string,
     at: Pick<WalMark, 'file' | 'offset'>,
   ): Promise<{ readonly hash: string } | 'recycled' | 'missing'>;
+  readSystemId(root: string, subpath: string): Promise<string | undefined>;
+  /** Makes postgresql.auto.conf unreadable, so that PostgreSQL skips it, or restores its permissions. */
+  setAutoConfigHidden(root: string, subpath: string, isHidden: boolean): Promise<void>;
   create(root: string, subpath: string, owner: Pick<DataDirectory, 'uid' | 'gid'>): Promise<void>;
 }
 

@@ -24,6 +24,7 @@ const slowRetryMs = 3_000;
 export const lockedOutMs = 10_000;
 /** A reload cannot be verified without a session, so it is repeated. */
 const blindReloadEveryMs = 30_000;
+const blindCheckEveryMs = 10_000;
 /** Longer than any wait that the safety rules call for. */
 export const outageAfterMs = 20_000;
 
@@ -38,6 +39,15 @@ export function requestMirrorChange(host: MirrorHost, record: AssignedVolume, re
   );
 }
 
+/** A period in which a running server rejects Skep's session. */
+interface Lockout {
+  readonly since: number;
+  reloadedAt?: number;
+  checkedAt?: number;
+  wasWaiting?: boolean;
+  hasWaitingCommits?: boolean;
+}
+
 export class MirrorPrimary {
   /** Undefined while the server is not responding. */
   observation: ServerObservation | undefined;
@@ -50,7 +60,7 @@ export class MirrorPrimary {
   #state: SavedPrimary | undefined;
   #server: PostgresServer | undefined;
   #failures: { count: number; retryAt: number; reason?: string } = { count: 0, retryAt: 0 };
-  #lockout: { readonly since: number; reloadedAt?: number; wasWaiting?: boolean } | undefined;
+  #lockout: Lockout | undefined;
   #closedAt: number | undefined;
   #blockedAt: number | undefined;
   /** Its position is infinite until the checkpoints have finished. */
@@ -82,7 +92,9 @@ export class MirrorPrimary {
   get outage(): string | undefined {
     if (this.#host.clock.monotonic() - (this.#blockedAt ?? Infinity) < outageAfterMs) return undefined;
 
-    const { error = 'the cause is unknown' } = this.settings.status;
+    const error = this.#lockout
+      ? `it probably has an error, which Skep cannot check or bypass: ${this.#failures.reason}`
+      : (this.settings.status.error ?? 'the cause is unknown');
     if (this.isGateOpen)
       return `commits still wait for a missing mirror, because PostgreSQL has not reloaded its configuration: ${error}`;
     if (this.#failures.reason !== undefined) return `Skep cannot query PostgreSQL: ${this.#failures.reason}`;
@@ -104,6 +116,8 @@ export class MirrorPrimary {
         : (await requestMirrorChange(this.#host, record, { kind: 'start' })).pairedWith;
       const excluded = await this.history.beginRun(record);
       this.settings.reset();
+      // A crash may have interrupted a reload.
+      await this.settings.setAutoConfigHidden(this.#state, record, false);
       await this.#save({ awaited, isGateOpen: awaited === undefined, configFile, excluded }, record);
       return await this.#host.ports.primaryFiles.prepare(this.#key);
     }, signal);
@@ -287,7 +301,12 @@ export class MirrorPrimary {
     const [lockout, now] = [this.#lockout, this.#host.clock.monotonic()];
     if (lockout === undefined || now - lockout.since < lockedOutMs) return false;
 
-    lockout.wasWaiting ||= state.awaited !== undefined;
+    if (now - (lockout.checkedAt ?? lockout.reloadedAt ?? now) >= blindCheckEveryMs) {
+      lockout.checkedAt = now;
+      lockout.hasWaitingCommits = await server.hasWaitingCommits();
+    }
+
+    lockout.wasWaiting ||= state.awaited !== undefined || lockout.hasWaitingCommits === true;
     const intervalMs = lockout.wasWaiting ? blindReloadEveryMs : Infinity;
     if (lockout.reloadedAt !== undefined && now - lockout.reloadedAt < intervalMs) return false;
 
@@ -325,13 +344,16 @@ export class MirrorPrimary {
 
   #trackOutage(): void {
     const seen = this.observation;
-    const hangs = seen && waitsForFollower(seen) && !seen.streams.some(({ isSynchronous }) => isSynchronous);
+    const hangs = seen
+      ? waitsForFollower(seen) && !seen.streams.some(({ isSynchronous }) => isSynchronous)
+      : this.#lockout?.hasWaitingCommits;
     this.#blockedAt =
       hangs || !this.isGateOpen ? (this.#blockedAt ?? this.#host.clock.monotonic()) : undefined;
   }
 
   async #save(fields: SavedPrimary, record: AssignedVolume): Promise<void> {
-    const state = { ...fields, marks: this.history.marks };
+    const subpath = record.mirror?.database?.subpath ?? fields.subpath;
+    const state = { ...fields, subpath, marks: this.history.marks };
     const isNewWait = state.awaited !== this.#state?.awaited || state.startedAt !== this.#state?.startedAt;
     if (isNewWait) this.#proof = this.#progress = undefined;
     if (isNewWait || state.isGateOpen) this.#closedAt = undefined;

@@ -71,6 +71,7 @@ export class PrimarySettings {
     if (this.#substitute !== undefined || last === undefined) {
       this.#substitute = undefined;
       await this.save(state, record);
+      await this.setAutoConfigHidden(state, record, false);
     }
     if (!this.#isVerified || now - this.#checkedAt >= checkEveryMs) await this.check(server);
 
@@ -82,8 +83,42 @@ export class PrimarySettings {
       this.#substitute = await server.loadedSettings();
       await this.save(state, record);
     }
-    await server.reload();
+
+    // Only the first error is reported, so a reload that has already failed points to that file too.
+    const isAutoConfigBroken =
+      hadError && (last?.hadError || this.status.error?.includes('postgresql.auto.conf'));
+    if (isAutoConfigBroken && state.awaited === undefined && waitsForFollower(seen))
+      await this.#reloadWithoutAutoConfig(server, state, record);
+    else await server.reload();
     this.#reload = { config, at: clock.monotonic(), hadError };
+  }
+
+  /** No setting bypasses postgresql.auto.conf, but PostgreSQL skips it if it is unreadable. */
+  async #reloadWithoutAutoConfig(
+    server: PostgresServer,
+    state: SavedPrimary,
+    record: AssignedVolume,
+  ): Promise<void> {
+    await this.setAutoConfigHidden(state, record, true);
+    try {
+      await server.reload();
+      await this.#host.clock.sleep(reloadMs, this.#host.signal);
+      // An idle session reads the files only at its next query.
+      await server.observe();
+    } finally {
+      await this.setAutoConfigHidden(state, record, false);
+    }
+  }
+
+  async setAutoConfigHidden(
+    state: SavedPrimary | undefined,
+    { data, mirror }: AssignedVolume,
+    isHidden: boolean,
+  ): Promise<void> {
+    const { ports, volumes } = this.#host;
+    const subpath = mirror?.database?.subpath ?? state?.subpath;
+    if (subpath !== undefined)
+      await ports.databaseFiles.setAutoConfigHidden(volumes.folders.pathOf(data), subpath, isHidden);
   }
 
   async check(server: PostgresServer): Promise<void> {

@@ -64,6 +64,8 @@ export const primaryStatusSchema = z.object({
   outage: sentence.optional(),
   /** The last point that each follower was seen to replay, by its ID. */
   marks: z.record(z.string(), walMarkSchema).optional(),
+  /** Whether the directory still holds the database and history of the retired follower. */
+  hasRetiredHistory: z.boolean().optional(),
   /** The followers that are connected. */
   streams: z.array(z.object({ id: z.string(), lagBytes: z.number() })).optional(),
 });

@@ -1,5 +1,6 @@
 /** The operations that a mirror needs on its primary server. */
 
+import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import type { MirrorHost } from '../ports.ts';
 import { followerPrefix } from './core/command.ts';
@@ -22,11 +23,12 @@ import {
   serverQuery,
   versionQuery,
 } from './core/queries.ts';
-import { movedSocketText } from './core/scripts.ts';
+import { movedSocketText, waitingCommitsScript } from './core/scripts.ts';
 import { PsqlSession } from './session.ts';
 
 type Host = Pick<MirrorHost, 'runtime' | 'clock' | 'signal'>;
 
+const listTimeoutMs = 10_000;
 const checkpointTimeoutMs = 30 * 60_000;
 /** A dump from `pg_dumpall --clean` drops the `postgres` database and then creates it again. */
 const recreateMs = 5_000;
@@ -102,6 +104,19 @@ export class PostgresServer {
   /** Works without a session. */
   async signalReload(): Promise<void> {
     await this.#host.runtime.kill(this.containerId, 'SIGHUP', { signal: this.#host.signal });
+  }
+
+  /** Works without a session. */
+  hasWaitingCommits(): Promise<boolean> {
+    const { runtime, clock } = this.#host;
+    const late = () => new SkepError('Timeout', "timed out listing PostgreSQL's processes");
+    return withDeadline(clock, listTimeoutMs, this.#host.signal, late, async (signal) => {
+      const command = { args: ['sh', '-c', waitingCommitsScript], tty: false, stdin: false, signal };
+      let isFound = false;
+      for await (const { stream, data } of (await runtime.exec(this.containerId, command)).output)
+        isFound ||= stream === 'stdout' && Buffer.from(data).includes('/cmdline');
+      return isFound;
+    });
   }
 
   /** Returns a log position after which every commit waits for the follower. */

@@ -128,12 +128,12 @@ export const configQuery = fallible(
 /** The settings that the server loaded from the user's files. Those that this session cannot see are read again. */
 export const loadedSettingsQuery = query(
   `select coalesce(jsonb_object_agg(name, value order by seqno), '{}') as settings from (
-      select name, reset_val as value, sourcefile, 0 as seqno from pg_settings where source = 'configuration file'
-      union all select entry.name, entry.setting, entry.sourcefile, seqno
+      select name, reset_val as value, 0 as seqno from pg_settings where source = 'configuration file'
+      union all select entry.name, entry.setting, seqno
         from pg_file_settings entry left join pg_settings known on lower(known.name) = lower(entry.name)
         where error is null and coalesce(source not in ${serverSources}, entry.name like '%.%')
     ) loaded
-    where value is not null and sourcefile not like '%/postgresql.auto.conf' and name <> 'synchronous_standby_names'`,
+    where value is not null and name <> 'synchronous_standby_names'`,
   z.object({ settings: z.record(z.string(), z.string()) }),
 );
 

@@ -31,6 +31,9 @@ unset PGHOSTADDR PGSERVICE
 export PGAPPNAME=skep PGOPTIONS='${sessionOptions.join(' ')}' LC_ALL=C
 exec psql -XqAtw -v ON_ERROR_STOP=1 -h ${socketDirectory} -p "\${1##*.}" -U "$user" -d "dbname=postgres replication=$replication"`;
 
+/** A session that waits for a follower says so in its process title, which is readable without a connection. */
+export const waitingCommitsScript = "grep -ls ' waiting for [0-9A-F]*/[0-9A-F]' /proc/[0-9]*/cmdline";
+
 export const cloneScript = `
 pg_basebackup --no-password --pgdata "$PGDATA" --wal-method stream --checkpoint fast --progress
 pg_verifybackup --quiet "$PGDATA"
