@@ -15,7 +15,8 @@ export function mirrorSummary({ mirror }: Pick<Volume, 'mirror'>): string {
   return `mirror on ${paired.cellId}${lag}${newest === paired ? '' : `, moving to ${newest?.cellId}`}`;
 }
 
-export function mirrorText({ home, mirror }: Pick<Volume, 'home' | 'mirror'>): string {
+export function mirrorText({ home, mirror, fallback }: Pick<Volume, 'home' | 'mirror' | 'fallback'>): string {
+  if (fallback !== undefined) return `the database ${fallbackText(fallback.reason)}`;
   if (mirror === undefined || home === undefined) return '';
 
   const gaps = mirror.notMirrored?.join(', ');
@@ -40,3 +41,6 @@ export function rebuildWarnings(
 
 export const mirrorRemovalText = (volume: string): string =>
   `this deletes the mirror of volume ${volume}, so recent commits can be lost if its host fails`;
+
+export const fallbackText = (reason: string): string =>
+  `uses periodic copies, because it cannot be mirrored: ${reason}`;

@@ -72,6 +72,11 @@ export const volumeKinds = {
     ...volumeWarning,
     means: 'failover is enabled, but the volume would not fail over if its host failed now',
   },
+  'volume.fallback': {
+    ...volumeWarning,
+    means:
+      'its database can no longer be mirrored, and uses periodic copies. Clears when you return to a mirror or set `mirror: false`',
+  },
   'volume.mirror': {
     ...volumeWarning,
     means:

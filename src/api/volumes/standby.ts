@@ -20,6 +20,7 @@ export function withStandby(volume: Volume, setting: StandbySetting | false, now
       standby: false,
       failover: undefined,
       mirror: undefined,
+      fallback: undefined,
       sets: sets.filter(({ kind }) => kind !== 'standby'),
     };
   }

@@ -63,7 +63,8 @@ export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
 /** The standby copies and spares that a change gives up. They never counted, so their cells may delete them. */
 export function copiesGivenUp(before: Volume, after: Volume): Pick<Discard, 'id' | 'cellId' | 'isCopy'>[] {
   const kept = new Set([after.data, ...[...after.sets, ...unfinishedCopies(after)].map(({ id }) => id)]);
-  if (before.mirror?.retired?.isLastCopy) kept.add(before.mirror.retired.id);
+  const { retired } = before.mirror ?? before.fallback ?? {};
+  if (retired?.isLastCopy) kept.add(retired.id);
   const copies = [...before.sets.filter(({ kind }) => kind === 'standby'), ...unfinishedCopies(before)];
   return copies.filter(({ id }) => !kept.has(id)).map(({ id, cellId }) => ({ id, cellId, isCopy: true }));
 }

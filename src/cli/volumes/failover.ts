@@ -22,7 +22,8 @@ You can lose more if the old host cannot fence itself, because its agent is stop
 virtual machine was paused. Clients that still reach it can then write to the old copy.
 
 A PostgreSQL database gets a synchronous mirror instead, which fails over in seconds with
-every confirmed commit. "lossless" rejects a volume that cannot be mirrored.
+every confirmed commit. One that cannot be mirrored gets periodic copies, unless you specify
+"lossless". To return to a mirror, fix the cause and run this command again.
 
 Failover requires at least three servers. Volumes that are mounted together share the
 setting. See docs/guides/high-availability.md.

@@ -39,6 +39,7 @@ export function plannedBasis(
   services: readonly ServiceChange[],
   adoptions: readonly Adoption[],
   schedules: readonly ScheduleChange[],
+  switches: ReadonlyMap<string, { readonly kind: 'mirror' | 'copies' }>,
 ): string {
   const touched = services.map(
     ({ action, next }) => action === 'update' || (action === 'repeat' && needsConsent(next)),
@@ -47,6 +48,7 @@ export function plannedBasis(
     touched,
     adoptions.map((one) => [one.name, one.cellId]),
     ...schedules.map(({ name }) => name),
+    ...[...switches].flatMap(([name, { kind }]) => (kind === 'mirror' ? `mirror ${name}` : [])),
   ]).slice(0, 12);
 }
 

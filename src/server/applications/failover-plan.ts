@@ -1,39 +1,59 @@
 /** What an application's plan says about the cost and the limits of failover. */
 
 import { failoverText } from '../../api/failover/setting.ts';
-import type { PrimaryStatus } from '../../api/mirror/protocol.ts';
+import { allowsFallback } from '../../api/mirror/fallback.ts';
 import { mirrorRemovalText } from '../../api/mirror/text.ts';
-import { allowsMirror } from '../../model/volume-failover.ts';
+import { type ApplicationVolume } from '../../model/application.ts';
+import { convertibleBinds } from '../../model/convertible-binds.ts';
+import { allowsMirror, type FailoverSetting } from '../../model/volume-failover.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { bindAdvice } from '../failover/bind-advice.ts';
 import { bindMountWarnings, costText, fencingWarning } from '../failover/outlook.ts';
-import { mirrorCostText, mirrorWarnings, planMirror } from '../mirror/eligibility.ts';
+import {
+  type DatabasePlan,
+  fallbackWarning,
+  mirrorCostText,
+  mirrorWarnings,
+  planDatabase,
+  replicasWarning,
+  whyNoMirror,
+} from '../mirror/eligibility.ts';
 import { failoverDifferences, servicesMounting, whyIneligible, withVolumeFailover } from './failover.ts';
 import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
-/** By volume name. */
-type Databases = ReadonlyMap<string, PrimaryStatus>;
+/** The deployment that converts a bind mount asks again, and waits for every host. */
+const askDeadlineMs = 3_000;
 
-/** Finds the volumes that the deployment would start to mirror. Throws for a database that cannot be mirrored. */
-export async function planMirrors(
+/** By volume name. */
+type Databases = ReadonlyMap<string, DatabasePlan & { readonly setting: FailoverSetting }>;
+
+/** The databases whose protection the deployment sets or changes. Throws if one needs a mirror but cannot have it. */
+export async function planDatabases(
   context: ApiContext,
   call: Call,
-  { state, target, adoptions }: Prepared,
+  { state, target, adoptions, switches }: Prepared,
 ): Promise<Databases> {
-  const databases = new Map<string, PrimaryStatus>();
+  const databases = new Map(switches);
   for (const entry of withVolumeFailover(state, target).volumes) {
     const { name, failover: setting } = entry;
     const records = recordsOf(state, target, name);
-    if (!setting || failoverDifferences(entry, records).length === 0) continue;
+    if (!setting || switches.has(name) || failoverDifferences(entry, records).length === 0) continue;
+    if (records[0]?.fallback && allowsFallback(setting)) continue;
 
     const wanted = { id: { domain: target.name, name }, setting, users: servicesMounting(target, name) };
     const isAdopted = adoptions.some((one) => one.entry === name);
-    const status = await planMirror(context, call, wanted, isAdopted ? undefined : records[0]);
-    if (status !== undefined) databases.set(name, status);
+    const plan = await planDatabase(context, call, wanted, isAdopted ? undefined : records[0]);
+    if (plan !== undefined) databases.set(name, { ...plan, setting });
   }
   return databases;
 }
+
+/** The volumes that the deployment starts to mirror. */
+export const plannedMirrors = (databases: Databases): Databases =>
+  new Map([...databases].filter(([, { kind }]) => kind === 'mirror'));
 
 export function withFailoverCosts(
   { state, target }: Prepared,
@@ -44,16 +64,20 @@ export function withFailoverCosts(
   return changes.map((change) => {
     const entry = volumes.find(({ name }) => name === change.name);
     const records = recordsOf(state, target, change.name);
-    if (!entry?.failover || failoverDifferences(entry, records).length === 0) return change;
-    if (databases.has(change.name)) {
-      const after = failoverText(entry.failover, true);
+    const database = databases.get(change.name);
+    const setting =
+      database?.setting ?? (entry && failoverDifferences(entry, records).length > 0 && entry.failover);
+    if (!setting) return change;
+
+    if (database?.kind === 'mirror') {
+      const after = failoverText(setting, true);
       const differences = change.differences.map((one) =>
         one.field === 'failover' ? { ...one, after } : one,
       );
       return { ...change, differences, failover: mirrorCostText };
     }
 
-    return { ...change, failover: costText(entry.failover, entry.standby ?? records[0]?.standby, records) };
+    return { ...change, failover: costText(setting, entry?.standby ?? records[0]?.standby, records) };
   });
 }
 
@@ -88,12 +112,57 @@ export function failoverWarnings({ state, target, current }: Prepared, databases
 
   return [
     ...(isChanged ? [fencingWarning] : []),
-    ...[...databases].flatMap(([name, status]) => mirrorWarnings({ domain: target.name, name }, status)),
+    ...volumes.flatMap((entry) => databaseWarnings({ state, target }, entry, databases)),
     ...discardedMirrorWarnings({ state, target }, databases),
     ...bindMountWarnings(covered),
     ...uncovered,
     ...omitted,
   ];
+}
+
+function databaseWarnings(
+  { state, target }: Pick<Prepared, 'state' | 'target'>,
+  { name, failover }: ApplicationVolume,
+  databases: Databases,
+): string[] {
+  const id = { domain: target.name, name };
+  const plan = databases.get(name);
+  if (plan?.kind === 'mirror') return mirrorWarnings(id, plan.status, plan.setting);
+  if (plan !== undefined) return [fallbackWarning(id, plan.reason), fencingWarning, replicasWarning];
+
+  const [volume] = recordsOf(state, target, name);
+  if (!volume || !allowsFallback((failover ?? volume.failover) || undefined)) return [];
+  if (volume.fallback !== undefined)
+    return [fallbackWarning(id, whyNoMirror(id, servicesMounting(target, name)) ?? volume.fallback.reason)];
+
+  // The deployment lets a database from 0.4.0 fall back, even if it cannot be inspected now.
+  if (!volume.mirror || volume.mirror.mayFallBack || volume.mirror.followers.length > 0) return [];
+  const text = `if volume ${volumeText(id)} cannot be mirrored, it will use periodic copies, which pause its container for each sync`;
+  return [text, fencingWarning, replicasWarning];
+}
+
+/** The exact line and commands for the bind mounts that failover would not copy. */
+export async function bindWarnings(
+  context: ApiContext,
+  { signal }: Call,
+  { state, target }: Prepared,
+): Promise<string[]> {
+  const lrps = target.services.map(({ lrp }) => lrp);
+  const paths = convertibleBinds(lrps);
+  if (paths.length === 0 || ![target, ...target.volumes].some(({ failover }) => failover)) return [];
+
+  const { answers } = await askCells(
+    context,
+    'usedPaths',
+    toEach(state.cells.keys(), { paths }),
+    signal,
+    askDeadlineMs,
+  );
+  const advice = bindAdvice(state, lrps, {
+    listed: target.volumes.flatMap(({ hostPath }) => hostPath ?? []),
+    hostsWith: (path) => answers.flatMap(({ cellId, answer }) => (answer.includes(path) ? cellId : [])),
+  });
+  return advice === undefined ? [] : [advice];
 }
 
 /** The mirrors that the deployment disables, or that its schedules would discard on every run. */
@@ -104,7 +173,8 @@ function discardedMirrorWarnings(
   return withVolumeFailover(state, target).volumes.flatMap(({ name, failover }) => {
     const text = volumeText({ domain: target.name, name });
     const isMirrored = recordsOf(state, target, name).some(({ mirror }) => mirror?.followers.length);
-    if (!isMirrored && !databases.has(name)) return [];
+    const planned = databases.get(name)?.kind;
+    if (planned === 'copies' || (!isMirrored && planned === undefined)) return [];
     if (failover !== undefined && !allowsMirror(failover || undefined)) return mirrorRemovalText(text);
 
     return target.services

@@ -6,12 +6,13 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { Volume } from '../../model/volume.ts';
+import { allowsMirror } from '../../model/volume-failover.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { refuseUnfenceable } from '../failover/outlook.ts';
-import { mirrorRefusal, whyNoMirror } from '../mirror/eligibility.ts';
+import { canFallBack, mirrorRefusal, whyNoMirror } from '../mirror/eligibility.ts';
 
 export const servicesMounting = ({ services }: Revision, name: string) =>
   services.flatMap(({ lrp }) => (volumeMounts(lrp).some(({ volume }) => volume === name) ? lrp : []));
@@ -60,12 +61,6 @@ export function refuseFailover(
   const users = servicesMounting(target, entry.name);
   refuseUnfenceable(state, users);
 
-  const id = { domain: target.name, name: entry.name };
-  const staysMirrored =
-    volumeOf(state, id)?.mirror?.followers.length && (entry.failover || undefined)?.mirror !== false;
-  const ofMirror = staysMirrored ? whyNoMirror(id, users) : undefined;
-  if (ofMirror !== undefined) throw mirrorRefusal(id, ofMirror);
-
   const isLocal = (name: string) => volumeOf(state, { domain: target.name, name })?.driver === undefined;
   const other = users.flatMap(volumeMounts).find(({ volume }) => isLocal(volume) && !hasFailover(volume));
   if (other !== undefined)
@@ -73,6 +68,17 @@ export function refuseFailover(
       `it is mounted together with ${other.volume}, which does not have failover enabled`,
       'enable failover for both volumes, or for the whole application',
     );
+}
+
+/** Stops an update that would leave a mirrored database with no protection at all. */
+export function refuseLosingMirror(state: ClusterState, target: Revision, entry: ApplicationVolume): void {
+  const id = { domain: target.name, name: entry.name };
+  const volume = volumeOf(state, id);
+  const setting = (entry.failover ?? volume?.failover) || undefined;
+  if (!volume?.mirror?.followers.length || !allowsMirror(setting) || canFallBack(state, setting)) return;
+
+  const reason = whyNoMirror(id, servicesMounting(target, entry.name));
+  if (reason !== undefined) throw mirrorRefusal(id, reason);
 }
 
 /** A file without the setting leaves the volume as it is. */

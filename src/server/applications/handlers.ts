@@ -24,6 +24,7 @@ import { runningBasis } from './basis.ts';
 import { withVolumeFailover } from './failover.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
+import { applySwitches } from './mirror-switches.ts';
 import { afterApply, afterDown } from './next-record.ts';
 import { planAnswer } from './plan.ts';
 import type { Prepared } from './prepare.ts';
@@ -148,11 +149,9 @@ export async function applyCommit(
   );
   await adoptVolumes(context, call, name, prepared.adoptions);
   await noteEmptied(context, call, prepared.emptied);
-  await settleVolumes(
-    context,
-    call,
-    withoutKeptVolumes(withVolumeFailover(prepared.state, target), prepared.kept),
-  );
+  const settled = withoutKeptVolumes(withVolumeFailover(prepared.state, target), prepared.kept);
+  await settleVolumes(context, call, settled);
+  if (body.restored === undefined) await applySwitches(context, call, settled, prepared.switches);
   const author = {
     ...authorOf(context, call),
     ...(body.noSnapshot === true && { noSnapshot: true }),

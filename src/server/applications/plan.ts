@@ -17,7 +17,13 @@ import { leftDataWarning } from '../volumes/data-places.ts';
 import { directoriesAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
-import { failoverWarnings, planMirrors, withFailoverCosts } from './failover-plan.ts';
+import {
+  bindWarnings,
+  failoverWarnings,
+  planDatabases,
+  plannedMirrors,
+  withFailoverCosts,
+} from './failover-plan.ts';
 import { unkept } from './image-volumes.ts';
 import { leftDataOf } from './left-data.ts';
 import { migrationNote } from './migrations.ts';
@@ -38,12 +44,14 @@ export async function planAnswer(
   restore?: Restore,
 ): Promise<ApplicationPlan> {
   const { application, target, services, routes, secrets, differences, basis, hasChanges } = prepared;
-  const [databases, played, outlooks] = await Promise.all([
+  const [planned, ofBinds, played, outlooks] = await Promise.all([
     // A restore replaces the databases, so the state of the running ones must not block it.
-    restore ? new Map<string, never>() : planMirrors(context, call, prepared),
+    restore ? new Map<string, never>() : planDatabases(context, call, prepared),
+    restore ? [] : bindWarnings(context, call, prepared),
     play(context, prepared.state, services, call),
     Promise.all(services.map((service) => outlookOf(context, service, call, restore))),
   ]);
+  const databases = plannedMirrors(planned);
   const { volumes, warnings: ofPauses } = withPauses(prepared, databases);
   const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
   const migrations = services.map((service) => migrationNote(prepared, service, context.clock.now()));
@@ -76,7 +84,7 @@ export async function planAnswer(
     secrets: secrets.flatMap(({ kind, name, change }) =>
       change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
     ),
-    volumes: withFailoverCosts(prepared, volumes, databases),
+    volumes: withFailoverCosts(prepared, volumes, planned),
     differences,
     warnings: [
       ...new Set([
@@ -84,7 +92,8 @@ export async function planAnswer(
         ...prepared.warnings,
         ...migrations.flatMap((one) => one?.warning ?? []),
         ...ofPauses,
-        ...failoverWarnings(prepared, databases),
+        ...failoverWarnings(prepared, planned),
+        ...ofBinds,
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),

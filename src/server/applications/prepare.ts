@@ -31,6 +31,7 @@ import { hostPathWarnings } from './host-paths.ts';
 import { compareKeepingData } from './image-volumes.ts';
 import { type Kept, withoutKeptVolumes } from './kept.ts';
 import { admitVolumesOf, adoptionsFor } from './known-data.ts';
+import { type MirrorSwitches, planSwitches, withSwitches } from './mirror-switches.ts';
 import { play } from './play.ts';
 import { ownLrp, readRevision } from './records.ts';
 import { rivalsOf, withParts } from './refusals.ts';
@@ -62,6 +63,7 @@ export interface Prepared {
   readonly schedules: readonly ScheduleChange[];
   readonly secrets: readonly ComparedSecret[];
   readonly volumes: readonly VolumeChange[];
+  readonly switches: MirrorSwitches;
   readonly adoptions: readonly Adoption[];
   /** Volumes that start empty even though a host has data under the same name. */
   readonly emptied: readonly VolumeId[];
@@ -73,7 +75,8 @@ export interface Prepared {
 }
 
 /** What applying the request would change. */
-interface Changes extends Omit<Prepared, 'application' | 'current' | 'kept' | 'hasChanges' | 'basis'> {
+interface Changes
+  extends Omit<Prepared, 'application' | 'current' | 'kept' | 'switches' | 'hasChanges' | 'basis'> {
   /** The cluster as the conflict checks should see it: see `stateAfter`. */
   readonly projected: ClusterState;
 }
@@ -94,7 +97,12 @@ export async function prepare(
 
   const { state, application, current } = deployed;
   const bindWarnings = await checkConvertedBinds(context, { current, target, services }, request, signal);
-  const hasChanges = application === undefined || changesAnything(changes);
+  const { kept } = resolved;
+  const switches: MirrorSwitches = request.restored
+    ? new Map()
+    : await planSwitches(context, target, kept, signal);
+  const volumes = withSwitches(changes.volumes, switches);
+  const hasChanges = application === undefined || changesAnything({ ...changes, volumes });
   const warnings = [
     ...changes.warnings,
     ...resolved.warnings,
@@ -108,8 +116,8 @@ export async function prepare(
     ...(hasChanges ? [] : idleWarnings(state, services, request.only)),
   ];
 
-  const basis = `${resolved.basis}-${plannedBasis(services, adoptions, schedules)}`;
-  return { ...changes, application, current, kept: resolved.kept, warnings, hasChanges, basis };
+  const basis = `${resolved.basis}-${plannedBasis(services, adoptions, schedules, switches)}`;
+  return { ...changes, application, current, kept, volumes, switches, warnings, hasChanges, basis };
 }
 
 async function computeChanges(

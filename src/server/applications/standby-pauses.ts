@@ -31,12 +31,13 @@ export function withPauses(
 
 /** Of the volumes of several instances, the largest one answers. */
 function outlookOf(
-  { state, target }: Prepared,
+  { state, target, switches }: Prepared,
   { name, action, adopts = [] }: VolumeChange,
 ): PauseOutlook | undefined {
   const entry = withVolumeFailover(state, target).volumes.find((one) => one.name === name);
   const isImplied = entry?.failover && !recordsOf(state, target, name).some(({ standby }) => standby);
-  const standby = entry?.standby ?? (isImplied && standbySettingSchema.parse({}));
+  const resumed = switches.has(name) ? recordsOf(state, target, name)[0]?.standby : undefined;
+  const standby = entry?.standby ?? resumed ?? (isImplied && standbySettingSchema.parse({}));
   if (!standby || action === 'leave') return undefined;
   const { pauseLimitMs: limitMs } = standby;
   const records = recordsOf(state, target, name).sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0));
@@ -51,6 +52,6 @@ function outlookOf(
       isInFile: true,
     });
   }
-  if (records.every((one) => withStandby(one, standby, 0) === one)) return undefined;
+  if (!resumed && records.every((one) => withStandby(one, standby, 0) === one)) return undefined;
   return pauseOutlook({ ...pauseFacts(state, togetherWith(state, volume), limitMs), isInFile: true });
 }

@@ -28,7 +28,7 @@ import { ensureVolume } from '../volumes/admit.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { put, putEvent, write } from '../write.ts';
 import type { ServiceChange } from './compare-services.ts';
-import { failoverDifferences, refuseFailover, withVolumeFailover } from './failover.ts';
+import { failoverDifferences, refuseFailover, refuseLosingMirror, withVolumeFailover } from './failover.ts';
 import { withParts } from './refusals.ts';
 
 export type VolumeChange = ApplicationPlan['volumes'][number];
@@ -108,6 +108,7 @@ function checkFailover(
     for (const volume of recordsOf(state, target, entry.name))
       if (entry.failover !== undefined) refuseDroppingMirror(state, volume, entry.failover);
     refuseFailover(after, target, entry, willBeEnabled);
+    refuseLosingMirror(state, target, entry);
   }
 }
 

@@ -61,6 +61,7 @@ export class GroupMonitor {
       return await this.#mirror.check({ ...lead, mirror: protection.mirror, home }, ofHost);
     }
 
+    this.#mirror.fallback.checkFormerMirrors(group, home);
     if (!state.cells.has(home)) {
       await this.#pursueFailover(group, recordedObstacle(state, group, home) ?? ofHost);
       return checkEveryMs.homeDown;

@@ -1,6 +1,7 @@
 /** Enables and disables automatic failover. */
 
 import { failoverText, withFailover } from '../../api/failover/setting.ts';
+import { withConfirmedPlan } from '../../api/mirror/fallback.ts';
 import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { exactSpan } from '../../base/core/words.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -10,7 +11,14 @@ import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { mirrorCostText, mirrorWarnings, planMirror, refuseDroppingMirror } from '../mirror/eligibility.ts';
+import {
+  fallbackWarning,
+  mirrorCostText,
+  mirrorWarnings,
+  planDatabase,
+  refuseDroppingMirror,
+  replicasWarning,
+} from '../mirror/eligibility.ts';
 import { besideHandlers } from '../volumes/beside.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { existingVolume } from '../volumes/lookup.ts';
@@ -33,11 +41,11 @@ function eligibleGroup(state: ClusterState, id: VolumeId): Group {
   return group;
 }
 
-/** Throws for a database that cannot be mirrored, which includes any in a group of several volumes. */
+/** A database in a group of several volumes cannot be mirrored. */
 async function findDatabase(context: ApiContext, call: Call, group: Group, setting: FailoverSetting) {
   const found = await Promise.all(
     group.map((id) =>
-      planMirror(context, call, { id, setting, users: lrpsMounting(context.replica.state, [id]) }, id),
+      planDatabase(context, call, { id, setting, users: lrpsMounting(context.replica.state, [id]) }, id),
     ),
   );
   return found.find(Boolean);
@@ -48,8 +56,11 @@ const planFailover: Handler<'planFailover'> = async (context, { params, body }, 
   const group = eligibleGroup(state, params);
   const volumes = group.map(volumeText);
   const database = await findDatabase(context, call, group, body);
-  if (database !== undefined) {
-    const warnings = [...bindMountWarnings(lrpsMounting(state, group)), ...mirrorWarnings(params, database)];
+  if (database?.kind === 'mirror') {
+    const warnings = [
+      ...bindMountWarnings(lrpsMounting(state, group)),
+      ...mirrorWarnings(params, database.status, body),
+    ];
     return { volumes, notes: [mirrorCostText], warnings };
   }
 
@@ -65,6 +76,7 @@ const planFailover: Handler<'planFailover'> = async (context, { params, body }, 
       `Each sync pauses the containers. ${pause.text}`,
     ],
     warnings: [
+      ...(database ? [fallbackWarning(params, database.reason), replicasWarning] : []),
       ...(pause.advice ? [`syncs may exceed the pause limit and fail. Try: ${pause.advice.hint}`] : []),
       ...lrpsMounting(state, group).flatMap(({ guid, placement }) =>
         placement.sticky ? `${guid} cannot fail over, because it is pinned to its host` : [],
@@ -85,7 +97,7 @@ async function saveFailover(
   await changeVolumes(context, call, volumes, {
     change(volume) {
       refuseDroppingMirror(context.replica.state, volume, setting);
-      return withFailover(volume, setting, context.clock.now(), isMirrored);
+      return withConfirmedPlan(withFailover(volume, setting, context.clock.now()), isMirrored);
     },
     line: { type: 'volume.changed', message: `failover is now ${failoverText(setting, isMirrored)}` },
   });
@@ -95,7 +107,7 @@ async function saveFailover(
 const setFailover: Handler<'setFailover'> = async (context, { params, body }, call) => {
   const group = eligibleGroup(await currentState(context, call.signal), params);
   const database = await findDatabase(context, call, group, body);
-  return await saveFailover(context, call, group, body, database !== undefined);
+  return await saveFailover(context, call, group, body, database?.kind === 'mirror');
 };
 
 const removeFailover: Handler<'removeFailover'> = async (context, { params }, call) => {

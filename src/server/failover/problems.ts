@@ -60,10 +60,11 @@ const notesMax = 5;
 /** A mirror that is not ready is reported as a problem instead. */
 export function mirrorNotes(state: ClusterState): readonly string[] {
   const notes = [...state.volumes.all.values()].flatMap(({ value: volume }) => {
-    const { mirror, sets, home } = volume;
+    const { mirror, fallback, sets, home } = volume;
+    const name = `volume ${volumeText(volume)}`;
+    if (fallback && fallback.mirroredEpoch === undefined) return `${name}: ${mirrorText(volume)}`;
     if (mirror === undefined) return [];
 
-    const name = `volume ${volumeText(volume)}`;
     const failed = sets.find(({ id }) => id === mirror.failedCopy);
     return [
       ...(failed ? [`${name} failed over from ${failed.cellId} to ${home} with every confirmed commit`] : []),

@@ -1,8 +1,11 @@
 /** Which volumes get a mirror, and what prevents one. */
 
+import { allowsFallback } from '../../api/mirror/fallback.ts';
 import type { PrimaryStatus } from '../../api/mirror/protocol.ts';
+import { fallbackText } from '../../api/mirror/text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { slugOf } from '../../model/application-names.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -20,6 +23,7 @@ import {
   volumeText,
   type WithMounts,
 } from '../../model/volume-use.ts';
+import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
@@ -77,8 +81,29 @@ export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): strin
   const [second] = users.flatMap((one) =>
     volumeMounts(one).filter((mount) => !mountsOf(one, id).includes(mount)),
   );
-  return second && (anonymousVolumeText(service) ?? `it is mounted together with volume ${second.volume}`);
+  if (second === undefined) return undefined;
+
+  // A read-only directory of the project is uploaded instead of becoming a volume.
+  const isOptional = second.volume.endsWith('.folder') && !second.readOnly && !isDatabasePath(second.path);
+  const fix = isOptional ? `. If nothing writes to ${second.path}, add :ro to that mount` : '';
+  return anonymousVolumeText(service) ?? `it is mounted together with volume ${second.volume}${fix}`;
 }
+
+const isDatabasePath = (path: string): boolean => /^\/var\/lib\/postgresql(\/|$)|pgdata/.test(path);
+
+/** What definitely rules out a mirror. A server that is stopped or does not respond rules out nothing. */
+export const whyDisqualified = (
+  id: VolumeId,
+  users: readonly DatabaseUser[],
+  { state, reason }: PrimaryStatus,
+): string | undefined => whyNoMirror(id, users) ?? (state === 'unsupported' ? reason : undefined);
+
+export const isQualified = ({ state }: PrimaryStatus): boolean =>
+  state === 'running' || state === 'unprepared';
+
+/** An older server would drop the record of the fallback, and stop the copies. */
+export const canFallBack = (state: ClusterState, setting: FailoverSetting | undefined): boolean =>
+  allowsFallback(setting) && !hasOlderHost(state, capabilities.mirrorFallback);
 
 /** An image's `VOLUME` becomes a second volume that the user never declared, unless something is mounted there. */
 function anonymousVolumeText(service: DatabaseUser): string | undefined {
@@ -100,11 +125,15 @@ function anonymousVolumeText(service: DatabaseUser): string | undefined {
   return `its image declares VOLUME ${anonymous.path}, which adds a second volume. ${fix}`;
 }
 
+export type DatabasePlan =
+  | { readonly kind: 'mirror'; readonly status: PrimaryStatus }
+  | { readonly kind: 'copies'; readonly reason: string };
+
 /**
- * Whether enabling failover would mirror a volume. Throws if it should have a mirror but cannot.
+ * How a failover setting would protect the database in a volume, if it has one. Throws if only a mirror would do.
  * @param volume undefined to judge by the definitions alone
  */
-export async function planMirror(
+export async function planDatabase(
   context: ApiContext,
   { signal }: Call,
   wanted: {
@@ -113,23 +142,24 @@ export async function planMirror(
     readonly users: readonly DatabaseUser[];
   },
   volume: Volume | undefined,
-): Promise<PrimaryStatus | undefined> {
+): Promise<DatabasePlan | undefined> {
   const { id, setting, users } = wanted;
   if (setting.mirror === false) return undefined;
 
   // A new volume has no server to inspect yet, so the leader checks it once it runs.
-  const isLikely = users
-    .flatMap((one) => mountsOf(one, id))
-    .some(({ path }) => /^\/var\/lib\/postgresql(\/|$)|pgdata/.test(path));
+  const isLikely = users.flatMap((one) => mountsOf(one, id)).some(({ path }) => isDatabasePath(path));
   const guess: PrimaryStatus = { state: isLikely ? 'stopped' : 'absent' };
   const status = (volume && (await inspectDatabase(context, volume, signal))) ?? guess;
   if (status.state === 'absent' && !isLossless(setting)) return undefined;
 
-  const ofServer =
-    status.state === 'unsupported' || status.state === 'unresponsive' ? status.reason : undefined;
-  const reason = status.state === 'absent' ? noDatabaseText : (whyNoMirror(id, users) ?? ofServer);
-  if (reason !== undefined) throw mirrorRefusal(id, reason);
-  return status;
+  const reason = status.state === 'absent' ? noDatabaseText : whyDisqualified(id, users, status);
+  const lasting = reason ?? (isQualified(status) ? undefined : volume?.fallback?.reason);
+  if (lasting !== undefined && canFallBack(context.replica.state, setting))
+    return { kind: 'copies', reason: lasting };
+
+  const obstacle = reason ?? (status.state === 'unresponsive' ? status.reason : undefined);
+  if (obstacle !== undefined) throw mirrorRefusal(id, obstacle);
+  return { kind: 'mirror', status };
 }
 
 export const mirrorRefusal = (id: VolumeId, reason: string): SkepError =>
@@ -168,9 +198,9 @@ export const notMirroredIn = ({ hasUnloggedTables, otherFiles = [] }: PrimarySta
   ...otherFiles,
 ];
 
-export function mirrorWarnings(id: VolumeId, status: PrimaryStatus): string[] {
+export function mirrorWarnings(id: VolumeId, status: PrimaryStatus, setting: FailoverSetting): string[] {
   const [name, gaps] = [volumeText(id), notMirroredIn(status)];
-  const unchecked = `Skep checks whether volume ${name} can be mirrored once PostgreSQL is running. For the result: skep volume show ${name}`;
+  const unchecked = `Skep checks whether volume ${name} can be mirrored once PostgreSQL is running${isLossless(setting) ? '' : ', and uses periodic copies if it cannot. Those pause its container for each sync, and fence it on a host that is cut off'}. For the result: skep volume show ${name}`;
   return [
     ...(status.state === 'stopped' ? [unchecked] : []),
     ...(gaps.length > 0 ? [`the mirror of volume ${name} does not protect: ${gaps.join(', ')}`] : []),
@@ -178,16 +208,22 @@ export function mirrorWarnings(id: VolumeId, status: PrimaryStatus): string[] {
   ];
 }
 
+export const replicasWarning =
+  'a failover to a periodic copy takes PostgreSQL back in time. If you run your own replicas, rebuild them afterwards. If you archive WAL, start a new archive and base backup, because PostgreSQL reuses the names of the lost WAL files';
+
+export const fallbackWarning = (id: VolumeId, reason: string): string =>
+  `volume ${volumeText(id)} ${fallbackText(reason)}`;
+
 /** While the primary's data is unreachable, the mirror may be all that is left. */
 export function refuseDroppingMirror(
   state: ClusterState,
   volume: Volume,
   setting: FailoverSetting | false,
 ): void {
-  const { home, data, mirror } = volume;
-  if (allowsMirror(setting || undefined) || home === undefined || !mirror || !outdatedFollower(mirror))
-    return;
-  if (mirror.isInDoubt !== true && hasSet(state, { cellId: home, id: data })) return;
+  const { home, data, mirror, fallback } = volume;
+  const follower = outdatedFollower(mirror) ?? fallback?.retired;
+  if (allowsMirror(setting || undefined) || home === undefined || follower === undefined) return;
+  if (mirror?.isInDoubt !== true && hasSet(state, { cellId: home, id: data })) return;
 
   const name = volumeText(volume);
   throw new SkepError(

@@ -1,5 +1,6 @@
 /** Gives up followers whose data no longer matches the primary's, and says why. */
 
+import { withoutRetired } from '../../api/mirror/fallback.ts';
 import type { Exclusion, FollowerStatus } from '../../api/mirror/protocol.ts';
 import { mirrorAfterExclusion } from '../../api/mirror/rules.ts';
 import { alteredText } from '../../api/mirror/text.ts';
@@ -29,11 +30,12 @@ export async function excludeFollower(
 
   const { id, cellId } = follower;
   const message = isAltered
-    ? `the mirror on ${cellId} will be rebuilt, because ${alteredText}`
+    ? `the mirror on ${cellId} ${volume.mirror ? 'will be rebuilt' : 'is no longer usable'}, because ${alteredText}`
     : exclusionText(follower, 'diverged');
   await changeVolumes(context, call, [volume], {
     change(stored) {
-      if (stored.mirror === undefined || stored.epoch !== volume.epoch) return stored;
+      if (stored.epoch !== volume.epoch) return stored;
+      if (stored.mirror === undefined) return isAltered ? withoutRetired(stored, id) : stored;
 
       const mirror = isAltered
         ? withoutFollower(stored.mirror, id)
@@ -45,11 +47,19 @@ export async function excludeFollower(
   return true;
 }
 
-/** Call it after a seal has failed. An altered follower can never be sealed, and would block the manual options. */
-export async function excludeAltered(context: ApiContext, call: Call, volume: Volume): Promise<void> {
-  const { followers = [], retired } = volume.mirror ?? {};
-  for (const follower of [...followers, ...(retired ? [retired] : [])]) {
-    const status = await askFollower(context, volume, follower, { state: 'stopped' }, call.signal);
-    await excludeFollower(context, call, volume, follower, { isAltered: status?.isAltered });
-  }
+/** An altered follower can never be sealed, and would block the manual options, so a failed seal checks for one. */
+export async function awaitSeal(
+  context: ApiContext,
+  call: Call,
+  volume: Volume,
+  sealing: Promise<unknown>,
+): Promise<void> {
+  await sealing.catch(async (error: unknown) => {
+    const { retired } = volume.mirror ?? volume.fallback ?? {};
+    for (const follower of [...(volume.mirror?.followers ?? []), ...(retired ? [retired] : [])]) {
+      const status = await askFollower(context, volume, follower, { state: 'stopped' }, call.signal);
+      await excludeFollower(context, call, volume, follower, { isAltered: status?.isAltered });
+    }
+    throw error;
+  });
 }

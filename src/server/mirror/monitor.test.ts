@@ -23,17 +23,17 @@ describe('the plan', () => {
   });
 
   test.for([
-    ['15m', { state: 'unsupported', reason: 'fsync is off' }, {}, 'fsync is off'],
+    ['lossless', { state: 'unsupported', reason: 'fsync is off' }, {}, 'fsync is off'],
     ['15m', { state: 'unresponsive', reason: 'timed out' }, {}, 'timed out'],
     ['lossless', { state: 'absent' }, {}, 'does not contain a PostgreSQL database'],
     [
-      '15m',
+      'lossless',
       { state: 'running' },
       { others: 'job: {image: "j:1", volumes: ["data:/d"]}' },
       'with write access',
     ],
     [
-      '15m',
+      'lossless',
       { state: 'running' },
       { others: 'job: {image: "j:1", volumes: ["data:/d:ro", "more:/m"]}' },
       'together with volume more',
@@ -63,9 +63,10 @@ describe('the plan', () => {
     expect((await app.plan(databaseSpec(setting, { db }))).warnings.join()).toContain(warning);
   });
 
-  test('stops an update whose command would disable the mirror', async () => {
+  test('stops a lossless update whose command would disable the mirror', async () => {
     const { app } = await MirrorWorld.paired();
-    const plan = (options: string) => app.plan(databaseSpec('15m', { db: `command: "postgres ${options}"` }));
+    const plan = (options: string) =>
+      app.plan(databaseSpec('lossless', { db: `command: "postgres ${options}"` }));
 
     for (const options of [
       '-c fsync=off',
@@ -120,10 +121,11 @@ describe('a running primary', () => {
     expect(await world.problems()).toContain('too slowly');
   });
 
-  test('that stops qualifying is unprotected, and gets no periodic copies', async () => {
+  test('that must be lossless gets no periodic copies if it stops qualifying', async () => {
     const { world, app } = await MirrorWorld.paired();
+    await app.up(databaseSpec('lossless'));
     world.primary = { state: 'unsupported', reason: 'it has additional tablespaces' };
-    await app.pass(10_000);
+    await app.pass(30_000);
 
     expect(await world.problems()).toMatch(/additional tablespaces.*mirror: false/);
     expect([world.followers, standbyKind.due?.(app.state, world.volume, 0)]).toEqual([[], undefined]);
@@ -298,7 +300,7 @@ describe('the last mirror that was in sync', () => {
 
   test('is not given up for a command that the plan can reject', async () => {
     const { app } = await MirrorWorld.paired();
-    await expect(app.plan(databaseSpec('15m', { db: 'command: sh -c postgres' }))).rejects.toThrow(
+    await expect(app.plan(databaseSpec('lossless', { db: 'command: sh -c postgres' }))).rejects.toThrow(
       'its command must be',
     );
   });

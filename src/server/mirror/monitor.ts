@@ -2,6 +2,7 @@
 
 import { routes } from '../../api/endpoints.ts';
 import { rebootDelayMs } from '../../api/failover/rules.ts';
+import { withMirror } from '../../api/mirror/fallback.ts';
 import type { FollowerStatus, PrimaryStatus } from '../../api/mirror/protocol.ts';
 import { isPrimaryLost } from '../../api/mirror/rules.ts';
 import { exactBackoffMs } from '../../base/core/backoff.ts';
@@ -9,7 +10,7 @@ import { messageOf } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Volume, volumeSchema } from '../../model/volume.ts';
+import { type Volume } from '../../model/volume.ts';
 import {
   allowsMirror,
   disarmed,
@@ -17,24 +18,26 @@ import {
   type FailoverObstacle,
   isLossless,
 } from '../../model/volume-failover.ts';
-import { type Mirror, newMirror, pairedFollower, withFollowersRetired } from '../../model/volume-mirror.ts';
+import { type Mirror, pairedFollower, withFollowersRetired } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget, switchesOver } from '../../store/core/failover.ts';
-import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell, askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { clusterObstacle, type Group } from '../failover/obstacles.ts';
 import { restartHandlers } from '../updates/restarts.ts';
-import { changeVolumes } from '../volumes/change.ts';
 import { copyHandlers } from '../volumes/copy-handlers.ts';
 import { hasSet } from '../volumes/targets.ts';
+import { askPrimary, askTimeoutMs, Conditions, saveFinding } from './checks.ts';
 import { databaseService } from './eligibility.ts';
-import { excludeAltered, excludeFollower } from './exclusions.ts';
+import { awaitSeal, excludeFollower } from './exclusions.ts';
+import { FallbackMonitor } from './fallback.ts';
+import { LastCopies } from './last-copy.ts';
 import { chooseFollowerHost, withFollowerOn } from './placement.ts';
-import { failOverToMirror, offerOutdatedFollower, sealFollower, whileHostIsUp } from './promotion.ts';
+import { failOverToMirror, offerAfterMs, offerOutdatedFollower } from './promotion.ts';
 import {
   findingsOn,
+  isBeingDeployed,
   type MirrorReports,
   mirrorObstacle,
   whyUnsupported,
@@ -44,15 +47,9 @@ import {
 } from './status.ts';
 import { askFollower } from './switchover.ts';
 
-const askTimeoutMs = 10_000;
 const checkEveryMs = { primaryDown: 500, unready: 1_000, ready: 5_000 };
 /** How long a follower may keep failing before another replaces it. It doubles until one is in sync. */
 const patience = { firstMs: 30_000, maxMs: 30 * 60_000 };
-/** Sealing a follower that is out of sync costs a clone if the primary returns. */
-const offerAfterMs = 60_000;
-const sealRetryMs = 30_000;
-/** A host does not report an unrecorded copy until its label is this old. */
-const lastCopyReportMs = 60_000;
 /** A paired database counts as protected while it restarts, but not once its settings have been unknown for this long. */
 const unresponsiveMaxMs = 20_000;
 const setupActor = 'mirror setup';
@@ -60,30 +57,34 @@ const setupActor = 'mirror setup';
 type Mirrored = Volume & { readonly mirror: Mirror; readonly home: CellId };
 
 export class MirrorMonitor {
+  readonly fallback: FallbackMonitor;
   readonly #context: ApiContext;
   readonly #call: Call;
-  /** When each condition that currently holds began. */
-  readonly #since = new Map<string, { readonly subject: unknown; readonly at: number }>();
+  readonly #conditions: Conditions;
+  readonly #lastCopies: LastCopies;
   #replacements = 0;
-  #lastCopy: { readonly id: string; readonly dueAt: number; readonly isSealed: boolean } | undefined;
 
   constructor(context: ApiContext, call: Call) {
     this.#context = context;
     this.#call = call;
+    this.#conditions = new Conditions(context.clock);
+    this.#lastCopies = new LastCopies(context, call);
+    this.fallback = new FallbackMonitor(context, call);
   }
 
-  /** Gives a mirror to any of these volumes that turns out to hold a database. Returns whether it did. */
+  /** Gives a mirror to any of these volumes that turns out to hold a suitable database. Returns whether it did. */
   async detect(group: Group, home: CellId): Promise<boolean> {
-    for (const volume of group.filter(({ failover }) => allowsMirror(failover))) {
-      const status = await this.#askPrimary(volume, home).catch(() => undefined);
+    for (const volume of group.filter(({ failover, fallback }) => allowsMirror(failover) && !fallback)) {
+      const status = await askPrimary(this.#context, this.#call, volume, home).catch(() => undefined);
       if (status === undefined || status.state === 'absent') continue;
+      if (await this.fallback.fallBackIfDisqualified(volume, status)) continue;
 
       await this.#change(volume, (stored) => {
-        const { failover, mirror = newMirror, job } = stored;
-        if (failover === undefined || !allowsMirror(failover)) return stored;
+        const { failover, fallback, job } = stored;
+        if (!allowsMirror(failover) || fallback !== undefined) return stored;
 
         // A periodic sync may have just begun. It would pause the database and delay the mirror.
-        const next = { ...stored, failover: disarmed(failover), mirror };
+        const next = withMirror(stored);
         return job?.kind === 'copy' ? { ...next, job: { ...job, cancelledBy: setupActor } } : next;
       });
       return true;
@@ -98,9 +99,9 @@ export class MirrorMonitor {
   async check(volume: Mirrored, ofHost: FailoverObstacle | undefined): Promise<number> {
     const { state } = this.#context.replica;
     const isLost = !hasSet(state, { cellId: volume.home, id: volume.data });
-    const lostMs = this.#duration('lost', isLost && volume.epoch);
+    const lostMs = this.#conditions.track('lost', isLost && volume.epoch);
     if (volume.mirror.isInDoubt === true) return await this.#resolveDoubt(volume);
-    await this.#releaseLastCopy(volume);
+    await this.#lastCopies.release(volume);
     if (!isLost) return await this.#checkPrimary(volume, ofHost);
 
     await this.#change(volume, (stored) => ({
@@ -115,7 +116,12 @@ export class MirrorMonitor {
     await this.#saveStatus(volume, { obstacle: mayWait ? stopped : await this.#failOverIfLost(volume) });
 
     if (volume.mirror.pairedWith === undefined && lostMs >= offerAfterMs)
-      await this.#awaitSeal(volume, offerOutdatedFollower(this.#context, this.#call, volume));
+      await awaitSeal(
+        this.#context,
+        this.#call,
+        volume,
+        offerOutdatedFollower(this.#context, this.#call, volume),
+      );
     return checkEveryMs.primaryDown;
   }
 
@@ -132,15 +138,16 @@ export class MirrorMonitor {
     const next = await this.#change(volume, this.#reconciler(volume, reports));
     if (next.mirror === undefined) return 0;
     const isSilent =
-      this.#duration('unresponsive', reports.primary.state === 'unresponsive' && volume.epoch) >=
+      this.#conditions.track('unresponsive', reports.primary.state === 'unresponsive' && volume.epoch) >=
       unresponsiveMaxMs;
     const obstacle =
       mirrorObstacle(state, next, reports, isSilent) ?? ofHost ?? clusterObstacle(state, volume.home);
     await this.#saveStatus(next, obstacle ? { obstacle } : { isReady: true });
+    await this.fallback.fallBackIfDisqualified(next, reports.primary);
 
     const isQuiet = isUndisturbed(state, next);
     if (isQuiet && reports.primary.streams === undefined) await this.#failOverIfLost(volume);
-    else this.#since.delete('silent');
+    else this.#conditions.track('silent', false);
 
     const needsRestart =
       reports.primary.state === 'unprepared' && !whyUnsupported(state, next, reports.primary);
@@ -150,7 +157,7 @@ export class MirrorMonitor {
   }
 
   async #collectReports(volume: Mirrored): Promise<MirrorReports> {
-    const primary = await this.#askPrimary(volume, volume.home).catch(
+    const primary = await askPrimary(this.#context, this.#call, volume, volume.home).catch(
       (error: unknown): PrimaryStatus => ({ state: 'unresponsive', reason: messageOf(error) }),
     );
 
@@ -160,12 +167,6 @@ export class MirrorMonitor {
       if (status !== undefined) followers.set(follower.id, status);
     }
     return { primary, followers };
-  }
-
-  #askPrimary({ id: volumeId }: Volume, home: CellId): Promise<PrimaryStatus> {
-    return whileHostIsUp(this.#context, home, this.#call.signal, (signal) =>
-      askCell(this.#context, home, 'primaryStatus', { volumeId }, signal, askTimeoutMs),
-    );
   }
 
   #reconciler(volume: Mirrored, reports: MirrorReports): (stored: Volume) => Volume {
@@ -197,7 +198,7 @@ export class MirrorMonitor {
     const isMissing = id !== pairedWith && reports.primary.streams?.every((one) => one.id !== id) === true;
     if (id === pairedWith) this.#replacements = 0;
 
-    const failingMs = this.#duration('failing', isMissing && error !== undefined && id);
+    const failingMs = this.#conditions.track('failing', isMissing && error !== undefined && id);
     if (failingMs < exactBackoffMs(patience, this.#replacements + 1)) return isMissing && phase === 'sealed';
     this.#replacements += 1;
     return true;
@@ -213,7 +214,7 @@ export class MirrorMonitor {
 
     const text = follower && context.explainer?.obstacleOn(state, [volume], follower.cellId);
     if (follower === undefined || text !== undefined) {
-      this.#since.delete('silent');
+      this.#conditions.track('silent', false);
       return { text: text ?? 'its mirror was not in sync', hint };
     }
 
@@ -227,12 +228,17 @@ export class MirrorMonitor {
         this.#call.signal,
         askTimeoutMs,
       );
-      const silentMs = this.#duration('silent', probe !== 'database' && follower.id);
+      const silentMs = this.#conditions.track('silent', probe !== 'database' && follower.id);
       if (probe === 'database')
         return { text: `PostgreSQL is still running on ${home}`, hint: `restart the agent on ${home}` };
 
       if (isPrimaryLost(probe, context.replica.state.cells.has(home), silentMs))
-        await this.#awaitSeal(volume, failOverToMirror(context, this.#call, volume, follower));
+        await awaitSeal(
+          this.#context,
+          this.#call,
+          volume,
+          failOverToMirror(context, this.#call, volume, follower),
+        );
       return undefined;
     } catch (error) {
       return { text: `could not promote the mirror on ${follower.cellId}: ${messageOf(error)}`, hint };
@@ -273,36 +279,6 @@ export class MirrorMonitor {
     return checkEveryMs.unready;
   }
 
-  /** Seals the copy of a database that the primary no longer has. Its host then reports it, and a person decides. */
-  async #releaseLastCopy(volume: Mirrored): Promise<void> {
-    const { clock, replica } = this.#context;
-    const { retired } = volume.mirror;
-    const known = this.#lastCopy?.id === retired?.id ? this.#lastCopy : undefined;
-    if (retired?.isLastCopy !== true || (known && clock.monotonic() < known.dueAt)) return;
-
-    const { id, cellId } = retired;
-    const isMember =
-      replica.state.cells.has(cellId) || replica.state.roster?.value.cells[cellId] !== undefined;
-    if (isMember && known?.isSealed !== true) {
-      this.#lastCopy = { id, dueAt: clock.monotonic() + sealRetryMs, isSealed: false };
-      await this.#awaitSeal(volume, sealFollower(this.#context, volume, retired, this.#call.signal));
-      this.#lastCopy = { id, dueAt: clock.monotonic() + lastCopyReportMs, isSealed: true };
-      return;
-    }
-
-    await this.#change(volume, (stored) => ({
-      ...stored,
-      mirror: stored.mirror?.retired?.id === id ? { ...stored.mirror, retired: undefined } : stored.mirror,
-    }));
-  }
-
-  async #awaitSeal(volume: Volume, sealing: Promise<unknown>): Promise<void> {
-    await sealing.catch(async (error: unknown) => {
-      await excludeAltered(this.#context, this.#call, volume);
-      throw error;
-    });
-  }
-
   async #restartOnce(volume: Volume): Promise<void> {
     const guid = databaseService(this.#context.replica.state, volume)?.guid;
     if (guid === undefined || volume.mirror?.hasRestarted === true) return;
@@ -315,16 +291,6 @@ export class MirrorMonitor {
     }));
   }
 
-  /** How long a condition has held for the same subject. `false` means that it does not hold. */
-  #duration(condition: string, subject: string | number | false): number {
-    const now = this.#context.clock.monotonic();
-    const known = this.#since.get(condition);
-    if (subject !== false && known?.subject === subject) return now - known.at;
-
-    this.#since.set(condition, { subject, at: now });
-    return 0;
-  }
-
   async #saveStatus(volume: Volume, status: Pick<Failover, 'isReady' | 'obstacle'>): Promise<void> {
     await this.#change(volume, (stored) =>
       stored.failover && stored.mirror
@@ -333,32 +299,15 @@ export class MirrorMonitor {
     );
   }
 
-  /** A finding applies only to the epoch that was checked. Skips the store if the cached record needs no change. */
-  async #change(volume: Volume, apply: (stored: Volume) => Volume): Promise<Volume> {
-    const change = (stored: Volume): Volume => {
-      const next = stored.id === volume.id && stored.epoch === volume.epoch ? apply(stored) : stored;
-      return canonical(next) === canonical(stored) ? stored : next;
-    };
-    if (change(volume) === volume) return volume;
-
-    const [changed = volume] = await changeVolumes(this.#context, this.#call, [volume], { change });
-    return changed;
+  #change(volume: Volume, apply: (stored: Volume) => Volume): Promise<Volume> {
+    return saveFinding(this.#context, this.#call, volume, apply);
   }
 }
 
-const canonical = (volume: Volume): string => JSON.stringify(volumeSchema.parse(volume));
-
 /** The database should be running, and no deployment, update or volume operation may be stopping or pausing it. */
 function isUndisturbed(state: ClusterState, volume: Volume): boolean {
-  const service = databaseService(state, volume);
-  const apply = state.applications.get(volume.domain)?.value.apply;
-  const isDeploying = apply !== undefined && apply.endedAt === undefined;
-  return (
-    service !== undefined &&
-    service.instances > 0 &&
-    !isDeploying &&
-    (activeRollout(state, service.guid) ?? volume.job ?? volume.hold) === undefined
-  );
+  const instances = databaseService(state, volume)?.instances ?? 0;
+  return instances > 0 && !isBeingDeployed(state, volume) && (volume.job ?? volume.hold) === undefined;
 }
 
 /** Starts one move per drain. */

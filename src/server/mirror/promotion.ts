@@ -1,6 +1,8 @@
 /** Makes a follower the active copy, in a failover or a switchover. It is always sealed first. */
 
+import { withoutRetired } from '../../api/mirror/fallback.ts';
 import { mayPromote } from '../../api/mirror/rules.ts';
+import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -13,6 +15,8 @@ import { changeVolumes } from '../volumes/change.ts';
 
 /** A follower may have a long backlog to replay. */
 const sealTimeoutMs = 30 * 60_000;
+/** Sealing a follower that is out of sync costs a clone if the primary returns. */
+export const offerAfterMs = 60_000;
 
 /** Stops waiting for a host as soon as it is marked as down. */
 export async function whileHostIsUp<T>(
@@ -76,8 +80,9 @@ export async function failOverToMirror(
 
 /** Turns a follower that is out of sync into a standby copy, so that a person can accept the loss and take it over. */
 export async function offerOutdatedFollower(context: ApiContext, call: Call, volume: Volume): Promise<void> {
-  const follower = outdatedFollower(volume.mirror);
-  if (volume.mirror?.retired?.isLastCopy && follower === volume.mirror.retired) return;
+  const outdatedIn = ({ mirror, fallback }: Volume) => outdatedFollower(mirror) ?? fallback?.retired;
+  const [follower, retired] = [outdatedIn(volume), (volume.mirror ?? volume.fallback)?.retired];
+  if (retired?.isLastCopy && follower === retired) return;
   if (follower?.syncedUntil === undefined || !context.replica.state.cells.has(follower.cellId)) return;
   await sealFollower(context, volume, follower, call.signal);
 
@@ -85,12 +90,14 @@ export async function offerOutdatedFollower(context: ApiContext, call: Call, vol
   await changeVolumes(context, call, [volume], {
     change(stored) {
       const { mirror, epoch, bytes } = stored;
-      if (!mirror || mirror.pairedWith !== undefined || outdatedFollower(mirror)?.id !== id) return stored;
+      if (mirror?.pairedWith !== undefined || outdatedIn(stored)?.id !== id) return stored;
+      // The primary may have returned and synced a newer copy during the seal.
+      if (mirror === undefined && standbyCopyOf(stored) !== undefined) return stored;
 
       const others = stored.sets.filter(({ kind }) => kind !== 'standby');
       return {
-        ...stored,
-        mirror: withoutFollowers(mirror),
+        ...withoutRetired(stored, id),
+        mirror: mirror && withoutFollowers(mirror),
         sets: [...others, { id, kind: 'standby', cellId, epoch, at, bytes }],
       };
     },

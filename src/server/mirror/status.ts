@@ -1,6 +1,7 @@
 /** Turns what a mirror's hosts report into its record, and into the reason why it could not fail over. */
 
 import type { FollowerStatus, PrimaryStatus } from '../../api/mirror/protocol.ts';
+import { exactSpan } from '../../base/core/words.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverObstacle } from '../../model/volume-failover.ts';
@@ -11,10 +12,18 @@ import {
   withFollowersRetired,
 } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting, mountersOf } from '../../store/core/volumes.ts';
 import { unfenceableOn } from '../failover/obstacles.ts';
-import { copiesHint, databaseService, noDatabaseText, notMirroredIn, whyNoMirror } from './eligibility.ts';
+import {
+  canFallBack,
+  copiesHint,
+  databaseService,
+  noDatabaseText,
+  notMirroredIn,
+  whyDisqualified,
+} from './eligibility.ts';
 
 /** A failover must first replay the backlog. */
 export const replayLagMaxMb = 1_024;
@@ -34,8 +43,14 @@ export function whyUnsupported(
 ): string | undefined {
   if (primary.state === 'absent') return noDatabaseText;
 
-  const ofServices = unfenceableOn(state, volume)[0] ?? whyNoMirror(volume, lrpsMounting(state, [volume]));
-  return ofServices ?? (primary.state === 'unsupported' ? primary.reason : undefined);
+  return unfenceableOn(state, volume)[0] ?? whyDisqualified(volume, lrpsMounting(state, [volume]), primary);
+}
+
+export function isBeingDeployed(state: ClusterState, volume: Volume): boolean {
+  const service = databaseService(state, volume);
+  const apply = state.applications.get(volume.domain)?.value.apply;
+  if (apply !== undefined && apply.endedAt === undefined) return true;
+  return service !== undefined && activeRollout(state, service.guid) !== undefined;
 }
 
 export const writingTask = (state: ClusterState, volume: Volume): string | undefined =>
@@ -100,6 +115,7 @@ export function withReports(
     ...withService(state, volume, mirror),
     retired: mirror.retired && !isSameData ? { ...mirror.retired, isLastCopy: true } : mirror.retired,
     database,
+    mayFallBack: stored.followers.length > 0 || stored.mayFallBack,
     hasRestarted: primary.state === 'running' ? undefined : mirror.hasRestarted,
     primary: address && certificate ? { address, certificate } : mirror.primary,
 
@@ -128,7 +144,8 @@ export function mirrorObstacle(
   const { primary } = reports;
   const { mirror } = volume;
   const unsupported = whyUnsupported(state, volume, primary);
-  if (unsupported !== undefined) return { text: unsupported, hint: copiesHint(volume) };
+  if (unsupported !== undefined)
+    return { text: unsupported, hint: unsupportedHint(state, volume, unsupported) };
 
   const paired = pairedFollower(mirror);
   const ofServer =
@@ -152,6 +169,14 @@ export function mirrorObstacle(
 
   const isOutdated = primary.configHash !== undefined && report.configHash !== primary.configHash;
   return isOutdated && report.error ? { text: about(progressOf(report)), hint } : undefined;
+}
+
+function unsupportedHint(state: ClusterState, volume: Volume, reason: string): string {
+  const { failover, mirror } = volume;
+  if (!failover || !canFallBack(state, failover) || unfenceableOn(state, volume).includes(reason))
+    return copiesHint(volume);
+  if (mirror?.mayFallBack) return `Skep will switch to periodic copies; ${waitHint(volume)}`;
+  return `to switch to periodic copies, run 'skep up' or 'skep volume failover ${volumeText(volume)} ${exactSpan(failover.maxLossMs)}'`;
 }
 
 export const configObstacle = (error: string): FailoverObstacle => ({

@@ -4,6 +4,7 @@ import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-p
 import type { CellId } from '../../model/ids.ts';
 import { isAsRestored, unfinishedCopies, type Volume } from '../../model/volume.ts';
 import { allowsMirror } from '../../model/volume-failover.ts';
+import { newMirror } from '../../model/volume-mirror.ts';
 import { volumesOf } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
@@ -64,8 +65,12 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
     ],
     hasJob: volume.job !== undefined,
     ...(failover && {
-      failover: { pairId: isPaired ? pair?.id : undefined, allowsMirror: allowsMirror(failover) },
+      failover: {
+        pairId: isPaired ? pair?.id : undefined,
+        allowsMirror: allowsMirror(failover) && !volume.fallback,
+      },
     }),
     ...(mirror && { mirror: { ...mirror, bytes } }),
+    ...(volume.fallback?.retired && { mirror: { ...newMirror, retired: volume.fallback.retired } }),
   };
 }

@@ -18,7 +18,7 @@ import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { lostWriteProblems } from '../failover/lost-writes.ts';
 import { fencedProblems, homeDownProblem, unprotectedProblems } from '../failover/problems.ts';
-import { blockedProblems, mirrorProblems } from '../mirror/problems.ts';
+import { blockedProblems, fallbackProblems, mirrorProblems } from '../mirror/problems.ts';
 import { restoredSettingsProblems } from './backups/restored-settings.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, formerMirrorText, foundLabel, foundSets, laterSet } from './found.ts';
@@ -193,6 +193,7 @@ function codedProblems(
     ...coded('volume.failed-over', lostWriteProblems(state, volume)),
     ...coded('volume.retained', retainedCopyProblems(state, volume)),
     ...coded('volume.unprotected', unprotectedProblems(state, volume)),
+    ...coded('volume.fallback', fallbackProblems(volume)),
     ...coded('volume.mirror', mirrorProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
     ...coded('volume.drill', drillProblems(volume)),
@@ -281,6 +282,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
   'volume.fenced': (volume) => `${volume} is fenced`,
   'volume.blocked': (volume) => `writes to ${volume} are blocked`,
+  'volume.fallback': (volume) => `${volume} is no longer mirrored`,
   'volume.mirror': (volume) => `mirror of ${volume} needs attention`,
   'volume.failed-over': (volume) => `${volume} failed over`,
   'volume.retained': (volume) => `${volume} or its standby copy lost data`,

@@ -22,10 +22,13 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
   const mounters = mountersOf(state, volume).map(({ guid, instance }) =>
     instance === undefined ? guid : instanceName(guid, instance.index),
   );
+  const former = (volume.mirror ?? volume.fallback)?.retired;
+  const retired = former && { ...former, database: undefined };
   return {
     ...volume,
     // The superuser's name may come from a secret.
-    ...(volume.mirror && { mirror: { ...volume.mirror, database: undefined } }),
+    ...(volume.mirror && { mirror: { ...volume.mirror, database: undefined, retired } }),
+    ...(volume.fallback && { fallback: { ...volume.fallback, retired } }),
     // A fingerprint would let viewers guess file names.
     sets: volume.sets.map(({ fingerprint: _hidden, ...set }) => set),
     text: volumeText(volume),

@@ -100,6 +100,7 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
     ...kept,
     sets: [],
     ...(kept.failover && { failover: disarmed(kept.failover) }),
+    ...(kept.fallback && { fallback: { ...kept.fallback, retired: undefined, outage: undefined } }),
     ...(kept.mirror && { mirror: withoutFollowers(kept.mirror) }),
     ...(standby && { standby: { ...standby, cell: heirOf(moving.heirs, standby.cell), failed: undefined } }),
     ...(backup && { backup: { ...backup, localTo: undefined } }),

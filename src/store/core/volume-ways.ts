@@ -22,7 +22,8 @@ export function waysWithoutHome(
 
   // Every other option would discard the mirror.
   const paired = pairedFollower(volume.mirror);
-  const mirrorHost = (paired ?? outdatedFollower(volume.mirror))?.cellId;
+  const former = volume.sets.some(({ kind }) => kind === 'standby') ? undefined : volume.fallback?.retired;
+  const mirrorHost = (paired ?? outdatedFollower(volume.mirror) ?? former)?.cellId;
   if (mirrorHost !== undefined && state.cells.has(mirrorHost)) {
     const text = paired
       ? `let it fail over to its mirror on ${mirrorHost}`

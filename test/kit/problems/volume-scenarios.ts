@@ -167,6 +167,14 @@ export const volumeScenarios = {
   'volume.blocked': {
     records: [volume('a', { mirror: { term: 1, followers: [], outage: 'Skep cannot query PostgreSQL' } })],
   },
+  'volume.fallback': {
+    records: [
+      volume('a', {
+        failover: { maxLossMs: 180_000 },
+        fallback: { reason: 'fsync is off', mirroredEpoch: 1 },
+      }),
+    ],
+  },
   'volume.mirror': {
     records: [
       volume('a', {
