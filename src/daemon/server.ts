@@ -280,6 +280,7 @@ class Server implements RunningServer {
       identify: identifier({ ...common, isOpen, tickets, socketRoles: config.socketRoles }),
       dispatcher,
       mesh: this.#context.mesh && new MeshReports(this.#context.mesh.range, basics),
+      unrestricted: undefined,
       troubledHosts: () => hosts.list(),
       monitor: this.#monitor({ ...common, dispatcher }),
       version,

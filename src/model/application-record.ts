@@ -2,10 +2,11 @@
  * What the cluster keeps of an application. The record of the application is small and holds all progress, so any leader
  * continues with it. Each revision has a record of its own, which no replica holds.
  */
+
 import { z } from 'zod';
 import { applicationNameSchema, applicationShape } from './application.ts';
 import { definitionNumberSchema } from './definition.ts';
-import { processGuidSchema } from './ids.ts';
+import { cellIdSchema, processGuidSchema } from './ids.ts';
 import { secretKindSchema, secretNameSchema, secretVersionSchema } from './secret.ts';
 
 export const revisionNumberSchema = z.number().int().min(1);
@@ -94,6 +95,17 @@ export const revisionFactsSchema = z.object({
 });
 export type RevisionFacts = Readonly<z.infer<typeof revisionFactsSchema>>;
 
+/** A second host that keeps the images of a service without volumes, in case the service's only host fails. */
+const spareHostSchema = z.object({
+  guid: processGuidSchema,
+  generation: definitionNumberSchema,
+  host: cellIdSchema,
+  isChecked: z.boolean(),
+  /** Why that host, or another that could be chosen, cannot start the service. */
+  failure: z.string().optional(),
+});
+export type SpareHost = Readonly<z.infer<typeof spareHostSchema>>;
+
 export const applicationSchema = z.object({
   v: z.literal(1),
   name: applicationNameSchema,
@@ -112,6 +124,9 @@ export const applicationSchema = z.object({
   /** The names of the middlewares in its newest revision. */
   middlewares: z.array(z.string()),
   apply: applySchema,
+  /** Its newest revision enables failover for the whole application. */
+  hasFailover: z.boolean().optional(),
+  spareHosts: z.array(spareHostSchema).optional(),
   /** The result of the last failover drill. */
   lastDrill: z
     .object({

@@ -131,6 +131,12 @@ export const dataCapabilities = {
     format: 1,
     fields: { volume: ['mirror.mayFallBack'] },
   },
+  // The leader repeats its checks if an older server drops these.
+  failoverVerdicts: {
+    what: 'failover verdicts',
+    format: 1,
+    fields: { application: ['hasFailover', 'spareHosts'], volume: ['failover.attemptAt'] },
+  },
   // Hosts and the leader report these again if an older server drops them.
   standbyChecks: {
     what: 'checking standby hosts',

@@ -65,6 +65,8 @@ export const failoverSchema = z.object({
   obstacle: obstacleSchema.optional(),
   /** Identifies a failover in progress. While it is set, servers do not renew the home's permit. */
   attempt: z.string().optional(),
+  /** When that failover began. Only used to estimate the remaining time. */
+  attemptAt: z.number().optional(),
   /** The ID of a standby copy that is too old, or of unknown age. */
   staleCopy: z.string().optional(),
 });

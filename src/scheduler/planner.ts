@@ -13,10 +13,13 @@ import { type InstanceScores, scorePlacement } from './core/plan/placement-score
 import { type CellsOf, planSteps, type WhatIf } from './core/plan/plan.ts';
 import type { PlanOutcome } from './core/plan/plan-text.ts';
 import { type Shortfall, shortfallSteps } from './core/plan/shortfall.ts';
+import { eligibleHosts, strandedAfterLoss } from './core/plan/stranded.ts';
 import { obstacleOn } from './core/volumes/volume-target.ts';
 
 interface PlaceExplainer {
   readonly obstacleOn: typeof obstacleOn;
+  readonly strandedAfterLoss: typeof strandedAfterLoss;
+  readonly eligibleHosts: typeof eligibleHosts;
   standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): InstanceScores | undefined;
   /** Rejects with the reason of the signal. */
   shortfall(
@@ -30,6 +33,8 @@ interface PlaceExplainer {
 export function createExplainer(): PlaceExplainer {
   return {
     obstacleOn,
+    strandedAfterLoss,
+    eligibleHosts,
     standing: scorePlacement,
     shortfall: (state, { guid, index }, clock, signal) =>
       inSlices(shortfallSteps(state, guid, index), clock, signal),

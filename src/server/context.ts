@@ -19,6 +19,7 @@ import type { Rng } from '../base/core/rng.ts';
 import type { FileRepositories } from '../base/file-repository.ts';
 import type { Log } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
+import type { Refusal } from '../model/actual-lrp.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import type { Task } from '../model/task.ts';
@@ -98,7 +99,21 @@ export interface CellContacts {
 // The API must not import the scheduler. These two interfaces give it the answers of the brain: why an instance is
 // where it is, and what would happen if.
 
+interface ProblemMonitor {
+  problems(state: ClusterState, now: Millis): FoundProblem[];
+  /** Why none of the route's ready instances accepts connections. */
+  whyUnreachable?(state: ClusterState, route: string): string | undefined;
+}
+
 interface Explainer {
+  /** Why these services could not start again after the hosts were lost, given that their volumes fail over. */
+  strandedAfterLoss(
+    state: ClusterState,
+    lost: ReadonlySet<CellId>,
+    services: readonly DesiredLrp[],
+  ): ReadonlyMap<ProcessGuid, Refusal>;
+  /** The hosts that the service's placement rules allow, however full they are. */
+  eligibleHosts(state: ClusterState, service: DesiredLrp): CellId[];
   /** Why the cell could not run the instances that mount these volumes. Undefined: it could. */
   obstacleOn(state: ClusterState, volumes: readonly VolumeId[], cellId: CellId): string | undefined;
   /** Undefined when the instance is on no cell that is present, or is not wanted any more. */
@@ -199,7 +214,9 @@ export interface ApiContext {
   /** What containers and hosts use now. Absent: no cell is asked for it. */
   readonly figures?: LiveMetrics | undefined;
   /** The problems that need a history, such as a disk that fills up. */
-  readonly monitor?: { problems(state: ClusterState, now: Millis): FoundProblem[] } | undefined;
+  readonly monitor?: ProblemMonitor | undefined;
+  /** For a user who is limited to one application: the whole cluster, which its failover verdict depends on. */
+  readonly unrestricted?: ApiContext | undefined;
   /** Makes plans. Absent: nothing is checked before a drain. */
   readonly planner?: Planner | undefined;
   /** Which losses the cluster would survive. Undefined until it is worked out. */

@@ -5,6 +5,7 @@ import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { applySchema, applyStepSchema, revisionFactsSchema } from '../../model/application-record.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { secretKindSchema } from '../../model/secret.ts';
+import { failoverVerdictSchema } from '../failover/verdict.ts';
 import { followViewSchema } from '../follow/follow-shapes.ts';
 import { differenceSchema, planSchema } from '../status/plan-shapes.ts';
 import { dockerVolumeSchema } from './foreign-shapes.ts';
@@ -50,6 +51,10 @@ export const applicationRowSchema = z.object({
   traffic: z.object({ rate: z.number(), errorRate: z.number() }).optional(),
   /** The names of the middlewares that it defines. */
   middlewares: z.array(z.string()),
+  /** Whether it survives the loss of any one host. Absent if it has no services to run. */
+  failover: failoverVerdictSchema.optional(),
+  /** While it is recovering from a host failure: what is happening. */
+  outage: z.string().optional(),
   /** Absent: it follows no repository. */
   follow: followViewSchema.optional(),
 });
@@ -184,6 +189,8 @@ export const applicationPlanSchema = z.object({
   ),
   /** What changes in the application itself, such as its middlewares. */
   differences: z.array(differenceSchema),
+  /** Whether it will survive the loss of any one host after the deployment. */
+  failover: failoverVerdictSchema.optional(),
   /** What somebody should know before they agree. */
   warnings: z.array(z.string()),
 });

@@ -156,7 +156,11 @@ export function consent(watch: Watch, copy: CopyFacts, silentMs: number, now: nu
   const cutOffMs = Math.min(silentMs, now - watch.grantedAt);
   const outageMs = Math.max(cutOffMs, fencedOutageMs(watch, now));
   if (watch.isHomeRebooting && outageMs < rebootDelayMs) return 'rebooting';
-  if (cutOffMs < failoverDelayMs) return 'waiting';
+  if (cutOffMs < failoverDelayMs) {
+    // Nobody should be told to wait for a copy that will be too old by then.
+    const leftMs = failoverDelayMs - Math.max(outageMs, watch.outage?.silentMs ?? 0);
+    return copy.ageMs + leftMs <= copy.maxLossMs ? 'waiting' : 'too-old';
+  }
 
   const fencedForMs = outageMs - failoverDelayMs;
   return copy.ageMs - fencedForMs <= copy.maxLossMs ? 'ready' : 'too-old';

@@ -76,6 +76,8 @@ const routeViewSchema = z.object({
   certificate: routeCertificateViewSchema.optional(),
   /** Why clients get no answer, or some of them. */
   problem: z.string().optional(),
+  /** Set if its instances are on hosts that are down, or do not accept connections. */
+  isDown: z.boolean().optional(),
   at: z.number(),
   by: z.string(),
 });

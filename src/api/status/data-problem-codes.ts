@@ -68,6 +68,12 @@ export const volumeKinds = {
     means:
       'the volume was emptied or its standby copy was damaged, so Skep retained an earlier copy. Clears when you delete or activate that copy',
   },
+  'app.unprotected': {
+    subject: 'application',
+    warning: 'applications would not survive a host failure',
+    means:
+      'the application uses failover, but one of its services, routes, images or mounts depends on a single host',
+  },
   'volume.unprotected': {
     ...volumeWarning,
     means: 'failover is enabled, but the volume would not fail over if its host failed now',

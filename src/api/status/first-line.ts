@@ -57,7 +57,13 @@ function rootCauses(problems: readonly Problem[]): Cause[] {
     const effects = effectsOf.get(problemKey(one)) ?? [];
     if (explained.has(one) || (effects.length === 0 && isCovered(one, problems))) return [];
     const [worst = one] = [one, ...effects].sort((a, b) => rankOf(a) - rankOf(b));
-    return { ...one, effects, severity: worst.severity, rank: rankOf(worst), words: wordsOf(one) };
+    return {
+      ...one,
+      effects,
+      severity: worst.severity,
+      rank: rankOf(worst),
+      words: one.outage?.headline ?? wordsOf(one),
+    };
   });
 }
 

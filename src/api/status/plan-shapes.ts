@@ -1,8 +1,10 @@
 /** What a plan can be asked for, and its answer. */
+
 import { z } from 'zod';
 import { refusalSchema } from '../../model/actual-lrp.ts';
 import { definitionNumberSchema } from '../../model/definition.ts';
 import { cellIdSchema, maxInstances, processGuidSchema } from '../../model/ids.ts';
+import { failoverVerdictSchema } from '../failover/verdict.ts';
 import { updateShape } from '../updates/update-shapes.ts';
 
 /** Many more than a cluster can have. */
@@ -96,6 +98,8 @@ const updatePlanShape = {
 export const planSchema = z.object({
   /** One sentence. */
   summary: z.string(),
+  /** Only for a simulated failure: whether each affected application would survive it. */
+  applications: z.array(failoverVerdictSchema.extend({ name: z.string() })).optional(),
   /** Only for a drain: the volumes that would have to move. Without `to`, no other cell takes their `instances`. */
   volumes: z
     .array(

@@ -246,7 +246,7 @@ const kinds = {
   'route.unreachable': {
     subject: 'route',
     error: 'routes have no reachable backend',
-    means: "its service was removed, or none of the ready instances listens on the route's port",
+    means: "its service was removed, or none of the ready instances accepts connections on the route's port",
   },
   'route.errors': {
     subject: 'route',

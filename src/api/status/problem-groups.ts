@@ -25,9 +25,15 @@ export const isInstanceCount = ({ code }: Problem): boolean => code.startsWith('
 
 const ranks = new Map(Object.keys(problemKinds).map((code, at) => [code, at]));
 
-/** Errors first, then in the order of the table of codes. */
-export const rankOf = ({ code, severity }: Problem): number =>
-  (ranks.get(code) ?? 0) + (severity === 'error' ? 0 : ranks.size);
+/** Whether the problem is a lost host whose applications have not finished failing over. */
+export const isFailingOver = ({ outage }: Problem): boolean =>
+  outage?.steps.some(({ state }) => state !== 'done') === true;
+
+/** A failover comes first, then errors, each in the order of the table of codes. */
+export const rankOf = (problem: Problem): number =>
+  isFailingOver(problem)
+    ? -1
+    : (ranks.get(problem.code) ?? 0) + (problem.severity === 'error' ? 0 : ranks.size);
 
 const errorsFirst = (a: Pick<Problem, 'severity'>, b: Pick<Problem, 'severity'>): number =>
   Number(b.severity === 'error') - Number(a.severity === 'error');
@@ -58,7 +64,9 @@ export function withOutages(cause: string, effects: readonly Problem[]): string 
   return parts.length === 0 ? cause : `${cause}: ${parts.join('; ')}`;
 }
 
-export function causeTitle({ code, subject, short }: Problem, effects: readonly Problem[]): string {
+export function causeTitle({ code, subject, short, outage }: Problem, effects: readonly Problem[]): string {
+  if (outage !== undefined) return outage.headline;
+
   const cause = code === 'cell.lost' ? `${subject} is down` : short;
   const title = withOutages(cause, effects);
   return title === cause ? short : title;
@@ -91,6 +99,8 @@ export function problemGroups(problems: readonly Problem[]): ProblemGroup[] {
 
 /** An effect ends with its cause. So it adds only the commands that help while the cause lasts. */
 function waysOf(cause: Problem, effects: readonly Problem[]): Way[] {
+  if (isFailingOver(cause) && !cause.outage?.needsAction) return [...(cause.ways ?? [])];
+
   const more = effects.flatMap(({ subject, ways = [] }) =>
     ways
       .filter(({ command, onlyReads }) => command !== undefined && onlyReads !== true)

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { serverSchema } from '../../model/cell.ts';
 import { quorumViewSchema } from '../auth/server-shapes.ts';
 import { strayViewSchema } from '../cells/cell-shapes.ts';
+import { outageSchema } from '../failover/outage.ts';
 import { survivesSchema } from './plan-shapes.ts';
 import { waysSchema } from './way-shape.ts';
 
@@ -27,6 +28,8 @@ const problemSchema = z.object({
   ways: waysSchema.optional(),
   /** The problems that explain this one, and have no cause themselves. */
   causedBy: z.array(z.object({ code: z.string(), subject: z.string() })).optional(),
+  /** For a host that is down: the progress of its applications' failovers. */
+  outage: outageSchema.optional(),
   /** Present when this entry stands for so many problems that the list has no room for. */
   count: z.number().int().optional(),
 });
@@ -130,6 +133,8 @@ export const statusSchema = z.object({
   quorum: quorumViewSchema.optional(),
   /** Which losses the cluster would survive. Absent for some seconds after the server started. */
   survives: survivesSchema.optional(),
+  /** The verdicts of the first few applications that use failover, the unprotected ones first. */
+  failover: z.array(z.string()).readonly().optional(),
   /** What a loss of all hosts would cost now, for people. Absent: the cluster runs nothing. */
   totalLoss: z.string().optional(),
   /** Absent: the server is older. */

@@ -10,6 +10,8 @@ import { shortfallSchema } from './shortfall.ts';
 /** The answer to "why does it not run?", or "why is it there?". */
 export const whySchema = z.object({
   subject: z.string(),
+  /** While its application is recovering from a host failure: what is happening. */
+  outage: z.string().optional(),
   /** One sentence that answers the question. */
   summary: z.string(),
   /** The beginning of the summary, if it ends with the sentence about the first instance. */

@@ -57,6 +57,8 @@ export const volumeViewSchema = volumeSchema.extend({
   mountedBy: z.array(z.string()),
   /** The host that would take over automatically. Present only while the volume is protected. */
   failsOverTo: z.string().optional(),
+  /** While its application is recovering from a host failure: what is happening. Not included in lists. */
+  outage: z.string().optional(),
   /** `true`: a `VOLUME` of an image lies below its mount, and is not in the volume. */
   isPartial: z.boolean().optional(),
   /** What is wrong with it, and what to do. The worst comes first. */

@@ -1,6 +1,8 @@
 /** The plan of an application and the progress of its apply, for people. */
+
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { planEntries, stepWord } from '../../api/applications/application-text.ts';
+import { verdictLines } from '../../api/failover/verdict.ts';
 import type { Step } from '../../model/application-record.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Colour, Paint } from '../core/format.ts';
@@ -24,8 +26,14 @@ export function applicationPlanLines(plan: ApplicationPlan, paint: Paint): strin
   ];
 }
 
-export const warningLines = ({ warnings }: ApplicationPlan, paint: Paint): string[] =>
-  warnings.map((text) => paint('yellow', `Warning: ${escapeText(text)}`));
+export const warningLines = ({ warnings, failover }: ApplicationPlan, paint: Paint): string[] => [
+  ...warnings
+    .filter((text) => !(failover?.isRequested && failover.obstacles.some(({ hint }) => hint === text)))
+    .map((text) => paint('yellow', `Warning: ${escapeText(text)}`)),
+  ...(failover?.isRequested ? verdictLines(failover) : []).map((line, at) =>
+    at === 0 ? paint('bold', `Failover: ${escapeText(line)}`) : escapeText(line),
+  ),
+];
 
 /**
  * One line for each step, in their order.

@@ -2,6 +2,7 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
+import { obstacleLines } from '../../api/failover/verdict.ts';
 import { startsWithoutText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { keptDays } from '../../model/image-data.ts';
@@ -74,8 +75,41 @@ export async function planAndApply(
   const inForce = async (): Promise<number> =>
     options.detach || flags.takeOver === true ? exitCodes.done : await applicationInForce(cli, plan);
   const wait = { ...options, inForce };
-  if (!plan.hasChanges) return await waitForCurrentRevision(cli, name, request, wait);
+  const code = plan.hasChanges
+    ? await applyPlan(cli, { plan, request, flags, hooks }, wait)
+    : await waitForCurrentRevision(cli, name, request, wait);
 
+  if (code === exitCodes.done) await warnIfUnprotected(cli, plan, options.detach);
+  return code;
+}
+
+/** The plan has scrolled away by now, and a successful deployment must not imply that failover works. */
+async function warnIfUnprotected(cli: Cli, plan: ApplicationPlan, isDetached: boolean): Promise<void> {
+  if (plan.failover?.isRequested !== true) return;
+
+  const current = isDetached ? undefined : await applicationIfAny(cli, plan.name).catch(() => undefined);
+  const verdict = current?.failover ?? plan.failover;
+  if (verdict.state === 'pending')
+    cli.note(
+      `${plan.name} is not protected until Skep has synced and checked it. To check: skep apps ${plan.name}`,
+    );
+  if (verdict.state === 'unprotected')
+    for (const line of [`Warning: ${verdict.summary}`, ...obstacleLines(verdict)]) cli.warn(line);
+}
+
+interface Deployment {
+  readonly plan: ApplicationPlan;
+  readonly request: ApplyRequest;
+  readonly flags: ApplyFlags;
+  readonly hooks: DeployHooks | undefined;
+}
+
+async function applyPlan(
+  cli: Cli,
+  { plan, request, flags, hooks }: Deployment,
+  wait: Parameters<typeof waitForCurrentRevision>[3],
+): Promise<number> {
+  const { name } = plan;
   await askAboutPlan(cli, plan, flags);
   await hooks?.onConfirmed(plan);
 

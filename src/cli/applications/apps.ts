@@ -1,6 +1,7 @@
 /** `skep apps`: lists applications, or the services of one. */
 
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
+import { verdictLines } from '../../api/failover/verdict.ts';
 import { commitCell, followLines } from '../../api/follow/follow-text.ts';
 import { sidecarCounts } from '../../api/lrps/sidecar-text.ts';
 import { someOf } from '../../base/core/text.ts';
@@ -18,7 +19,8 @@ import { here, requireApplicationHere } from './here.ts';
 
 const manual = `
 READY excludes one-shot instances that have completed. ERR/S is the rate of 5xx responses.
-With NAME, the output includes the steps of a running or failed deployment.
+With NAME, the output says whether the application survives the loss of a host, and lists the
+steps of a running or failed deployment.
 
 Examples:
   $ skep apps
@@ -44,7 +46,7 @@ const readyText = ({ ready, wanted, completed }: ApplicationRow | ApplicationSer
 const rateText = (rate: number | undefined): string =>
   rate === undefined ? '' : String(Number(rate.toFixed(rate < 10 ? 1 : 0)));
 
-const rowColumns = (now: number, hasCommits: boolean): Column<ApplicationRow>[] => [
+const rowColumns = (now: number, hasCommits: boolean, hasFailover: boolean): Column<ApplicationRow>[] => [
   { title: 'NAME', cell: ({ name }) => name },
   {
     title: 'STATE',
@@ -69,6 +71,9 @@ const rowColumns = (now: number, hasCommits: boolean): Column<ApplicationRow>[] 
   },
   { title: 'BY', wideOnly: true, cell: ({ by }) => by },
   { title: 'CHANGED', align: 'right', cell: ({ at }) => formatAge(at, now) },
+  ...(hasFailover
+    ? [{ title: 'FAILOVER', cell: ({ failover }: ApplicationRow) => failover?.state ?? '' }]
+    : []),
   { title: 'WHY', cell: ({ why }) => why },
 ];
 
@@ -79,6 +84,7 @@ async function listAll(cli: Cli): Promise<undefined> {
     columns: rowColumns(
       cli.io.clock.now(),
       rows.some(({ follow }) => follow !== undefined),
+      rows.some(({ failover }) => failover?.isRequested),
     ),
     rows,
     nameOf: ({ name }) => name,
@@ -129,10 +135,14 @@ export async function listServices(cli: Cli, given: string): Promise<undefined> 
   const none = state === 'down' ? `${name} is down. To start it again: skep up` : `${name} has no services`;
   // Scripts give these names to commands that want an LRP.
   const rows = cli.format === 'name' ? services : services.flatMap(withSidecarRows);
+  if (view.outage !== undefined && cli.format !== 'name') cli.note(view.outage);
   await printListing(cli, { columns: serviceColumns, rows, nameOf: ({ guid }) => guid, none });
   if (cli.format === 'name') return undefined;
   if (addresses.length > 0) cli.note(`Addresses: ${addresses.join(', ')}`);
   for (const { text } of view.follow ? followLines(view.follow) : []) cli.note(`Git: ${text}`);
+  if (view.failover !== undefined && view.outage === undefined)
+    for (const [at, line] of verdictLines(view.failover).entries())
+      cli.note(at === 0 ? `Failover: ${line}` : line);
   if (state === 'up' || state === 'down') return undefined;
   const what = apply.kind === 'down' ? 'skep down' : `Revision ${revision}`;
   cli.print('');

@@ -240,3 +240,12 @@ test('down names the schedules that go with it, and those that will fail', async
   expect(err).toContain('removed: shop_web_night\n');
   expect(err).toMatch(/will fail.*: dump\. /);
 });
+
+test('repeats a negative failover verdict after deploying, and still exits with 0', async () => {
+  const { code, err } = await up('--yes -d', `x-skep: {failover: 15m}\n${file}`);
+
+  expect(code, err).toBe(0);
+  expect(err).toMatch(
+    /Failover: shop would not survive.*Warning: shop would not survive.*fewer than three servers/s,
+  );
+});

@@ -1,5 +1,6 @@
 /** Prints a plan for people: the result, then tables of what finds no place, stops and moves. */
 
+import { obstacleLines } from '../../api/failover/verdict.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { instanceName } from '../../model/instance-name.ts';
@@ -57,6 +58,9 @@ export function planLines(plan: Plan, options: PlanTextOptions): string[] {
   const colour = plan.unplaced.length === 0 ? 'green' : 'red';
   return [
     options.paint(colour, escapeLines(plan.summary)),
+    ...(plan.applications ?? []).flatMap((one) =>
+      [one.summary, ...obstacleLines(one)].map((line) => escapeLines(line)),
+    ),
     ...volumeRemedy(plan),
     ...section(refusedColumns, plan.unplaced, options),
     ...section(volumeColumns, plan.volumes ?? [], options),

@@ -34,7 +34,7 @@ export function scoreLines(standing: PlacementScores, paint: Paint): string[] {
  * @param offsetMinutes of the reader's clock
  */
 export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: number | undefined): string[] {
-  const lines: string[] = [];
+  const lines = why.outage === undefined ? [] : [paint('bold', escapeText(why.outage))];
   const spoken = (sentence: string): string =>
     withTimes(sentence, (at) => {
       const time = formatTime(at, offsetMinutes);
@@ -149,6 +149,7 @@ export function statusLines(status: Status, now: number, paint: Paint): string[]
     ...(status.survives === undefined
       ? []
       : [`Tolerance  ${escapeText(survivesText(status.survives, status.servers))}`]),
+    ...(status.failover ?? []).map((text) => `Failover   ${escapeText(text)}`),
     ...(status.totalLoss === undefined
       ? []
       : [`Backup     if all hosts failed, you would lose ${escapeText(status.totalLoss)}`]),

@@ -19,7 +19,7 @@ import type { Host } from '../io.ts';
 import { findContainer, findTask } from '../lookup.ts';
 import { printPaths } from '../mesh/paths.ts';
 import { isUnclearName, namedIfAny } from '../named.ts';
-import { printHostProblems } from '../status/host-problems.ts';
+import { printHostOutage, printHostProblems } from '../status/host-problems.ts';
 import { showVolume } from '../volumes/list.ts';
 import { printNeighbours, printStories } from './stories.ts';
 import { askStory, printStory } from './story.ts';
@@ -104,6 +104,7 @@ async function explain(cli: Cli, typed: string, { from }: Flags): Promise<number
     case 'schedule':
       return await printStory(cli, await askStory(cli, named, cli.io.clock.now(), kind));
     case 'host':
+      await printHostOutage(cli, name);
       await printStory(cli, await askStory(cli, named, cli.io.clock.now(), 'cell'));
       await printPaths(cli, [name]);
       await printHostProblems(cli, name);

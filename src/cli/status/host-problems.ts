@@ -14,3 +14,11 @@ export async function printHostProblems(cli: Cli, host: string, running?: string
     for (const line of ['', ...groupLines({ ...group, ways }, cli.paint)]) cli.print(painted(line));
   }
 }
+
+/** Prints what is happening to a lost host's applications, if they use failover. */
+export async function printHostOutage(cli: Cli, host: string): Promise<void> {
+  if (isData(cli) || cli.format === 'name') return;
+
+  const { problemList = [] } = await cli.client.call('status', {}, cli);
+  for (const { subject, outage } of problemList) if (subject === host && outage) cli.print(outage.headline);
+}

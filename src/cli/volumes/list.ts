@@ -75,7 +75,10 @@ export async function showVolume(cli: Cli, text: string): Promise<undefined> {
   const volume = await findVolume(cli, text);
   if (isData(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);
-  else for (const line of volumeLines(volume, cli.io.clock.now(), cli.paint)) cli.print(painted(line));
+  else {
+    if (volume.outage !== undefined) cli.print(volume.outage);
+    for (const line of volumeLines(volume, cli.io.clock.now(), cli.paint)) cli.print(painted(line));
+  }
 }
 
 function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {

@@ -178,6 +178,30 @@ test('a route is a problem while its instances do not listen on its port', async
   expect(await check()).toEqual([]);
 });
 
+test('after a host failure, a route and its application are down until a backend accepts connections', async () => {
+  const world = await siteWorld();
+  const watch = new BackendWatch(world.context);
+  Object.assign(world.context, { monitor: watch });
+  void watch.run(world.server.life.signal);
+  const areDown = async () => [
+    (await world.call('listRoutes', { query: {} })).rows[0]?.isDown === true,
+    (await world.call('listApplications', {})).rows[0]?.health === 'bad',
+  ];
+
+  world.listens = [];
+  await world.setCell(world.instance('web')?.cellId ?? '', false);
+  await world.until(() => world.instance('web', 'suspect') !== undefined);
+  for (let step = 0; step < 40; step++) {
+    expect(await areDown()).toEqual([true, true]);
+    await world.pass(250);
+  }
+  expect([world.instance('web')?.state, watch.problems(world.state).length]).toEqual(['RUNNING', 1]);
+
+  world.listens = ['81'];
+  await world.pass(2_500);
+  expect(await areDown()).toEqual([false, false]);
+});
+
 test("after a reboot, the dependency's host decides whether it is up, not its stale record", async () => {
   const world = await ApplicationWorld.begin();
   await world.up(buildShop([buildService('db'), buildService('web', {}, { db: 'healthy' })]));

@@ -116,3 +116,36 @@ test('an application user can enable failover, which does not widen their grants
   const { volumes } = await plan(file().replace(', "/srv/conf:/conf"', ''));
   expect(volumes[0]?.differences).toMatchObject([{ field: 'failover' }]);
 });
+
+test('the plan offers a choice between every commit and one instant', async () => {
+  const world = await cluster();
+  const notesWith = async (failover: string) => {
+    const text = `
+x-skep: {failover: ${failover}}
+services:
+  db: {image: "postgres:17", volumes: ["db:/var/lib/postgresql/data"]}
+  web: {image: "web:1", volumes: ["files:/files"]}
+volumes: {db: , files: }`;
+    return (await world.plan(specOf(translated(text)))).failover?.notes;
+  };
+
+  expect(await notesWith('15m')).toEqual([
+    expect.stringMatching(/db keeps every commit.*\{maxLoss: 15m, mirror: false\}/),
+  ]);
+  expect(await notesWith('{maxLoss: 15m, mirror: false}')).toEqual([]);
+});
+
+test('a route needs a second edge host', async () => {
+  const world = await cluster();
+  const text =
+    'x-skep: {failover: 15m}\nservices: {web: {image: "web:1", expose: [80], x-skep: {routes: [shop.test]}}}';
+  const obstaclesWith = async (hosts: string[]) => {
+    await world.call('setEdge', { body: { hosts } });
+    return (await world.plan(specOf(translated(text)))).failover?.obstacles;
+  };
+
+  expect(await obstaclesWith(['a'])).toMatchObject([
+    { text: 'no other edge host would serve route shop.test' },
+  ]);
+  expect(await obstaclesWith(['a', 'b'])).toEqual([]);
+});

@@ -13,6 +13,7 @@ import { encode } from '../../store/core/codec.ts';
 import { applicationKey, revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { outageHeadline } from '../failover/outage.ts';
 import { followView } from '../follow/core/view.ts';
 import { followKey, followWarnings, pausePuts } from '../follow/records.ts';
 import { claimSecrets } from '../limits/claim-secrets.ts';
@@ -33,16 +34,19 @@ import type { PlanRequest } from './resolve-request.ts';
 import { specOf } from './resolve-request.ts';
 import { withLiveSchedules } from './schedules.ts';
 import { storeSecrets } from './secrets.ts';
+import { currentVerdict } from './verdict/reports.ts';
 import { applicationRow, applicationView, type ViewContext } from './view.ts';
 import { settleVolumes } from './volumes.ts';
 
 async function viewContextOf(context: ApiContext, { signal, caller }: Call): Promise<ViewContext> {
   const state = await currentState(context, signal);
   const now = context.clock.now();
-  const view = routeViewer(state, now, context.dispatcher.edge?.reports());
+  const view = routeViewer(state, now, context.dispatcher.edge?.reports(), context.monitor);
   return {
     state,
     now,
+    failoverOf: (name) => currentVerdict(context, name),
+    outageOf: (name) => outageHeadline(context, state, name),
     followOf(name) {
       const follow = state.follows.get(name)?.value;
       return follow && followView(state, follow, seesValues(caller));

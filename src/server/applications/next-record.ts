@@ -126,6 +126,8 @@ export function afterApply(
     secrets: [...owned.values()],
     filled: filledAfter(prepared),
     middlewares: Object.keys(target.middlewares),
+    ...(target.failover && { hasFailover: true }),
+    ...(application?.spareHosts && { spareHosts: application.spareHosts }),
     ...(application?.lastDrill && { lastDrill: application.lastDrill }),
     apply: {
       ...author,

@@ -30,6 +30,8 @@ import { migrationNote } from './migrations.ts';
 import { play } from './play.ts';
 import type { Prepared } from './prepare.ts';
 import { withPauses } from './standby-pauses.ts';
+import { plannedParts } from './verdict/parts.ts';
+import { judge } from './verdict/verdict.ts';
 
 /** What a restore does before it deploys. */
 interface Restore {
@@ -86,6 +88,10 @@ export async function planAnswer(
     ),
     volumes: withFailoverCosts(prepared, volumes, planned),
     differences,
+    failover: judge(
+      { ...context, state: prepared.state },
+      { ...plannedParts(prepared, played, planned), bindHint: ofBinds[0] },
+    )?.verdict,
     warnings: [
       ...new Set([
         ...leftData.flat().map(leftDataWarning),

@@ -4,7 +4,7 @@ import type { Adoption } from '../../api/applications/adoption.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
 import { routeName } from '../../model/route.ts';
-import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { applicationKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { restorableWarnings } from '../backups/core/deleted-volumes.ts';
@@ -322,5 +322,13 @@ function ownDifferences(
       ? [{ field: 'revision', before: `${current.number} (${before})`, after: `${target.number}` }]
       : []),
     ...middlewares,
+    ...statelessFailover(current, target),
   ];
+}
+
+/** Otherwise, the change is listed under each volume. */
+function statelessFailover(current: Revision, target: Revision): Difference[] {
+  const [before, after] = [current, target].map(({ failover }) => (failover ? 'on' : 'off'));
+  const hasVolumes = target.services.some(({ lrp }) => volumeMounts(lrp).length > 0);
+  return before === after || hasVolumes ? [] : [{ field: 'failover', before, after }];
 }

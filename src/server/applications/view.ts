@@ -32,6 +32,8 @@ import { updateOf, watchedUntil } from './watched.ts';
 export interface ViewContext {
   readonly state: ClusterState;
   readonly now: number;
+  failoverOf(name: string): ApplicationRow['failover'];
+  outageOf(name: string): string | undefined;
   followOf(name: string): ApplicationRow['follow'];
   /** Undefined: there is no such route. */
   routeOf(name: string): RouteView | undefined;
@@ -72,9 +74,12 @@ export function applicationRow(viewContext: ViewContext, application: Applicatio
   const counted = routes.flatMap(({ traffic }) => traffic ?? []);
   const hasStopped = lrps.some(({ lrp }) => lrp && !lrp.everyCell && isStopped(lrp) && !isTool(lrp));
   const published = lrps.flatMap(({ lrp }) => lrp?.service?.publish ?? []);
+  const outage = viewContext.outageOf(name);
   return {
     name,
-    ...verdictOf(viewContext.state, application, healths, routes),
+    ...overallHealth(viewContext.state, application, healths, routes),
+    ...(outage && { outage, why: outage }),
+    failover: viewContext.failoverOf(name),
     wanted: sum(healths, (one) => one.wanted),
     ready: sum(healths, (one) => one.ready),
     completed: sum(healths, (one) => one.completed),
@@ -121,7 +126,7 @@ function progressText(state: ClusterState, application: Application): string {
 }
 
 /** What is broken now comes before what failed earlier. */
-function verdictOf(
+function overallHealth(
   state: ClusterState,
   application: Application,
   services: readonly (ServiceHealth & { readonly service: string })[],
@@ -137,7 +142,8 @@ function verdictOf(
     ...(isApplying(application) ? [{ health: 'ok' as const, why: progressText(state, application) }] : []),
     ...routes.flatMap((route) => {
       const problem = isApplying(application) ? undefined : routeProblemText(route);
-      return problem === undefined ? [] : [{ health: 'warn' as const, why: `${route.name}: ${problem}` }];
+      const health: ApplicationRow['health'] = route.isDown ? 'bad' : 'warn';
+      return problem === undefined ? [] : [{ health, why: `${route.name}: ${problem}` }];
     }),
     { health: services.some(({ health }) => health === 'ok') ? 'ok' : 'idle', why: '' },
   ];

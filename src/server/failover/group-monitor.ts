@@ -234,7 +234,11 @@ export class GroupMonitor {
 
       const status = typeof next === 'function' ? next(failover) : next;
       const isSame = JSON.stringify(statusOf(failover)) === JSON.stringify(statusOf(status));
-      return isSame ? volume : { ...volume, failover: { ...failover, ...statusOf(status) } };
+      if (isSame) return volume;
+
+      const startedAt = status.attempt === failover.attempt ? failover.attemptAt : this.#context.clock.now();
+      const attemptAt = status.attempt === undefined ? undefined : startedAt;
+      return { ...volume, failover: { ...failover, ...statusOf(status), attemptAt } };
     });
   }
 

@@ -5,6 +5,7 @@ import { messageOf } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { SpareHosts } from '../applications/verdict/spare-hosts.ts';
 import type { ApiContext } from '../context.ts';
 import { leaderLoop, type Term } from '../leader-loop.ts';
 import { togetherWith } from '../volumes/targets.ts';
@@ -28,11 +29,12 @@ export const failoverLoop = leaderLoop({
   everyMs: 30_000,
   debounceMs: 200,
   maxDelayMs: 500,
-  isNeeded: ({ volumes }) => volumes.all.size > 0,
+  isNeeded: ({ volumes, applications }) => volumes.all.size + applications.size > 0,
   wakesOn: ({ volumes, cells }) => volumes.size > 0 || cells.size > 0,
   begin(context, term) {
     const monitors = new Monitors(context, term);
-    return async () => context.clock.now() + monitors.startDueChecks();
+    const spares = new SpareHosts(context, term);
+    return async () => context.clock.now() + Math.min(monitors.startDueChecks(), spares.startDueCheck());
   },
 });
 

@@ -118,6 +118,10 @@ function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): Failov
   );
 }
 
+export const isServerDown = (state: ClusterState, server: string): boolean =>
+  state.quorum?.value.silentSince[server] !== undefined ||
+  (!state.cells.has(server as CellId) && state.roster?.value.cells[server as CellId] !== undefined);
+
 export function clusterObstacle(state: ClusterState, home: CellId): FailoverObstacle | undefined {
   if (stormsOf(state.roster?.value).some(({ lost }) => lost.includes(home)))
     return {
@@ -130,10 +134,7 @@ export function clusterObstacle(state: ClusterState, home: CellId): FailoverObst
   if (servers.length < serversMin)
     return { text: 'the cluster has fewer than three servers', hint: addServersHint };
 
-  const isDown = (server: string): boolean =>
-    state.quorum?.value.silentSince[server] !== undefined ||
-    (!state.cells.has(server as CellId) && state.roster?.value.cells[server as CellId] !== undefined);
-  const survivors = servers.filter((server) => server !== home && !isDown(server));
+  const survivors = servers.filter((server) => server !== home && !isServerDown(state, server));
   if (survivors.length >= majorityOf(servers.length)) return undefined;
   return {
     text: `the cluster would lose quorum if ${home} failed`,

@@ -3,12 +3,13 @@
 import { mirrorText } from '../../api/mirror/text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { someLines } from '../../base/core/text.ts';
+import type { Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { pairedFollower } from '../../model/volume-mirror.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { failoverProgress, waitAdvice } from './progress.ts';
 
 type Problems = VolumeView['problems'];
 
@@ -35,24 +36,18 @@ export function fencedProblems({ cells }: ClusterState, { home, data }: Volume):
 }
 
 /** Offers the manual options only if failover is not going to handle the failure. */
-export function homeDownProblem({ failover, mirror }: Volume, manual: Problems[number]): Problems[number] {
-  if (failover === undefined) return manual;
+export function homeDownProblem(
+  state: ClusterState,
+  volume: Volume,
+  manual: Problems[number],
+  now: Millis,
+): Problems[number] {
+  const wait = waitAdvice(state, volume, now);
+  if (wait !== undefined) return { severity: manual.severity, text: manual.text, ...wait };
 
-  const { obstacle, pair } = failover;
-  if (obstacle !== undefined)
-    return { ...manual, text: `${manual.text}, and it cannot fail over automatically: ${obstacle.text}` };
-
-  const follower = pairedFollower(mirror);
-  if (follower !== undefined)
-    return {
-      severity: manual.severity,
-      text: manual.text,
-      hint: `wait for the automatic failover to the mirror on ${follower.cellId}`,
-    };
-  if (pair === undefined) return manual;
-
-  const hint = `wait for the automatic failover to ${pair.standby.cellId}, which takes about a minute`;
-  return { severity: manual.severity, text: manual.text, hint };
+  const progress = volume.home && failoverProgress(state, volume, volume.home, now);
+  if (progress?.phase !== 'blocked') return manual;
+  return { ...manual, text: `${manual.text}, and it cannot fail over automatically: ${progress.reason}` };
 }
 
 const notesMax = 5;

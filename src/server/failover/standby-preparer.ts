@@ -20,9 +20,11 @@ interface Preparation {
 export class StandbyPreparer {
   readonly #context: ApiContext;
   readonly #signal: AbortSignal;
+  readonly #skipsImages: boolean;
   #current: Preparation | undefined;
 
-  constructor(context: ApiContext, signal: AbortSignal) {
+  constructor(context: ApiContext, signal: AbortSignal, skipsImages = false) {
+    this.#skipsImages = skipsImages;
     this.#context = context;
     this.#signal = signal;
   }
@@ -50,7 +52,14 @@ export class StandbyPreparer {
 
     let failure: string | undefined;
     for (const lrp of lrps) {
-      const reason = await prepareCell(this.#context, cellId, withoutRepeatedPulls(lrp), signal);
+      const reason = await prepareCell(
+        this.#context,
+        cellId,
+        withoutRepeatedPulls(lrp),
+        signal,
+        undefined,
+        this.#skipsImages,
+      );
       failure ??= reason && `host ${cellId} cannot start ${lrp.guid}: ${reason}`;
     }
 

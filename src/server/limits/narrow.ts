@@ -127,5 +127,11 @@ export function narrowed(context: ApiContext, application: string): ApiContext {
     ? withParts(context.dispatcher, { edge: withParts(edge, { reports }) })
     : context.dispatcher;
   // The explainer would count the room of others as free.
-  return { ...context, dispatcher, replica: withParts(context.replica, { state }), explainer: undefined };
+  return {
+    ...context,
+    dispatcher,
+    replica: withParts(context.replica, { state }),
+    explainer: undefined,
+    unrestricted: context,
+  };
 }

@@ -4,7 +4,9 @@ import type { ListedInstance } from '../../api/services/service-list.ts';
 import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
 import { pause } from '../../base/clock.ts';
 import { lookAt } from '../../base/core/advice.ts';
+import type { Millis } from '../../model/ids.ts';
 import { tcpMappingOf } from '../../model/port-alias.ts';
+import { lostCellsOf } from '../../model/roster.ts';
 import type { RouteSpec } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Asking, askCells } from '../ask-cell.ts';
@@ -17,7 +19,12 @@ import { instancesOf } from './ports.ts';
 
 type Target = RouteSpec['targets'][number];
 
+type Backend = ListedInstance & { readonly since: Millis };
+
 const backendCheckMs = 30_000;
+/** New instances are checked this often until they listen, so that an outage ends on screen when it ends for clients. */
+const startingCheckMs = 2_000;
+const startingMs = 10 * 60_000;
 /** An instance that listens rarely stops doing so, and each question costs a connection. */
 const recheckMs = 10 * 60_000;
 /** Instances of a service nearly always listen on the same ports. */
@@ -32,15 +39,19 @@ export class BackendWatch {
   >();
   /** The number of consecutive failed checks of each route. */
   #failures = new Map<string, number>();
+  /** A revision of the state in which no instance was starting. */
+  #settledRevision = -1;
 
   constructor(context: Asking & Pick<ApiContext, 'replica'>) {
     this.#context = context;
   }
 
   problems(state: ClusterState): FoundProblem[] {
-    const all = [...this.#failures].flatMap(([name, count]) => {
-      // A program may take a moment to open its port.
-      const reason = count > 1 ? this.#whyUnreachable(state, name) : undefined;
+    const all = [...state.edge.routes].flatMap(([name, { value: route }]) => {
+      // A program may take a moment to open its port, but after a host failure, that moment is part of the outage.
+      const isOverdue =
+        (this.#failures.get(name) ?? 0) > 1 || route.targets.some((one) => this.#isRecovering(state, one));
+      const reason = isOverdue ? this.whyUnreachable(state, name) : undefined;
       if (reason === undefined) return [];
       const short = `${name} has no reachable backend`;
       return problem('route.unreachable', {
@@ -54,8 +65,14 @@ export class BackendWatch {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    while (await pause(this.#context.clock, backendCheckMs, signal)) {
-      await this.check(signal).catch((error: unknown) => {
+    const { clock } = this.#context;
+    let checkedAt = clock.monotonic();
+
+    while (await pause(clock, startingCheckMs, signal)) {
+      const isDue = clock.monotonic() - checkedAt >= backendCheckMs;
+      if (isDue) checkedAt = clock.monotonic();
+
+      await (isDue ? this.check(signal) : this.#checkStarting(signal)).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
     }
@@ -67,13 +84,30 @@ export class BackendWatch {
     for (const [key, { at }] of this.#seen)
       if (Math.abs(clock.now() - at) > recheckMs) this.#seen.delete(key);
 
+    await this.#askHosts(-Infinity, signal);
+
+    const failing = [...state.edge.routes.keys()].filter((name) => this.whyUnreachable(state, name));
+    this.#failures = new Map(failing.map((name) => [name, 1 + (this.#failures.get(name) ?? 0)]));
+  }
+
+  async #checkStarting(signal: AbortSignal): Promise<void> {
+    const { replica, clock } = this.#context;
+    const { revision } = replica.state;
+    if (revision === this.#settledRevision) return;
+
+    if ((await this.#askHosts(clock.now() - startingMs, signal)) === 0) this.#settledRevision = revision;
+  }
+
+  /** Asks about the instances that are not known to listen, and returns their number. */
+  async #askHosts(startedAfter: Millis, signal: AbortSignal): Promise<number> {
+    const { state } = this.#context.replica;
     const due = [...state.edge.routes.values()]
       .flatMap(({ value }) => value.targets)
-      // The host cannot see the sockets in a sandbox such as gVisor.
-      .filter(({ guid }) => state.desired.get(guid)?.value.placement.runtime === undefined)
+      .filter((target) => isObservable(state, target))
       .flatMap((target) =>
         readyInstances(state, target).filter(
-          (one) => !this.#seen.has(one.instanceGuid) || this.#whyClosed(target, one),
+          (one) =>
+            one.since > startedAfter && (!this.#seen.has(one.instanceGuid) || this.#whyClosed(target, one)),
         ),
       );
     const hosts = new Map(due.map(({ instanceGuid, cell }) => [instanceGuid, cell]));
@@ -81,20 +115,34 @@ export class BackendWatch {
     const { answers } = await askCells(this.#context, 'listening', questions, signal);
     for (const { params, answer, at } of answers)
       this.#seen.set(params.instanceGuid, { listens: answer.listens, at });
+    return questions.length;
+  }
 
-    const failing = [...state.edge.routes.keys()].filter((name) => this.#whyUnreachable(state, name));
-    this.#failures = new Map(failing.map((name) => [name, 1 + (this.#failures.get(name) ?? 0)]));
+  /** Whether all of the target's instances have just started, after a host was lost. */
+  #isRecovering(state: ClusterState, target: Target): boolean {
+    const lostAt = Math.min(...lostCellsOf(state.roster?.value).map((host) => host.lostAt));
+    if (lostAt === Infinity || !isObservable(state, target)) return false;
+
+    const startedAfter = Math.max(lostAt, this.#context.clock.now() - startingMs);
+    return readyInstances(state, target).every(({ since }) => since >= startedAfter);
+  }
+
+  #whyUnconfirmed(state: ClusterState, target: Target, { instanceGuid, cell }: Backend): string | undefined {
+    if (this.#seen.has(instanceGuid) || !this.#isRecovering(state, target)) return undefined;
+    return `${target.guid} is starting on ${cell}`;
   }
 
   /** A service without ready instances is either stopped on purpose or has a problem of its own. */
-  #whyUnreachable(state: ClusterState, name: string): string | undefined {
+  whyUnreachable(state: ClusterState, name: string): string | undefined {
     const route = state.edge.routes.get(name)?.value;
     if (route === undefined || route.redirect !== undefined) return undefined;
     const reasons = served(state, route)
       .targets.filter(({ weight }) => weight > 0)
       .flatMap((target) =>
         isLiving(state, target.guid)
-          ? readyInstances(state, target).map((one) => this.#whyClosed(target, one))
+          ? readyInstances(state, target).map(
+              (one) => this.#whyClosed(target, one) ?? this.#whyUnconfirmed(state, target, one),
+            )
           : `service ${target.guid} was removed`,
       );
     return reasons.includes(undefined) ? undefined : reasons[0];
@@ -109,11 +157,17 @@ export class BackendWatch {
   }
 }
 
-function readyInstances(state: ClusterState, { guid }: Target): ListedInstance[] {
+/** The host cannot see the sockets in a sandbox such as gVisor. */
+const isObservable = (state: ClusterState, { guid }: Target): boolean =>
+  state.desired.get(guid)?.value.placement.runtime === undefined;
+
+function readyInstances(state: ClusterState, { guid }: Target): Backend[] {
   const service = state.services.get(guid)?.value;
   if (service === undefined) return [];
   return instancesOf(state, guid)
-    .flatMap((actual) => listedInstance(actual, service, portAliasesOf(state, guid)) ?? [])
-    .filter(({ ready }) => ready)
+    .flatMap((actual) => {
+      const listed = listedInstance(actual, service, portAliasesOf(state, guid));
+      return listed?.ready && actual.presence !== 'SUSPECT' ? { ...listed, since: actual.since } : [];
+    })
     .slice(0, askedInstancesMax);
 }

@@ -34,7 +34,7 @@ const listRoutes: Handler<'listRoutes'> = async (context, { query }, call) => {
   const reports = reportsSince(context.dispatcher.edge?.reports(), query.since);
   return {
     revision: state.revision,
-    rows: routes.map(routeViewer(state, context.clock.now(), reports)),
+    rows: routes.map(routeViewer(state, context.clock.now(), reports, context.monitor)),
     edge: edgeView(state, reports),
   };
 };

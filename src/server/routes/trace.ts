@@ -11,6 +11,7 @@ import { ipAddress } from '../../model/ip.ts';
 import { type Route, routeName } from '../../model/route.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { outageHeadline } from '../failover/outage.ts';
 import { tryRoute } from '../ports/try-ports.ts';
 import { traceInstances } from '../services/handlers.ts';
 import { isLiving, served } from './list.ts';
@@ -23,7 +24,13 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   const record = routeFor(state, visit);
   if (record === undefined) throw noSuchRoute(state, routeName(visit));
   const reports = context.dispatcher.edge?.reports();
-  const [route, edge] = [routeViewer(state, context.clock.now(), reports)(record), edgeView(state, reports)];
+  const [route, edge] = [
+    routeViewer(state, context.clock.now(), reports, context.monitor)(record),
+    edgeView(state, reports),
+  ];
+  const domains = record.targets.map(({ guid }) => state.desired.get(guid)?.value.domain);
+  const outage =
+    route.problem && domains.map((domain) => outageHeadline(context, state, domain)).find(Boolean);
   const leads = [
     `${route.name} routes to ${targetsText(route)}`,
     ...settingsOf(routeWithoutValues(route)),
@@ -40,7 +47,7 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   ]);
   // Without its login service, no request gets as far as the instances.
   const errors = loginProblem(state, record) === undefined ? errorSteps(route) : [];
-  return { route, steps: [...steps.flat(), ...errors] };
+  return { route, steps: [...(outage ? [{ ok: false, text: outage }] : []), ...steps.flat(), ...errors] };
 };
 
 const onlyDns =

@@ -4,6 +4,7 @@ import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { EdgeView, RouteView, Traffic } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import { closes } from '../../api/status/in-force.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf } from '../../model/address.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
@@ -12,6 +13,7 @@ import { anyHost, needsCertificate, type Route, routeName } from '../../model/ro
 import { addressAt } from '../../model/service.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext } from '../context.ts';
 import { listedInstance } from '../services/core/listed-service.ts';
 import { portAliasesOf } from '../updates/core/client-ports.ts';
 import type { EdgeReport } from './feed.ts';
@@ -83,6 +85,7 @@ export function routeViewer(
   state: ClusterState,
   now: number,
   reports: Reports = new Map(),
+  monitor?: ApiContext['monitor'],
 ): (route: Route) => RouteView {
   const working = [...reports.values()].filter(({ problem }) => problem === undefined);
   const rowsOf = Map.groupBy(
@@ -117,15 +120,19 @@ export function routeViewer(
         .sort((a, b) => a.index - b.index);
       return {
         ...target,
-        ...countsOf(state, target),
+        ...countsOf(state, target, isConnected),
         traffic: known(own),
         ...(instances.length > 0 && { instances }),
       };
     });
+    const outage = whyDown(state, route) ?? monitor?.whyUnreachable?.(state, name);
     const problem =
       working.length === 0
         ? noEdge
-        : (whyClosed(state, route, gaps) ?? loginProblem(state, route) ?? targetProblems(state, route)[0]);
+        : (whyClosed(state, route, gaps) ??
+          loginProblem(state, route) ??
+          targetProblems(state, route)[0] ??
+          outage);
     const certificate = needsCertificate(route) ? certificates.get(route.host ?? '') : undefined;
     return {
       name,
@@ -135,20 +142,38 @@ export function routeViewer(
       traffic: known(rows),
       certificate,
       problem,
+      ...(outage !== undefined && { isDown: true }),
     };
   };
+}
+
+/** Edge hosts still try an instance on a lost host, since only its agent may be down. It does not count as ready. */
+const isConnected = ({ presence }: ActualLrp): boolean => presence !== 'SUSPECT';
+
+function whyDown(state: ClusterState, route: Route): string | undefined {
+  const targets = served(state, route).targets.filter(({ weight }) => weight > 0);
+  if (route.redirect !== undefined || state.counts.suspect === 0) return undefined;
+  if (targets.some((target) => countsOf(state, target, isConnected).ready > 0)) return undefined;
+
+  const lost = targets.flatMap(({ guid }) => instancesOf(state, guid)).find((one) => !isConnected(one));
+  return lost && `${lost.guid} was on ${lost.cellId}, which is down`;
 }
 
 function countsOf(
   state: ClusterState,
   { guid, port }: Pick<Route['targets'][number], 'guid' | 'port'>,
+  isCounted: (instance: ActualLrp) => boolean = () => true,
 ): { ready: number; wanted?: number } {
   const [lrp, service] = [state.desired.get(guid)?.value, state.services.get(guid)?.value];
   if (lrp === undefined || !isLiving(state, guid)) return { ready: 0 };
-  const ready = instancesOf(state, guid).filter((actual) => {
-    const listed = service && listedInstance(actual, service, portAliasesOf(state, guid));
-    return listed?.ready && listed.ports.some((one) => one.containerPort === port && one.protocol === 'tcp');
-  });
+  const ready = instancesOf(state, guid)
+    .filter(isCounted)
+    .filter((actual) => {
+      const listed = service && listedInstance(actual, service, portAliasesOf(state, guid));
+      return (
+        listed?.ready && listed.ports.some((one) => one.containerPort === port && one.protocol === 'tcp')
+      );
+    });
   return { ready: ready.length, wanted: wantedInstances(lrp) };
 }
 

@@ -46,6 +46,10 @@ export class Monitor {
     ];
   }
 
+  whyUnreachable(state: ClusterState, route: string): string | undefined {
+    return this.#backends.whyUnreachable(state, route);
+  }
+
   /** Runs until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { replica, dispatcher, figures, clock } = this.#options;

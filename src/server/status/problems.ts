@@ -5,10 +5,12 @@ import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { alertProblems } from '../alerts/problems.ts';
+import { verdictProblems } from '../applications/verdict/reports.ts';
 import { clusterBackupProblems } from '../backups/core/problems.ts';
 import { diskProblems, hostProblems } from '../cells/core/host-problems.ts';
 import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../cells/problems.ts';
 import type { ApiContext } from '../context.ts';
+import { withOutage } from '../failover/outage.ts';
 import { followProblems } from '../follow/core/problems.ts';
 import { upkeepProblems } from '../hosts/problems.ts';
 import { watchProblems } from '../images/watch/view.ts';
@@ -38,11 +40,12 @@ export const findProblems = (context: ApiContext, state: ClusterState, health: S
   withoutCopies(state, (real) => allProblems(context, real, health, now));
 
 function allProblems(
-  { server, replica, figures, dispatcher, troubledHosts, monitor, mesh }: ApiContext,
+  context: ApiContext,
   state: ClusterState,
   { servers, statuses, reason }: ServerHealth,
   now: Millis,
 ): FoundProblem[] {
+  const { server, replica, figures, dispatcher, troubledHosts, monitor, mesh } = context;
   const cells = [...state.cells.values()].map(({ value }) => value);
   return [
     ...hostProblems(troubledHosts?.() ?? []),
@@ -61,7 +64,9 @@ function allProblems(
     ...loopbackProblems(state),
     ...addressProblems(state),
     ...engineProblems(cells),
-    ...lostCellProblems(state, now),
+    ...lostCellProblems(state, now).map((lost) =>
+      isLeaderless(statuses) ? lost : withOutage(context, state, lost),
+    ),
     ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),
     ...diskProblems(
       cells.map(({ cellId }) => {
@@ -86,6 +91,7 @@ function allProblems(
     ...loginProblems(state),
     ...certificateProblems(state, now),
     ...allVolumeProblems(state, now),
+    ...verdictProblems(context),
     ...alertProblems(state),
     ...sinkProblems(sinksSeen({ dispatcher }, state), now),
     ...storeBackupProblems(state),

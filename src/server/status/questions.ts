@@ -18,8 +18,10 @@ import { type Sidecar } from '../../model/sidecar.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { withLossVerdicts } from '../applications/verdict/reports.ts';
 import { autoscaleNotes, explainAutoscale } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler, type Question } from '../context.ts';
+import { outageHeadline } from '../failover/outage.ts';
 import { imageOutlook, pinRequested } from '../images/images.ts';
 import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp } from '../lookup.ts';
@@ -46,6 +48,7 @@ import { rolloutView } from './running-changes.ts';
 
 const why: Handler<'why'> = async (context, { params, query }, call) => {
   const state = await currentState(context, call.signal);
+  const outage = outageHeadline(context, state, state.desired.get(params.guid as ProcessGuid)?.value.domain);
   const question = { guid: params.guid, index: query.index };
   const told = await askWhatCellsDo(context, questionsOf(state, question), call.signal);
   const now = context.clock.now();
@@ -68,6 +71,7 @@ const why: Handler<'why'> = async (context, { params, query }, call) => {
       : context.explainer?.standing(state, params.guid as ProcessGuid, index, now);
   const shortfall = await context.explainer?.shortfall(state, question, context.clock, call.signal);
   return {
+    ...(outage && { outage }),
     ...withAges(state, { ...answer, instances: withRestores(state, answer.instances, now) }, now),
     ...(standing === undefined ? {} : { standing }),
     ...(shortfall === undefined ? {} : { shortfall }),
@@ -77,7 +81,7 @@ const why: Handler<'why'> = async (context, { params, query }, call) => {
 const plan: Handler<'plan'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   if (body.kind !== 'update') {
-    const planned = await planOf(context, state, body, call);
+    const planned = withLossVerdicts(context, body, await planOf(context, state, body, call));
     const warnings = leavingNotes(state, [...planned.stops, ...planned.moves]);
     if (body.kind === 'drain') warnings.push(...drainWarnings(state, body.cells));
     if (body.kind === 'scale') {

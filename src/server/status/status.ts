@@ -9,6 +9,7 @@ import { problemKinds } from '../../api/status/problem-codes.ts';
 import type { Headline, Problem, Status } from '../../api/status/status-shapes.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { verdictSummaries } from '../applications/verdict/reports.ts';
 import { awayCells, statusNotes, unheardRunning } from '../away-cells.ts';
 import { hasSomethingToLose, lossOf } from '../backups/core/problems.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
@@ -61,6 +62,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     ...(state.applications.size > 0 && { applications: state.applications.size }),
     corrupt: [...state.corrupt].slice(0, corruptMax).map(([key, reason]) => ({ key, reason })),
     ...(survives === undefined ? {} : { survives }),
+    ...verdictSummaries(context),
     ...(hasSomethingToLose(state) && { totalLoss: lossOf(state, now).text }),
     ...(rebalance === undefined ? {} : { rebalance }),
     ...(state.quorum === undefined ? {} : { quorum: quorumView(state.quorum.value) }),

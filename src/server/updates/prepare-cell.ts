@@ -26,11 +26,13 @@ export async function prepareCell(
   lrp: DesiredLrp,
   signal: AbortSignal,
   snapshots?: string[],
+  skipsImages = false,
 ): Promise<string | undefined> {
   const { replica, clock } = context;
   const presence = replica.state.cells.get(cellId)?.value;
   if (presence !== undefined && !cellKnows(presence, capabilities.preparations)) return undefined;
-  const images = [lrp, ...(lrp.sidecars ?? [])].map((one) => ({ image: imageToRun(one), pull: one.pull }));
+  const containers = skipsImages ? [] : [lrp, ...(lrp.sidecars ?? [])];
+  const images = containers.map((one) => ({ image: imageToRun(one), pull: one.pull }));
   const made = allMounts(lrp).flatMap((mount) => (mount.kind === 'host' && mount.create ? mount.source : []));
   const hostPaths = hostDirectoriesOf(replica.state, lrp).map(({ source, readOnly = false }) => ({
     source,

@@ -13,6 +13,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { withDeletedVolumes } from '../backups/core/deleted-volumes.ts';
 import { currentState, type Handler } from '../context.ts';
+import { outageHeadline } from '../failover/outage.ts';
 import { noSuchCell } from '../lookup.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { ensureVolume, startingEmpty } from './admit.ts';
@@ -39,7 +40,11 @@ const listVolumes: Handler<'listVolumes'> = async (context, { query: { domain, c
 
 const getVolume: Handler<'getVolume'> = async (context, { params }, call) => {
   const state = await currentState(context, call.signal);
-  return volumeView(state, existingVolume(state, params), context.clock.now());
+  const outage = outageHeadline(context, state, params.domain);
+  return {
+    ...volumeView(state, existingVolume(state, params), context.clock.now()),
+    ...(outage && { outage }),
+  };
 };
 
 const createVolume: Handler<'createVolume'> = async (context, { params, body }, call) => {

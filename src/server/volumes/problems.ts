@@ -72,7 +72,8 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
     // Each way without the home loses data.
     if (orderedAt !== undefined && now - orderedAt < rebootMs)
       return [{ severity, text, hint: 'wait for the host to finish rebooting' }];
-    return [homeDownProblem(volume, { severity, text, ...advice(...waysNow(state, volume, now)), ...offer })];
+    const manual = { severity, text, ...advice(...waysNow(state, volume, now)), ...offer } as const;
+    return [homeDownProblem(state, volume, manual, now)];
   }
   if (disk?.problem !== undefined) {
     const text = `${home} cannot read ${disk.folder}: ${disk.problem}`;

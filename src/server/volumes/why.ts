@@ -11,6 +11,7 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeIdOf, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { waitAdvice } from '../failover/progress.ts';
 import { waysNow } from './problems.ts';
 
 /** Which homes tie the LRP down. Empty: none. */
@@ -42,7 +43,7 @@ export function withAges(state: ClusterState, why: Why, now: Millis): Why {
     const volume = code === 'volume-home' ? volumeOf(state, volumeIdOf(text)) : undefined;
     return volume?.home === undefined || state.cells.has(volume.home)
       ? {}
-      : { hint: advice(...waysNow(state, volume, now)).hint };
+      : { hint: (waitAdvice(state, volume, now) ?? advice(...waysNow(state, volume, now))).hint };
   };
   const instances = why.instances.map((told) => {
     const waiting = state.actual.get(told.actual.guid)?.get(told.actual.index)?.ordinary?.value;

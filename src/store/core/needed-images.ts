@@ -61,7 +61,10 @@ export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
       (job?.kind === 'move' && job.to === cellId) ||
       sets.some((set) => set.kind === 'standby' && set.cellId === cellId),
   );
-  const named = [...lrps, ...tasks, ...nextStartsOn(state, cellId)]
+  const spares = [...state.applications.values()]
+    .flatMap(({ value }) => value.spareHosts ?? [])
+    .flatMap(({ guid, host }) => (host === cellId ? [state.desired.get(guid)?.value] : []));
+  const named = [...lrps, ...tasks, ...spares, ...nextStartsOn(state, cellId)]
     .filter((work) => work !== undefined)
     .flatMap(imagesToRun);
   return [...new Set([...named, ...imagesForMove(state, coming)])];

@@ -1,9 +1,11 @@
 /** A state for each problem of volumes, backups and restores. */
+
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { backupDefaults } from '../../../src/model/volume-backup.ts';
-import { keyOf } from '../../../src/store/core/keys.ts';
+import { keyOf, revisionKey } from '../../../src/store/core/keys.ts';
 import { lostHosts, lrp, raw, refused, running, update } from '../alerts/unhealthy-cluster.ts';
+import { buildService, buildShop } from '../applications/application-world.ts';
 import { buildVolume, mountOf, volumeTexts } from '../volumes/volume-play.ts';
 import { backupTarget, cell, now, type Scenarios } from './scenario.ts';
 
@@ -182,6 +184,31 @@ export const volumeScenarios = {
       }),
     ],
     advises: ['volume show data'],
+  },
+  'app.unprotected': {
+    records: [
+      lrp('shop_web', [running], { domain: 'shop' }),
+      raw(keyOf('application', { name: 'shop' }), {
+        v: 1,
+        name: 'shop',
+        hasFailover: true,
+        history: [{ number: 1, at: now, by: 'ann', message: '', changes: [] }],
+        services: [{ name: 'web', guid: 'shop_web', needs: [] }],
+        routes: [],
+        secrets: [],
+        filled: {},
+        middlewares: [],
+        apply: { id: 'a1', kind: 'up', at: now, by: 'ann', steps: [], endedAt: now },
+      }),
+      raw(revisionKey('shop', 1), {
+        ...buildShop([buildService('web')]),
+        v: 1,
+        number: 1,
+        secrets: [],
+        digests: {},
+      }),
+    ],
+    advises: ['apps shop'],
   },
   'volume.unprotected': {
     records: [volume('a', { failover: { maxLossMs: 180_000 } })],

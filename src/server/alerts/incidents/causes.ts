@@ -111,6 +111,8 @@ export class Causes {
     if (code === 'task.failed' || code === 'task.unplaced') return [this.#ofTask(one)];
     if (code === 'route.errors')
       return [this.#ofRoute(one) ?? this.#find(['route.unreachable'], one.subject)];
+    if (code === 'route.unreachable')
+      return [this.#ofRoute(one)].filter((cause) => cause?.code === 'cell.lost');
     if (code === 'route.login') return [this.#ofRoute(one)];
     if (code === 'address.unhealthy')
       return chosenEdgeHosts(this.#scene.state).map((host) => this.#recent(this.#find(['cell.lost'], host)));

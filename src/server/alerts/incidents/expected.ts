@@ -53,7 +53,7 @@ export function comesWithPause(
   pauses: PlannedPauses,
 ): boolean {
   const { code, subject } = one;
-  if (code === 'cells.none') return pauses.rebooting.length > 0;
+  if (code === 'cells.none' || code === 'app.unprotected') return pauses.rebooting.length > 0;
   if (code === 'engine.down' || code === 'host.unreachable') return pauses.rebooting.includes(subject);
   if (code === 'volume.home') return pauses.rebooting.includes(volumeIn(state, one)?.home ?? '');
   const login = code === 'route.login' ? state.edge.routes.get(subject)?.value.forwardAuth?.guid : undefined;

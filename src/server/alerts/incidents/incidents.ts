@@ -123,12 +123,16 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
     title: isLoop
       ? `${subject} keeps crashing`
       : code === 'cell.lost'
-        ? withOutages(`host ${subject} is down`, effects)
+        ? (root.outage?.headline ?? withOutages(`host ${subject} is down`, effects))
         : root.short,
     ...sentenceOf(root, effects),
     affected: affectedBy(state, root, effects, moved),
     covers: (isEscalated ? all : effects).map(keyOf),
-    outages: effects.filter((one) => isDown(one) || one.code === 'volume.takeover').map(keyOf),
+    outages: [
+      ...effects.filter((one) => isDown(one) || one.code === 'volume.takeover').map(keyOf),
+      // Whoever was told that no action is needed must hear when that changes.
+      ...(root.outage?.needsAction ? [`${keyOf(root)} blocked`] : []),
+    ],
     ...(since !== undefined && { since }),
     afterMs: isAwaited ? patienceMs.start : policy.afterMs,
     isEvent: policy.isEvent,
@@ -137,9 +141,10 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
 }
 
 /** A lost host promises replacements, but what has its data there waits for a decision. */
-function sentenceOf({ code, text, hint }: FoundProblem, effects: readonly FoundProblem[]) {
-  const volume = effects.find((one) => one.code === 'volume.home' && one.severity === 'error');
-  if (code !== 'cell.lost' || volume === undefined) return { text, hint };
+function sentenceOf({ code, text, hint, outage }: FoundProblem, effects: readonly FoundProblem[]) {
+  const volumes = effects.filter((one) => one.code === 'volume.home' && one.severity === 'error');
+  const volume = volumes.find(({ ways = [] }) => ways.length > 1) ?? volumes[0];
+  if (code !== 'cell.lost' || volume === undefined || outage?.needsAction === false) return { text, hint };
   return {
     text: `${text}. A replacement cannot start without volume ${volume.subject}, which is on that host`,
     hint: `for volume ${volume.subject}: ${volume.hint}`,

@@ -3,6 +3,7 @@
  * number at the end says how many.
  */
 
+import { isFailingOver } from '../../../api/status/problem-groups.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { formatClock, formatTime } from '../columns-format.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -39,7 +40,9 @@ export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf
   const facts = factsOf(model);
   canvas.link(x, canvas.columns, 0, { command: 'problems' });
   const [key] = model.status && headlineOf(model.status).level !== 'ok' ? keysOf('problems') : [];
-  const way = key === undefined || canvas.columns < 60 ? '' : `  press ${keyName(key)}`;
+  // At 80 columns, the sentence about a failover needs the whole line.
+  const isCrowded = canvas.columns < (model.status?.problemList?.some(isFailingOver) ? 100 : 60);
+  const way = key === undefined || isCrowded ? '' : `  press ${keyName(key)}`;
   const end = canvas.columns - widthOf(way);
   const shown = fitting(facts, end - x);
   for (const { level, text } of facts.slice(0, shown)) {

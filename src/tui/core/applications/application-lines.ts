@@ -1,6 +1,8 @@
 /** What pages and panes say about an application. */
+
 import type { ApplicationRow, ApplicationView } from '../../../api/applications/application-shapes.ts';
 import { stepWord } from '../../../api/applications/application-text.ts';
+import { verdictLines } from '../../../api/failover/verdict.ts';
 import { followLines } from '../../../api/follow/follow-text.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { imageName } from '../columns-format.ts';
@@ -14,10 +16,17 @@ export const gitLines = ({ follow }: ApplicationRow): TextLine[] =>
     role: needsLook ? 'warn' : 'text',
   }));
 
+function failoverLines({ failover, outage }: ApplicationRow): TextLine[] {
+  if (failover === undefined || outage !== undefined) return [];
+
+  const isWarning = failover.isRequested && failover.state === 'unprotected';
+  return verdictLines(failover).map((text, at) => ({ text, role: isWarning && at === 0 ? 'warn' : 'text' }));
+}
+
 export function headLines(row: ApplicationRow, context: PageContext): TextLine[] {
   const { name, state, revision, at, by, addresses } = row;
   const stands = {
-    up: 'is up',
+    up: row.outage === undefined ? 'is up' : 'is affected by a host failure',
     changing: 'is deploying',
     failed: 'failed to deploy',
     stopping: 'is stopping',
@@ -29,6 +38,7 @@ export function headLines(row: ApplicationRow, context: PageContext): TextLine[]
       role: state === 'failed' ? 'warn' : 'strong',
     },
     ...gitLines(row),
+    ...failoverLines(row).slice(0, row.failover?.isRequested ? 2 : 0),
     ...(addresses.length === 0 ? [] : [{ text: `reachable at ${addresses.join(', ')}` }]),
   ];
 }
@@ -64,15 +74,17 @@ export function reasonLines({ services }: ApplicationView, context: PageContext)
 }
 
 export const applicationReasons = (view: ApplicationView, context: PageContext): TextLine[] => [
+  ...(view.outage === undefined ? [] : [{ text: view.outage, role: 'strong' } as const]),
   ...view.services.flatMap(({ name, health, why }) =>
     health === 'bad' || health === 'warn'
       ? [{ text: `${name}: ${withLocalTimes(why, context)}`, role: health }]
       : [],
   ),
-  ...(view.why === '' || view.services.some(({ name }) => view.why.startsWith(`${name}: `))
+  ...(view.why === (view.outage ?? '') || view.services.some(({ name }) => view.why.startsWith(`${name}: `))
     ? []
     : [{ text: withLocalTimes(view.why, context) }]),
-  ...headLines(view, context),
+  ...headLines({ ...view, failover: undefined }, context),
+  ...failoverLines(view),
   ...stepLines(view, context),
   { text: view.versions.map(({ service, image }) => `${service}=${imageName(image)}`).join('  ') },
 ];

@@ -170,19 +170,34 @@ function sumOf(rows: readonly Row[], id: string): number | null {
     : null;
 }
 
+const protectionWords = {
+  protected: 'protected',
+  pending: 'not protected yet',
+  unchecked: '',
+  unprotected: 'NOT PROTECTED',
+};
+
 /** An application with the worst sign of its parts, and those below it. */
 function branch(application: ApplicationRow, parts: readonly Row[], context: PageContext): Row[] {
-  const { name, state, revision, follow, traffic } = application;
+  const { name, state, revision, follow, traffic, failover, outage } = application;
   const key = `application ${name}`;
   const sorted = parts.toSorted(brokenFirst);
   const own = { severity: signOf(application) };
   const worst = sorted.find((one) => one.parent === undefined && brokenFirst(one, own) < 0);
-  const reason = worst
-    ? `${worst.values['name']}: ${worst.values['why']}`
-    : withLocalTimes(application.why, context);
+  const reason =
+    worst && outage === undefined
+      ? `${worst.values['name']}: ${worst.values['why']}`
+      : withLocalTimes(application.why, context);
   // More than the commit in force: another one waits or has failed.
   const commit = follow ? commitCell(follow) : '';
-  const calm = state === 'down' ? 'down' : joined(commit || `revision ${revision}`, trafficText(traffic));
+  const calm =
+    state === 'down'
+      ? 'down'
+      : joined(
+          failover?.isRequested && protectionWords[failover.state],
+          commit || `revision ${revision}`,
+          trafficText(traffic),
+        );
   const used = { cpu: sumOf(parts, 'cpu'), memoryUsedMb: sumOf(parts, 'memoryUsedMb') };
   const values = {
     name,

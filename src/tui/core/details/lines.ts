@@ -115,6 +115,7 @@ export function whyLines(why: Why, context: PageContext): readonly TextLine[] {
   const isBelow = head !== undefined && (shortfall !== undefined || (groups[0]?.count ?? 0) > 1);
   const shown = groups.filter(({ first }) => shortfall === undefined || !isRefused(first));
   const said: readonly TextLine[] = [
+    ...(why.outage === undefined ? [] : [{ text: why.outage, role: 'strong' } as const]),
     ...(isBelow && head === '' ? [] : [{ text: isBelow ? head : summary, role: 'strong' } as const]),
     ...shortfallLines(why, context),
     ...shown.flatMap((each) => instanceLines(each, why)),

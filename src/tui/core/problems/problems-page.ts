@@ -4,6 +4,7 @@ import { fixCost } from '../../../api/status/fix-costs.ts';
 import { kindOfCode } from '../../../api/status/problem-codes.ts';
 import {
   groupsOfHost,
+  isFailingOver,
   type ProblemGroup,
   problemGroups,
   problemKey,
@@ -27,6 +28,7 @@ import type { PageFactories } from '../pages.ts';
 import { rowsPage } from '../rows-page.ts';
 import { problemText, type Subject } from '../subject.ts';
 import { localColumn } from '../table.ts';
+import type { TextLine } from '../text-line.ts';
 import { thingOf } from '../things/thing.ts';
 import { takeoverDialog } from '../volumes/volume-dialogs.ts';
 import { waitingText } from '../waiting.ts';
@@ -58,7 +60,7 @@ function problemRow(problem: Problem, parent: string | undefined, context: PageC
     severity: severity === 'error' ? 'bad' : 'warn',
     thing: subject && thingOf(subject, code === 'cell.lost' ? { state: 'lost' } : {}),
     details: () => [
-      { text: withLocalTimes(text, context) },
+      { text: withLocalTimes(problem.outage?.headline ?? text, context) },
       { text: `Next: ${withLocalTimes(hint, context)}` },
     ],
     keys: {
@@ -107,7 +109,11 @@ function groupRows(
   context: PageContext,
   pages: PageFactories,
 ): Row[] {
-  const head = problemRow({ ...cause, severity, short: title }, undefined, context);
+  const head = problemRow(
+    { ...cause, severity, short: isFailingOver(cause) ? cause.short : title },
+    undefined,
+    context,
+  );
   const parent = head.key;
   const rest = effects.slice(effectsShown);
   const more: Row = {
@@ -141,6 +147,26 @@ function groupRows(
   ];
 }
 
+const stepRoles: Readonly<Record<string, TextLine['role']>> = {
+  done: 'ok',
+  running: 'strong',
+  blocked: 'bad',
+};
+
+/** Shows the steps of the application that is furthest behind, which leaves room for the list at 24 rows. */
+function outageLines({ outage }: Problem): TextLine[] {
+  if (outage === undefined) return [];
+
+  const steps = outage.steps.filter(({ application }) => application === outage.steps[0]?.application);
+  return [
+    { text: outage.headline, role: 'strong' },
+    ...steps.map(({ text, state }) => ({
+      text: `  ${state.padEnd(8)} ${text}`,
+      role: stepRoles[state] ?? 'dim',
+    })),
+  ];
+}
+
 const common = {
   kind: 'problems',
   pane: { rows: 5 },
@@ -170,6 +196,7 @@ export const problemsPage = (pages: PageFactories): Page =>
     title: 'problems',
     want: statusWant,
     content: (status, context) => ({
+      above: (status.problemList ?? []).filter(isFailingOver).slice(0, 1).flatMap(outageLines),
       columns,
       rows: groupsOf(status).flatMap((group) => groupRows(group, context, pages)),
       none: 'No problems detected.',

@@ -34,7 +34,9 @@ export const reasonPart = (target: Target): Part =>
 const title = (text: string): TextLine => ({ text, role: 'header' });
 
 /** Only the worst reasons. The others are similar, or the list above shows them. */
-function reasonsOf({ instances, summary, task }: Why): readonly string[] {
+function reasonsOf({ instances, summary, task, outage }: Why): readonly string[] {
+  if (outage !== undefined) return [outage];
+
   const [worst] = whyGroups(instances);
   if (worst === undefined) return [task?.summary ?? summary];
   return [`${worst.name} ${worst.first.summary}`];

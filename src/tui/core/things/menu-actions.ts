@@ -7,6 +7,8 @@ export const menuActions = {
   sync: change([], 'sync', 'Deploy the latest commit now'),
   applyFile: change([], 'up', 'Deploy a local Compose file'),
   rehearse: change([], 'rehearse', 'Test a Compose file or backup on an isolated copy'),
+  moveApp: change([], 'move', "Move the application's volumes to another host"),
+  drillApp: change([], 'drill', 'Test a failover on clones of the standby copies'),
   copyFrom: { ...change([], 'copy from', 'Copy a file from the container'), right: 'console' },
   copyTo: { ...change([], 'copy to', 'Copy a local file into the container'), right: 'console' },
   exportVolume: change([], 'export', 'Export the volume to a local tar file'),

@@ -108,6 +108,8 @@ const application: Entries<Application> = {
   approve: ofGit('approve'),
   sync: ofGit('sync'),
   applyFile: ({ name }) => prompts(`up ${name} -f `),
+  moveApp: ({ name }) => prompts(`app move ${name} `),
+  drillApp: ({ name }) => prompts(`app drill ${name}`),
   rehearse: ({ name }) => prompts(`up ${name} --rehearse -f `),
   shellFull: consoleOfService(onScreen),
   describe: page(({ name }, pages) => pages.application(name)),
@@ -244,7 +246,7 @@ const volume: Entries<Volume> = {
   takeOver({ volume: one }) {
     if (offersTakeover(one)) return asks(() => takeoverDialog(one));
     if (!standbyCopyOf(one)) return noStandby(one);
-    if (one.homeState === 'away') return 'the standby host is also down';
+    if (one.homeState === 'away') return one.problems[0]?.hint ?? `${one.home} is down`;
     return `cannot fail over while the volume's host ${one.home} is up. Move the volume instead`;
   },
   cancelJob: ({ name, volume: one }) =>

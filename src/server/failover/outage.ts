@@ -1,0 +1,190 @@
+/** The sentence that every screen and alert leads with while a host is down and its applications fail over. */
+
+import type { Outage } from '../../api/failover/outage.ts';
+import type { FoundProblem } from '../../api/status/problem.ts';
+import { advice } from '../../base/core/advice.ts';
+import { someOf } from '../../base/core/text.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { lostCellsOf } from '../../model/roster.ts';
+import type { Volume } from '../../model/volume.ts';
+import { isAutomatic, isMirrored, protectionOf } from '../../model/volume-protection.ts';
+import { volumeIdOf, volumeText } from '../../model/volume-use.ts';
+import { edgeHosts } from '../../store/core/edge-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { lrpsMounting, usersOf, volumeOf, volumesOn } from '../../store/core/volumes.ts';
+import type { ApiContext } from '../context.ts';
+import { failoverProgress, type Progress, phases } from './progress.ts';
+
+type Context = Pick<ApiContext, 'replica' | 'monitor' | 'clock'>;
+
+interface Recovery {
+  /** The application, or a volume that does not belong to one. */
+  readonly name: string;
+  /** Of the volume that is furthest behind. */
+  readonly progress: Progress;
+  readonly hasFence: boolean;
+  readonly isServing: boolean;
+  /** Why a service is not starting on the new host. */
+  readonly failure: string | undefined;
+}
+
+const namedMax = 3;
+
+/** Undefined if nothing on the host has failover, or if this server cannot tell what is happening. */
+function outageOf(context: Context, state: ClusterState, host: CellId): Outage | undefined {
+  const isRebooting = state.cellSpecs.get(host)?.value.drain?.upkeep?.orderedAt !== undefined;
+  if (context.replica.staleReason || state.leader === undefined || isRebooting) return undefined;
+
+  const recoveries = recoveriesFrom(context, state, host);
+  if (recoveries.length === 0) return undefined;
+
+  const isStuck = recoveries.some(({ progress, failure }) => progress.phase === 'blocked' || failure);
+  const stranded = isStuck ? undefined : strandedText(state, host);
+  const isUnderWay =
+    recoveries.some(({ isServing }) => !isServing) &&
+    recoveries.every(({ progress }) => progress.phase !== 'probing');
+  const ending = stranded ? `, but ${stranded}` : isUnderWay && !isStuck ? '; no action is needed' : '';
+
+  const clauses = [...Map.groupBy(recoveries, (one) => predicateOf(one, false)).values()].flatMap((alike) => {
+    const names = alike.map(({ name }) => name);
+    return alike[0] ? `${someOf(names, namedMax)} ${predicateOf(alike[0], names.length > 1)}` : [];
+  });
+  return {
+    headline: `${host} is down. ${someOf(clauses, namedMax, ';')}${ending}`,
+    needsAction: isStuck || stranded !== undefined,
+    steps: recoveries.slice(0, namedMax).flatMap((one) => stepsOf(one, host)),
+  };
+}
+
+/** The headline of the outage that the application is still recovering from. */
+export function outageHeadline(
+  context: Context,
+  state: ClusterState,
+  domain: string | undefined,
+): string | undefined {
+  const lost = lostCellsOf(state.roster?.value).find(({ cellId }) =>
+    recoveriesFrom(context, state, cellId, (volume) => volume.domain === domain).some(
+      (one) => !one.isServing,
+    ),
+  );
+  return lost && outageOf(context, state, lost.cellId)?.headline;
+}
+
+/** Adds the outage to the problem of a lost host, and advises waiting while that is enough. */
+export function withOutage(context: Context, state: ClusterState, lost: FoundProblem): FoundProblem {
+  const outage = outageOf(context, state, lost.subject as CellId);
+  if (outage === undefined) return lost;
+  if (outage.needsAction || outage.steps.every((step) => step.state === 'done')) return { ...lost, outage };
+
+  const ways = [
+    { text: 'wait for the failover to finish' },
+    { text: `power on ${lost.subject}, or check its network` },
+  ];
+  return { ...lost, outage, ...advice(...ways) };
+}
+
+/** The furthest behind comes first. */
+function recoveriesFrom(
+  { clock, monitor }: Context,
+  state: ClusterState,
+  host: CellId,
+  isIncluded: (volume: Volume) => boolean = () => true,
+): Recovery[] {
+  const affected = volumesOn(state, host)
+    .filter(isIncluded)
+    .flatMap((volume) => {
+      const progress = failoverProgress(state, volume, host, clock.now());
+      return progress && usersOf(state, volume).length > 0 ? { volume, progress } : [];
+    })
+    .sort((a, b) => phases.indexOf(a.progress.phase) - phases.indexOf(b.progress.phase));
+  const byName = Map.groupBy(affected, ({ volume }) =>
+    state.applications.has(volume.domain) ? volume.domain : `volume ${volumeText(volume)}`,
+  );
+
+  return [...byName].flatMap(([name, members]) => {
+    const progress = members[0]?.progress;
+    if (progress === undefined) return [];
+
+    const volumes = members.map(({ volume }) => volume);
+    const services = (state.applications.get(name)?.value.services ?? lrpsMounting(state, volumes)).map(
+      ({ guid }) => guid,
+    );
+    const isReachable = (guid: ProcessGuid): boolean =>
+      [...(state.edge.routesTo.get(guid) ?? [])].every((route) => !monitor?.whyUnreachable?.(state, route));
+    const unready = services.flatMap((guid) => unreadyInstances(state, guid));
+
+    const isSwitched = progress.phase === 'switched';
+    const crashed = isSwitched ? unready.find((one) => one.state === 'CRASHED') : undefined;
+    return {
+      name,
+      progress,
+      hasFence: !volumes.every(isMirrored),
+      isServing: isSwitched && unready.length === 0 && services.every(isReachable),
+      failure: crashed && `${crashed.guid} has crashed`,
+    };
+  });
+}
+
+/** The instances of a service that has no ready one. */
+function unreadyInstances(state: ClusterState, guid: ProcessGuid): ActualLrp[] {
+  const instances = [...(state.actual.get(guid)?.values() ?? [])].flatMap(
+    ({ ordinary }) => ordinary?.value ?? [],
+  );
+  const isReady = (one: ActualLrp) => one.state === 'COMPLETED' || (one.state === 'RUNNING' && one.routable);
+  return instances.some(isReady) ? [] : instances;
+}
+
+/** What the failovers will not bring back. */
+function strandedText(state: ClusterState, host: CellId): string | undefined {
+  if (state.edge.routes.size > 0 && !edgeHosts(state).some((edge) => state.cells.has(edge)))
+    return 'no edge host is left to serve routes';
+
+  const failsOver = (name = '') => isAutomatic(protectionOf(volumeOf(state, volumeIdOf(name)) ?? {}));
+  const stranded = [...(state.claimsByCell.get(host)?.values() ?? [])].flatMap(({ guid, index }) => {
+    const replacement = state.actual.get(guid)?.get(index)?.ordinary?.value;
+    const lrp = state.desired.get(guid)?.value;
+    if (replacement === undefined || lrp === undefined || lrp.everyCell || lrp.rehearsal) return [];
+
+    const { cause } = replacement.placementError ?? {};
+    const isFailingOver = cause?.code.startsWith('volume-') === true && failsOver(cause.wanted?.[0]);
+    return replacement.state === 'CRASHED' || (cause !== undefined && !isFailingOver) ? guid : [];
+  });
+
+  const down = [...new Set(stranded)].filter((guid) => unreadyInstances(state, guid).length > 0).sort();
+  return down.length === 0 ? undefined : `${someOf(down, namedMax)} cannot run without ${host}`;
+}
+
+function predicateOf({ progress, isServing, failure }: Recovery, isPlural: boolean): string {
+  const [fails, is] = isPlural ? ['fail', 'are'] : ['fails', 'is'];
+  switch (progress.phase) {
+    case 'blocked':
+      return `cannot fail over: ${progress.reason}`;
+    case 'probing':
+      return `${fails} over to ${progress.to} once the failure is confirmed`;
+    case 'fencing':
+      return `${fails} over to ${progress.to} in about ${Math.ceil(progress.leftMs / 10_000) * 10} s`;
+    case 'activating':
+      return `${is} failing over to ${progress.to}`;
+    case 'switched':
+      if (failure !== undefined) return `failed over to ${progress.to}, but ${failure}`;
+      return isServing ? `failed over to ${progress.to}` : `${is} starting on ${progress.to}`;
+  }
+}
+
+function stepsOf({ name, progress, hasFence, isServing, failure }: Recovery, host: CellId): Outage['steps'] {
+  if (progress.phase === 'blocked') return [{ application: name, text: 'fail over', state: 'blocked' }];
+
+  const steps = [
+    ['probing', `confirm that ${host} is unreachable`],
+    ...(hasFence ? [['fencing', `wait until ${host} can no longer accept writes`]] : []),
+    ['activating', `check and activate the data on ${progress.to}`],
+    ['switched', 'start the services, and wait until they accept connections'],
+  ];
+  const current = isServing ? steps.length : steps.findIndex(([phase]) => phase === progress.phase);
+  return steps.map(([, text = ''], at) => ({
+    application: name,
+    text,
+    state: at < current ? 'done' : at > current ? 'waiting' : failure ? 'blocked' : 'running',
+  }));
+}

@@ -1,0 +1,73 @@
+/** How far a volume's automatic failover from a lost host has come. */
+
+import { failoverDelayMs, permitMs } from '../../api/failover/rules.ts';
+import { type Advice, advice } from '../../base/core/advice.ts';
+import { calmSpan } from '../../base/core/words.ts';
+import type { CellId, Millis } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { isAutomatic, isMirrored, protectionOf } from '../../model/volume-protection.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+/** In the order in which they happen. A failover can become blocked in any phase. */
+export const phases = ['blocked', 'probing', 'fencing', 'activating', 'switched'] as const;
+
+export type Progress =
+  | { readonly phase: 'blocked'; readonly reason: string }
+  | { readonly phase: 'fencing'; readonly to: CellId; readonly leftMs: number }
+  | { readonly phase: 'probing' | 'activating' | 'switched'; readonly to: CellId };
+
+/** After this long, whatever is still wrong is no longer reported as part of the failover. */
+const aftermathMs = 15 * 60_000;
+/** Checking a large copy or replaying a backlog takes time, but beyond this, someone should look. */
+const overdueMs = 5 * 60_000;
+
+/** Undefined if the loss of the host has not caused a failover of this volume. */
+export function failoverProgress(
+  state: ClusterState,
+  volume: Volume,
+  lost: CellId,
+  now: Millis,
+): Progress | undefined {
+  const protection = protectionOf(volume);
+  if (!isAutomatic(protection) || state.cells.has(lost) || volume.home === undefined) return undefined;
+
+  const lostAt = state.roster?.value.cells[lost]?.lostAt ?? now;
+  if (volume.home !== lost) {
+    const hasSwitched = volume.sets.some(
+      ({ id, cellId, at, lostWrites }) =>
+        cellId === lost &&
+        at >= Math.max(lostAt - permitMs, now - aftermathMs) &&
+        (lostWrites !== undefined || id === volume.mirror?.failedCopy),
+    );
+    return hasSwitched && state.cells.has(volume.home) ? { phase: 'switched', to: volume.home } : undefined;
+  }
+
+  const { kind, failover, pairedHost: to } = protection;
+  const blocked = (reason: string): Progress => ({ phase: 'blocked', reason });
+  if (to !== undefined && !state.cells.has(to)) return blocked(`the standby host ${to} is also down`);
+  if (failover.obstacle !== undefined) return blocked(failover.obstacle.text);
+  if (to === undefined) return blocked('no standby host is ready to take over');
+
+  // A new leader or a restarted standby host waits the full delay again.
+  const startedAt = Math.max(
+    lostAt,
+    failover.attemptAt ?? 0,
+    state.leader?.value.since ?? now,
+    state.cells.get(to)?.value.registeredAt ?? 0,
+  );
+  const leftMs = startedAt + failoverDelayMs - now;
+  if (leftMs < -overdueMs) return blocked(`${to} has not taken over after ${calmSpan(now - startedAt)}`);
+
+  if (kind === 'mirror') return { phase: 'activating', to };
+  if (failover.attempt === undefined) return { phase: 'probing', to };
+  return leftMs > 0 ? { phase: 'fencing', to, leftMs } : { phase: 'activating', to };
+}
+
+/** The only advice for a volume that is about to fail over, since every other option loses more. */
+export function waitAdvice(state: ClusterState, volume: Volume, now: Millis): Advice | undefined {
+  const progress = volume.home && failoverProgress(state, volume, volume.home, now);
+  if (progress === undefined || progress.phase === 'blocked') return undefined;
+
+  const target = isMirrored(volume) ? `the mirror on ${progress.to}` : progress.to;
+  return advice({ text: `wait for the automatic failover to ${target}` });
+}

@@ -1,0 +1,121 @@
+/** The failover verdict of an application, with the real servers and agents. */
+
+import { expect, test } from 'vitest';
+import { SkepError } from '../../../src/base/core/errors.ts';
+import { imagesOfCell } from '../../../src/store/core/needed-images.ts';
+import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
+
+const db = withVolume('db');
+
+test('an application is protected once its volumes and images are on a second host', async () => {
+  const blog = await blogScene();
+  const { planned, current } = await blog.deploy(blogSpec({ db, web: { image: 'feed:1.2' } }));
+
+  const summary = 'blog survives the loss of any one host, losing at most 5m of writes';
+  expect(planned).toMatchObject({ state: 'pending', maxLossMs: 300_000 });
+  expect(current).toMatchObject({ state: 'protected', summary, obstacles: [] });
+  expect((await blog.status()).failover).toEqual([summary]);
+
+  const [spare] = blog.shop.state.applications.get('blog')?.value.spareHosts ?? [];
+  expect(spare?.host).not.toBe(blog.hostOf('web').name);
+  expect(spare && imagesOfCell(blog.shop.state, spare.host).join()).toContain('feed:1.2');
+
+  const lose = async (...cells: unknown[]) =>
+    (await blog.shop.ask('plan', { body: { kind: 'loseCells', cells } })).applications;
+  const { home, failover } = blog.shop.volume('blog/db') ?? {};
+  expect(await lose(home)).toMatchObject([{ name: 'blog', state: 'protected' }]);
+  expect(await lose(home, failover?.pair?.standby.cellId)).toMatchObject([{ state: 'unprotected' }]);
+});
+
+test.for([
+  ['a constraint', { placement: { constraints: ['node.id == c2'] } }, 'no other host can run blog_web'],
+  [
+    'a constraint and a volume',
+    { ...withVolume('files'), placement: { constraints: ['node.id == c2'] } },
+    'no other host can run blog_web',
+  ],
+  ['a sticky service', { placement: { sticky: true } }, 'blog_web is sticky'],
+  [
+    "a sidecar's bind mount",
+    {
+      sidecars: [
+        {
+          name: 'log',
+          image: 'tunnel',
+          memoryMb: 16,
+          diskMb: 10,
+          mounts: [{ kind: 'host', source: '/srv/log', path: '/log' }],
+        },
+      ],
+    },
+    'writes to the bind mount /srv/log',
+  ],
+] satisfies [string, typeof db, string][])(
+  'the plan, the status and an alert name %s',
+  async ([, web, text]) => {
+    const blog = await blogScene();
+    const { planned, current } = await blog.deploy(blogSpec({ db, web }));
+
+    const obstacles = expect.arrayContaining([
+      { text: expect.stringContaining(text), hint: expect.any(String) },
+    ]);
+    expect(planned).toMatchObject({ state: 'unprotected', obstacles });
+    expect(current).toMatchObject({ state: 'unprotected', obstacles });
+    expect((await blog.status()).problems.join()).toContain(text);
+    expect(blog.incidents()).toContainEqual(
+      expect.objectContaining({ code: 'app.unprotected', applications: ['blog'] }),
+    );
+  },
+);
+
+test('a mounted file that another host lacks is an obstacle', async () => {
+  const blog = await blogScene();
+  const mounts = [{ kind: 'host', source: '/srv/missing', path: '/app.conf', readOnly: true } as const];
+  const { current } = await blog.deploy(blogSpec({ web: { mounts } }));
+
+  expect(current?.obstacles).toMatchObject([
+    { text: expect.stringContaining('/srv/missing does not exist') },
+  ]);
+});
+
+test('an image that no other host can pull is an obstacle, until one can', async () => {
+  const blog = await blogScene();
+  const { images } = blog.stage.cluster.world;
+  images['local:1'] = {};
+  const services = { web: { image: 'local:1' } };
+  expect((await blog.deploy(blogSpec(services, { failover: undefined }))).current?.state).toBe('unchecked');
+
+  images['local:1'] = { pullError: new SkepError('ResourceNotFound', 'pull access denied') };
+  const { current } = await blog.deploy(blogSpec(services));
+  expect(current?.obstacles).toMatchObject([{ text: expect.stringContaining('cannot start blog_web') }]);
+
+  images['local:1'] = {};
+  await blog.stage.advance(120_000);
+  expect((await blog.view()).failover?.state).toBe('protected');
+});
+
+test('an application without failover has a verdict, but no problem', async () => {
+  const blog = await blogScene();
+  const { current } = await blog.deploy(blogSpec({ db }, { failover: undefined }));
+
+  expect(current).toMatchObject({
+    state: 'unprotected',
+    isRequested: false,
+    obstacles: [{ hint: expect.stringContaining('failover: 15m') }],
+  });
+  expect((await blog.status()).problems.join()).not.toContain('blog');
+});
+
+test('the verdict says when volumes are on different hosts', async () => {
+  const blog = await blogScene();
+  await blog.deploy(blogSpec({ db, web: withVolume('files') }));
+  const cell = blog.hostOf('db').name === 'c1' ? 'c2' : 'c1';
+  if (blog.hostOf('web').name !== cell)
+    await blog.shop.ask('moveVolume', { params: { domain: 'blog', name: 'files' }, body: { cell } });
+  await blog.stage.advance(90_000);
+
+  expect((await blog.view()).failover).toMatchObject({
+    state: 'protected',
+    notes: [expect.stringContaining('skep app move blog')],
+  });
+});
