@@ -1,12 +1,14 @@
 /** The rows of `capabilities.ts` for backups, restores and failover. */
 
 export const dataCapabilities = {
+  // An older host would send the whole directory.
+  changedDownloads: { cells: 'changed-downloads', what: 'skep volume get --changed', format: 1 },
   // Groups form automatically, so they must not block a rollback. Without the fields, each volume keeps its own pair.
   recoveryGroups: {
     servers: 'recovery-groups',
     what: 'recovery groups',
     format: 1,
-    fields: { volume: ['sets.recoveryGroup', 'standby.separation'] },
+    fields: { volume: ['sets.recoveryGroup', 'standby.separation', 'preferredHome'] },
   },
   // As the leader, an older server would back nothing up. An older cell would remove backups that a manifest names.
   clusterBackups: {

@@ -90,7 +90,19 @@ export function restorableFrom(manifest: Manifest, contents: TargetContents, unt
   return { volumes, images, missing, damaged };
 }
 
-/** Volumes that are mounted together get the newest backups that they all made in one pause. */
+/** The volumes that are mounted together with this one, or were backed up in the same pause. Includes the entry itself. */
+export const restoredTogether = (
+  { volumes }: Pick<Manifest, 'volumes'>,
+  entry: ManifestVolume,
+): ManifestVolume[] =>
+  volumes.filter(
+    (one) =>
+      one === entry ||
+      (one.domain === entry.domain && entry.mountedWith.includes(one.name)) ||
+      (one.backup.group !== undefined && one.backup.group === entry.backup.group),
+  );
+
+/** Volumes that are restored together get the newest backups that they all made in one pause. */
 function chooseBackup(
   manifest: Manifest,
   entry: ManifestVolume,
@@ -105,9 +117,7 @@ function chooseBackup(
     return typeof all === 'object' ? all.filter(({ volume }) => volume === member.backup.volume) : [];
   };
   const namedOf = (member: ManifestVolume) => backupsOf(member).find(({ id }) => id === member.backup.id);
-  const members = manifest.volumes.filter(
-    (one) => one === entry || (one.domain === entry.domain && entry.mountedWith.includes(one.name)),
-  );
+  const members = restoredTogether(manifest, entry);
   const [lead = entry] = members;
 
   const moments = backupsOf(lead).map(({ id, group }) => {

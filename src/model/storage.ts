@@ -19,6 +19,8 @@ export interface Storage {
     | undefined;
   /** Volumes without a home. They get the cell that takes the work. */
   readonly fresh: readonly VolumeId[];
+  /** Where `fresh` should go if the work fits there. */
+  readonly preferredHome?: CellId | undefined;
   /** The keys of `fresh`, and of other volumes without a home that something mounts together with them. */
   readonly kin: readonly string[];
   readonly drivers: readonly string[];
@@ -30,6 +32,12 @@ export interface Storage {
   readonly read: readonly { readonly key: string; readonly revision: number }[];
   /** Equal texts mean equal needs. */
   readonly text: string;
+}
+
+/** The host for an application's new volumes. */
+export interface CommonHome {
+  readonly cellId: CellId;
+  readonly volumes: readonly VolumeId[];
 }
 
 export interface CellStorage {

@@ -28,7 +28,7 @@ const separationSchema = z.object({
   text: z.string(),
   hint: z.string().optional(),
   at: z.number(),
-  /** How many times in a row this has happened, which sets the retry delay. */
+  /** How many common syncs have failed in a row, which sets the retry delay. */
   count: z.number().int(),
   /** The IDs of the volumes that could not sync together. */
   volumes: z.array(z.string()),
@@ -37,6 +37,7 @@ const separationSchema = z.object({
   /** The volume has left the group, as opposed to never having joined. */
   wasMember: z.boolean(),
 });
+export type Separation = Readonly<z.infer<typeof separationSchema>>;
 
 export const standbySchema = z.object({
   ...standbySettingSchema.shape,

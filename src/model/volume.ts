@@ -97,6 +97,8 @@ export const volumeSchema = z.object({
   driver: volumeDriverSchema.optional(),
   /** The cell whose disk holds it. Absent: nothing has used it yet, or it has a driver. */
   home: cellIdSchema.optional(),
+  /** Until it has a home: the host of its application's other volumes, which it gets if its service fits there. */
+  preferredHome: cellIdSchema.optional(),
   /** It rises whenever `home` or `data` changes. The home keeps the same number beside the data. */
   epoch: epochSchema,
   /** The id of the active copy. */

@@ -14,12 +14,14 @@ import { type CellsOf, planSteps, type WhatIf } from './core/plan/plan.ts';
 import type { PlanOutcome } from './core/plan/plan-text.ts';
 import { type Shortfall, shortfallSteps } from './core/plan/shortfall.ts';
 import { eligibleHosts, strandedAfterLoss } from './core/plan/stranded.ts';
+import { commonHome } from './core/volumes/common-home.ts';
 import { obstacleOn } from './core/volumes/volume-target.ts';
 
 interface PlaceExplainer {
   readonly obstacleOn: typeof obstacleOn;
   readonly strandedAfterLoss: typeof strandedAfterLoss;
   readonly eligibleHosts: typeof eligibleHosts;
+  readonly commonHome: typeof commonHome;
   standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): InstanceScores | undefined;
   /** Rejects with the reason of the signal. */
   shortfall(
@@ -35,6 +37,7 @@ export function createExplainer(): PlaceExplainer {
     obstacleOn,
     strandedAfterLoss,
     eligibleHosts,
+    commonHome,
     standing: scorePlacement,
     shortfall: (state, { guid, index }, clock, signal) =>
       inSlices(shortfallSteps(state, guid, index), clock, signal),

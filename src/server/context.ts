@@ -22,6 +22,7 @@ import type { Socket } from '../base/socket.ts';
 import type { Refusal } from '../model/actual-lrp.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
+import type { CommonHome } from '../model/storage.ts';
 import type { Task } from '../model/task.ts';
 import type { VolumeId } from '../model/volume-use.ts';
 import type { Backups } from '../store/backup-keeper.ts';
@@ -116,6 +117,8 @@ interface Explainer {
   eligibleHosts(state: ClusterState, service: DesiredLrp): CellId[];
   /** Why the cell could not run the instances that mount these volumes. Undefined: it could. */
   obstacleOn(state: ClusterState, volumes: readonly VolumeId[], cellId: CellId): string | undefined;
+  /** The best single host for the new volumes of these services. */
+  commonHome(state: ClusterState, services: readonly DesiredLrp[]): CommonHome | undefined;
   /** Undefined when the instance is on no cell that is present, or is not wanted any more. */
   standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): PlacementScores | undefined;
   /** Undefined unless something of that name was refused a place. */
@@ -142,6 +145,7 @@ export type Question =
   /** Several LRPs at once. With `update`, the instances are replaced. `isFirst`: it is removed before the others begin. */
   | {
       readonly kind: 'application';
+      readonly commonHome?: CommonHome | undefined;
       readonly lrps: readonly {
         readonly next: DesiredLrp;
         readonly update?: Replacing | undefined;

@@ -5,7 +5,7 @@ import type { OpenRepository, Repositories, VolumeFiles } from '../../src/agent/
 import type { VolumeDirectories } from '../../src/agent/volumes/directories.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
-import { fakeCopier } from '../kit/volumes/fake-copier.ts';
+import { type FakeCopier, fakeCopier } from '../kit/volumes/fake-copier.ts';
 import {
   type FakeVolumeDirectories,
   fakeHostPaths,
@@ -18,6 +18,8 @@ const never = new AbortController().signal;
 
 export class SimDisk {
   readonly folders: FakeVolumeDirectories;
+  /** The running agent's copier, for injecting faults. */
+  copier: FakeCopier | undefined;
   readonly #world: World;
   readonly #rng: Rng;
 
@@ -62,6 +64,7 @@ export class SimDisk {
       notePause: slow(folders.notePause),
     };
     const copier = fakeCopier(folders, process.clock);
+    this.copier = copier;
     // From a moment to longer than a short limit of the pause.
     copier.state.runMs = Math.round(10 * 200 ** this.#rng.next());
     const lacking = (): never => {

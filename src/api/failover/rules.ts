@@ -199,3 +199,10 @@ export const maySwitch = (stored: Failover | undefined, decided: Failover | unde
   stored.attempt === decided?.attempt &&
   stored.pair?.id === decided.pair?.id &&
   stored.maxLossMs === decided.maxLossMs;
+
+/** A group switches as a whole, so a decision is void once a volume has joined or left. */
+export const isSameGroup = (
+  stored: readonly Pick<Volume, 'id'>[],
+  decided: readonly Pick<Volume, 'id'>[],
+): boolean =>
+  stored.length === decided.length && stored.every(({ id }) => decided.some((one) => one.id === id));

@@ -83,6 +83,11 @@ export const volumeKinds = {
     means:
       'its database can no longer be mirrored, and uses periodic copies. Clears when you return to a mirror or set `mirror: false`',
   },
+  'volume.separated': {
+    ...volumeWarning,
+    means:
+      "it could not sync with its application's other volumes, so it would fail over from a different instant. Clears when it rejoins them",
+  },
   'volume.mirror': {
     ...volumeWarning,
     means:

@@ -115,6 +115,7 @@ export function refreshed(
       pause: { at: copy.at, ms: pausedMs },
       failed: undefined,
       ...(old?.cellId !== copy.cellId && { obstacle: undefined }),
+      ...(copy.recoveryGroup !== undefined && { separation: undefined }),
     },
   };
 }

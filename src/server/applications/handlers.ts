@@ -22,6 +22,7 @@ import { routeViewer } from '../routes/view.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { adoptVolumes } from './adopt.ts';
 import { runningBasis } from './basis.ts';
+import { saveCommonHome } from './common-home.ts';
 import { withVolumeFailover } from './failover.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
@@ -156,6 +157,7 @@ export async function applyCommit(
   const settled = withoutKeptVolumes(withVolumeFailover(prepared.state, target), prepared.kept);
   await settleVolumes(context, call, settled);
   if (body.restored === undefined) await applySwitches(context, call, settled, prepared.switches);
+  await saveCommonHome(context, call, prepared);
   const author = {
     ...authorOf(context, call),
     ...(body.noSnapshot === true && { noSnapshot: true }),

@@ -50,7 +50,7 @@ export async function planAnswer(
     // A restore replaces the databases, so the state of the running ones must not block it.
     restore ? new Map<string, never>() : planDatabases(context, call, prepared),
     restore ? [] : bindWarnings(context, call, prepared),
-    play(context, prepared.state, services, call),
+    play(context, prepared, call),
     Promise.all(services.map((service) => outlookOf(context, service, call, restore))),
   ]);
   const databases = plannedMirrors(planned);

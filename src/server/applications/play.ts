@@ -1,23 +1,23 @@
 /** Where the instances of an application would start and stop. */
 
 import type { Plan } from '../../api/status/plan-shapes.ts';
-import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { planOf } from '../status/questions.ts';
-import type { ServiceChange } from './compare-services.ts';
+import { commonHomeOf, type Deployment } from './common-home.ts';
 
 /** Undefined: no instance starts or stops. */
 export async function play(
   context: ApiContext,
-  state: ClusterState,
-  services: readonly ServiceChange[],
+  deployment: Deployment,
   call: Pick<Call, 'signal'>,
 ): Promise<Plan | undefined> {
+  const { state, services } = deployment;
   const changed = services.filter(({ action }) => action === 'create' || action === 'update');
   const gone = services.flatMap(({ action, before, isFirst = false }) =>
     action === 'remove' && before ? [{ lrp: before, isFirst }] : [],
   );
   if (changed.length + gone.length === 0) return undefined;
   const lrps = changed.flatMap(({ next, update }) => (next === undefined ? [] : [{ next, update }]));
-  return await planOf(context, state, { kind: 'application', lrps, gone }, call);
+  const commonHome = commonHomeOf(context, deployment);
+  return await planOf(context, state, { kind: 'application', lrps, gone, commonHome }, call);
 }

@@ -143,7 +143,7 @@ async function computeChanges(
   const { target, services, dataWarnings, hostWarnings } = await compareOnOneCell(inputs, {
     compare: (amended) =>
       compareWithoutReruns(context, { ...inputs, target: amended, pendingImages }, adoptions, signal),
-    play: (changes) => play(context, withVolumes, changes, { signal }),
+    play: (changes) => play(context, { state: withVolumes, target: revision, services: changes }, { signal }),
   });
 
   // Everything else is compared with the amended revision.

@@ -6,6 +6,7 @@ import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { pauseFacts } from '../volumes/pause-facts.ts';
 import { togetherWith } from '../volumes/targets.ts';
+import { commonPauseOutlook } from './common-pause.ts';
 import { withVolumeFailover } from './failover.ts';
 import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
@@ -19,7 +20,9 @@ export function withPauses(
   const volumes = prepared.volumes.map((change) => {
     if (mirrored.has(change.name)) return change;
 
-    const { text, advice } = outlookOf(prepared, change) ?? {};
+    const own = outlookOf(prepared, change);
+    const common = own && commonPauseOutlook(prepared, change.name, (name) => mirrored.has(name));
+    const { text, advice } = common ?? own ?? {};
     if (advice !== undefined)
       warnings.push(
         `syncing the standby copy of volume ${change.name} may require pausing containers for longer than the limit allows. Try: ${advice.hint}`,

@@ -84,7 +84,9 @@ export class GroupMonitor {
     if (host === undefined || host === group[0].home || !state.cells.has(host)) return undefined;
 
     const hint = `for details: skep host show ${host}`;
-    const prepared = this.#preparer.prepare(host, lrpsMounting(state, group));
+    // A group that gains or loses a member is checked again. It stays ready if the host responds promptly.
+    const isReady = protectionOf(group[0]).kind === 'copies' && group[0].failover?.isReady === true;
+    const prepared = await this.#preparer.prepare(host, lrpsMounting(state, group), isReady);
     const obstacle =
       explainer?.obstacleOn(state, withEarlierStandbys(state, group, host), host) ?? prepared?.failure;
     if (obstacle === undefined && prepared === undefined)
@@ -217,7 +219,7 @@ export class GroupMonitor {
         this.#call.signal,
         askTimeoutMs,
       );
-      return { answer, obstacle: standbyObstacle(answer, group[0], pair) };
+      return { answer, obstacle: standbyObstacle(answer, group, pair) };
     } catch (error) {
       return { obstacle: unchecked(host, error) };
     }

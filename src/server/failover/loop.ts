@@ -4,11 +4,11 @@ import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { SpareHosts } from '../applications/verdict/spare-hosts.ts';
 import type { ApiContext } from '../context.ts';
 import { leaderLoop, type Term } from '../leader-loop.ts';
-import { togetherWith } from '../volumes/targets.ts';
 import { GroupMonitor } from './group-monitor.ts';
 import { HomeProbes } from './home-probes.ts';
 import type { Group } from './obstacles.ts';
@@ -118,7 +118,7 @@ function groupsOf(state: ClusterState): Map<string, { volumes: Group; home: Cell
   for (const volume of candidates) {
     if (volume.home === undefined || seen.has(volume.id)) continue;
 
-    const volumes = togetherWith(state, volume);
+    const volumes = failoverGroupOf(state, volume);
     for (const { id } of volumes) seen.add(id);
     groups.set(volume.id, { volumes, home: volume.home });
   }

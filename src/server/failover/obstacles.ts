@@ -1,4 +1,4 @@
-/** Why a group of volumes that are mounted together cannot fail over. */
+/** Why a group of volumes cannot fail over. */
 import type { StandbyAnswer } from '../../api/failover/protocol.ts';
 import { rebootDelayMs } from '../../api/failover/rules.ts';
 import { damageText } from '../../api/volumes/copy-checks.ts';
@@ -144,10 +144,12 @@ export function clusterObstacle(state: ClusterState, home: CellId): FailoverObst
 
 export function standbyObstacle(
   answer: StandbyAnswer,
-  volume: Volume,
+  group: Group,
   { home: { cellId: home }, standby: { cellId: standby } }: FailoverPair,
 ): FailoverObstacle | undefined {
-  const limit = exactSpan(volume.failover?.maxLossMs ?? 0);
+  const limitOf = ({ failover }: Volume) => failover?.maxLossMs ?? 0;
+  const volume = group.reduce((strictest, one) => (limitOf(one) < limitOf(strictest) ? one : strictest));
+  const limit = exactSpan(limitOf(volume));
 
   switch (answer) {
     case 'ready':

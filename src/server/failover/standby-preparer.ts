@@ -30,7 +30,11 @@ export class StandbyPreparer {
   }
 
   /** Works in the background, and returns the latest result. Undefined until the first attempt has finished. */
-  prepare(cellId: CellId, lrps: readonly DesiredLrp[]): Preparation['result'] {
+  async prepare(
+    cellId: CellId,
+    lrps: readonly DesiredLrp[],
+    waitsBriefly: boolean,
+  ): Promise<Preparation['result']> {
     const key = JSON.stringify([
       cellId,
       lrps.map(({ guid, epoch, generation }) => [guid, epoch, generation]),
@@ -40,9 +44,13 @@ export class StandbyPreparer {
       this.#current = { key, stop: new AbortController(), dueAt: -Infinity, result: undefined };
     }
 
+    const { clock } = this.#context;
+    if (clock.monotonic() < this.#current.dueAt) return this.#current.result;
+
     // It rejects only when it is aborted.
-    if (this.#context.clock.monotonic() >= this.#current.dueAt)
-      this.#run(this.#current, cellId, lrps).catch(() => undefined);
+    const running = this.#run(this.#current, cellId, lrps).catch(() => undefined);
+    if (waitsBriefly && this.#current.result === undefined)
+      await within(clock, candidateWaitMs, () => new Error('still pulling'), running).catch(() => undefined);
     return this.#current.result;
   }
 

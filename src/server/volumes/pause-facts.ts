@@ -6,7 +6,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { whyNoTarget, whyOtherOwners } from './targets.ts';
 
-/** @param volumes those that share the pause. The first one gives its name */
+/** @param volumes those that share the pause. Advice names the first one with the smallest limit */
 export function pauseFacts(
   state: ClusterState,
   volumes: readonly [Volume, ...Volume[]],
@@ -20,7 +20,7 @@ export function pauseFacts(
   // A Docker volume stays where it is, and that may be another file system.
   const isAdopted = volumes.some(({ adopted, data }) => adopted?.set === data);
   return {
-    volume: volumeText(volume),
+    volume: volumeText(volumes.find(({ standby }) => standby && standby.pauseLimitMs === limitMs) ?? volume),
     limitMs,
     bytes,
     canSnapshot: disk?.canSnapshot === true && isAdopted ? undefined : disk?.canSnapshot,

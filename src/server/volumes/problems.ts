@@ -22,6 +22,7 @@ import { blockedProblems, fallbackProblems, mirrorProblems } from '../mirror/pro
 import { restoredSettingsProblems } from './backups/restored-settings.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, formerMirrorText, foundLabel, foundSets, laterSet } from './found.ts';
+import { separationProblems } from './group-membership.ts';
 import { outsideProblems } from './image-data.ts';
 import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
@@ -195,6 +196,7 @@ function codedProblems(
     ...coded('volume.retained', retainedCopyProblems(state, volume)),
     ...coded('volume.unprotected', unprotectedProblems(state, volume)),
     ...coded('volume.fallback', fallbackProblems(volume)),
+    ...coded('volume.separated', separationProblems(state, volume)),
     ...coded('volume.mirror', mirrorProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
     ...coded('volume.drill', drillProblems(volume)),
@@ -288,6 +290,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.failed-over': (volume) => `${volume} failed over`,
   'volume.retained': (volume) => `${volume} or its standby copy lost data`,
   'volume.unprotected': (volume) => `${volume} cannot fail over`,
+  'volume.separated': (volume) => `${volume} left its recovery group`,
   'volume.standby': (volume) => `standby copy of ${volume} needs attention`,
 };
 

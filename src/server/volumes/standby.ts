@@ -3,14 +3,7 @@
 import { withFailover } from '../../api/failover/setting.ts';
 import { atText } from '../../api/moments.ts';
 import { damageText } from '../../api/volumes/copy-checks.ts';
-import {
-  rankCells,
-  refreshAt,
-  refreshed,
-  secondsText,
-  standbyCopyOf,
-  withStandby,
-} from '../../api/volumes/standby.ts';
+import { refreshAt, refreshed, secondsText, standbyCopyOf, withStandby } from '../../api/volumes/standby.ts';
 import { declinedText, type PauseFacts, pauseAdvice, ranOutText } from '../../api/volumes/standby-pause.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
@@ -23,19 +16,21 @@ import type { DataSet, Volume } from '../../model/volume.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
 import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { failoverTarget } from '../../store/core/failover.ts';
+import { failoverGroupOf, groupIdOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { lrpsMounting, volumeOf } from '../../store/core/volumes.ts';
-import { tryPreparing } from '../failover/standby-preparer.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
+import { dropBlockingMember, syncPartners, waitsUntil } from './group-membership.ts';
+import { GroupSyncFailed, mountSetsOf, moveToGroupHost, syncAsGroup } from './group-sync.ts';
 import type { JobKind } from './jobs.ts';
 import { pauseFacts } from './pause-facts.ts';
 import type { RunningJob } from './running-job.ts';
-import { hasSet, togetherWith, whyNoTarget, whyOtherOwners, withEarlierStandbys } from './targets.ts';
+import { chooseCell, findGroupHost, mayTake } from './standby-host.ts';
+import { hasSet, togetherWith, whyOtherOwners } from './targets.ts';
 import { CellFault, type LatePause, withTransfer } from './transfer.ts';
 
 /** A cell that restarts gets its copy refreshed when it is back. That is cheaper than a new copy elsewhere. */
 export const absenceMs = 120_000;
-/** Each cell that is asked whether it could run the LRPs costs an auction. */
-const askedCellsMax = 8;
 
 /** The home has not paused the containers. */
 class PauseDeclined extends SkepError {
@@ -54,11 +49,18 @@ export const standbyKind: JobKind<'copy'> = {
   atOnce: 4,
   due(state, volume, now) {
     const standby = periodicSyncOf(volume);
-    if (standby === undefined) return undefined;
+    // Another member of its group may have just started a sync for both.
+    if (standby === undefined || volumeOf(state, volume)?.job !== undefined) return undefined;
 
-    const volumes = copiedTogether(state, volume);
-    const at = dueAt(state, volume, leadOf(volumes)?.standby.cell);
+    const group = syncPartners(state, volume, now).flat();
+    const volumes = group.length > 0 ? group : copiedTogether(state, volume);
+    const mustRegroup =
+      group.length > 0 && (groupIdOf(group) === undefined || standby.obstacle !== undefined);
+    const at = dueAt(state, volume, leadOf(volumes)?.standby.cell, mustRegroup);
     if (at === undefined) return undefined;
+    if (group.some(({ job }) => job !== undefined))
+      return { at: waitsUntil(group), job: { kind: 'copy' }, volumes };
+
     // The leader's clock was ahead during the last sync. A home whose clock is ahead delays the next by one interval at most.
     const endedAt = volume.ended?.['copy']?.at ?? 0;
     const isMisdated = isFuture(Math.max(standbyCopyOf(volume)?.at ?? 0, standby.pause?.at ?? 0), now);
@@ -66,11 +68,18 @@ export const standbyKind: JobKind<'copy'> = {
     return { at: Math.min(at, latest), job: { kind: 'copy' }, volumes };
   },
   note: (state, volume, now) =>
-    inheritSetting(state, volume, now) ?? offerTakeover(state, volume) ?? announceOldHome(state, volume),
+    inheritSetting(state, volume, now) ??
+    offerTakeover(state, volume) ??
+    announceOldHome(state, volume) ??
+    dropBlockingMember(state, volume, now),
   run: refresh,
   failed(volume, error) {
     const { standby, home, spares } = volume;
-    if (!standby) return volume;
+    // A command on one member interrupts the sync of the whole group.
+    const isInterrupted =
+      error instanceof SkepError && error.code === 'Cancelled' && groupIdOf([volume]) !== undefined;
+    if (!standby || isInterrupted || error instanceof GroupSyncFailed) return volume;
+
     const cellId = error instanceof CellFault && error.cellId !== home ? error.cellId : undefined;
     const isFull = error instanceof CellFault && error.code === 'InsufficientResources';
     const expectedMs = error instanceof PauseDeclined ? error.expectedMs : undefined;
@@ -102,11 +111,6 @@ const limitOf = (volumes: readonly Volume[], standby: Standby): number =>
 const lostAtOf = ({ roster, cells }: ClusterState, cellId: CellId): Millis | undefined =>
   cells.has(cellId) ? undefined : roster?.value.cells[cellId]?.lostAt;
 
-const mayTake = (state: ClusterState, volume: Volume, cellId: CellId): boolean =>
-  cellId !== volume.home &&
-  (whyNoTarget(state, cellId) ?? whyOtherOwners(state, volume, cellId)) === undefined &&
-  (state.cellSpecs.get(cellId)?.value.cordon === undefined || cellId === standbyCopyOf(volume)?.cellId);
-
 function hasTarget(state: ClusterState, volume: Volume): boolean {
   for (const cellId of state.cells.keys()) if (mayTake(state, volume, cellId)) return true;
   return false;
@@ -129,14 +133,19 @@ function predatesDeployment({ applications }: ClusterState, volume: Volume): boo
 }
 
 /** When the next refresh is due. Undefined: none is wanted, or none is possible now. */
-function dueAt(state: ClusterState, volume: Volume, requested: CellId | undefined): Millis | undefined {
+function dueAt(
+  state: ClusterState,
+  volume: Volume,
+  requested: CellId | undefined,
+  mustRegroup: boolean,
+): Millis | undefined {
   const { standby, home, data, isNew, hold } = volume;
   if (!standby || home === undefined || isNew === true || hold !== undefined) return undefined;
   if (!hasSet(state, { cellId: home, id: data }) || !hasTarget(state, volume)) return undefined;
   const at = refreshAt(
     volume,
     standby,
-    isInPlace(state, volume, requested) && !predatesDeployment(state, volume),
+    isInPlace(state, volume, requested) && !predatesDeployment(state, volume) && !mustRegroup,
   );
   const cellId = standbyCopyOf(volume)?.cellId;
   if (cellId === undefined || state.cells.has(cellId)) return at;
@@ -183,58 +192,46 @@ function announceOldHome(state: ClusterState, volume: Volume) {
   };
 }
 
-/** Chooses the cell for the copy. One that could run the users of the volumes comes first. */
-async function chooseCell({ context, volumes, call }: RunningJob<'copy'>, volume: Volume): Promise<CellId> {
-  const { replica, explainer } = context;
-  const { state } = replica;
-  const cells = [...state.cells.values()]
-    .filter(({ value }) => mayTake(state, volume, value.cellId))
-    .map(({ value: { cellId, zone, volumeDisk } }) => ({ cellId, zone, freeMb: volumeDisk?.freeMb ?? 0 }));
-  const ranked = rankCells(volume, (volume.home && state.cells.get(volume.home)?.value.zone) ?? '', cells);
-
-  const { cell: requested, obstacle, failed } = volume.standby || {};
-  const mustMove = volume.failover !== undefined && obstacle !== undefined;
-  const current = ranked.find((cellId) => cellId === standbyCopyOf(volume)?.cellId);
-  // A copy that syncs moves only to a host that has the images. Otherwise a registry outage would keep it moving.
-  const mayStay = volume.failover !== undefined && current !== undefined && failed?.cellId !== current;
-  for (const cellId of ranked.slice(0, askedCellsMax)) {
-    if (cellId === requested || (cellId === current && !mustMove)) return cellId;
-    if (
-      cellId === current ||
-      explainer?.obstacleOn(state, withEarlierStandbys(state, volumes, cellId), cellId)
-    )
-      continue;
-    if (!mayStay || (await tryPreparing(context, cellId, lrpsMounting(state, volumes), call.signal)))
-      return cellId;
-  }
-
-  const chosen = mayStay ? current : ranked[0];
-  if (chosen !== undefined) return chosen;
-  throw new SkepError('InsufficientResources', 'no other host can store the standby copy', {
-    hint: 'see: skep hosts',
-  });
-}
-
 /** Copies the volumes to the standby cell, and replaces their standby copies with what has arrived. */
 async function refresh(job: RunningJob<'copy'>): Promise<void> {
-  const { clock } = job.context;
+  const { clock, replica } = job.context;
   const lead = leadOf(job.volumes);
   const { standby, home: from } = lead ?? {};
   if (lead === undefined || !standby || from === undefined)
     throw new SkepError('Cancelled', 'the standby copy was disabled');
 
-  const to = await chooseCell(job, lead);
+  const groupHost = await findGroupHost(job);
+  const to = groupHost ?? (await chooseCell(job, lead));
+  const isOptionalMove = groupHost !== undefined && failoverTarget(replica.state, lead) !== undefined;
   await job.save((volume) => ({
     ...(volume.standby === undefined ? withStandby(volume, standby, clock.now()) : volume),
-    spares: volume.spares?.filter(({ cellId }) => cellId === to),
+    spares: volume.spares?.filter(({ cellId }) => cellId === to || isOptionalMove),
   }));
 
+  const sets = mountSetsOf(job);
+  const recoveryGroup = sets.length > 1 ? job.job.id : undefined;
+  const sync = (signal: AbortSignal) => syncTo(job, lead, { from, to, signal, recoveryGroup });
+  if (isOptionalMove) await moveToGroupHost(job, to, sync);
+  else await (sets.length > 1 ? syncAsGroup(job, sets, to, sync) : sync(job.signal));
+}
+
+async function syncTo(
+  job: RunningJob<'copy'>,
+  lead: Volume & { readonly standby: Standby },
+  {
+    from,
+    to,
+    signal,
+    recoveryGroup,
+  }: { from: CellId; to: CellId; signal: AbortSignal; recoveryGroup: string | undefined },
+): Promise<void> {
+  const { standby } = lead;
   const limitMs = limitOf(job.volumes, standby);
   // A snapshot of a fragmented file is slow, and so is a pass over a busy one. After a failure the other way gets its turn.
   const maySnapshot = (standby.failed?.count ?? 0) % 2 === 0;
   const arrival = await withTransfer(
     job,
-    { from, to, images: [], maySnapshot, isStandby: true },
+    { from, to, images: [], maySnapshot, isStandby: true, signal },
     async (transfer) => {
       await transfer.live();
       return await transfer.last(limitMs);
@@ -246,7 +243,13 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
   const text = `synced the standby copy to ${to}. ${pausedMs === 0 ? 'No containers were running' : `The pause took ${secondsText(pausedMs)}`}`;
   const isNews = standbyCopyOf(lead)?.cellId !== to || standby.failed !== undefined;
   await job.finish(
-    (volume) => refreshed(volume, arrival.setOf(volume), pausedMs, arrival.missingSamplesOf(volume)),
+    (volume) =>
+      refreshed(
+        volume,
+        { ...arrival.setOf(volume), recoveryGroup },
+        pausedMs,
+        arrival.missingSamplesOf(volume),
+      ),
     text,
     isNews ? 'volume.copied' : undefined,
   );
@@ -329,7 +332,7 @@ function failure(
   standby: Standby,
 ): { why: string; ways: readonly Way[] } {
   const said = volume.ended?.['copy']?.text;
-  const volumes = togetherWith(state, volume);
+  const volumes = failoverGroupOf(state, volume);
   const facts = pauseFacts(state, volumes, limitOf(volumes, standby));
   const { expectedMs, limitMs } = facts;
   if (expectedMs !== undefined)

@@ -1,6 +1,6 @@
 /** Makes the standby copy of a volume the active copy, because its home is lost. */
 
-import { maySwitch } from '../../api/failover/rules.ts';
+import { isSameGroup, maySwitch } from '../../api/failover/rules.ts';
 import { atText } from '../../api/moments.ts';
 import { retainedAfterTakeover } from '../../api/volumes/retained-copies.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
@@ -10,6 +10,7 @@ import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
@@ -192,14 +193,12 @@ export async function failOver(
   const now = context.clock.now();
   const lostBy = (volume: Volume) => ({ from: requirePlannedCopy(volume, pairs, lead).at, until: now });
   const change = (volume: Volume): Volume => {
-    const {
-      warnings: [warning],
-      copies,
-    } = planTakeover(context, lead).takeover;
+    const [warning] = planTakeover(context, volume).takeover.warnings;
     if (warning !== undefined) throw new SkepError('InvalidStateTransition', warning);
 
     const decided = group.find(({ id }) => id === volume.id)?.failover;
-    if (!maySwitch(volume.failover, decided) || copies.length !== group.length)
+    const members = failoverGroupOf(context.replica.state, volume);
+    if (!maySwitch(volume.failover, decided) || !isSameGroup(members, group))
       throw new SkepError('ResourceConflict', 'the volume changed during the failover');
 
     // The new home repeats an interrupted backup, so it is not reported as failed.

@@ -5,14 +5,11 @@ import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { standbyHostOf } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { linkedVolumes, usersOf, volumeOf, volumesOn } from '../../store/core/volumes.ts';
+import { usersOf, volumesOn } from '../../store/core/volumes.ts';
 
-/** The volume first, and then those at its home that something mounts together with it. */
-export function togetherWith(state: ClusterState, volume: Volume): [Volume, ...Volume[]] {
-  const kin = linkedVolumes(state, [volume]).flatMap((id) => volumeOf(state, id) ?? []);
-  return [volume, ...kin.filter(({ id, home }) => id !== volume.id && home === volume.home)];
-}
+export { mountSetOf as togetherWith } from '../../store/core/recovery-groups.ts';
 
 /** Why the cell cannot receive a copy, as in "cell b is away". Undefined: it can. */
 export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId): string | undefined {
@@ -67,13 +64,14 @@ export function refuseFixed(state: ClusterState, volume: Volume): void {
 
 /**
  * Adds the volumes that would fail over to the host at the same time, and get its capacity first: automatic before
- * manual ones, then by ID.
+ * manual ones, then by their group's lowest ID.
  */
 export function withEarlierStandbys(state: ClusterState, group: readonly Volume[], cellId: CellId): Volume[] {
-  const rankOf = ({ failover, id }: Volume) => `${failover ? 0 : 1} ${id}`;
+  const rankOf = (volumes: readonly Volume[]) =>
+    volumes.map(({ failover, id }) => `${failover ? 0 : 1} ${id}`).sort()[0] ?? '';
   const isEarlier = (other: Volume) =>
-    group.every((own) => rankOf(other) < rankOf(own) && other.home === own.home);
+    group.every(({ home }) => home === other.home) && rankOf(failoverGroupOf(state, other)) < rankOf(group);
   const isReserved = (volume: Volume) =>
     volume.standby && !volume.standby.obstacle && standbyHostOf(volume) === cellId;
-  return [...group, ...volumesOn(state, cellId).filter((volume) => isEarlier(volume) && isReserved(volume))];
+  return [...group, ...volumesOn(state, cellId).filter((volume) => isReserved(volume) && isEarlier(volume))];
 }

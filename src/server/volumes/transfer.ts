@@ -35,6 +35,8 @@ export interface Route {
   readonly isStandby?: boolean;
   /** The receiver gets them before anything else. */
   readonly images: readonly string[];
+  /** Replaces the job's signal, to end the transfer earlier. */
+  readonly signal?: AbortSignal;
 }
 
 export interface Arrival {
@@ -70,12 +72,13 @@ export async function withTransfer<T>(
 ): Promise<T> {
   const transfer = new Transfer(job, route);
   const close = (): void => transfer.close();
-  job.signal.addEventListener('abort', close, { once: true });
+  const { signal = job.signal } = route;
+  signal.addEventListener('abort', close, { once: true });
   try {
     await transfer.open();
     return await work(transfer);
   } finally {
-    job.signal.removeEventListener('abort', close);
+    signal.removeEventListener('abort', close);
     close();
   }
 }
@@ -218,7 +221,8 @@ export class Transfer {
   }
 
   async #ask(cellId: CellId, ask: SendAsk | ReceiveAsk): Promise<void> {
-    const { context, signal } = this.#job;
+    const { context } = this.#job;
+    const { signal = this.#job.signal } = this.#route;
     const { dispatcher, clock, replica } = context;
     for (const giveUpAt = clock.monotonic() + linkWaitMs; ; await clock.sleep(linkRetryMs, signal)) {
       try {

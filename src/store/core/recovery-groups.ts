@@ -21,7 +21,8 @@ const currentCopyOf = ({ sets, epoch }: Volume) =>
 
 const showHint = (volume: Volume): string => `for details: skep volume show ${volumeText(volume)}`;
 
-function mountSetOf(state: ClusterState, volume: Volume): MountSet {
+/** The volume first, and then those on its host that something mounts together with it. */
+export function mountSetOf(state: ClusterState, volume: Volume): MountSet {
   const linked = linkedVolumes(state, [volume]).flatMap((id) => volumeOf(state, id) ?? []);
   return [volume, ...linked.filter(({ id, home }) => id !== volume.id && home === volume.home)];
 }
@@ -123,7 +124,8 @@ export function whySeparate(state: ClusterState, volume: Volume): FailoverObstac
       hint: `to unpin it: skep volume standby ${volumeText(volume)} --any-cell`,
     };
 
-  const { text, hint } = periodicSyncOf(volume)?.separation ?? volume.failover?.obstacle ?? {};
+  const separation = own.map((one) => periodicSyncOf(one)?.separation).find(Boolean);
+  const { text, hint } = separation ?? volume.failover?.obstacle ?? {};
   if (text !== undefined) return { text, hint: hint ?? showHint(volume) };
 
   if (host !== undefined && mainHost !== undefined && host !== mainHost)

@@ -3,6 +3,7 @@
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { backupDefaults } from '../../../src/model/volume-backup.ts';
+import type { Separation } from '../../../src/model/volume-standby.ts';
 import { keyOf, revisionKey } from '../../../src/store/core/keys.ts';
 import { lostHosts, lrp, raw, refused, running, update } from '../alerts/unhealthy-cluster.ts';
 import { buildService, buildShop } from '../applications/application-world.ts';
@@ -40,6 +41,16 @@ const standby = (change: object, otherDisk: object = {}) => [
   { cells: [cell('a'), cell('b', otherDisk)] },
   volume('a', { standby: { everyMs: 60_000, since: 0, ...change } as Volume['standby'] }),
 ];
+const copiedVolume = (name: string, separation?: Separation) => ({
+  raw: volumeTexts(
+    buildVolume(name, 'a', {
+      ...copyOn('b'),
+      domain: 'shop',
+      failover: { maxLossMs: 180_000 },
+      standby: { everyMs: 60_000, pauseLimitMs: 100, since: now, separation },
+    }),
+  ),
+});
 const old = { id: 'old', volumeId: 'v', domain: 'default', name: 'data', epoch: 1, hasCounted: true };
 const withOldData = (change = {}) => ({ cells: [cell('a', { found: [{ ...old, ...change }] })] });
 const restored = raw(keyOf('restored', {}), { from: 'backup', at: now, asOf: 1, revision: 1, keepUntil: 0 });
@@ -224,6 +235,31 @@ export const volumeScenarios = {
       }),
     ],
     advises: ['volume rm data@1'],
+  },
+  'volume.separated': {
+    records: [
+      { cells: [cell('a'), cell('b')] },
+      raw(keyOf('application', { name: 'shop' }), {
+        name: 'shop',
+        history: [{ number: 1, at: now, by: '', message: '', changes: [] }],
+        services: [],
+        routes: [],
+        secrets: [],
+        filled: {},
+        middlewares: [],
+        apply: { id: 'up', kind: 'up', at: now, by: '', steps: [], endedAt: now },
+      }),
+      copiedVolume('db'),
+      copiedVolume('files', {
+        text: 'I/O error',
+        at: now,
+        count: 1,
+        volumes: [],
+        pauseLimitMs: 100,
+        wasMember: true,
+      }),
+    ],
+    advises: ['volume show shop/files'],
   },
   'volume.retained': {
     records: [

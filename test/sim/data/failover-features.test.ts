@@ -17,6 +17,7 @@ import { findProblems } from '../../../src/server/status/problems.ts';
 import { volumePage, volumesPage } from '../../../src/tui/core/volumes/volume-pages.ts';
 import { drivePage } from '../../kit/tui/page-driver.ts';
 import { login, passphrase, target } from '../../kit/volumes/backup-world.ts';
+import { backUpCluster, filesOf } from './grouped-shop.ts';
 import { Shop } from './shop.ts';
 import { specOf } from './shop-file.ts';
 import { maxLossMs } from './write-checker.ts';
@@ -45,27 +46,6 @@ async function failOver(shop: Shop, text = data, guid = 'shop_db', index = 0): P
     return instance?.state === 'RUNNING' && instance.cellId === standby.cellId;
   }, 90_000);
   await shop.stage.advance(1_000);
-}
-
-function filesOf(shop: Shop, text = data): Map<string, string> {
-  const volume = shop.volume(text) ?? expect.unreachable();
-  return shop.host(volume.home).disk?.folders.sets.get(volume.data)?.files ?? expect.unreachable();
-}
-
-async function backUpCluster(shop: Shop): Promise<Uint8Array> {
-  await shop.ask('setClusterBackup', { body: { target, ...login, passphrase, schedule: 'never' } });
-  await shop.settle();
-  const store = await shop.save();
-  for (const { running } of shop.stage.cluster.servers)
-    Object.assign(running?.api.backups ?? {}, {
-      async *stream() {
-        yield store;
-      },
-    });
-
-  const { runId } = await shop.ask('startClusterBackup', {});
-  await shop.stage.until(() => shop.state.clusterBackup?.value.ended?.id === runId, 120_000);
-  return store;
 }
 
 test("the alert, 'why --at' and the terminal UI name the lost period", async () => {

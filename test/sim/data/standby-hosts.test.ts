@@ -86,7 +86,7 @@ test('a standby copy leaves a host that cannot pull the image, but only for one 
   shop.file.versions.db = 6;
   await shop.up();
   await expectToStay(first);
-  expect(await shop.problemsOf(text)).toEqual([expect.stringContaining('manifest unknown')]);
+  expect(await shop.problemsOf(text)).toContainEqual(expect.stringContaining('manifest unknown'));
 
   fixes.get(spare)?.();
   await shop.untilProtected(text);

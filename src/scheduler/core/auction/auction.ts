@@ -236,7 +236,8 @@ function bestOf(run: Auction, layout: Layout, work: Work, live: readonly Filter[
 
 /** The best allowed cell. The one with its data comes first. Cells on which the LRP keeps crashing count only when there is no other. */
 function bestKept(run: Auction, layout: Layout, work: Work, allows: Allows): number {
-  const withData = work.kind === 'lrp' && work.dataOn ? run.positions.get(work.dataOn) : undefined;
+  const dataOn = (work.kind === 'lrp' ? work.dataOn : undefined) ?? work.storage?.preferredHome;
+  const withData = dataOn === undefined ? undefined : run.positions.get(dataOn);
   if (withData !== undefined) {
     const position = bestAllowed(run, layout, work, (one) => one === withData && (allows?.(one) ?? true));
     if (position >= 0) return position;

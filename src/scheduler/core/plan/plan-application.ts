@@ -2,11 +2,13 @@
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
 import { type DesiredLrp, removeLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
+import type { CommonHome } from '../../../model/storage.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { auctionSteps } from '../auction/auction.ts';
 import { lrpWork } from '../auction/work.ts';
 import { withItsCells } from '../every-cell.ts';
+import { withCommonHome } from '../volumes/common-home.ts';
 import { lrpToPlace } from '../volumes/storage.ts';
 import { cellsById, settledOptions, withoutInstance, withoutPreemption, withWork } from './plan-cells.ts';
 import type { PlannedMove, PlannedRefusal, PlannedStop, PlanOutcome, StopFirst } from './plan-text.ts';
@@ -15,6 +17,7 @@ import { unwantedStops } from './plan-work.ts';
 
 export interface ApplicationQuestion {
   readonly kind: 'application';
+  readonly commonHome?: CommonHome | undefined;
   /** In the order in which they begin. With `update`, its instances are replaced. */
   readonly lrps: readonly {
     readonly next: DesiredLrp;
@@ -26,10 +29,11 @@ export interface ApplicationQuestion {
 
 export function* planApplication(
   state: ClusterState,
-  { lrps, gone }: ApplicationQuestion,
+  { lrps, gone, commonHome }: ApplicationQuestion,
   present: readonly AuctionCell[],
-  heed: (work: LrpWork) => LrpWork,
+  adjust: (work: LrpWork) => LrpWork,
 ): Generator<void, PlanOutcome> {
+  const heed = (work: LrpWork): LrpWork => withCommonHome(adjust(work), commonHome);
   const cells = cellsById(present);
   const moves: PlannedMove[] = [];
   const stops: PlannedStop[] = [];

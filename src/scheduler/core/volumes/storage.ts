@@ -72,6 +72,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Stor
       copies: first.failover ? 0 : first.sets.filter(({ kind }) => kind === 'standby').length,
     },
     fresh,
+    preferredHome: fresh.map((id) => volumeOf(state, id)?.preferredHome).find(Boolean),
     kin: kin.filter((id) => !isHomed(volumeOf(state, id))).map(volumeKey),
     drivers: [...new Set(records.flatMap(({ driver }) => driver?.name ?? []))],
     folders: hostDirectoriesOf(state, work),

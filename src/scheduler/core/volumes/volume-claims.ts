@@ -22,7 +22,10 @@ export function withVolumes(
   if (storage === undefined) return claim;
   const homes = storage.fresh.map((id) => {
     const known = volumeOf(state, id);
-    const volume = known === undefined ? newVolume({ ...id, home }, now, unique) : { ...known, home };
+    const volume =
+      known === undefined
+        ? newVolume({ ...id, home }, now, unique)
+        : { ...known, home, preferredHome: undefined };
     return { key: volumeKey(id), value: encode('volume', volume) };
   });
   return { ...claim, compare: [...claim.compare, ...storage.read], puts: [...claim.puts, ...homes] };

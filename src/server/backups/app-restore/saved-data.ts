@@ -6,7 +6,7 @@ import { plural, someOf } from '../../../base/core/text.ts';
 import type { Gap, ManifestVolume } from '../../../model/backup-manifest.ts';
 import { repositoryOfVolume } from '../../../model/backup-manifest.ts';
 import type { CellId } from '../../../model/ids.ts';
-import { restorableFrom } from '../../../model/restorable.ts';
+import { restorableFrom, restoredTogether } from '../../../model/restorable.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -71,7 +71,7 @@ export async function findSavedData(
     const to = receivingCell(
       state,
       request.as ? { ...into, home: undefined } : into,
-      request.cell ?? beside ?? hostFor(state, entry, request),
+      request.cell ?? beside ?? hostFor(state, entry, restoredTogether(manifest, entry), request),
     );
     const origin = {
       volumeId: entry.id,
@@ -87,6 +87,12 @@ export async function findSavedData(
         `volume ${entry.name} has ${plural(skipped.length, 'newer backup')}, which this restore does not use`,
       );
   }
+
+  const instants = new Set(
+    volumes.flatMap((one) => ('backup' in one ? (one.backup.group ?? one.backup.id) : [])),
+  );
+  if (spec.failover && instants.size > 1)
+    warnings.push('the volumes were not all backed up at the same instant, so their data may not match');
 
   const stored = restorableFrom(manifest, contents).images;
   const images: ImageLoad[] = [];
@@ -119,8 +125,14 @@ function destinationOf(
 }
 
 /** Only the user moves a live volume away from a host that is down. */
-function hostFor(state: ClusterState, entry: ManifestVolume, { as }: Request): CellId | undefined {
-  const homes = [entry.name, ...entry.mountedWith].map((name) => volumeOf(state, { ...entry, name })?.home);
+function hostFor(
+  state: ClusterState,
+  entry: ManifestVolume,
+  group: readonly ManifestVolume[],
+  { as }: Request,
+): CellId | undefined {
+  const names = [entry.name, ...entry.mountedWith, ...group.map(({ name }) => name)];
+  const homes = names.map((name) => volumeOf(state, { ...entry, name })?.home);
   if (as === undefined && homes[0] !== undefined) return homes[0];
   return [...homes, entry.home as CellId].find(
     (cellId) => cellId !== undefined && state.cells.has(cellId) && !state.cellSpecs.get(cellId)?.value.drain,

@@ -12,6 +12,7 @@ import { isRecovering } from '../../../store/core/recovery.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import { coveredVolumes, isCovered } from './coverage.ts';
+import { backupPartners } from './partners.ts';
 
 const retryMs = 3_600_000;
 /** How long a run waits for a volume that is busy with other work. */
@@ -78,7 +79,10 @@ export function dueGroup(
   const { run, repository } = state.clusterBackup?.value ?? {};
   if (run?.step !== 'volumes' || !isCovered(state, volume) || hasHadItsTurn(run, volume)) return undefined;
   if (obstacleOf(state, run, volume) !== undefined) return undefined;
-  const volumes = groupOf(state, volume);
+
+  const isDue = (other: Volume) => isCovered(state, other) && !hasHadItsTurn(run, other);
+  const partners = backupPartners(state, volume, isDue).filter((other) => isCovered(state, other));
+  const volumes = [...groupOf(state, volume), ...partners];
   const isReady = ({ backup }: Volume) =>
     backup !== undefined && (backup.ofCluster ?? repository) === repository;
   return volumes.every(isReady) ? { run, volumes } : undefined;

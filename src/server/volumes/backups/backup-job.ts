@@ -31,11 +31,12 @@ import type { ApiContext } from '../../context.ts';
 import { sidecarService } from '../../lookup.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
+import { togetherWith } from '../targets.ts';
 import { sparedBackups, syncWithTarget } from './ownership.ts';
 import { askAboutBackups, homeWithData, storedRepository, writersOf } from './repository.ts';
 import { isUnconfirmed } from './restored-settings.ts';
 import { sealSettings } from './saved-settings.ts';
-import { backupDueAt, backupGroup } from './schedule.ts';
+import { backupDueAt, scheduledGroup } from './schedule.ts';
 
 const verifyEveryMs = 7 * 86_400_000;
 const verifiedPercent = 10;
@@ -54,20 +55,22 @@ export const backupJob: JobKind<'backup'> = {
     const at = backupDueAt(volume, now);
     return at === undefined
       ? undefined
-      : { at, job: { kind: 'backup' }, volumes: backupGroup(state, volume) };
+      : { at, job: { kind: 'backup' }, volumes: scheduledGroup(state, volume, now) };
   },
   note(state, volume, now) {
     const next = withClusterTarget(state, volume, now);
     return next === volume ? undefined : { volume: next };
   },
   run,
-  failed(volume, error) {
-    const { job, backup } = volume;
-    // What fails after the backup was made does not take it away.
-    if (job?.kind !== 'backup' || job.run === undefined || backup?.inRun?.id === job.run) return volume;
-    return noting(volume, { inRun: { id: job.run, failure: clipReason(messageOf(error)) } });
-  },
+  failed: withRunFailure,
 };
+
+function withRunFailure(volume: Volume, error: unknown): Volume {
+  const { job, backup } = volume;
+  // What fails after the backup was made does not take it away.
+  if (job?.kind !== 'backup' || job.run === undefined || backup?.inRun?.id === job.run) return volume;
+  return noting(volume, { inRun: { id: job.run, failure: clipReason(messageOf(error)) } });
+}
 
 const noting = (volume: Volume, change: Partial<VolumeBackup>): Volume => ({
   ...volume,
@@ -197,7 +200,10 @@ async function partOf({ context, signal }: Job, volume: Volume, group: string | 
 }
 
 async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<Made[]> {
-  const pauseLimitMs = pauseLimitOf(job.context.replica.state.clusterBackup?.value, job.volumes);
+  const pauseLimitMs = pauseLimitOf(
+    job.context.replica.state.clusterBackup?.value,
+    parts.map(({ volume }) => volume),
+  );
   const [first, second] = parts;
   // An older cell knows only this ask.
   if (first !== undefined && second === undefined)
@@ -233,30 +239,57 @@ async function backUpInOnePause(job: Job, home: CellId, volumes: Job['volumes'])
   });
 }
 
+/** The smaller backups to try if these volumes cannot be backed up in one pause. */
+function fallbacksOf({ context, job }: Job, volumes: Job['volumes']): Job['volumes'][] {
+  const keyOf = (volume: Volume) =>
+    togetherWith(context.replica.state, volume)
+      .map(({ id }) => id)
+      .sort()[0];
+  const sets = [...Map.groupBy(volumes, keyOf).values()] as [Volume, ...Volume[]][];
+  if (sets.length > 1) return sets;
+
+  const hasSeveralTargets =
+    volumes.length > 1 && volumes.some(({ backup }) => backup?.ofCluster === undefined);
+  return hasSeveralTargets && job.run === undefined ? volumes.map((volume) => [volume]) : [];
+}
+
+/** A long common pause or one broken target must not leave every volume without a backup. Failures go into `ends`. */
+async function backUpOrSplit(
+  job: Job,
+  home: CellId,
+  volumes: Job['volumes'],
+  ends: Map<string, End>,
+): Promise<(Part & Made)[]> {
+  try {
+    return await backUpInOnePause(job, home, volumes);
+  } catch (error) {
+    const fallbacks = fallbacksOf(job, volumes);
+    if (fallbacks.length === 0 || job.signal.aborted) throw error;
+
+    const made: (Part & Made)[] = [];
+    for (const set of fallbacks)
+      await backUpOrSplit(job, home, set, ends).then(
+        (own) => made.push(...own),
+        (cause: unknown) => {
+          for (const { id } of set) ends.set(id, { outcome: 'failed', text: messageOf(cause) });
+        },
+      );
+    return made;
+  }
+}
+
 /** Backs up the volumes of the job, records their backups, and then removes old ones. */
 async function run(job: Job): Promise<void> {
   const { context, volumes } = job;
   const home = homeWithData(context.replica.state, volumes[0]);
   const ends = new Map<string, End>();
 
-  const made = await backUpInOnePause(job, home, volumes).catch(async (error: unknown) => {
-    // With separate targets, one that is down must not leave the other volumes without a backup.
-    const hasSeveralTargets =
-      volumes.length > 1 && volumes.some(({ backup }) => backup?.ofCluster === undefined);
-    if (!hasSeveralTargets || job.job.run !== undefined || job.signal.aborted) throw error;
-    const alone: (Part & Made)[] = [];
-    for (const volume of volumes)
-      await backUpInOnePause(job, home, [volume]).then(
-        (own) => alone.push(...own),
-        (cause: unknown) => ends.set(volume.id, { outcome: 'failed', text: messageOf(cause) }),
-      );
-    return alone;
-  });
-  await recordBackups(job, home, made);
+  const made = await backUpOrSplit(job, home, volumes, ends);
+  await recordBackups(job, home, made, ends);
   if (job.job.run === undefined) await coverFirstBackups(job, made);
 
   // A damaged repository is no failure of the other volumes in the group.
-  for (const one of made) ends.set(one.volume.id, await tidy(job, home, one));
+  for (const one of made) ends.set(one.volume.id, await tidy(job, home, one, made));
   const endOf = ({ id }: Volume) => ends.get(id) as End;
   await job.save(
     (volume) => jobEnded(volume, { ...endOf(volume), at: context.clock.now() }),
@@ -284,11 +317,16 @@ async function coverFirstBackups({ context, call }: Job, made: readonly Part[]):
 }
 
 /** Stores each new backup as the last one of its volume. */
-function recordBackups(job: Job, home: CellId, made: readonly (Part & Made)[]): Promise<void> {
+function recordBackups(
+  job: Job,
+  home: CellId,
+  made: readonly (Part & Made)[],
+  ends: ReadonlyMap<string, End>,
+): Promise<void> {
   const { run: runId } = job.job;
   return job.save((volume) => {
     const one = made.find((part) => part.volume.id === volume.id);
-    if (one === undefined) return volume;
+    if (one === undefined) return withRunFailure(volume, ends.get(volume.id)?.text);
     return noting(volume, {
       last: one.backup,
       isNew: undefined,
@@ -336,7 +374,7 @@ async function applyRetention(
 }
 
 /** Returns how the backup of one volume has ended. */
-async function tidy(job: Job, home: CellId, made: Part & Made): Promise<End> {
+async function tidy(job: Job, home: CellId, made: Part & Made, all: readonly Part[]): Promise<End> {
   const { volume, backup, verifyPercent, dumpFailure, afterFailure, warnings = [] } = made;
   const failures = [dumpFailure && `it is partial because ${dumpFailure}`, afterFailure];
 
@@ -359,11 +397,13 @@ async function tidy(job: Job, home: CellId, made: Part & Made): Promise<End> {
   if (failure !== '') return { outcome: 'failed', text: `backup ${backup.id} was created, but ${failure}` };
 
   const pause = backup.pauseMs === 0 ? 'no pause' : `a pause of ${(backup.pauseMs / 1_000).toFixed(1)} s`;
-  const others = job.volumes.filter(({ id }) => id !== volume.id).map(volumeText);
-  const together =
-    others.length === 0
-      ? ''
-      : `, ${made.ask.group ? 'together with' : 'but not at the same moment as'} ${someOf(others, 3)}`;
+  const others = job.volumes.filter(({ id }) => id !== volume.id);
+  const apart = others.filter(
+    ({ id }) => !all.some((one) => one.volume.id === id && one.ask.group && one.ask.group === made.ask.group),
+  );
+  const [relation, named] =
+    apart.length > 0 ? ['but not at the same moment as', apart] : ['together with', others];
+  const together = others.length === 0 ? '' : `, ${relation} ${someOf(named.map(volumeText), 3)}`;
   const text = `created backup ${backup.id} of ${sizeText(backup.bytes)} (${sizeText(backup.addedBytes)} new) with ${pause}${together}${note}${made.note}`;
   return { outcome: 'done', text: [text, ...warnings].join('. Warning: ') };
 }

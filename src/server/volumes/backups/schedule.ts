@@ -5,6 +5,7 @@ import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import { isFuture, latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { backupPartners } from '../../backups/core/partners.ts';
 import { togetherWith } from '../targets.ts';
 
 const retryMs = 3_600_000;
@@ -44,4 +45,10 @@ export function backupGroup(state: ClusterState, volume: Volume): Volume[] {
   return togetherWith(state, volume).filter(
     (one) => one === volume || (one.backup !== undefined && one.isNew !== true),
   );
+}
+
+/** A scheduled backup also includes the application's other volumes that are due by then. */
+export function scheduledGroup(state: ClusterState, volume: Volume, now: number): Volume[] {
+  const partners = backupPartners(state, volume, (other) => (backupDueAt(other, now) ?? Infinity) <= now);
+  return [...backupGroup(state, volume), ...partners.filter(({ backup }) => backup !== undefined)];
 }
