@@ -195,8 +195,11 @@ export interface Runtime {
   kill(id: string, signalName: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Freezes all its processes. Throws when it does not run. */
   pause(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
-  /** Does nothing when the container is not paused or does not exist. */
-  unpause(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
+  /** Does nothing when the container is not paused or does not exist. `onResumed` may come before the engine responds. */
+  unpause(
+    id: string,
+    options: { readonly signal: AbortSignal; readonly onResumed?: () => void },
+  ): Promise<void>;
   /** Removes the container, and its `imageVolumes` unless it keeps them. Does nothing when it does not exist. */
   remove(
     id: string,

@@ -36,6 +36,7 @@ import { testSource } from './registry-sources.ts';
 import { RegistryTags } from './registry-tags.ts';
 import { stopStagger } from './stop-stagger.ts';
 import { besideSwarm } from './swarm-share.ts';
+import { unpauseWithFallback } from './unpause.ts';
 
 /** On a busy disk, the engine needs long to create a container. */
 const createDeadlineMs = 120_000;
@@ -47,10 +48,13 @@ export interface DockerRuntimeOptions {
   readonly dockerHost?: string | undefined;
   readonly clock: Clock;
   readonly log: Log;
+  /** Ends a pause without Docker. Default: through containerd. */
+  readonly resumeDirectly?: typeof resumeWithContainerd;
 }
 
 /** This does not connect yet. If the engine is down, each call reports it. Throws `InvalidConfig`. */
-export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions): Runtime {
+export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
+  const { dockerHost, clock, log, resumeDirectly = resumeWithContainerd } = options;
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   const swarm = besideSwarm(engine);
   const { info, noteName, engineName } = rememberedInfo(engine);
@@ -105,7 +109,11 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
         if (!(error instanceof SkepError && error.code === 'NotRunning')) throw error;
       }),
     pause: (id, { signal }) => gate.pause(id, signal, () => pauseContainer(engine, id, signal)),
-    unpause: (id, { signal }) => unpauseContainer(engine, id, signal),
+    unpause: (id, { signal, onResumed }) =>
+      unpauseWithFallback(engine, id, onResumed, {
+        throughDocker: () => unpauseContainer(engine, id, signal),
+        directly: () => resumeDirectly(id, signal),
+      }),
     remove: (id, { signal, keepsVolumes = false }) =>
       stagger(() => removeContainer(engine, id, !keepsVolumes, signal), signal),
     volumes: engineVolumes(engine, info),
@@ -246,12 +254,7 @@ function unpauseContainer(engine: Engine, id: string, signal: AbortSignal): Prom
         if ((await container.inspect({ abortSignal })).State.Paused) throw error;
       }
     },
-  ).catch(async (error: unknown) => {
-    // Otherwise the container would stay frozen for as long as Docker is down. The caller still retries.
-    if (await resumeWithContainerd(id, signal))
-      engine.log.warn('engine.resumed_with_containerd', { container: id, reason: messageOf(error) });
-    throw error;
-  });
+  );
 }
 
 const pauseContainer = (engine: Engine, id: string, signal: AbortSignal): Promise<void> =>

@@ -190,3 +190,38 @@ test('neither a check nor the start timeout counts the pause', async () => {
   monitor.stop();
   expect([...seen]).toEqual(['starting', 'healthy']);
 });
+
+test('a slow engine is told to unpause early enough to meet the limit', async () => {
+  const { clock, signal, runtime, paused, during } = await fixture();
+  for (const name of ['pause', 'unpause'] as const) {
+    const call = runtime[name].bind(runtime);
+    runtime[name] = (id, options) => clock.sleep(800, signal).then(() => call(id, options));
+  }
+  void during(never);
+  await clock.advance(5_001);
+  expect(paused()).toEqual([]);
+});
+
+test.each([0, 8_000, 31_000])(
+  'a pause that takes effect after %i ms ends although the engine never confirms it',
+  async (ms) => {
+    const { clock, signal, runtime, paused, during, duties } = await fixture();
+    runtime.pause = async (id) => {
+      clock.after(ms, () => runtime.setPaused(id, true));
+      await clock.sleep(30_000, signal);
+      throw new SkepError('Unavailable', 'the container engine did not respond');
+    };
+    void during(never);
+    await clock.advance(ms + 5_001);
+    expect(paused()).toEqual([]);
+
+    await clock.advance(60_000);
+    expect(duties.size).toBe(0);
+  },
+);
+
+test('work does not count if the agent stalled past the limit, when the watchdog may have ended the pause', async () => {
+  const { clock, during } = await fixture();
+  const stall = async () => void vi.spyOn(clock, 'monotonic').mockReturnValue(clock.monotonic() + 9_000);
+  expect(await during(stall)).toBe('the pause reached its limit of 5 s');
+});

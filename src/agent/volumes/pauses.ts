@@ -7,6 +7,10 @@ import type { VolumeDirectories } from './directories.ts';
 import type { Watchdog } from './watchdog.ts';
 
 const retryMs = 1_000;
+/** The most of the limit that is set aside for unpausing. */
+const unpauseShareMax = 0.25;
+/** An engine that recovers from a hang may still carry out a pause that has timed out. */
+const backlogMs = 3_000;
 /** A command waits as long as the highest pause limit, that of a backup. */
 const commandWait = { everyMs: 100, maxMs: 3_600_000 };
 /** An answer of the engine that is this old may still show a pause that is over. */
@@ -132,26 +136,34 @@ export class Pauses {
         'a container that mounts the volume is still paused for another copy operation',
       );
     }
+
     const late = new AbortController();
     const within = AbortSignal.any([signal, late.signal]);
-    const timer = clock.after(limitMs, () => late.abort(new PauseTooLong(limitMs, limitMs)));
+    const expire = (): void => late.abort(new PauseTooLong(limitMs, limitMs));
+    const endsAt = clock.monotonic() + limitMs;
+    const timers = [clock.after(limitMs, expire)];
     const pausing = ours.map((id) => ({ id, paused: this.#pause(id, within) }));
-    // Each continues by itself, so one that the engine has locked holds up no other.
-    const resumeOne = async ({ id, paused }: (typeof pausing)[number]): Promise<number> => {
-      const pausedAt = await paused.catch(() => undefined);
-      const resumedAt = await this.#resume(id);
-      return resumedAt - (pausedAt ?? resumedAt);
-    };
+
+    // Each resumes by itself, so one that the engine has locked holds up no other.
     let resuming: Promise<number> | undefined;
     const resume = () =>
-      (resuming ??= Promise.all(pausing.map(resumeOne)).then((all) => Math.max(0, ...all)));
+      (resuming ??= Promise.all(pausing.map(({ id, paused }) => this.#endPause(id, paused))).then((all) =>
+        Math.max(0, ...all),
+      ));
     const resumeNow = (): void => void resume();
     within.addEventListener('abort', resumeNow, { once: true });
     try {
-      await Promise.all(pausing.map(({ paused }) => paused));
+      const askedAt = Math.min(endsAt, ...(await Promise.all(pausing.map(({ paused }) => paused))));
       within.throwIfAborted();
+
+      // Unpausing takes about as long as pausing did, and must fit within the limit too.
+      const reserveMs = Math.min(clock.monotonic() - askedAt, limitMs * unpauseShareMax);
+      timers.push(clock.after(Math.max(0, endsAt - reserveMs - clock.monotonic()), expire));
+
       const at = clock.now();
       const result = await work(within, containers);
+      // After a stall, the timer may not have fired yet, but the watchdog may have ended the pause.
+      if (clock.monotonic() > endsAt) expire();
       within.throwIfAborted();
       await this.#requireStillPaused(containers, within);
       return { result, at, pausedMs: await resume() };
@@ -160,7 +172,7 @@ export class Pauses {
       const pausedMs = Math.max(limitMs, await resume());
       throw cause instanceof PauseTooLong ? new PauseTooLong(limitMs, pausedMs) : cause;
     } finally {
-      timer.cancel();
+      for (const timer of timers) timer.cancel();
       within.removeEventListener('abort', resumeNow);
       if (!ours.some((id) => this.isPausing(id))) disarm?.();
     }
@@ -176,6 +188,30 @@ export class Pauses {
     const askedAt = clock.monotonic();
     await runtime.pause(id, { signal: always });
     return askedAt;
+  }
+
+  /** Returns how long the container was paused at most. */
+  async #endPause(id: string, paused: Promise<number>): Promise<number> {
+    const { runtime, clock, signal } = this.#options;
+
+    // The container may be frozen although the engine has not responded, so do not wait for that.
+    const responded = new AbortController();
+    const early: Promise<void>[] = [];
+    const until = AbortSignal.any([signal, responded.signal]);
+    const insist = async (): Promise<void> => {
+      for (let waitMs = 0; await pause(clock, waitMs, until); waitMs = retryMs)
+        early.push(runtime.unpause(id, { signal: always }).catch(() => undefined));
+    };
+    void insist();
+
+    const [call] = await Promise.allSettled([paused]);
+    responded.abort();
+    const isInDoubt =
+      call.status === 'rejected' && call.reason instanceof SkepError && call.reason.code === 'Unavailable';
+
+    // None of the early calls may be left to end the next pause.
+    const [resumedAt] = await Promise.all([this.#resume(id, { isInDoubt }), ...early]);
+    return call.status === 'fulfilled' ? resumedAt - call.value : 0;
   }
 
   /** The engine continues a container that it must stop. That one may have written during the work. */
@@ -198,18 +234,24 @@ export class Pauses {
     await Promise.all(ids.map((id) => this.#resume(id)));
   }
 
-  /** Returns when the engine responded. Never throws: after a failure it keeps trying in the background. */
-  async #resume(id: string, isFirst = true): Promise<number> {
+  /** Returns when the container resumed. Never throws: after a failure it keeps trying in the background. */
+  async #resume(id: string, { isFirst = true, isInDoubt = false } = {}): Promise<number> {
     const { runtime, folders, clock, log, signal } = this.#options;
+    let resumedAt: number | undefined;
+    const onResumed = (): void => void (resumedAt ??= clock.monotonic());
+
     try {
-      await runtime.unpause(id, { signal: always });
+      await runtime.unpause(id, { signal: always, onResumed });
+      if (isInDoubt && (await pause(clock, backlogMs, signal))) await runtime.unpause(id, { signal: always });
     } catch (error) {
       if (isFirst) log.warn('volume.unpause_failed', { container: id, reason: messageOf(error) });
-      void pause(clock, retryMs, signal).then((goesOn) => (goesOn ? this.#resume(id, false) : undefined));
-      return clock.monotonic();
+      void pause(clock, retryMs, signal).then((goesOn) =>
+        goesOn ? this.#resume(id, { isFirst: false, isInDoubt }) : undefined,
+      );
+      return resumedAt ?? clock.monotonic();
     }
 
-    const resumedAt = clock.monotonic();
+    resumedAt ??= clock.monotonic();
     await folders?.notePause(id, false).catch(() => undefined);
     this.#times.set(id, { totalMs: this.pausedMs(id), endedAt: clock.monotonic() });
     return resumedAt;

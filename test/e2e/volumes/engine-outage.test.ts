@@ -38,3 +38,17 @@ test.skipIf(because(reason))('a paused container resumes while Docker is down', 
   expect(await rig.must('h1', `docker inspect -f '{{.State.Status}}' ${id}`)).toBe('running\n');
   await rig.must('h1', `docker pause ${id} && docker unpause ${id}`);
 });
+
+test.skipIf(because(reason))('a paused container resumes while Docker hangs', async () => {
+  const id = (await rig.must('h1', 'docker ps -q --no-trunc')).trim();
+  await rig.must('h1', `docker pause ${id} && kill -STOP "$(cat /run/docker.pid)"`);
+  const writesBefore = await countWrites();
+
+  const call = unpause(id);
+  await eventually(async () => expect(await countWrites()).toBeGreaterThan(writesBefore));
+  await rig.must('h1', 'kill -CONT "$(cat /run/docker.pid)"');
+  expect((await call).stderr).not.toContain('did not respond');
+
+  await eventually(async () => expect(await unpause(id)).toMatchObject({ code: 0 }));
+  await rig.must('h1', `docker pause ${id} && docker unpause ${id}`);
+});
