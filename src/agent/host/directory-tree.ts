@@ -13,7 +13,7 @@ import { tickMs } from '../volumes/core/listing.ts';
 
 interface Tools {
   find(args: readonly string[], onOutput: (chunk: Buffer) => void): Promise<void>;
-  pack(folder: string, write: DownloadSink['write']): Promise<void>;
+  pack(folder: string, write: DownloadSink['write'], names?: readonly Buffer[]): Promise<void>;
 }
 
 const entryFormat = '%y %s %m %U %G %T@ %C@ %P\\0';
@@ -94,6 +94,22 @@ async function findSockets({ find }: Tools, folder: string): Promise<string[]> {
   return names;
 }
 
+const withParents = (name: string): string[] =>
+  name.split('/').map((_, last, parts) => parts.slice(0, last + 1).join('/'));
+
+/** The wanted entries with their parents. The names come from a scan, so none leads through a link. */
+async function selectEntries({ find }: Tools, folder: string, only: readonly string[]): Promise<Buffer[]> {
+  const wanted = new Set(only.flatMap(withParents));
+  const names = [Buffer.from('.\0')];
+  const onLine = (line: string): void => {
+    const name = Buffer.from(line, 'latin1').toString();
+    if (wanted.has(name)) names.push(Buffer.from(`./${line}\0`, 'latin1'));
+  };
+
+  await find([`${folder}/`, '-mindepth', '1', '-printf', '%P\\0'], inLines(onLine, '\0'));
+  return names;
+}
+
 export const directoryTree = (root: string, tools: Tools): FileTree => ({
   list: (path, changedSince) =>
     withEntry(root, path, async (pinned, file) => {
@@ -102,12 +118,13 @@ export const directoryTree = (root: string, tools: Tools): FileTree => ({
       return { rows: [file], isTruncated: false };
     }),
 
-  download: (path, sink) =>
+  download: (path, sink, only) =>
     withEntry(root, path, async (pinned, file) => {
       requireDownloadable(path, file);
-      const skipped = file.type === 'directory' ? await findSockets(tools, pinned) : [];
+      const skipped = file.type === 'directory' && only === undefined ? await findSockets(tools, pinned) : [];
       await sink.begin({ file, strip: 0, skipped });
-      if (file.type === 'directory') return await tools.pack(pinned, sink.write);
+      if (file.type === 'directory')
+        return await tools.pack(pinned, sink.write, only && (await selectEntries(tools, pinned, only)));
       for await (const chunk of createReadStream(pinned)) await sink.write(chunk as Buffer);
     }),
 });

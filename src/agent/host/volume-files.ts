@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
 import type { VolumeFiles } from '../volumes/backups/ports.ts';
@@ -14,6 +15,17 @@ import { unpack } from './tar-import.ts';
 import { runTreeProgram } from './tree-program.ts';
 
 type Run = (command: readonly string[], options: Omit<ProgramOptions, 'clock'>) => Promise<void>;
+
+const treeOf = (folder: string, run: Run, signal: AbortSignal) =>
+  directoryTree(folder, {
+    find: (args, onOutput) => run(['find', ...args], { onOutput, signal }),
+    // The client's tar reader does not support sparse entries.
+    pack(cwd, onOutput, names) {
+      const entries = names ? ['--no-recursion', '--null', '--files-from=-'] : ['.'];
+      const command = ['tar', '--create', '--file=-', '--format=posix', '--numeric-owner', ...entries];
+      return run(command, { input: names && Readable.from(names), cwd, onOutput, signal });
+    },
+  });
 
 export function volumeFiles(clock: Clock): VolumeFiles {
   const run: Run = async ([program = '', ...args], options) => {
@@ -61,17 +73,7 @@ export function volumeFiles(clock: Clock): VolumeFiles {
     },
     count: async (folder, signal) =>
       totalsOf((await listDirectory(clock, folder, { isLive: true }, signal)).listing),
-    tree: (folder, signal) =>
-      directoryTree(folder, {
-        find: (args, onOutput) => run(['find', ...args], { onOutput, signal }),
-        // The client's tar reader does not support sparse entries.
-        pack: (cwd, onOutput) =>
-          run(['tar', '--create', '--file=-', '--format=posix', '--numeric-owner', '.'], {
-            cwd,
-            onOutput,
-            signal,
-          }),
-      }),
+    tree: (folder, signal) => treeOf(folder, run, signal),
     pack: (folder, onOutput, signal) =>
       run(['tar', '--create', '--format=posix', '--sparse', '--record-size=64K', ...tarFlags, '.'], {
         cwd: folder,

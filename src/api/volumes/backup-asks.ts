@@ -61,7 +61,13 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     changedSince: z.number().optional(),
   }),
   /** Answers a `DownloadHeader`, and then the data. */
-  z.object({ action: z.literal('download'), source, path: volumePathSchema }),
+  z.object({
+    action: z.literal('download'),
+    source,
+    path: volumePathSchema,
+    /** Limits a copy's directory to these entries and their parents. */
+    only: z.array(z.string()).optional(),
+  }),
   /** Answers `listingSchema`. */
   z.object({ action: z.literal('listBackups'), repository }),
   /** Answers `madeSchema`. */

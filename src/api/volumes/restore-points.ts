@@ -70,10 +70,19 @@ export interface DownloadHeader {
   readonly expected?: { readonly entries: number; readonly bytes: number };
 }
 
+/** Sent as the restore point's `changes` in a download of changed files. */
+export interface ChangeSummary {
+  readonly emptyFiles: number;
+  readonly isTruncated: boolean;
+  readonly comparisonError?: string | undefined;
+}
+
 export const downloadQuerySchema = z.strictObject({
   ...volumeParams.shape,
   ...pointChoiceSchema.shape,
   path: volumePathSchema,
+  /** Downloads only what `listVolumeFiles` lists as changed. */
+  changed: z.stringbool().optional(),
 });
 export type DownloadQuery = z.infer<typeof downloadQuerySchema>;
 

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { dataOf } from '../../api/volumes/backup-asks.ts';
-import type { DownloadHeader, RestorePoint } from '../../api/volumes/restore-points.ts';
+import type { ChangeSummary, DownloadHeader, RestorePoint } from '../../api/volumes/restore-points.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import { incoming } from '../../base/incoming.ts';
@@ -19,11 +19,13 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { written } from '../pipes.ts';
 import { searchDeadlineMs } from './backup-flags.ts';
+import { warnAboutChanges } from './changed-warnings.ts';
 import { type Download, readContent, readEntries, repack } from './download.ts';
 import { atOption, parsePoint, pointArgument, pointHelp, printPoint } from './point-flags.ts';
 
 interface Flags {
   readonly at?: string;
+  readonly changed?: boolean;
 }
 
 const manual = `${pointHelp}
@@ -31,12 +33,18 @@ const manual = `${pointHelp}
 Paths work as in 'skep cp', and existing files are overwritten. Permissions, timestamps and
 symbolic links are preserved. The live volume is not changed unless the destination is a
 path in a container, written as SERVICE:PATH. In that case, ownership and the setuid and
-setgid bits are preserved too.
+setgid bits are preserved too. Extended attributes and ACLs are not copied, and hard links in
+a backup become separate files. 'skep volume restore --as' preserves all of these.
+
+With --changed, the default source is the latest old copy, and only the files that
+'skep volume files --changed' lists are downloaded. A power failure may have truncated them,
+so the destination must be local.
 
 Examples:
   $ skep volume get shop/uploads /2026/a.pdf . --at 14:04
   $ skep volume get shop/uploads /2026/a.pdf shop_web:/srv/uploads/2026/
   $ skep volume get shop/uploads@standby /2026 recovered
+  $ skep volume get shop/uploads@1 / recovered --changed
   $ skep volume get shop/data /dump.sql - | less`;
 
 export function volumeGetCommand(host: Host): Command {
@@ -49,6 +57,7 @@ export function volumeGetCommand(host: Host): Command {
     .argument('<path>', 'file or directory in the volume')
     .argument('[destination]', 'local path, SERVICE:DIRECTORY, or - to write a file to standard output', '.')
     .option(...atOption)
+    .option('--changed', 'download only the changes that the active data lacks')
     .details(manual)
     .action((text: string, path: string, destination: string, flags: Flags) =>
       runCli(host, command, (cli) => get(cli, text, { path, destination }, flags)),
@@ -61,7 +70,7 @@ interface Paths {
   readonly destination: string;
 }
 
-async function get(cli: Cli, text: string, paths: Paths, { at }: Flags): Promise<number> {
+async function get(cli: Cli, text: string, paths: Paths, { at, changed }: Flags): Promise<number> {
   const { client, io, signal } = cli;
   const { path, destination } = paths;
   const { params, choice } = parsePoint(cli, text, at);
@@ -74,23 +83,32 @@ async function get(cli: Cli, text: string, paths: Paths, { at }: Flags): Promise
       },
     );
 
-  const socket = await client.openDownload({ ...params, ...choice, path }, { signal });
+  if (changed && parseRemote(destination) !== undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      '--changed cannot write to a container, because truncated files could replace intact ones',
+      { hint: "download to a local directory, check the files, and then use 'skep cp'" },
+    );
+
+  const socket = await client.openDownload({ ...params, ...choice, path, changed }, { signal });
   const close = (): void => socket.close(1000, 'the stream has ended');
   signal.addEventListener('abort', close, { once: true });
   try {
     const data = dataOf(incoming(socket, client.address, io.clock, searchDeadlineMs));
     const nextJson = async (): Promise<unknown> =>
       JSON.parse(new TextDecoder().decode((await data.next()).value));
-    const point = (await nextJson()) as RestorePoint;
+    const { changes, ...point } = (await nextJson()) as RestorePoint & { changes?: ChangeSummary };
     printPoint(cli, params, point);
 
     const tally = new Tally();
+    if (changes !== undefined) warnAboutChanges(tally, point.name ?? text, changes);
     const download = { ...((await nextJson()) as DownloadHeader), path, data, tally };
     if (point.kind === 'backup' && download.file.type === 'directory' && download.expected === undefined)
       tally.warn(
         `cannot verify that the download is complete, because host ${point.cellId} is running an older release`,
       );
     const to = await withProgress(cli, tally, () => save(cli, download, destination));
+    if (to !== '-') cli.note(metadataNote(point, download));
 
     const { files, bytes, warnings } = tally;
     if (isData(cli)) await printData(cli, { point, to, files, bytes, warnings });
@@ -99,6 +117,13 @@ async function get(cli: Cli, text: string, paths: Paths, { at }: Flags): Promise
   } finally {
     close();
   }
+}
+
+/** The download does not show which files had any, so this is always said. */
+function metadataNote({ kind }: RestorePoint, { file }: Download): string {
+  const links =
+    kind === 'backup' && file.type === 'directory' ? ', and hard links become separate files' : '';
+  return `Extended attributes and ACLs are not copied${links}. To preserve them, use 'skep volume restore --as'.`;
 }
 
 /** Returns where the data went. */

@@ -2,6 +2,8 @@
 
 import { may } from '../../api/access.ts';
 import {
+  type ChangeSummary,
+  type DownloadQuery,
   divergedAt,
   type FileList,
   fileListSchema,
@@ -11,8 +13,10 @@ import {
   pointName,
 } from '../../api/volumes/restore-points.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { type Volume, wasActive } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { copyPoint } from './backups/points.ts';
@@ -97,6 +101,31 @@ export async function listChangedFiles(
     if (signal.aborted || changedSince === undefined) throw error;
     return { ...written, point, changedSince, comparisonError: messageOf(error) };
   }
+}
+
+/** The names go to the host in one message. */
+const namesMaxChars = 2 * 2 ** 20;
+
+/** What `skep volume get --changed` downloads. */
+export async function findChanges(context: ApiContext, query: DownloadQuery, call: Call) {
+  const { state } = context.replica;
+  refuseOlderHosts(state, capabilities.changedDownloads);
+
+  const list = await listChangedFiles(context, query, query, call);
+  const { point, rows, isTruncated } = list;
+  const only = rows.map(({ name }) => name);
+  if (only.join().length > namesMaxChars)
+    throw new SkepError('TooLarge', 'the list of changed files is too long', {
+      hint: 'download one subdirectory at a time',
+    });
+
+  const { volumeId, setId } = findCopy(state, existingVolume(state, query), { point: point.id }).copy;
+  const changes: ChangeSummary = {
+    emptyFiles: rows.filter(({ type, bytes }) => type === 'file' && bytes === 0).length,
+    isTruncated,
+    comparisonError: 'comparisonError' in list ? list.comparisonError : undefined,
+  };
+  return { point: { ...point, changes }, source: { volumeId, setId }, only };
 }
 
 function databaseNote(state: ClusterState, volume: Volume, setId: string): string | undefined {

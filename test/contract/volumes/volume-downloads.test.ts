@@ -19,9 +19,14 @@ const sources: [string, () => Promise<FileSource>][] = [
 ];
 
 /** Extracts the download to `out` in the test's directory, and returns the warnings. */
-async function download(source: FileSource, path: string, program?: string): Promise<string[]> {
+async function download(
+  source: FileSource,
+  path: string,
+  program?: string,
+  only?: string[],
+): Promise<string[]> {
   fs.rmSync(join(cell.root, 'cache'), { recursive: true, force: true });
-  const data = serveFrames({ action: 'download', source, path }, { program });
+  const data = serveFrames({ action: 'download', source, path, only }, { program });
   const header = JSON.parse(new TextDecoder().decode((await data.next()).value));
 
   const tally = new Tally();
@@ -89,4 +94,23 @@ test('a download fails rather than corrupt a link target that is not UTF-8', asy
   shell('ln -s "$(printf \'caf\\351\')" odd');
 
   await expect(download(await backUpData(), '/')).rejects.toThrow('not valid UTF-8');
+});
+
+test('a download of changes has only those files, with their hard links, and follows no symbolic link', async () => {
+  shell(`${threeYears}; ln up/2026/file ./-é; ln -s up/2024 link`);
+  await download({ volumeId: volume.id, setId: volume.data }, '/', undefined, [
+    'up/2026/file',
+    '-é',
+    'link/file',
+  ]);
+
+  const out = join(cell.root, 'out');
+  expect(fs.readdirSync(out, { recursive: true }).sort()).toEqual([
+    '-é',
+    'link',
+    'up',
+    'up/2026',
+    'up/2026/file',
+  ]);
+  expect(fs.statSync(join(out, '-é')).nlink).toBe(2);
 });

@@ -53,7 +53,7 @@ test('files come back from a backup, a standby copy and an old copy', async () =
   writeFileSync(at('precious'), 'untouched');
   symlinkSync(at('precious'), at('a.pdf'));
   await skep(`volume get up /2026/a.pdf ${at('a.pdf')}`);
-  await skep(`volume get up /2026 ${nas.folder}`);
+  expect(await skep(`volume get up /2026 ${nas.folder}`)).toMatch(/Extended attributes.*hard links become/);
   await skep(`volume get up@standby / ${at('whole')}`);
   const files = ['precious', 'a.pdf', '2026/a.pdf', '2026/q/empty', 'whole/2026/a.pdf'];
   expect(files.map((name) => readFileSync(at(name), 'utf8'))).toEqual(['untouched', 'one', 'one', '', 'two']);
@@ -65,6 +65,11 @@ test('files come back from a backup, a standby copy and an old copy', async () =
 
   await skep('volume restore up --yes');
   expect(await skep('volume files up --changed -o name')).toContain('later');
+  expect(await skep(`volume get up / ${at('lost')} --changed`)).toContain('power failure may have truncated');
+  expect(execFileSync('find', [at('lost')], { encoding: 'utf8' })).toContain('later');
+  expect(await skep('volume get up / web:/up --changed', { code: 2 })).toContain(
+    'cannot write to a container',
+  );
 
   await inWeb('mkdir /up/cache; touch /up/cache/x; ln -s "$(printf \'caf\\351\')" /up/odd');
   await skep('volume standby up --now');

@@ -44,8 +44,8 @@ export const listFiles = (
 export function sendFiles(
   work: Work,
   write: DownloadSink['write'],
-  { source, path }: AskOf<'download'>,
+  { source, path, only }: AskOf<'download'>,
 ): Promise<void> {
   const begin = (header: DownloadHeader) => write(Buffer.from(JSON.stringify(header)));
-  return withTree(work, source, (tree) => tree.download(path, { begin, write }));
+  return withTree(work, source, (tree) => tree.download(path, { begin, write }, only));
 }

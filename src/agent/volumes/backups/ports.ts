@@ -15,7 +15,7 @@ export interface DownloadSink {
 /** The files of a backup or a copy. No path is resolved through a symbolic link. */
 export interface FileTree {
   list(path: string, changedSince?: number): Promise<FileList>;
-  download(path: string, sink: DownloadSink): Promise<void>;
+  download(path: string, sink: DownloadSink, only?: readonly string[]): Promise<void>;
 }
 
 export interface PassOptions {

@@ -7,7 +7,7 @@ import { validate } from '../../../api/validation.ts';
 import { downloadQuerySchema, fileListSchema } from '../../../api/volumes/restore-points.ts';
 import { connectSockets } from '../../connect-sockets.ts';
 import type { ApiContext, Handler } from '../../context.ts';
-import { listChangedFiles } from '../changed-files.ts';
+import { findChanges, listChangedFiles } from '../changed-files.ts';
 import { serving } from './archives.ts';
 import { findPoint } from './points.ts';
 import { recordAccess } from './record-access.ts';
@@ -33,11 +33,13 @@ export function prepareDownload(context: ApiContext, asked: unknown, caller: Cal
 
   return serving(async (client, signal) => {
     const call = { actor: caller.actor, requestId: caller.requestId, caller, signal };
-    const { point, source } = await findPoint(context, query, query, call);
+    const { point, source, only } = query.changed
+      ? await findChanges(context, query, call)
+      : { ...(await findPoint(context, query, query, call)), only: undefined };
     await recordAccess(context, call, query, `a download of ${path}`, point);
 
     await client.send(packFrame('stdout', Buffer.from(JSON.stringify(point))));
-    const host = await openAsk(context, point.cellId, { action: 'download', source, path }, signal);
+    const host = await openAsk(context, point.cellId, { action: 'download', source, path, only }, signal);
     await connectSockets(client, host, context.log);
   });
 }
