@@ -109,11 +109,8 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
         if (!(error instanceof SkepError && error.code === 'NotRunning')) throw error;
       }),
     pause: (id, { signal }) => gate.pause(id, signal, () => pauseContainer(engine, id, signal)),
-    unpause: (id, { signal, onResumed }) =>
-      unpauseWithFallback(engine, id, onResumed, {
-        throughDocker: () => unpauseContainer(engine, id, signal),
-        directly: () => resumeDirectly(id, signal),
-      }),
+    unpause: (id, how) =>
+      unpauseWithFallback(engine, id, how, { throughDocker: unpauseContainer, resumeDirectly }),
     remove: (id, { signal, keepsVolumes = false }) =>
       stagger(() => removeContainer(engine, id, !keepsVolumes, signal), signal),
     volumes: engineVolumes(engine, info),

@@ -1,18 +1,25 @@
 /** Ends a pause promptly, even if Docker is slow, hung or down. */
+import type { Runtime } from '../runtime.ts';
 import type { Engine } from './engine.ts';
 
 /** How long Docker gets before containerd is asked as well. */
 const headStartMs = 500;
 
+interface Ways {
+  readonly throughDocker: (engine: Engine, id: string, signal: AbortSignal) => Promise<void>;
+  readonly resumeDirectly: (id: string, signal: AbortSignal) => Promise<boolean>;
+}
+
 /** Settles with Docker's call, so the caller retries until Docker agrees that the container is running. */
 export async function unpauseWithFallback(
-  { clock, log }: Pick<Engine, 'clock' | 'log'>,
+  engine: Engine,
   id: string,
-  onResumed: (() => void) | undefined,
-  ways: { throughDocker(): Promise<void>; directly(): Promise<boolean> },
+  { signal, onResumed }: Parameters<Runtime['unpause']>[1],
+  { throughDocker, resumeDirectly }: Ways,
 ): Promise<void> {
+  const { clock, log } = engine;
   const resume = async (): Promise<void> => {
-    if (!(await ways.directly())) return;
+    if (!(await resumeDirectly(id, signal))) return;
     log.warn('engine.resumed_with_containerd', { container: id });
     onResumed?.();
   };
@@ -20,7 +27,7 @@ export async function unpauseWithFallback(
   const timer = clock.after(headStartMs, () => void (fallback = resume()));
 
   try {
-    await ways.throughDocker();
+    await throughDocker(engine, id, signal);
     onResumed?.();
   } catch (error) {
     fallback ??= resume();
