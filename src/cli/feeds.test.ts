@@ -1,7 +1,9 @@
 /** A long call to a server that hangs ends after seconds; one that is worked on is waited for, and said so. */
+
 import { expect, test } from 'vitest';
 import { fakeClient } from '../../test/kit/fake-client.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
+import { messageOf } from '../base/core/errors.ts';
 import { whileAnswering } from './feeds.ts';
 
 const never = new Promise<never>(() => undefined);
@@ -37,4 +39,21 @@ test('a server that works on it is waited for, and the operator is told', async 
   expect(await saved).toBe('done');
   expect(s.notes).toEqual(['Saving: 5s so far.', 'Saving: 10s so far.']);
   expect(s.clock.pendingTimers).toBe(0);
+});
+
+test.each([
+  [15_000, 'done'],
+  [60_000, 'h1:7400 has stopped responding'],
+])('after the client switches servers, work that takes %i ms ends with "%s"', async (ms, outcome) => {
+  const s = fixture(() => {
+    Object.defineProperty(s.client, 'address', { value: 'h2:7400' });
+    return { version: '1', api: 1, server: 'h2' };
+  });
+  const saved = whileAnswering(s, 'Saving', ({ signal }) => s.clock.sleep(ms, signal)).then(
+    () => 'done',
+    messageOf,
+  );
+
+  await s.clock.advance(60_000);
+  expect(await saved).toBe(outcome);
 });

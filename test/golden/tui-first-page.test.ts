@@ -10,7 +10,7 @@ import type { TuiApp } from '../kit/tui/tui-app.ts';
 import { applicationData } from '../kit/tui/tui-applications.ts';
 import { clusterNow } from '../kit/tui/tui-cluster.ts';
 import { viewData } from '../kit/tui/tui-data.ts';
-import { openShop } from '../kit/tui/tui-shop.ts';
+import { openFailingShop, openShop } from '../kit/tui/tui-shop.ts';
 import { answerView } from '../kit/tui/view-server.ts';
 
 const theme = roleTheme(unicodeGlyphs);
@@ -203,4 +203,21 @@ test('the tab of tasks has no good sign above a failed task', async () => {
   });
   await press('3');
   expect(screen()).toContain('[3:tasks ✗]');
+});
+
+test('the header and the problem list lead with a failover and its steps', async () => {
+  const headline = 'h3 is down. shop fails over to h2 in about 40 s; no action is needed';
+  const steps = ['done', 'running', 'waiting'].map((state, at) => ({
+    application: 'shop',
+    text: `step ${at}`,
+    state,
+  }));
+  const { press, screen } = openFailingShop({ headline, needsAction: false, steps });
+  await press('!');
+
+  expect(screen().split('\n')[0]).toContain(headline);
+  expect(screen()).toMatch(
+    /needed\s+done +step 0\s+running +step 1\s+waiting +step 2.*try: wait for the failover/s,
+  );
+  expect(screen()).not.toContain('loses all its data');
 });

@@ -69,7 +69,8 @@ export function setPlace({ kind, cellId, before, damage }: DataSet): string {
 }
 
 export function setText(set: DataSet, now: Millis): string {
-  const size = set.bytes === undefined ? '' : `, ${sizeText(set.bytes)}`;
+  // The recorded size of a damaged copy is no longer true.
+  const size = set.bytes === undefined || set.damage ? '' : `, ${sizeText(set.bytes)}`;
   return `${setPlace(set)}${size}, with data as of ${spanOf(now - set.at)} ago`;
 }
 

@@ -251,3 +251,18 @@ test('an application is shown as stopped once all its services are', async () =>
   };
   expect([await stop('shop_web'), await stop('shop_db')]).toEqual([undefined, true]);
 });
+
+test('the deployment and the status say what an instance is waiting for', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.apply(buildShop([buildService('web', { run: 'hang', startTimeoutMs: 0 })]));
+  await world.until(() => world.instance('web')?.state === 'CLAIMED');
+  const { cellId = '', instanceGuid = '' } = world.instance('web') ?? {};
+  const step = 'waiting for /srv/app.conf';
+  await world.setCell(cellId, true, { steps: [{ instanceGuid, step }] });
+  await world.pass(90_000);
+
+  expect((await world.call('getApplication', { params: { name: 'shop' } })).apply.steps[0]?.text).toContain(
+    step,
+  );
+  expect(JSON.stringify((await world.call('status', {})).problemList)).toContain(step);
+});

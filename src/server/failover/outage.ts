@@ -5,7 +5,7 @@ import type { FoundProblem } from '../../api/status/problem.ts';
 import { advice } from '../../base/core/advice.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { lostCellsOf } from '../../model/roster.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isAutomatic, isMirrored, protectionOf } from '../../model/volume-protection.ts';
@@ -32,11 +32,11 @@ interface Recovery {
 const namedMax = 3;
 
 /** Undefined if nothing on the host has failover, or if this server cannot tell what is happening. */
-function outageOf(context: Context, state: ClusterState, host: CellId): Outage | undefined {
+function outageOf(context: Context, state: ClusterState, host: CellId, now: Millis): Outage | undefined {
   const isRebooting = state.cellSpecs.get(host)?.value.drain?.upkeep?.orderedAt !== undefined;
   if (context.replica.staleReason || state.leader === undefined || isRebooting) return undefined;
 
-  const recoveries = recoveriesFrom(context, state, host);
+  const recoveries = recoveriesFrom(context, state, host, now);
   if (recoveries.length === 0) return undefined;
 
   const isStuck = recoveries.some(({ progress, failure }) => progress.phase === 'blocked' || failure);
@@ -63,17 +63,23 @@ export function outageHeadline(
   state: ClusterState,
   domain: string | undefined,
 ): string | undefined {
+  const now = context.clock.now();
   const lost = lostCellsOf(state.roster?.value).find(({ cellId }) =>
-    recoveriesFrom(context, state, cellId, (volume) => volume.domain === domain).some(
+    recoveriesFrom(context, state, cellId, now, (volume) => volume.domain === domain).some(
       (one) => !one.isServing,
     ),
   );
-  return lost && outageOf(context, state, lost.cellId)?.headline;
+  return lost && outageOf(context, state, lost.cellId, now)?.headline;
 }
 
 /** Adds the outage to the problem of a lost host, and advises waiting while that is enough. */
-export function withOutage(context: Context, state: ClusterState, lost: FoundProblem): FoundProblem {
-  const outage = outageOf(context, state, lost.subject as CellId);
+export function withOutage(
+  context: Context,
+  state: ClusterState,
+  lost: FoundProblem,
+  now: Millis,
+): FoundProblem {
+  const outage = outageOf(context, state, lost.subject as CellId, now);
   if (outage === undefined) return lost;
   if (outage.needsAction || outage.steps.every((step) => step.state === 'done')) return { ...lost, outage };
 
@@ -86,15 +92,16 @@ export function withOutage(context: Context, state: ClusterState, lost: FoundPro
 
 /** The furthest behind comes first. */
 function recoveriesFrom(
-  { clock, monitor }: Context,
+  { monitor }: Context,
   state: ClusterState,
   host: CellId,
+  now: Millis,
   isIncluded: (volume: Volume) => boolean = () => true,
 ): Recovery[] {
   const affected = volumesOn(state, host)
     .filter(isIncluded)
     .flatMap((volume) => {
-      const progress = failoverProgress(state, volume, host, clock.now());
+      const progress = failoverProgress(state, volume, host, now);
       return progress && usersOf(state, volume).length > 0 ? { volume, progress } : [];
     })
     .sort((a, b) => phases.indexOf(a.progress.phase) - phases.indexOf(b.progress.phase));

@@ -65,7 +65,7 @@ function allProblems(
     ...addressProblems(state),
     ...engineProblems(cells),
     ...lostCellProblems(state, now).map((lost) =>
-      isLeaderless(statuses) ? lost : withOutage(context, state, lost),
+      isLeaderless(statuses) ? lost : withOutage(context, state, lost, now),
     ),
     ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),
     ...diskProblems(

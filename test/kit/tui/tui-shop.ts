@@ -5,6 +5,7 @@ import type {
   ApplicationView,
 } from '../../../src/api/applications/application-shapes.ts';
 import type { RouteName } from '../../../src/api/endpoints.ts';
+import type { Outage } from '../../../src/api/failover/outage.ts';
 import { firstLine } from '../../../src/api/status/first-line.ts';
 import type { Problem, Status } from '../../../src/api/status/status-shapes.ts';
 import type { ViewQuery, ViewRow } from '../../../src/api/views/view-shapes.ts';
@@ -259,4 +260,20 @@ async function reply(app: TuiApp, asked: ShellEffect | undefined): Promise<void>
     (value) => value !== undefined && app.send({ kind: 'answer', page, id: effect.id, value }),
     (error: unknown) => app.send({ kind: 'failed', page, id: effect.id, error: errorBodyOf(error) }),
   );
+}
+
+/** The same cluster while shop fails over from its lost host. */
+export function openFailingShop(outage: Outage) {
+  const problems = problemList.map((one) =>
+    one.code === 'cell.lost'
+      ? { ...one, outage, ...advice({ text: 'wait for the failover to finish' }) }
+      : one,
+  );
+  const value = { ...status, problemList: problems, verdict: firstLine(problems, []) };
+  const shop = openShop({
+    data: (want) =>
+      want.kind === 'poll' && want.route === 'status' ? [{ kind: 'answer', value }] : data(want),
+  });
+  shop.app.send({ kind: 'status', status: value, skewMs: 0 });
+  return shop;
 }

@@ -110,7 +110,7 @@ function setRow(volume: VolumeView, set: DataSet, context: PageContext): Row {
   };
   return {
     key: set.id,
-    values: { name, at: set.at, size: sizeText(set.bytes), what },
+    values: { name, at: set.at, size: sizeText(set.damage ? undefined : set.bytes), what },
     keys: {
       ...(set.kind === 'standby' ? ofCopy : keys),
       copy: copies(name),
