@@ -7,8 +7,10 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/core/read-json.ts';
 import { familyOf } from '../../base/cpu-share.ts';
 import type { Build } from '../../compose/translate/builds.ts';
+import { isExact, splitImage } from '../../model/image-name.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, verbatim } from '../core/escape.ts';
+import type { LocalBase } from './build-inputs.ts';
 
 const buildMaxMs = 6 * 3_600_000;
 const askMaxMs = 60_000;
@@ -82,17 +84,40 @@ async function hintFor(cli: Cli, said: string, release: number, platform = "the 
 const inspectedSchema = z.object({
   Id: z.string(),
   RepoDigests: z.array(z.string()).nullish(),
-  // The containerd store gives each image a digest. These two tell a build from a pull there.
-  Identity: z.object({ Build: z.unknown().optional() }).nullish(),
-  Descriptor: z.object({ annotations: z.unknown().optional() }).nullish(),
+  // Since Docker 29.2.
+  Identity: z.object({ Build: z.unknown().optional(), Pull: z.unknown().optional() }).nullish(),
+  // Only with the containerd store, which gives local builds a digest too.
+  Descriptor: z.object({}).nullish(),
 });
 
-/** The id of an image that was built or loaded on this machine. Undefined: it is from a registry, or not here. */
-export async function madeHere(cli: Cli, image: string): Promise<string | undefined> {
+/** Returns undefined if this machine does not have the image, or is known to have pulled it. */
+export async function findLocalBase(cli: Cli, image: string): Promise<LocalBase | undefined> {
   const text = await ask(cli, ['image', 'inspect', '--format={{json .}}', '--', image]);
   const found = text === undefined ? undefined : readJson(inspectedSchema, text);
-  const isBuilt = (found?.Identity ? found.Identity.Build : found?.Descriptor?.annotations) !== undefined;
-  return isBuilt || !found?.RepoDigests?.length ? found?.Id : undefined;
+  if (found === undefined) return undefined;
+
+  const { Id: id, RepoDigests, Identity, Descriptor } = found;
+  if (Identity?.Build !== undefined || !RepoDigests?.length) return { image, id, isBuilt: true };
+  return Descriptor && Identity?.Pull === undefined && !isExact(image)
+    ? { image, id, isBuilt: false }
+    : undefined;
+}
+
+/** `docker build --pull` fails on a local base image, or replaces it with a registry's image of the same name. */
+export async function canPullBases(cli: Cli, bases: readonly LocalBase[]): Promise<boolean> {
+  if (bases.some(({ isBuilt }) => isBuilt)) return false;
+
+  for (const { image, id } of bases) {
+    // Docker already has this digest, so the pull only confirms that the registry has it too.
+    if ((await ask(cli, ['pull', '--quiet', '--', `${splitImage(image).name}@${id}`])) !== undefined)
+      continue;
+
+    cli.note(
+      `Not pulling base images, because ${image} may be a local build. If it is not, run: docker pull ${image}`,
+    );
+    return false;
+  }
+  return true;
 }
 
 /** Undefined: the command has failed, or is not installed. */

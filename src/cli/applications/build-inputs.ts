@@ -8,12 +8,19 @@ import { externalInputs } from '../../compose/translate/dockerfile.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { contextHash } from './build-context.ts';
 
+/** A base image that may not be in any registry, so the hash must cover it. */
+export interface LocalBase {
+  readonly image: string;
+  readonly id: string;
+  /** False if Docker cannot tell whether it was built or pulled. */
+  readonly isBuilt: boolean;
+}
+
 export interface Inputs {
   readonly hash: string;
   /** The other builds of the file that it starts from, in the order in which they must run. */
   readonly bases: readonly Build[];
-  /** It starts from an image that no registry has. */
-  readonly hasLocalBase: boolean;
+  readonly localBases: readonly LocalBase[];
   /** The hash does not cover all that it takes, or the file asks for a build each time. */
   readonly isAlwaysBuilt: boolean;
 }
@@ -23,8 +30,7 @@ export interface BuildEnvironment {
   readonly folder: string;
   readonly builds: readonly Build[];
   readonly signal: AbortSignal;
-  /** The id of an image that was made on this machine. Undefined: it is from a registry, or not here. */
-  madeHere(image: string): Promise<string | undefined>;
+  findLocalBase(image: string): Promise<LocalBase | undefined>;
 }
 
 /**
@@ -47,7 +53,7 @@ export async function inputsOf(
   const facts: unknown[] = [text, settings, Object.keys(contexts)];
   const bases = new Set<Build>();
   let isAlwaysBuilt = build.isAlwaysBuilt || outside.fetches;
-  let hasLocalBase = false;
+  const localBases: LocalBase[] = [];
   for (const [at, place] of [context, ...Object.values(contexts)].entries()) {
     if (!isRemote(place)) {
       const directory = resolve(folder, place);
@@ -67,14 +73,14 @@ export async function inputsOf(
     if (chain.some(makes)) continue;
     const base = shop.builds.find(makes);
     const inputs = base && (known.get(base) ?? (await inputsOf(shop, base, chain, known)));
-    const id = inputs?.hash ?? (await shop.madeHere(image));
-    facts.push(id);
-    hasLocalBase ||= id !== undefined;
+    const local = inputs ? { image, id: inputs.hash, isBuilt: true } : await shop.findLocalBase(image);
+    facts.push(local?.id);
+    if (local !== undefined) localBases.push(local);
     isAlwaysBuilt ||= inputs?.isAlwaysBuilt === true;
     for (const one of base && inputs ? [...inputs.bases, base] : []) bases.add(one);
   }
   const sum = withArguments(hash('sha256', JSON.stringify(facts)), build);
-  const result = { hash: sum, bases: [...bases], hasLocalBase, isAlwaysBuilt };
+  const result = { hash: sum, bases: [...bases], localBases, isAlwaysBuilt };
   known.set(build, result);
   return result;
 }

@@ -47,6 +47,7 @@ case $1 in
   --version) echo "Docker version $RELEASE.0.1, build a" ;;
   build) echo "called: BUILDKIT=$DOCKER_BUILDKIT $* $SAID"; exit 1 ;;
   image) [ -n "$LOCAL" ] && echo "$LOCAL" ;;
+  pull) [ "$4" = "$IN_REGISTRY" ] ;;
   *) exit 1 ;;
 esac`;
 
@@ -116,6 +117,24 @@ test('a base counts if it was made on this machine, and not if it was pulled', a
     nameOfWeb({ LOCAL: JSON.stringify({ Id, RepoDigests }) });
   expect(await withBase('a', 'debian@sha256:1')).toBe(await nameOfWeb());
   expect(await withBase('a')).not.toBe(await withBase('b'));
+});
+
+const inContainerdStore = (Id: string, more = {}) => ({
+  LOCAL: JSON.stringify({ Id, RepoDigests: [`debian@${Id}`], Descriptor: {}, ...more }),
+});
+
+test('with the containerd store, a base counts unless Docker knows that it was pulled', async () => {
+  expect(await nameOfWeb(inContainerdStore('a'))).not.toBe(await nameOfWeb(inContainerdStore('b')));
+  expect(await nameOfWeb(inContainerdStore('a', { Identity: { Pull: [{}] } }))).toBe(await nameOfWeb());
+});
+
+test.each([
+  ['debian@a', true],
+  ['debian@b', false],
+])('--pull updates a base of unknown origin only if the registry has it: %s', async (IN_REGISTRY, pulls) => {
+  const env = { PATH: top, IN_REGISTRY, ...inContainerdStore('a') };
+  const { err } = await fixture.skep(['up', '--yes', '--pull', '-f', at('compose.yml'), 'shop'], { env });
+  expect([/called: .* --pull/.test(err), err.includes('Not pulling')]).toEqual([pulls, !pulls]);
 });
 
 test('a plan has changes while no cell has a built image', async () => {

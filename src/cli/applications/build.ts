@@ -21,7 +21,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { pushAll } from '../images/push.ts';
 import { ifAllowed } from '../lookup.ts';
 import { commandWarning, runBuildCommand } from './build-command.ts';
-import { madeHere, runBuild } from './build-docker.ts';
+import { canPullBases, findLocalBase, runBuild } from './build-docker.ts';
 import { type BuildEnvironment, type Inputs, inputsOf } from './build-inputs.ts';
 import { forRehearsal, rehearsalTag, tagIfRehearsed } from './build-rehearsal.ts';
 import type { Loaded } from './load.ts';
@@ -86,7 +86,7 @@ export async function buildImages(
     made: new Map(),
     warnings: new Set(),
     missing: new Set(),
-    madeHere: (image) => madeHere(cli, image),
+    findLocalBase: (image) => findLocalBase(cli, image),
   };
   const byService = new Map<string, Built>();
   // A service without `build` may name the image of one that has it.
@@ -189,9 +189,8 @@ async function make(site: Site, build: Build, inputs: Inputs, platform: string |
   for (const one of [...inputs.bases, build]) {
     const last = site.made.get(fullImageName(one.image));
     if (last?.build === one && last.platform === platform) continue;
-    const { bases, hasLocalBase } = one === build ? inputs : await inputsOf(site, one);
-    // Docker would ask a registry for that base too, and fail.
-    const pull = site.pull === true && !hasLocalBase;
+    const { bases, localBases } = one === build ? inputs : await inputsOf(site, one);
+    const pull = site.pull === true && (await canPullBases(site.cli, localBases));
     const named = site.rehearse ? await forRehearsal(site.cli, one, bases) : one;
     const uncached = site.cache === false ? { ...named, args: ['--no-cache', ...named.args] } : named;
     await (one.command ? runBuildCommand : runBuild)(site.cli, uncached, {
