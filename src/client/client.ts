@@ -83,8 +83,11 @@ export interface Client {
   ): AsyncIterable<Uint8Array>;
 }
 
+/** These wait for the container engine of every host. */
+const slowReads: ReadonlySet<RouteName> = new Set(['listImages', 'listUnusedImages']);
+
 const defaultTimeoutMs = (name: RouteName): number =>
-  paths[name].method === 'GET' ? defaults.apiDeadlineMs : defaults.changeCallMs;
+  paths[name].method === 'GET' && !slowReads.has(name) ? defaults.apiDeadlineMs : defaults.changeCallMs;
 
 const timeoutError = ({ address }: Endpoint, deadlineMs: number): SkepError =>
   new SkepError('Unavailable', `${address} did not respond within ${deadlineMs / 1_000} s`, {

@@ -12,7 +12,7 @@ import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 
 /** The server waits for slow cells, and then names them. */
-const deadlineMs = 60_000;
+const deadlineMs = 90_000;
 
 interface CellFlag {
   readonly cell?: string;

@@ -21,8 +21,9 @@ import { namedImages } from './named.ts';
 import { forgetPushes, listPushes, readPushed } from './pushed.ts';
 import { listWatchedImages } from './watch/view.ts';
 
-/** For all cells together. */
-const listDeadlineMs = 8_000;
+/** For all hosts together. The containerd store measures every image to list them, which can take many seconds. */
+const listDeadlineMs = 30_000;
+const locateDeadlineMs = 8_000;
 const removeDeadlineMs = 40_000;
 const namedMax = 8;
 
@@ -37,7 +38,7 @@ const getPushedImage: Handler<'getPushedImage'> = async (
   const state = await currentState(context, signal);
   const [pushed] = await readPushed(context.bbs, [image], signal, caller?.application);
   if (pushed === undefined) return { isOnCells: false };
-  return { id: pushed.id, ...(await locatePushed(context, state, pushed, signal, listDeadlineMs)) };
+  return { id: pushed.id, ...(await locatePushed(context, state, pushed, signal, locateDeadlineMs)) };
 };
 
 async function imagesOfCells(
