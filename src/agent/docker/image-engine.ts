@@ -9,6 +9,7 @@ import type { BaseImage, ImageEngine, ImageNames } from '../images/ports.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, type Engine, findEngine } from './engine.ts';
 import { askInfo, hasContainerdStore, syncImages } from './engine-info.ts';
+import type { ImageAnswer } from './image-description.ts';
 import { loadImage, packImage, tagImage } from './image-loading.ts';
 import { readWhole } from './image-reading.ts';
 import { restoreImage } from './image-restoring.ts';
@@ -34,8 +35,11 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
       }
     },
     baseOf: (content, signal) => baseOf(engine, content, signal),
-    async name({ id }, names, signal) {
-      const found = (await findImage(engine, id, signal)) ?? (await findImage(engine, names.copyOf, signal));
+    async name(content, names, signal) {
+      const found =
+        (await findImage(engine, content.id, signal)) ??
+        (await findOriginal(engine, content, names, folder, signal)) ??
+        (await findImage(engine, names.copyOf, signal));
       if (found === undefined) return undefined;
       await tagImage(engine, found.Id, tagsOf(names), signal);
       // It may have come a moment ago, from `docker build` or from an agent that ended before its sync.
@@ -54,6 +58,29 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
       );
     },
   };
+}
+
+/**
+ * Returns the image that has the pushed tag, if it is the one being pushed. Loading a copy would take the tag from its
+ * other platforms and attestations. The containerd store reveals the hash of an image's config only in an export.
+ */
+async function findOriginal(
+  engine: Engine,
+  content: ImageContent,
+  { tag, copyOf }: ImageNames,
+  folder: string,
+  signal: AbortSignal,
+): Promise<ImageAnswer | undefined> {
+  const found = tag === undefined ? undefined : await findImage(engine, tag, signal);
+  const layers = content.layers.map(({ digest }) => digest);
+  if (found?.Descriptor === undefined || found.RootFS?.Layers?.join() !== layers.join()) return undefined;
+  if ((await findImage(engine, copyOf, signal))?.Id === found.Id) return found;
+
+  // An image that cannot be exported is replaced, because other hosts could not copy it.
+  const archive = await readWhole(engine, { image: found.Id, folder, signal }).catch(() => undefined);
+  await archive?.close();
+  const own = archive?.images.find(({ platform }) => platform === content.platform);
+  return own?.id === content.id ? found : undefined;
 }
 
 /** In full, because Podman gives a short name the registry `localhost`. */
