@@ -160,6 +160,11 @@ test.each([
   ['invalid reference format', { code: 'image-name' }],
   ['Bind for 127.0.0.1:8080 failed: port is already allocated', { code: 'port-taken', port: 8080 }],
   ['listen tcp4 0.0.0.0:80: bind: address already in use', { code: 'port-taken', port: 80 }],
+  [
+    'failed to bind host port for 0.0.0.0:8080:172.19.0.2:80/tcp: address already in use',
+    { code: 'port-taken', port: 8080 },
+  ],
+  ['failed to bind host port 127.0.0.1:53/udp: address already in use', { code: 'port-taken', port: 53 }],
   ['exec: "nope": executable file not found in $PATH', { code: 'command' }],
   ['unable to find user bob: no matching entries in passwd file', { code: 'user' }],
   ['write /x: no space left on device', { code: 'disk-full' }],

@@ -208,8 +208,8 @@ export function connectionAdvice(reason: string): string | undefined {
   return undefined;
 }
 
-/** Finds the port in `Bind for 0.0.0.0:80 failed` or `listen tcp4 0.0.0.0:80: bind`. */
-const takenPort = /:(\d{1,5})(?: failed|: bind)/;
+/** Finds the port in `Bind for 0.0.0.0:80 failed`, `0.0.0.0:80: bind`, `0.0.0.0:80:172.17.0.2:8/tcp` or `0.0.0.0:80/tcp`. */
+const takenPort = /:(\d{1,5})(?: failed|: bind|(?::[\d.]+:\d+)?\/(?:tcp|udp))/;
 
 /**
  * Some errors come from Node itself, such as an invalid path. They never reached the engine, so another try would not

@@ -27,7 +27,7 @@ const bytesPerMb = 1_048_576;
 const limitingDrivers: ReadonlySet<string> = new Set(['btrfs', 'zfs']);
 const overlayDrivers: ReadonlySet<string> = new Set(['overlay2', 'overlay', 'vfs']);
 
-interface InfoAnswer extends IsolationInfo {
+export interface InfoAnswer extends IsolationInfo {
   readonly Name?: string;
   readonly ServerVersion?: string;
   readonly MemTotal?: number;

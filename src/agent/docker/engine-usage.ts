@@ -1,13 +1,14 @@
 /** Reads what `docker system df` reports. */
 
 import { plural } from '../../base/core/text.ts';
+import { compareVersions } from '../../model/etcd-version.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { EngineUsage } from '../host.ts';
 import { identityOf } from './container-view.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, findEngine } from './engine.ts';
-import { containersPath } from './engine-info.ts';
+import { containersPath, hasContainerdStore, type InfoAnswer } from './engine-info.ts';
 
 interface ListedContainer {
   readonly Id: string;
@@ -17,7 +18,7 @@ interface ListedContainer {
   readonly SizeRw?: number;
 }
 
-interface SystemDf {
+interface LegacyDf {
   readonly LayersSize?: number;
   readonly Images?: readonly { Size: number }[] | null;
   readonly Containers?: readonly ListedContainer[] | null;
@@ -27,10 +28,41 @@ interface SystemDf {
   readonly BuildCache?: readonly { Size: number; Shared: boolean }[] | null;
 }
 
+/** Docker 29 replaces the legacy fields with these. */
+interface SystemDf extends LegacyDf {
+  readonly ImageUsage?: { readonly TotalSize?: number; readonly Items?: LegacyDf['Images'] };
+  readonly ContainerUsage?: { readonly Items?: LegacyDf['Containers'] };
+  readonly VolumeUsage?: { readonly Items?: LegacyDf['Volumes'] };
+  readonly BuildCacheUsage?: { readonly Items?: LegacyDf['BuildCache'] };
+}
+
 const listDeadlineMs = 3_000;
 
 const totalSize = (items: readonly { Size: number }[]): number =>
   items.reduce((sum, { Size }) => sum + Size, 0);
+
+function usageOf(df: SystemDf, info: InfoAnswer) {
+  const images = df.ImageUsage?.Items ?? df.Images ?? [];
+  const containers = df.ContainerUsage?.Items ?? df.Containers ?? [];
+  const volumes = df.VolumeUsage?.Items ?? df.Volumes ?? [];
+  const cacheBytes = totalSize(
+    (df.BuildCacheUsage?.Items ?? df.BuildCache ?? []).filter(({ Shared }) => !Shared),
+  );
+
+  // Some engines report no total for their layers.
+  let imageBytes = (df.ImageUsage?.TotalSize ?? df.LayersSize) || totalSize(images);
+  if (hasContainerdStore(info) && compareVersions(info.ServerVersion ?? '', '29.6') < 0) {
+    // These versions count every snapshot, including those of containers and the build cache.
+    const otherBytes = containers.reduce((sum, { SizeRw = 0 }) => sum + SizeRw, cacheBytes);
+    imageBytes = Math.max(imageBytes - otherBytes, ...images.map(({ Size }) => Size));
+  }
+  return { images, imageBytes, cacheBytes, containers, volumes };
+}
+
+async function directoriesOf(info: InfoAnswer) {
+  const layers = await containersPath(info);
+  return { root: info.DockerRootDir ?? layers, layers };
+}
 
 function describeContainer({ Id, Names, Labels, State }: ListedContainer, clusterId: string | undefined) {
   const identity = identityOf(Labels ?? {});
@@ -50,15 +82,10 @@ export function engineUsage(
 ): EngineUsage {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   const call = { what: 'measure usage', signal, deadlineMs: listDeadlineMs };
-
-  async function directories() {
-    const info = await engine.getJson<Parameters<typeof containersPath>[0]>(call, '/info');
-    const layers = await containersPath(info);
-    return { root: info.DockerRootDir ?? layers, layers };
-  }
+  const readInfo = () => engine.getJson<InfoAnswer>(call, '/info');
 
   return {
-    directories,
+    directories: () => readInfo().then(directoriesOf),
 
     async containers() {
       const all = await engine.call(call, (docker, abortSignal) =>
@@ -76,27 +103,21 @@ export function engineUsage(
     },
 
     async consumers(deadlineMs) {
-      const { root, layers: path } = await directories();
-      const df = await engine.getJson<SystemDf>({ ...call, deadlineMs }, '/system/df');
-      const images = df.Images ?? [];
-      const cache = (df.BuildCache ?? []).filter(({ Shared }) => !Shared);
+      const info = await readInfo();
+      const { root, layers: path } = await directoriesOf(info);
+      const df = await engine.getJson<SystemDf>({ ...call, deadlineMs }, '/system/df?verbose=1&');
+      const { images, imageBytes, cacheBytes, containers, volumes } = usageOf(df, info);
 
       return [
-        // Some engines report no total for their layers.
-        {
-          kind: 'images',
-          name: plural(images.length, 'image'),
-          bytes: df.LayersSize || totalSize(images),
-          path,
-        },
-        { kind: 'other', name: 'Docker build cache', bytes: totalSize(cache), path },
-        ...(df.Containers ?? []).map((one) => ({
+        { kind: 'images', name: plural(images.length, 'image'), bytes: imageBytes, path },
+        { kind: 'other', name: 'Docker build cache', bytes: cacheBytes, path },
+        ...containers.map((one) => ({
           kind: 'container',
           ...describeContainer(one, clusterId()),
           bytes: one.SizeRw ?? 0,
           path,
         })),
-        ...(df.Volumes ?? []).map(({ Name, Mountpoint, UsageData }) => ({
+        ...volumes.map(({ Name, Mountpoint, UsageData }) => ({
           kind: 'volume',
           name: `Docker volume ${Name}`,
           bytes: UsageData?.Size ?? 0,
