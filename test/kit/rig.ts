@@ -6,6 +6,9 @@ import { type CliResult, run } from './e2e-cluster.ts';
 
 const script = fileURLToPath(new URL('../rig/rig.sh', import.meta.url));
 
+/** The first `up` may have to download an engine. */
+const upDeadlineMs = 600_000;
+
 export interface RigOptions {
   /** At most six letters. */
   readonly name: string;
@@ -40,7 +43,7 @@ export function rigOf({
 }: RigOptions): Rig {
   const folder = `/var/tmp/skep-rig/${name}`;
   const env = { ...process.env, RIG: name, RIG_NET: network, RIG_DIR: folder, ...more };
-  const attempt: Rig['attempt'] = (words, deadlineMs = 120_000) =>
+  const attempt: Rig['attempt'] = (words, deadlineMs = words[0] === 'up' ? upDeadlineMs : 120_000) =>
     run('bash', [script, ...words], { env, deadlineMs });
   const shell: Rig['shell'] = (host, command, deadlineMs = 180_000) =>
     attempt(['exec', host, 'sh', '-c', `cd /root; ${command}`], deadlineMs);

@@ -12,11 +12,6 @@ suite_of() { # VERSION
   esac
 }
 
-# The last version in RIG_DEBIAN also applies to all further hosts.
-debian_of() { # INDEX
-  echo "$RIG_DEBIAN" | awk -v host="$1" '{ print (host < NF ? $host : $NF) }'
-}
-
 cached_packages() {
   echo docker.io etcd-server iptables nftables dnsmasq-base conntrack iproute2 haproxy keepalived rsync restic \
     git busybox-static wireguard-tools wireguard-go ufw firewalld

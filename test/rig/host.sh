@@ -21,6 +21,7 @@ export LC_ALL=C
 : "${RIG_SHARE:=}"               # folders of this machine that every host sees, read-only
 : "${RIG_INIT:=}"                # systemd: bare Debian hosts with sshd and without Docker (base.sh)
 : "${RIG_DEBIAN:=12}"            # their Debian version, or one per host: "12 13 13"
+: "${RIG_ENGINE:=default}"       # default or newest (engine.sh), or one per host
 : "${RIG_BASE:=/var/tmp/skep-rig-base}" # their root file systems are $RIG_BASE-VERSION
 export RIG RIG_NET RIG_DIR RIG_DISK RIG_LIVE_RESTORE RIG_SHARE RIG_INIT RIG_BASE
 
@@ -29,6 +30,8 @@ switch=$RIG-sw
 . "$(dirname "${BASH_SOURCE[0]}")/cgroups.sh"
 # shellcheck source=/dev/null
 . "$(dirname "${BASH_SOURCE[0]}")/line.sh"
+# shellcheck source=/dev/null
+. "$(dirname "${BASH_SOURCE[0]}")/engine.sh"
 
 die() {
   echo "rig: $*" >&2
@@ -155,7 +158,7 @@ loss_rule() { # add|delete HOST PROBABILITY; in the raw table, before Docker's c
 
 # --- boot and death, seen from outside -----------------------------------------------------------------------
 
-define_host() { # NAME ADDRESS host|plain|systemd [BASE] (plain: without Docker)
+define_host() { # NAME ADDRESS host|plain|systemd [BASE ENGINE] (plain: without Docker)
   local folder
   folder=$(dir_of "$1")
   mkdir -p "$folder/disk" "$folder/root"
@@ -163,6 +166,7 @@ define_host() { # NAME ADDRESS host|plain|systemd [BASE] (plain: without Docker)
   echo "$3" >"$folder/kind"
   [ ! -f "$folder/disk.img" ] || return 0
   echo "${4:-}" >"$folder/base"
+  echo "${5:-default}" >"$folder/engine"
   truncate -s "$RIG_DISK" "$folder/disk.new"
   mkfs.ext4 -q -F -m 0 -E lazy_itable_init=1,lazy_journal_init=1,nodiscard "$folder/disk.new"
   mv "$folder/disk.new" "$folder/disk.img"
@@ -352,16 +356,21 @@ first_boot() { # NAME ROOT
   if has_systemd "$1"; then
     install -m 600 "$RIG_DIR/ssh/$1" "$2/etc/ssh/ssh_host_ed25519_key"
     install -D -m 600 "$RIG_DIR/ssh/id_ed25519.pub" "$2/root/.ssh/authorized_keys"
-    return
+  else
+    replace_machine_settings "$2"
   fi
+  if has_newest_engine "$1"; then install_newest_engine "$1" "$2"; fi
+}
+
+replace_machine_settings() { # ROOT
   if [ -d "$RIG_DIR/ssh" ]; then
-    rm -rf "$2/root/.ssh" "$2/root/.config/skep"
-    install -D -m 600 -t "$2/root/.ssh" "$RIG_DIR/ssh/id_ed25519" "$RIG_DIR/ssh/known_hosts"
+    rm -rf "$1/root/.ssh" "$1/root/.config/skep"
+    install -D -m 600 -t "$1/root/.ssh" "$RIG_DIR/ssh/id_ed25519" "$RIG_DIR/ssh/known_hosts"
   fi
-  rm -rf "$2/etc/rig-boot.d"
-  mkdir -p "$2/etc/docker" "$2/etc/rig-boot.d"
+  rm -rf "$1/etc/rig-boot.d"
+  mkdir -p "$1/etc/docker" "$1/etc/rig-boot.d"
   printf '{"live-restore": %s, "storage-driver": "overlay2", "log-opts": {"max-size": "10m", "max-file": "2"}}\n' \
-    "$RIG_LIVE_RESTORE" >"$2/etc/docker/daemon.json"
+    "$RIG_LIVE_RESTORE" >"$1/etc/docker/daemon.json"
 }
 
 init() {
@@ -382,6 +391,7 @@ init() {
     mkdir -p "$root$share"
     read_only "$share" "$root$share"
   done
+  if has_newest_engine "$name"; then mount_newest_engine "$root"; fi
   hostname "$name"
   echo "$name" >"$root/etc/hostname"
   hosts_file >"$root/etc/hosts"

@@ -40,7 +40,7 @@
 #   rig.sh stop-docker|kill-docker|start-docker|restart-docker HOST
 #
 # What is executable in a host's /etc/rig-boot.d is started at every boot: the place for an agent. Environment: RIG
-# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT, RIG_DEBIAN; see host.sh.
+# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT, RIG_DEBIAN, RIG_ENGINE; see host.sh.
 # Two rigs at once need different names; their addresses may be the same.
 set -uo pipefail
 here=$(dirname "$(readlink -f "$0")")
@@ -60,7 +60,7 @@ docker_hosts() {
 }
 
 check() {
-  local command obstacle missing=
+  local command engine obstacle missing=
   [ "$(id -u)" = 0 ] || die 'only root can make hosts out of namespaces'
   for command in ip ebtables iptables nsenter unshare losetup mkfs.ext4 containerd dockerd docker runc curl flock busybox; do
     command -v "$command" >/dev/null || missing="$missing $command"
@@ -72,6 +72,9 @@ check() {
   [ -z "$obstacle" ] || die "$obstacle"
   losetup -f >/dev/null 2>&1 || die 'there is no free loop device'
   case $RIG_INIT in '' | systemd) ;; *) die "RIG_INIT is systemd or empty, not $RIG_INIT" ;; esac
+  for engine in $RIG_ENGINE; do
+    case $engine in default | newest) ;; *) die "RIG_ENGINE takes default and newest, not $engine" ;; esac
+  done
   [ ${#RIG} -le 6 ] || die "the name $RIG is too long: 6 letters at most"
 }
 
@@ -93,6 +96,11 @@ share_image() {
   done
 }
 
+# The last entry of the list also applies to all further hosts.
+entry_for() { # INDEX LIST
+  echo "$2" | awk -v host="$1" '{ print (host < NF ? $host : $NF) }'
+}
+
 up() {
   local count=${1:-3} index name
   check
@@ -100,13 +108,15 @@ up() {
   mkdir -p "$RIG_DIR/program"
   # scripts/sweep.sh takes the hosts down when the run of tests that made them ends too early.
   [ -f "$RIG_DIR/run" ] || echo "${TMPDIR:-}" >"$RIG_DIR/run"
-  for name in host.sh cgroups.sh line.sh delay.py docker-service.sh; do
+  for name in host.sh cgroups.sh line.sh engine.sh delay.py docker-service.sh; do
     [ -f "$RIG_DIR/program/$name" ] || cp "$here/$name" "$RIG_DIR/program/$name"
   done
   switch_up
   define_host client "$RIG_NET.3" plain
   for index in $(seq 1 "$count"); do
-    define_host "h$index" "$RIG_NET.$((10 + index))" "${RIG_INIT:-host}" "$RIG_BASE-$(debian_of "$index")"
+    define_host "h$index" "$RIG_NET.$((10 + index))" "${RIG_INIT:-host}" "$RIG_BASE-$(entry_for "$index" "$RIG_DEBIAN")" \
+      "$(entry_for "$index" "$RIG_ENGINE")"
+    if has_newest_engine "h$index"; then fetch_newest_engine; fi
   done
   if [ -n "$RIG_INIT" ]; then make_bases && make_ssh_keys; fi
   if [ "${2:-}" = --internet ]; then

@@ -31,17 +31,19 @@ export async function networkHosts({
   count = 3,
   isDurable = false,
   bundle = skepProgram.at(-1) ?? '',
+  platforms,
 }: {
   readonly servers: number;
   readonly count?: number;
   /** etcd syncs its writes, which a test with real power cuts needs. */
   readonly isDurable?: boolean;
   readonly bundle?: string | undefined;
+  readonly platforms?: { readonly RIG_ENGINE: string };
 }): Promise<NetworkHosts> {
   const hosts = Array.from({ length: count }, (_, index) => `h${index + 1}`);
   const kept = process.env['SKEP_TEST_HOSTS'];
   // By its TMPDIR the end of the run finds what is to go.
-  const env = { RIG_SHARE: checkout, ...(kept !== undefined && { TMPDIR: undefined }) };
+  const env = { RIG_SHARE: checkout, ...platforms, ...(kept !== undefined && { TMPDIR: undefined }) };
   const rig = rigOf({ name: kept ?? `n${process.pid % 100_000}`, env });
   const options = { rig, hosts, servers, program: [process.execPath, `${installed}/${basename(bundle)}`] };
   const remove = async (): Promise<void> => {

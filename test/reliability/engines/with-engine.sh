@@ -19,7 +19,7 @@ outside() {
   esac
   mkdir -p "$cache"
   # shellcheck disable=SC2086
-  flock "$cache/$name.lock" "${self%/*}/unpack.sh" "$cache/$name" $1 mount coreutils dash >&2
+  flock "$cache/$name.lock" "${self%/*}/../../rig/unpack.sh" "$cache/$name" $1 mount coreutils dash >&2
   shift
   state=$(mktemp -d "/var/tmp/skep-$name.XXXXXX")
   trap clean EXIT

@@ -12,7 +12,7 @@ fetch() {
   mkdir -p "$cache/isolation/partial"
   apt-get -qq -y -o "Dir::Cache::archives=$cache/isolation" -o Debug::NoLocking=1 -o APT::Sandbox::User=root \
     install --download-only --reinstall --no-install-recommends podman crun uidmap slirp4netns fuse-overlayfs
-  "$(dirname "$0")/../engines/unpack.sh" "$cache/runsc" trixie runsc
+  "$(dirname "$0")/../../rig/unpack.sh" "$cache/runsc" trixie runsc
 }
 
 unpack() {

@@ -34,7 +34,7 @@ export async function giveSudoRs(host: string): Promise<void> {
   const user = `useradd -m -G sudo admin && echo admin:${password} | chpasswd`;
   await rig.must(host, `${user} && cp -r /root/.ssh ~admin/ && chown -R admin ~admin`);
   const folder = join(process.env['SKEP_ENGINES'] ?? '/var/tmp/skep-engines', 'sudo-rs');
-  const script = `set -e; bash ${checkout}/test/reliability/engines/unpack.sh ${folder} sid sudo-rs; cd ${folder}
+  const script = `set -e; bash ${checkout}/test/rig/unpack.sh ${folder} sid sudo-rs; cd ${folder}
     cp -a --remove-destination --parents usr/lib/*/ld-linux* usr/lib/*/libnss_* \
       usr/lib/*/lib{c,m,dl,rt,util,pthread,resolv,gcc_s}.so.* ${fileOn(host, '')}/
     install -m 4755 $(find usr -type f '(' -name sudo -o -name sudo-rs ')' -path '*/bin/*') ${fileOn(host, 'usr/bin/sudo')}

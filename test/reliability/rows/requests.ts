@@ -184,7 +184,7 @@ exec $libraries/ld-linux-* --library-path $libraries --argv0 "$0" ${usr}/sbin/ha
 `;
 
 async function installHaproxy3(): Promise<void> {
-  const unpack = join(project, 'test/reliability/engines/unpack.sh');
+  const unpack = join(project, 'test/rig/unpack.sh');
   // The row runs in the network of the rig, which has no way to Debian's archive.
   const outside = `--net=/proc/${process.ppid}/ns/net`;
   await execute('nsenter', [outside, unpack, unpacked, 'trixie', 'haproxy'], { timeout: 600_000 });
