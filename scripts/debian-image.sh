@@ -2,13 +2,13 @@
 # Makes an image of a real server from Debian's packages, with no registry, and prints the path of its `docker save` file.
 # The file is kept in node_modules/.cache/images. It needs root, Docker and apt-get.
 #
-#     scripts/debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools    the image is skep-test/NAME:1
+#     scripts/debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea    the image is skep-test/NAME:1
 #
 # The databases start as the usual images do: as root, which gives the data folder to the user and then drops its rights.
 # `tools` has programs that need rights: sshd, ping, sudo and crontab. It has nginx too, and the user `tools`.
 set -eu
 
-name=${1:?usage: debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools}
+name=${1:?usage: debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea}
 case $name in
   postgres) packages=postgresql port=5432 data=/var/lib/postgresql/data stop=SIGINT ;;
   mariadb) packages='mariadb-server-core mariadb-client-core' port=3306 data=/var/lib/mysql stop=SIGTERM ;;
@@ -17,11 +17,15 @@ case $name in
   rabbitmq) packages=rabbitmq-server port=5672 data=/var/lib/rabbitmq stop=SIGTERM ;;
   nginx) packages=nginx port=80 data='' stop=SIGQUIT ;;
   tools) packages='openssh-server iputils-ping sudo cron libcap2-bin nginx' port='' data='' stop=SIGTERM ;;
+  wordpress) packages='wordpress wordpress-theme-twentytwentythree' port=80 data=/var/www/html stop=SIGWINCH ;;
+  gitea) packages='git bash' port=3000 data=/data stop=SIGTERM ;;
   *) echo "debian-image.sh: there is no image $name" >&2 && exit 2 ;;
 esac
 
 cache=$(cd "$(dirname "$0")/.." && pwd)/node_modules/.cache/images
-file=$cache/$name-$(cksum <"$0" | cut -d ' ' -f 1).tar
+recipe=$(dirname "$0")/images/$name.sh
+[ -f "$recipe" ] || recipe=/dev/null
+file=$cache/$name-$(cat "$0" "$recipe" | cksum | cut -d ' ' -f 1).tar
 if [ -s "$file" ]; then echo "$file" && exit 0; fi
 
 work=$(mktemp -d)
@@ -40,6 +44,7 @@ fetch() {
 fetch || { apt-get -qq update >&2 && fetch; }
 for deb in "$work"/debs/*.deb; do
   case $deb in */libllvm* | */libz3* | */*perl* | */locales*) continue ;; esac
+  case $name:$deb in wordpress:*/mariadb-client*) continue ;; esac
   dpkg-deb --fsys-tarfile "$deb" | tar -C "$root" --keep-directory-symlink -xf - \
     --exclude=./usr/share/doc --exclude=./usr/share/man --exclude=./usr/share/locale --exclude='*/bitcode/*'
 done
@@ -63,15 +68,26 @@ if [ "$(id -u)" = 0 ]; then
 fi
 if [ "$1" = postgres ] && [ ! -s "$PGDATA/PG_VERSION" ]; then
   echo "${POSTGRES_PASSWORD:?set it for a new database}" >/tmp/password
-  initdb --no-locale --auth-local=trust --auth-host=scram-sha-256 --pwfile=/tmp/password
+  initdb --no-locale --auth-local=trust --auth-host=scram-sha-256 --pwfile=/tmp/password -U "${POSTGRES_USER:-postgres}"
+  [ "${POSTGRES_DB:-postgres}" = postgres ] ||
+    echo "CREATE DATABASE \"$POSTGRES_DB\" ENCODING UTF8 TEMPLATE template0" | postgres --single postgres
   echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
   echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
 elif [ "$1" = mariadbd ] && [ ! -d "$DATA/mysql" ]; then
   mariadb-install-db --no-defaults --datadir="$DATA" --auth-root-authentication-method=normal --force
 fi
+if [ "$1" = mariadbd ] && [ -n "$MARIADB_USER" ]; then
+  cat >/tmp/init.sql <<SQL
+CREATE DATABASE IF NOT EXISTS $MARIADB_DATABASE;
+GRANT ALL ON $MARIADB_DATABASE.* TO '$MARIADB_USER'@'%' IDENTIFIED BY '$MARIADB_PASSWORD';
+SQL
+  set -- "$@" --init-file=/tmp/init.sql
+fi
 exec "$@"
 END
 chmod 755 "$root" "$root/entrypoint"
+# shellcheck source=/dev/null
+. "$recipe"
 
 # What the scripts of these packages do in an installation.
 finish_tools() {
@@ -103,6 +119,8 @@ case $name in
     command='["rabbitmq-server"]'
     mkdir -p "$root/root" "$root/etc/rabbitmq"
     ;;
+  wordpress) command='["apache2", "-DFOREGROUND"]' ;;
+  gitea) command='["gitea", "web"]' ;;
   sqlite) command='["sh"]' ;;
   tools) command='["sh"]' && finish_tools ;;
   redis) command='["redis-server", "--protected-mode", "no"]' ;;
