@@ -20,6 +20,10 @@ for commit in "$@"; do
   test/released/check.sh "$work/old" . || status=1
   # The first release has no applications.
   if git merge-base --is-ancestor 186cbe85 "$commit"; then test/released/applications.sh "$work/old" . || status=1; fi
+  # Failover and mirrors were added in 0.4.0, and need separate hosts.
+  if git merge-base --is-ancestor 748b24ae "$commit"; then
+    SKEP_RELEASED_COMMIT=$commit npm run -s reliability -- --again upgrade-with-failover || status=1
+  fi
   rm -rf "$work/old"
 done
 exit "$status"

@@ -1,7 +1,9 @@
 /** All rows, in the order in which they are played. */
 
 import { openApiRow } from './api/rows.ts';
+import { realApplications } from './apps/scenario.ts';
 import type { ListedRow, Playable, Testbed } from './definition.ts';
+import { newestEngineRow } from './engines/migration.ts';
 import { containerdStore, podman4, podman5 } from './engines/rows.ts';
 import { falseAlarms } from './failover/false-alarms.ts';
 import { highAvailabilityGuide } from './failover/guide.ts';
@@ -69,6 +71,7 @@ import { longAbsence } from './upkeep/absence.ts';
 import { healthyDatabase } from './upkeep/healthy-database.ts';
 import { upgradeFromRelease } from './upkeep/last-release.ts';
 import { manualEtcdUpgrade } from './upkeep/manual-etcd-upgrade.ts';
+import { protectedUpgrade } from './upkeep/protected-upgrade.ts';
 import { recovered, restoredElsewhere } from './upkeep/recovery.ts';
 import { hostReboot, hostRemoval } from './upkeep/rows.ts';
 import { securityUpdates } from './upkeep/security-updates.ts';
@@ -149,11 +152,14 @@ export const rows: readonly ListedRow[] = [
     smallRestores,
     smallRestoresFromRelease,
     upgradeFromRelease,
+    protectedUpgrade,
     securityUpdates,
     ...failoverRows,
     falseAlarms,
     highAvailabilityGuide,
     mirrorOperations,
+    realApplications,
+    newestEngineRow,
     manualEtcdUpgrade,
     soakRow,
   ]),

@@ -3,6 +3,7 @@ import type { Rig } from '../kit/rig.ts';
 import type { Testbed } from './definition.ts';
 import { hosts } from './hosts/cluster.ts';
 import { bareRig, clientNetwork, rigScript, usualRig } from './hosts/rig.ts';
+import { vmHost } from './quiet/hosts.ts';
 
 /** For the rig, and for Skep on hosts that see the programs of this machine. */
 const usual =
@@ -38,6 +39,8 @@ export const fiveEmptyHosts: Testbed = { ...fiveBareHosts, name: 'five empty hos
 export const insideOneHost: Testbed = {
   name: 'inside one host',
   packages: usual,
+  // These rows check their own cluster before they stop it.
+  quietHosts: [],
   async enter() {
     await usualRig.run(['up', '1']);
     return ['env', `RIG=${usualRig.name}`, 'bash', rigScript, 'exec', 'h1'];
@@ -46,7 +49,11 @@ export const insideOneHost: Testbed = {
 
 export const ownHosts: Testbed = { name: 'own hosts', packages: usual };
 export const ownBareHosts: Testbed = { name: 'own bare hosts', packages: bare };
-export const ownVm: Testbed = { name: 'own QEMU host', packages: [...bare, 'qemu-system-x86'] };
+export const ownVm: Testbed = {
+  name: 'own QEMU host',
+  packages: [...bare, 'qemu-system-x86'],
+  quietHosts: [vmHost],
+};
 /** Each start of that host takes minutes. */
 export const sharedVm: Testbed = { ...ownVm, name: 'QEMU host', isShared: true };
 export const thisMachine: Testbed = { name: 'this machine', packages: usual };

@@ -12,6 +12,8 @@ import { dockerRegistry, pushImage } from '../kit/images/docker-registry.ts';
 import { eventually } from '../kit/wait.ts';
 import type { Playable } from './definition.ts';
 import type { Notes } from './notes.ts';
+import { checkQuiet } from './quiet/check.ts';
+import { loopbackHost } from './quiet/hosts.ts';
 
 export const watchedImagesRow: Playable = {
   id: 84,
@@ -190,6 +192,7 @@ async function playWatchedImages(notes: Notes): Promise<void> {
     await updated(fixture, backup);
     await restored(fixture, backup);
     await wentBack(fixture);
+    await checkQuiet(notes, [loopbackHost(own)]);
   } finally {
     await cluster?.stop();
     await front.close();

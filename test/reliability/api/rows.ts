@@ -9,7 +9,10 @@ import { buildProgram } from '../../kit/program.ts';
 import type { Rig } from '../../kit/rig.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import type { Playable } from '../definition.ts';
+import { platforms } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
+import { checkQuiet } from '../quiet/check.ts';
+import { listRigHosts } from '../quiet/hosts.ts';
 import { type RunTool, sendGeneratedRequests } from './schemathesis.ts';
 
 export const openApiRow: Playable = {
@@ -114,7 +117,12 @@ async function playOpenApi(notes: Notes, seed: number): Promise<void> {
   let cluster: NetworkHosts | undefined;
   try {
     await buildProgram(join(directory, 'dist'));
-    cluster = await networkHosts({ servers: 1, count: 2, bundle: join(directory, 'dist/skep.mjs') });
+    cluster = await networkHosts({
+      servers: 1,
+      count: 2,
+      platforms,
+      bundle: join(directory, 'dist/skep.mjs'),
+    });
     refuseWayOut(cluster.rig, cluster.hosts);
     await addUser(cluster, directory);
     const url = `https://${cluster.rig.addressOf('h1')}:7400`;
@@ -123,6 +131,8 @@ async function playOpenApi(notes: Notes, seed: number): Promise<void> {
     const fetched = runTool('curl', ['-fsS', ...login, '-o', 'openapi.json', url + openApiPath]);
     if (fetched.status !== 0) throw new Error(`the server sends no document: ${fetched.output}`);
     useGeneratedClient(notes, runTool, url);
+    // The next steps leave failing services and unreachable targets behind.
+    await checkQuiet(notes, await listRigHosts(cluster.rig));
     await fill(cluster);
     readEveryRoute(notes, runTool, url);
     const document = readFileSync(join(directory, 'openapi.json'), 'utf8');

@@ -114,4 +114,6 @@ async function liftFence(notes: Notes): Promise<void> {
   for (const command of commandsIn('Fencing')) await typeOn(notes, `${command} --yes`, survivor);
   const page = await poll('the fence is lifted', () => must(laptop, request));
   notes.holds('the survivor serves the site again', page.trim() === 'nginx', page);
+
+  for (const host of hosts) await rig('start', host);
 }

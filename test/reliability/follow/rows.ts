@@ -9,7 +9,10 @@ import { buildProgram } from '../../kit/program.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
+import { platforms } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
+import { checkQuiet } from '../quiet/check.ts';
+import { listRigHosts } from '../quiet/hosts.ts';
 
 export const followRow: Playable = {
   id: 107,
@@ -103,7 +106,7 @@ async function playFollow(notes: Notes): Promise<void> {
   let sshd: ChildProcess | undefined;
   try {
     await buildProgram(git.at('dist'));
-    cluster = await networkHosts({ servers: 3, bundle: git.at('dist/skep.mjs') });
+    cluster = await networkHosts({ servers: 3, platforms, bundle: git.at('dist/skep.mjs') });
     const { rig } = cluster;
     const address = rig.addressOf('client');
     const serve = [
@@ -117,6 +120,7 @@ async function playFollow(notes: Notes): Promise<void> {
     sshd = spawn('nsenter', [`--net=${rig.networkOf('client')}`, ...serve], { stdio: 'ignore' });
     await eventually('sshd answers', () => rig.must('h1', `ssh-keyscan ${address} | grep ssh-ed25519`));
     await play(new Fixture(notes, cluster, git, `ssh://root@${address}${git.at('stacks.git')}`));
+    await checkQuiet(notes, await listRigHosts(rig));
   } finally {
     sshd?.kill();
     await cluster?.remove();

@@ -9,15 +9,26 @@ import { spotsOf } from '../../kit/services/spots.ts';
 export const rigName = process.env['RIG'] ?? 'rel';
 export const rigScript = join(checkout, 'test/rig/rig.sh');
 
+/** h1 has the oldest supported system and engine, and h2 the newest. The environment can override both lists. */
+export const platforms = {
+  RIG_DEBIAN: process.env['RIG_DEBIAN'] ?? '12 13',
+  RIG_ENGINE: process.env['RIG_ENGINE'] ?? 'default newest default newest default',
+};
+
 /** Its network is that of the README's examples, whose commands are typed as they stand. */
 const withInit = (init: string, env: NodeJS.ProcessEnv = {}) =>
-  rigOf({ name: rigName, network: '10.0.0', env: { RIG_INIT: init, RIG_SHARE: checkout, ...env } });
+  rigOf({
+    name: rigName,
+    network: '10.0.0',
+    env: { RIG_INIT: init, RIG_SHARE: checkout, ...platforms, ...env },
+  });
 
 /** All are the same rig. They differ only in the hosts that `up` makes. */
 export const usualRig = withInit('');
 export const bareRig = withInit('systemd');
-/** h1 runs Debian 12, the others Debian 13. */
-export const mixedRig = withInit('systemd', { RIG_DEBIAN: '12 13' });
+/** h1 runs Debian 12, the others Debian 13, each with its own Docker package. */
+export const mixedRig = withInit('systemd', { RIG_DEBIAN: '12 13', RIG_ENGINE: 'default' });
+export const newestRig = withInit('systemd', { RIG_DEBIAN: '13', RIG_ENGINE: 'newest' });
 
 export const { folder: rigDirectory, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;
 export const rig = (...words: readonly string[]): Promise<string> => usualRig.run(words);

@@ -9,6 +9,8 @@ import { type Rig, rigOf } from '../../kit/rig.ts';
 import type { Playable } from '../definition.ts';
 import { rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
+import { checkQuiet } from '../quiet/check.ts';
+import { listRigHosts } from '../quiet/hosts.ts';
 import { hostScript, prepareHosts } from './hosts.ts';
 import { type Probe, preparation, probeLists } from './probes.ts';
 
@@ -50,6 +52,7 @@ async function playIsolation(notes: Notes): Promise<void> {
     await prepareHosts(rig, [join(folder, 'node'), join(folder, 'dist/skep.mjs')]);
     await rig.must('h1', preparation);
     await Promise.all(probeLists.map((probes) => probe(rig, notes, probes)));
+    await checkQuiet(notes, await listRigHosts(rig));
   } finally {
     await rig.attempt(['down']);
     rmSync(folder, { recursive: true });

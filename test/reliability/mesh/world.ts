@@ -6,9 +6,9 @@ import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { rigOf } from '../../kit/rig.ts';
 import { eventually } from '../../kit/wait.ts';
 import { bootHook } from '../hosts/install.ts';
-import { fileOn, rigName } from '../hosts/rig.ts';
+import { fileOn, platforms, rigName } from '../hosts/rig.ts';
 
-export const rig = rigOf({ name: rigName, network: '203.0.113' });
+export const rig = rigOf({ name: rigName, network: '203.0.113', env: platforms });
 export const publicHosts = ['h1', 'h2'];
 export const hosts = [...publicHosts, 'h3', 'h4'];
 

@@ -13,7 +13,7 @@ import { buildProgram } from '../../kit/program.ts';
 import { type Rig, rigOf } from '../../kit/rig.ts';
 import { eventually } from '../../kit/wait.ts';
 import { loadImage } from '../hosts/images.ts';
-import { rigName } from '../hosts/rig.ts';
+import { platforms, rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
 
 const checkout = join(import.meta.dirname, '../../..');
@@ -66,7 +66,7 @@ async function prepare(rig: Rig, built: string): Promise<void> {
 }
 
 export async function makeHosts(notes: Notes): Promise<Fixture> {
-  const rig = rigOf({ name: rigName, env: { RIG_SHARE: checkout } });
+  const rig = rigOf({ name: rigName, env: { RIG_SHARE: checkout, ...platforms } });
   const built = mkdtempSync(join(tmpdir(), 'skep-rehearsals-'));
   const types: Fixture['types'] = async (line) => {
     const result = await rig.shell('h1', line, 600_000);

@@ -1,7 +1,10 @@
 /** `worker.ts SEED ROW…`: plays rows where their testbed has put it. Each result is a line of JSON on standard output. */
 import { messageOf } from '../../../src/base/core/errors.ts';
+import { usualRig } from '../hosts/rig.ts';
 import { rows } from '../list.ts';
 import { Notes } from '../notes.ts';
+import { checkQuiet } from '../quiet/check.ts';
+import { listRigHosts } from '../quiet/hosts.ts';
 import { selectRows } from './plan.ts';
 import type { Played } from './result.ts';
 
@@ -13,6 +16,9 @@ for (const row of selectRows(rows, names)) {
   let failure: string | undefined;
   try {
     await row.play(notes, Number(seed));
+    // A row that checked nothing itself must not pass because of this check.
+    if (notes.measurements.length > 0)
+      await checkQuiet(notes, row.testbed.quietHosts ?? (await listRigHosts(usualRig)), row.expectedNoise);
   } catch (error) {
     failure = messageOf(error);
     notes.say(`BROKE OFF ${failure}`);

@@ -10,6 +10,8 @@ import { freePorts } from '../../kit/ports.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { Notes } from '../notes.ts';
+import { checkQuiet } from '../quiet/check.ts';
+import { loopbackHost } from '../quiet/hosts.ts';
 import { Rsyslog } from './rsyslog.ts';
 
 export const sinksRow: Playable = {
@@ -132,6 +134,7 @@ async function playSinks(notes: Notes): Promise<void> {
   try {
     cluster = await e2eCluster({ cells: 2, servers: 1 });
     await play({ notes, cluster, servers });
+    await checkQuiet(notes, [loopbackHost(cluster)]);
   } finally {
     await Promise.all([cluster?.stop(), ...servers.map((server) => server.stop('SIGKILL'))]);
     rmSync(directory, { recursive: true });

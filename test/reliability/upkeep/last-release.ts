@@ -24,8 +24,7 @@ export const upgradeFromRelease: Playable = {
   packages: ['git'],
   async play(notes) {
     await makeHosts(hosts.length);
-    await checkOutRelease();
-    await useCheckout(releasedCheckout);
+    await useRelease();
     const released = (await type(notes, 'skep --version')).trim();
     if (released === version) throw new Error(`${version} is released. Raise the version in package.json`);
     await installShop(notes);
@@ -42,10 +41,10 @@ export const upgradeFromRelease: Playable = {
   },
 };
 
-/** With the packages of its own lock file. The laptop reaches no registry, so npm runs on this machine. */
-async function checkOutRelease(): Promise<void> {
+/** Makes a released commit the laptop's `skep`. The laptop reaches no registry, so npm runs on this machine. */
+export async function useRelease(commit = releasedCommit): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-released-'));
-  const script = `git -C "$1" archive ${releasedCommit} | tar -xC "$2"; cd "$2"
+  const script = `git -C "$1" archive ${commit} | tar -xC "$2"; cd "$2"
     npm ci --prefer-offline --no-audit --no-fund; cp -a . "$3"`;
   const words = [
     '-euo',
@@ -60,19 +59,22 @@ async function checkOutRelease(): Promise<void> {
   const { code, stderr } = await run('bash', words, { deadlineMs: 900_000 });
   rmSync(directory, { recursive: true });
   if (code !== 0)
-    throw new Error(
-      `${releasedCommit} could not be built. A shallow clone needs git fetch --unshallow.\n${stderr}`,
-    );
+    throw new Error(`${commit} could not be built. A shallow clone needs git fetch --unshallow.\n${stderr}`);
+  await useCheckout(releasedCheckout);
+}
+
+/** The version of the running agent, which may differ from the one that the `current` link names. */
+export async function agentVersion(host: string): Promise<string> {
+  const ask =
+    'd=$(dirname $(readlink /proc/$(systemctl show -P MainPID skep)/exe)); $d/node $d/skep.mjs --version';
+  return (await must(host, ask)).trim();
 }
 
 async function changeRelease(notes: Notes, command: string, wanted: string): Promise<void> {
   const before = await containers(hosts);
   await type(notes, command);
-  // What runs counts, and not what the link `current` names.
-  const ask =
-    'd=$(dirname $(readlink /proc/$(systemctl show -P MainPID skep)/exe)); $d/node $d/skep.mjs --version';
-  const found = await Promise.all(hosts.map((host) => must(host, ask)));
-  notes.count(`agents that do not run ${wanted}`, found.filter((one) => one.trim() !== wanted).length, 0);
+  const found = await Promise.all(hosts.map(agentVersion));
+  notes.count(`agents that do not run ${wanted}`, found.filter((one) => one !== wanted).length, 0);
   const after = await containers(hosts);
   notes.holds(`the same containers run under ${wanted}`, after === before, `${before} → ${after}`);
   await checkShop(notes, `under ${wanted}`);

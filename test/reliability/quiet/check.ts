@@ -1,0 +1,25 @@
+/** The last check of every scenario: its cluster must become quiet. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Notes } from '../notes.ts';
+import { type Host, takeSnapshot } from './hosts.ts';
+import { findNoise, quietMs, runsAgent } from './judge.ts';
+
+const settleMs = 240_000;
+const pollMs = 10_000;
+
+/** @param expected findings whose cause the scenario leaves in place */
+export async function checkQuiet(notes: Notes, hosts: readonly Host[], expected?: RegExp): Promise<void> {
+  const deadline = performance.now() + settleMs + quietMs;
+
+  for (;;) {
+    const snapshots = await Promise.all(hosts.map(takeSnapshot));
+    const noise = findNoise(snapshots).filter((finding) => expected?.test(finding) !== true);
+    if (noise.length === 0 && !snapshots.some(runsAgent))
+      return notes.say('no agent is left to check for noise');
+
+    if (noise.length === 0 || performance.now() > deadline)
+      return notes.holds('the cluster is quiet', noise.length === 0, noise.join('\n'));
+    notes.say(`not quiet yet (${noise.length}): ${noise[0]?.slice(0, 200)}`);
+    await sleep(pollMs);
+  }
+}
