@@ -102,6 +102,8 @@ export const paths = {
     limit: 'checked',
   },
   removeApplication: { method: 'DELETE', path: '/v1/applications/:name', right: 'change' },
+  planApplicationMove: { method: 'GET', path: '/v1/applications/:name/move', right: 'change' },
+  moveApplication: { method: 'POST', path: '/v1/applications/:name/move', right: 'change' },
   listRehearsals: { method: 'GET', path: '/v1/rehearsals', right: 'read', limit: 'narrowed' },
   planRehearsal: {
     method: 'POST',

@@ -23,6 +23,7 @@ export const applicationVerbs = [
     commands: [
       'ls',
       'show',
+      'move',
       'restore',
       'rm',
       'follow',

@@ -83,6 +83,13 @@ export const dataCapabilities = {
   // These hosts also mark the errors that mean damage.
   backupChecks: { cells: 'backup-checks', what: 'checking backup repositories', format: 1 },
   volumeFiles: { cells: 'volume-files', what: 'reading files from backups and copies', format: 1 },
+  // As the leader, an older server would treat every volume like the first one.
+  applicationMoves: {
+    servers: 'application-moves',
+    what: 'moving applications',
+    format: 6,
+    fields: { volume: ['job.isApplication'] },
+  },
   failoverDrills: {
     servers: 'failover-drills',
     cells: 'failover-drills',

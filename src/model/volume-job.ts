@@ -34,6 +34,8 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     ...jobShape,
     from: cellIdSchema,
     to: cellIdSchema,
+    /** The job moves an application, so its volumes may include mirrors and differ in `from`. */
+    isApplication: z.boolean().optional(),
     /** Set when the new home counts: since when the service is away, and how many instances ran until then. */
     switched: z
       .object({

@@ -4,6 +4,7 @@
  */
 
 import { type Cell, startCell } from '../../src/agent/cell.ts';
+import type { Rebooter } from '../../src/agent/reboots.ts';
 import type { ContainerSpec } from '../../src/agent/runtime.ts';
 import { noNotes } from '../../src/agent/workloads/run-notes.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
@@ -62,6 +63,8 @@ export class SimHost {
   #secrets = new SimSecretDirectory();
   /** Set it before the agent starts. Absent: the engine makes no volumes for the `VOLUME`s of images. */
   imageVolumes: SimImageVolumes | undefined;
+  /** How long a reboot takes. Set it before the agent starts, or the host cannot be rebooted. */
+  bootMs: number | undefined;
   #runNotes = noNotes;
   #runs = 0;
   /** Engine calls that the agent may still do before it dies. */
@@ -118,6 +121,7 @@ export class SimHost {
         servers: servers.map((server) => `${server}:7400`),
         version: '0.0.0',
         capacity,
+        allowReboot: true,
         allowPrivileged: real !== undefined,
       },
       ...(this.imageVolumes?.portsAround(runtime) ?? { runtime }),
@@ -136,6 +140,7 @@ export class SimHost {
       createEmulator: fakeEmulator,
       ...this.disk?.portsFor(process),
       failoverPorts: this.failover.portsFor(process),
+      rebooter: this.bootMs === undefined ? undefined : this.#rebooter(this.bootMs),
       portTries: this.failover,
       clock: process.clock,
       rng: seededRng(intBetween(world.rng, 1, 2 ** 31)),
@@ -143,6 +148,20 @@ export class SimHost {
       signal: stop.signal,
     });
     this.#agent = { process, cell, stop };
+  }
+
+  #rebooter(bootMs: number): Rebooter {
+    const { clock } = this.#options.world;
+    return {
+      hostBoot: `${this.name}-${this.failover.boots}`,
+      hasSystemd: true,
+      uptimeMs: () => 0,
+      neededFor: async () => undefined,
+      reboot: async () => {
+        clock.after(1_000, () => this.lose());
+        clock.after(bootMs, () => this.startAgent());
+      },
+    };
   }
 
   /** SIGKILL: the containers run on, whatever the agent was about. */

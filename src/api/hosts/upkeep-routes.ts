@@ -26,6 +26,17 @@ const rebootPlanSchema = z.object({
   tasks: z.number().int(),
   /** LRPs that are away until the host is back, because their volumes are there. */
   pauses: z.array(z.object({ guid: z.string(), volumes: z.array(z.string()) })),
+  /** The moves that would avoid those pauses. Each has either a destination or an obstacle. */
+  volumeMoves: z
+    .array(
+      z.object({
+        application: z.string().optional(),
+        volumes: z.array(z.string()),
+        to: cellIdSchema.optional(),
+        obstacle: z.string().optional(),
+      }),
+    )
+    .optional(),
   /** What else somebody should know before they agree. */
   notes: z.array(z.string()),
 });
@@ -70,7 +81,15 @@ export const upkeepRoutes = {
   /** Returns the health of a host and the servers, and any services that are not ready. */
   getHostHealth: { ...paths.getHostHealth, params, response: hostHealthSchema },
   /** Previews the effect of rebooting a host. */
-  planReboot: { ...paths.planReboot, params, response: rebootPlanSchema },
+  planReboot: {
+    ...paths.planReboot,
+    params,
+    query: z.object({
+      /** The preferred destination for `volumeMoves`, such as a host that has already rebooted. */
+      prefer: cellIdSchema.optional(),
+    }),
+    response: rebootPlanSchema,
+  },
   /**
    * Performs one repeatable reboot step. `begin` drains the host, `continue` stops workloads that cannot move and is
    * repeated until none remain, and `reboot` restarts it. The drain ends automatically when the host returns.

@@ -1,5 +1,7 @@
 /** Routes that bring a volume to another cell: moves, standby copies and takeovers. */
+
 import { z } from 'zod';
+import { applicationNameSchema } from '../../model/application.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
@@ -38,7 +40,55 @@ const takeoverSchema = z.object({
 });
 export type Takeover = z.infer<typeof takeoverSchema>;
 
+const applicationMoveSchema = z.object({
+  to: cellIdSchema,
+  /** The job on the volumes, once the move has started. */
+  job: z.string().optional(),
+  /** Empty if everything is already on the destination. */
+  volumes: z.array(
+    z.object({
+      volume: z.string(),
+      from: cellIdSchema,
+      bytes: z.number().optional(),
+      isMirrored: z.boolean(),
+    }),
+  ),
+  /** Volumes that do not move with the application. */
+  staying: z.array(z.object({ volume: z.string(), why: z.string() })),
+  /** The services that stop for the final sync. */
+  stops: z.array(z.string()),
+  /** Data outside the volumes, as in `listDataBeside`. */
+  leftBehind: z.array(z.object({ text: z.string(), expires: z.boolean() })),
+  warnings: z.array(z.string()),
+});
+export type ApplicationMove = z.infer<typeof applicationMoveSchema>;
+
+const applicationParams = z.object({ name: applicationNameSchema });
+const moveRequest = z.strictObject({
+  /** Destination host. Defaults to the application's standby host. */
+  cell: cellIdSchema.optional(),
+  /** Moves only the volumes on this host. */
+  from: cellIdSchema.optional(),
+});
+
 export const volumeCopyRoutes = {
+  /** Previews the move of an application's volumes. */
+  planApplicationMove: {
+    ...paths.planApplicationMove,
+    params: applicationParams,
+    query: moveRequest,
+    response: applicationMoveSchema,
+  },
+  /**
+   * Starts moving an application's volumes to one host, or returns the move in progress. Each volume's `job` and
+   * `ended` fields show its status.
+   */
+  moveApplication: {
+    ...paths.moveApplication,
+    params: applicationParams,
+    body: moveRequest,
+    response: applicationMoveSchema,
+  },
   /**
    * Starts a move, or returns one already in progress to the same host. The volume's `job` and `ended` fields show
    * its status.

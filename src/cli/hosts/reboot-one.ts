@@ -1,8 +1,14 @@
 /** Reboots one host, and waits until it and its services are well again. */
+
 import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
+import { volumeIdOf } from '../../model/volume-use.ts';
+import { moveApplication } from '../applications/move.ts';
 import type { Cli } from '../cli.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { moveVolume } from '../volumes/move.ts';
+import { possibleMoves } from './core/reboot-plan.ts';
 import { serverLacks, untilNothingLeft } from './wait.ts';
 
 const drainLimitMs = 60 * 60_000;
@@ -10,6 +16,27 @@ const drainLimitMs = 60 * 60_000;
 const returnLimitMs = 15 * 60_000;
 const settleLimitMs = 5 * 60_000;
 const undrainDeadlineMs = 10_000;
+
+export async function moveVolumesOff(cli: Cli, plan: RebootPlan): Promise<void> {
+  // Standard output belongs to the reboot.
+  const quiet: Cli = { ...cli, format: 'table', print: cli.note };
+
+  for (const { application, volumes, to } of possibleMoves(plan)) {
+    const [volume = ''] = volumes;
+    const status =
+      application === undefined
+        ? await moveVolume(quiet, volumeIdOf(volume), to)
+        : await moveApplication(quiet, application, { cell: to, from: plan.host });
+    if (status !== exitCodes.done)
+      throw new SkepError(
+        'Unavailable',
+        `${plan.host} was not rebooted, because the move of ${application ?? volume} failed`,
+        {
+          hint: `check the volume with 'skep volume show ${volume}', then try again`,
+        },
+      );
+  }
+}
 
 /** Drains the host, and returns when its agent has agreed to reboot. */
 export async function orderReboot(

@@ -12,8 +12,15 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { askPlan, confirm } from '../prompt.ts';
-import { pauseText, type Roles, rebootLines, rebootOrder } from './core/reboot-plan.ts';
-import { awaitReturn, orderReboot } from './reboot-one.ts';
+import {
+  pauseText,
+  possibleMoves,
+  type Roles,
+  rebootLines,
+  rebootOrder,
+  withVolumesMoved,
+} from './core/reboot-plan.ts';
+import { awaitReturn, moveVolumesOff, orderReboot } from './reboot-one.ts';
 import { serverLacks, timeoutOption, untilNothingLeft } from './wait.ts';
 
 const manual = `
@@ -21,6 +28,9 @@ The command shows a plan, then reboots one host at a time. It drains everything 
 move and waits for tasks to finish. Services with a volume on the host stop last and are
 down until it returns. The agent performs the reboot, so SSH is not needed, but the host's
 configuration must have "allowReboot: true" under "cell:".
+
+With --move-volumes, each application's volumes first move to another host together, so its
+services are down only for the final sync. They do not move back afterwards.
 
 A host is rebooted only if the cluster can keep quorum and all other services can stay up
 without it. Use --anyway to override this, for example in a cluster of one or two hosts. The
@@ -33,6 +43,7 @@ undrains the host automatically.
 Examples:
   $ skep host reboot host-b
   $ skep host reboot --all --plan
+  $ skep host reboot --all --move-volumes
   $ skep host reboot --needed --yes`;
 
 interface Flags {
@@ -40,6 +51,7 @@ interface Flags {
   readonly needed?: boolean;
   readonly plan?: boolean;
   readonly anyway?: boolean;
+  readonly moveVolumes?: boolean;
 }
 
 export function hostRebootCommand(host: Host): Command {
@@ -50,6 +62,7 @@ export function hostRebootCommand(host: Host): Command {
     .addOption(new Option('--all', 'reboot all hosts').conflicts('needed'))
     .option('--needed', 'only reboot hosts where package updates require it')
     .option('--plan', 'preview the changes without applying them')
+    .option('--move-volumes', "move each host's volumes first, so that services do not wait for it to boot")
     .option('--anyway', 'continue even if a reboot causes loss of quorum or service downtime')
     .addOption(timeoutOption())
     .details(manual)
@@ -66,14 +79,17 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
   const { roles, hosts, leftOut } = await survey(cli, names);
   for (const text of leftOut) cli.warn(text);
   const rebooted = flags.plan === true ? [] : await awaitEarlier(cli, hosts, roles);
-  const all: RebootPlan[] = [];
-  for (const host of rebootOrder(hosts, roles))
-    if (!rebooted.includes(host)) all.push(await planOf(cli, host));
-  const isMeant = ({ host, neededFor, hostBoot }: RebootPlan): boolean =>
-    flags.needed !== true || neededFor !== undefined || host === roles.begun || hostBoot === undefined;
-  const plans = all.filter(isMeant);
+  const moveVolumes = flags.moveVolumes === true;
+  const plans = await planAll(
+    cli,
+    hosts.filter((host) => !rebooted.includes(host)),
+    roles,
+    flags,
+  );
   const say = flags.plan === true && !isData(cli) ? cli.print : cli.warn;
   for (const line of rebootLines(plans, roles.own)) say(line);
+  if (!moveVolumes && plans.some((plan) => possibleMoves(plan).length > 0))
+    say('To move the volumes first, so that their services do not wait for the reboot, add --move-volumes.');
   if (flags.plan === true && isData(cli)) await printData(cli, plans);
   // While a host is drained, the plans of the others count without it.
   const isBegun = plans[0]?.host === roles.begun;
@@ -85,7 +101,12 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
   }
   if (plans.length > 0)
     await confirm(cli, `Reboot ${plans.length === 1 ? plans[0]?.host : plural(plans.length, 'host')}?`);
-  const rebooting = await inTurn(cli, plans, { anyway: flags.anyway === true, own: roles.own, rebooted });
+  const rebooting = await inTurn(cli, plans, {
+    anyway: flags.anyway === true,
+    moveVolumes,
+    own: roles.own,
+    rebooted,
+  });
   await report(cli, rebooted, rebooting);
   return rebooting === undefined || rebooting === plans.at(-1)?.host ? exitCode : exitCodes.partial;
 }
@@ -161,8 +182,36 @@ async function awaitEarlier(cli: Cli, hosts: readonly CellId[], { begun }: Roles
   return [id];
 }
 
-const planOf = (cli: Cli, id: CellId): Promise<RebootPlan> =>
-  askPlan(cli, (limits) => cli.client.call('planReboot', { params: { id } }, limits));
+async function planAll(
+  cli: Cli,
+  hosts: readonly CellId[],
+  roles: Roles,
+  flags: Flags,
+): Promise<RebootPlan[]> {
+  const isMeant = ({ host, neededFor, hostBoot }: RebootPlan): boolean =>
+    flags.needed !== true || neededFor !== undefined || host === roles.begun || hostBoot === undefined;
+
+  const plans: RebootPlan[] = [];
+  for (const host of rebootOrder(hosts, roles)) {
+    const plan = await planOf(cli, host, flags.moveVolumes === true, plans.at(-1)?.host);
+    if (isMeant(plan)) plans.push(plan);
+  }
+  return plans;
+}
+
+/** Volumes preferably move to the `previous` host, which has rebooted by then, so that they need not move again. */
+async function planOf(
+  cli: Cli,
+  id: CellId,
+  moveVolumes: boolean,
+  previous: CellId | undefined,
+): Promise<RebootPlan> {
+  const query = moveVolumes && previous !== undefined ? { prefer: previous } : {};
+  const plan = await askPlan(cli, (limits) =>
+    cli.client.call('planReboot', { params: { id }, query }, limits),
+  );
+  return moveVolumes ? withVolumesMoved(plan) : plan;
+}
 
 async function unreadyNow({ client, signal }: Cli, id: CellId): Promise<Set<string>> {
   const { unready } = await client.call('getHostHealth', { params: { id } }, { signal });
@@ -180,27 +229,27 @@ function refuse({ host, refusal, risks: [risk] }: RebootPlan, isAnyway: boolean)
 
 interface Turns {
   readonly anyway: boolean;
+  readonly moveVolumes: boolean;
   readonly own: string | undefined;
   /** Grows with each host that is back and well. */
   readonly rebooted: CellId[];
 }
 
 /** Returns the host that this command runs on, as soon as that goes down. */
-async function inTurn(
-  cli: Cli,
-  plans: readonly RebootPlan[],
-  { anyway, own, rebooted }: Turns,
-): Promise<CellId | undefined> {
+async function inTurn(cli: Cli, plans: readonly RebootPlan[], turns: Turns): Promise<CellId | undefined> {
+  const { anyway, moveVolumes, own, rebooted } = turns;
+  const flags = `${moveVolumes ? ' --move-volumes' : ''}${anyway ? ' --anyway' : ''}`;
   const left = plans.map(({ host }) => host);
   const tellRest = (host: CellId): void => {
     const when = left.includes(host) ? 'To continue' : `Once ${host} is healthy, continue with`;
-    if (left.length > 0) cli.warn(`${when}: skep host reboot ${left.join(' ')}${anyway ? ' --anyway' : ''}`);
+    if (left.length > 0) cli.warn(`${when}: skep host reboot ${left.join(' ')}${flags}`);
   };
   for (const agreed of plans) {
     const { host } = agreed;
     try {
-      const plan = await planAgain(cli, agreed, anyway);
+      const plan = await planAgain(cli, agreed, turns);
       const unready = await unreadyNow(cli, host);
+      if (plan !== undefined && moveVolumes) await moveVolumesOff(cli, plan);
       if (plan !== undefined) await orderReboot(cli, plan, anyway);
       left.shift();
       if (host === own) {
@@ -220,7 +269,11 @@ async function inTurn(
 }
 
 /** The cluster has changed since the operator agreed. Undefined: the host has booted meanwhile. */
-async function planAgain(cli: Cli, agreed: RebootPlan, anyway: boolean): Promise<RebootPlan | undefined> {
+async function planAgain(
+  cli: Cli,
+  agreed: RebootPlan,
+  { anyway, moveVolumes, rebooted }: Turns,
+): Promise<RebootPlan | undefined> {
   const { host } = agreed;
   const wait = {
     host,
@@ -229,7 +282,7 @@ async function planAgain(cli: Cli, agreed: RebootPlan, anyway: boolean): Promise
     hint: 'check the servers: skep server ls',
   };
   await untilNothingLeft(cli, wait, () => serverLacks(cli));
-  const plan = await planOf(cli, host);
+  const plan = await planOf(cli, host, moveVolumes, rebooted.at(-1));
   if (plan.hostBoot !== undefined && plan.hostBoot !== agreed.hostBoot) {
     cli.note(`${host} has already rebooted`);
     return undefined;

@@ -17,7 +17,12 @@ const pollMs = 250;
 const repeatMs = 5_000;
 
 /** Prints the progress. Throws `ResourceConflict` when the job is gone without an end. */
-export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<JobEnd> {
+export async function followJob(
+  cli: Cli,
+  id: VolumeId,
+  jobId: string,
+  label = volumeText(id),
+): Promise<JobEnd> {
   const { clock } = cli.io;
   const text = volumeText(id);
   let told = { step: '', line: '', at: 0 };
@@ -46,7 +51,7 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
       if (step === '' && clock.now() - job.since < repeatMs) return [];
       if (line === told.line || (step === told.step && at - told.at < repeatMs)) return [];
       told = { step, line, at };
-      return [`${text}: ${line}`];
+      return [`${label}: ${line}`];
     },
   });
   if (end !== undefined) return end;

@@ -1,7 +1,7 @@
 /** `skep volume move`. */
 
 import { rebuildWarnings } from '../../api/mirror/text.ts';
-import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { type VolumeId, volumeIdOf, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -45,7 +45,7 @@ export function volumeMoveCommand(host: Host): Command {
     .action((text: string, cell: string, flags: Flags) =>
       runCli(host, command, async (cli) => {
         const params = parseVolume(text);
-        await askAboutDataBeside(cli, params, cell, flags);
+        await confirmLeftData(cli, volumeText(params), await warnOfDataBeside(cli, params, cell), flags);
         await askAboutMirror(cli, text);
         return await moveVolume(cli, params, cell, flags.detach);
       }),
@@ -62,13 +62,16 @@ async function askAboutMirror(cli: Cli, name: string): Promise<void> {
     await confirmSurprise(cli, warning, { plan: cli.endAtQuestion !== undefined });
 }
 
-async function askAboutDataBeside(cli: Cli, params: VolumeId, cell: string, flags: Flags): Promise<void> {
-  const left = await warnOfDataBeside(cli, params, cell);
+export async function confirmLeftData(
+  cli: Cli,
+  name: string,
+  left: readonly { readonly expires: boolean }[],
+  flags: Flags,
+): Promise<void> {
   if (left.length === 0 || flags.deleteData === true) return;
-  if (left.some(({ expires }) => expires))
-    return await confirmName(cli, volumeText(params), { flag: '--delete-data' });
+  if (left.some(({ expires }) => expires)) return await confirmName(cli, name, { flag: '--delete-data' });
   // A host directory may be a share that all cells have, so a script gets only the warning.
-  if (mayAsk(cli)) await confirm(cli, `Move ${volumeText(params)} anyway?`);
+  if (mayAsk(cli)) await confirm(cli, `Move ${name} anyway?`);
 }
 
 /** Returns the exit status. */
@@ -83,19 +86,44 @@ export async function moveVolume(
   const { job, from, volumes } = begun;
   const together = volumes.length > 1 ? ' These volumes are mounted together, so they move together.' : '';
   cli.note(`Moving ${volumes.join(', ')} from ${from} to ${cell}.${together}`);
+  return await followMove(cli, { subject: text, job, from, to: cell, volumes }, begun, isDetached);
+}
+
+interface StartedMove {
+  /** The name of the volume or application. */
+  readonly subject: string;
+  readonly job: string;
+  readonly from: string;
+  readonly to: string;
+  readonly volumes: readonly string[];
+}
+
+/** Returns the exit status. `begun` is the server's response, for `--json`. */
+export async function followMove(
+  cli: Cli,
+  move: StartedMove,
+  begun: object,
+  isDetached: boolean,
+): Promise<number> {
+  const { subject, job, from, to, volumes } = move;
+  const [first = subject] = volumes;
   if (isDetached) {
     if (isData(cli)) await printData(cli, begun);
-    cli.note(`To check progress: skep volume show ${text}`);
+    cli.note(`To check progress: skep volume show ${first}`);
     return exitCodes.done;
   }
-  const end = await followJob(cli, params, job);
+
+  const end = await followJob(cli, volumeIdOf(first), job, subject);
   const after = await Promise.all(volumes.map((one) => findVolume(cli, one)));
-  const hasMoved = after[0]?.home === cell;
+  const hasMoved = after[0]?.home === to;
   if (isData(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
-  else if (end.outcome === 'done') cli.print(`${text}: ${end.text}.`);
+  else if (end.outcome === 'done') cli.print(`${subject}: ${end.text}.`);
   if (end.outcome !== 'done') {
-    cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was aborted`}: ${end.text}`);
-    if (!hasMoved) cli.warn(`The volume is still using its data on ${from}. No writes were lost.`);
+    cli.warn(`skep: ${hasMoved ? subject : `the move of ${subject} was aborted`}: ${end.text}`);
+    if (!hasMoved)
+      cli.warn(
+        `The ${subject === first ? 'volume' : 'application'} is still using its data on ${from}. No writes were lost.`,
+      );
   }
   if (!hasMoved) return exitCodes.failed;
   // After a switchover, the original data usually becomes the mirror.

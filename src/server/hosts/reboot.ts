@@ -24,14 +24,18 @@ import { leavingNotes } from '../volumes/image-data.ts';
 import { survivalOf } from './core/survival.ts';
 import { getHostHealth, votersOf } from './health.ts';
 import { clientWaits, edgeFactsOf, heldOn, unmovableLrps, upkeepState, workWaits } from './on-host.ts';
+import { planVolumeMoves } from './reboot-moves.ts';
 
 /** The host may be busy, and on a slow line. */
 const answerDeadlineMs = 5_000;
 
-const planReboot: Handler<'planReboot'> = async (context, { params: { id } }, call) => {
+const planReboot: Handler<'planReboot'> = async (context, { params: { id }, query }, call) => {
   const state = await upkeepState(context, call);
   if (!isKnown(state, id)) throw noSuchCell(state, id);
-  return await planOf(context, state, id, call);
+
+  const plan = await planOf(context, state, id, call);
+  if (plan.pauses.length === 0) return plan;
+  return { ...plan, volumeMoves: await planVolumeMoves(context, plan, query.prefer, call.signal) };
 };
 
 async function planOf(

@@ -4,6 +4,7 @@ import type { RouteName } from '../../api/endpoints.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
+import { applicationMoveHandlers } from '../applications/move.ts';
 import { enterHandlers } from '../auth/enter.ts';
 import { joiningHandlers } from '../auth/joining.ts';
 import { returningHandlers } from '../auth/returning.ts';
@@ -123,6 +124,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...viewHandlers,
   ...volumeBackupHandlers,
   ...copyHandlers,
+  ...applicationMoveHandlers,
   ...failoverHandlers,
   ...volumeHandlers,
   ...keptDataHandlers,

@@ -8,16 +8,13 @@ import type { Volume } from '../../model/volume.ts';
 import { type MirrorFollower, pairedFollower } from '../../model/volume-mirror.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
-import { updatesBeforePause } from '../updates/at-risk.ts';
-import { mounters, takeLease, until } from '../volumes/lease.ts';
+import { until } from '../volumes/lease.ts';
 import { existingVolume } from '../volumes/lookup.ts';
-import type { RunningJob } from '../volumes/running-job.ts';
+import type { Delivery, MovePart, PartialMove } from '../volumes/move-part.ts';
 import { inspectDatabase } from './eligibility.ts';
 import { whyNoFollower, withFollowerOn } from './placement.ts';
 import { promoted, sealFollower, whileHostIsUp } from './promotion.ts';
 import { configObstacle, progressOf, writingTask } from './status.ts';
-
-type Move = RunningJob<'move'>;
 
 const askTimeoutMs = 10_000;
 const pollMs = 500;
@@ -39,41 +36,34 @@ export function askFollower(
   ).catch(() => undefined);
 }
 
-/** Returns false if the volume must be copied instead. */
-export async function switchOver(move: Move): Promise<boolean> {
-  const { context, signal } = move;
-  const { from, to } = move.job;
+/** Returns undefined if the volume must be copied instead. */
+export async function planSwitchover(move: PartialMove): Promise<MovePart | undefined> {
+  const { context, signal, to } = move;
   const [volume] = move.volumes;
   if (!volume.mirror?.followers.length || whyNoFollower(context.replica.state, volume, to) !== undefined)
-    return false;
+    return undefined;
 
   // A follower's unlogged tables are empty.
   const primary = await inspectDatabase(context, volume, signal);
-  if (primary?.state !== 'running' || primary.hasUnloggedTables === true) return false;
+  if (primary?.state !== 'running' || primary.hasUnloggedTables === true) return undefined;
 
   let latest = primary;
-  const awaySince = await takeLease(move, {
-    text: `it is switching over to ${to}`,
-    cells: [from, to],
+  return {
     async catchUp() {
       latest = await awaitFollower(move);
     },
-    waitsFor: (state) => updatesBeforePause(state, mounters(state, move.volumes))[0],
-  });
-
-  await promoteFollower(move, awaySince, latest.otherFiles ?? []);
-  return true;
+    deliver: () => sealForPromotion(move, latest.otherFiles ?? []),
+  };
 }
 
 /** Waits until the destination has a follower that is in sync, with the current configuration files. */
-async function awaitFollower(move: Move): Promise<PrimaryStatus> {
-  const { context, signal } = move;
+async function awaitFollower(move: PartialMove): Promise<PrimaryStatus> {
+  const { context, signal, from, to } = move;
   const { clock, replica, rng } = context;
-  const { to } = move.job;
   let progress = { text: '', at: 0 };
 
   for (; ; await clock.sleep(pollMs, signal)) {
-    await until(move, pollMs, () => true, [move.job.from, to]);
+    await until(move, pollMs, () => true, [from, to]);
     const volume = existingVolume(replica.state, move.volumes[0]);
     const follower = volume.mirror?.followers.at(-1);
     if (volume.mirror === undefined) throw new SkepError('Cancelled', 'the mirror was disabled');
@@ -115,9 +105,8 @@ async function awaitFollower(move: Move): Promise<PrimaryStatus> {
   }
 }
 
-async function promoteFollower(move: Move, awaySince: number, otherFiles: readonly string[]): Promise<void> {
-  const { context, signal } = move;
-  const { from, to } = move.job;
+async function sealForPromotion(move: PartialMove, otherFiles: readonly string[]): Promise<Delivery> {
+  const { context, signal, from, to } = move;
   const [volume] = move.volumes;
   const follower = pairedFollower(volume.mirror);
   if (follower?.cellId !== to)
@@ -134,15 +123,14 @@ async function promoteFollower(move: Move, awaySince: number, otherFiles: readon
   const isReused =
     mayRejoin(shutdown, fork) && otherFiles.length === 0 && volume.adopted?.set !== volume.data;
   const followers = [{ id: randomName(context.rng, 16), cellId: from, seed: volume.data }];
-  const switched = { awaySince, instances: 1, leftBehind: [...otherFiles] };
 
-  await move.save(
-    (stored) => {
+  return {
+    activate(stored) {
       const next = promoted(stored, follower, context.clock.now());
-      const job = { ...move.job, switched, progress: { text: `starting on ${to}` } };
-      if (!isReused || next.mirror === undefined) return { ...next, job };
-      return { ...next, job, sets: stored.sets, mirror: { ...next.mirror, followers } };
+      if (!isReused || next.mirror === undefined) return next;
+      return { ...next, sets: stored.sets, mirror: { ...next.mirror, followers } };
     },
-    { type: 'volume.moved', message: `switched over from ${from} to its mirror on ${to}` },
-  );
+    message: `switched over from ${from} to its mirror on ${to}`,
+    leftBehind: [...otherFiles],
+  };
 }

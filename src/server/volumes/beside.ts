@@ -1,9 +1,11 @@
 /** The data that the users of a volume have beside it on its home. It stays there when the volume gets another home. */
 
 import { placeText } from '../../model/data-places.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
-import { currentState, type Handler } from '../context.ts';
+import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { placesOnCells } from './data-places.ts';
 import { keptPlaces } from './kept-places.ts';
 import { existingVolume } from './lookup.ts';
@@ -13,8 +15,16 @@ const listDataBeside: Handler<'listDataBeside'> = async (context, { params }, { 
   const state = await currentState(context, signal);
   const volumes = togetherWith(state, existingVolume(state, params));
   const [{ home }] = volumes;
-  if (home === undefined) return { rows: [] };
+  return home === undefined ? { rows: [] } : { home, rows: await dataBeside(context, volumes, home, signal) };
+};
 
+export async function dataBeside(
+  context: ApiContext,
+  volumes: readonly Volume[],
+  home: CellId,
+  signal: AbortSignal,
+) {
+  const { state } = context.replica;
   const ofLrps = lrpsMounting(state, volumes).map(async (lrp) => {
     const follows = (index: number): boolean =>
       volumesOf(lrp, { index, cellId: home }).some((use) => volumes.some((one) => isSameVolume(one, use)));
@@ -32,7 +42,7 @@ const listDataBeside: Handler<'listDataBeside'> = async (context, { params }, { 
       expires: false,
     }));
   const rows = [...(await Promise.all(ofLrps)).flat(), ...ofBackups];
-  return { home, rows: [...new Map(rows.map((row) => [row.text, row])).values()] };
-};
+  return [...new Map(rows.map((row) => [row.text, row])).values()];
+}
 
 export const besideHandlers = { listDataBeside };

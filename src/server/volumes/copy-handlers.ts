@@ -8,14 +8,14 @@ import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { jobLabels } from '../../model/volume-job.ts';
+import { type JobOf, jobLabels } from '../../model/volume-job.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { currentState, type Handler } from '../context.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell, noSuchLrp } from '../lookup.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { ensureVolume } from './admit.ts';
@@ -30,7 +30,7 @@ import { hasSet, refuseFixed, togetherWith, whyOtherOwners } from './targets.ts'
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
 /** Returns the home of a volume. Throws unless it can send the data now. */
-function requireHomeWithData(state: ClusterState, volume: Volume): CellId {
+export function requireHomeWithData(state: ClusterState, volume: Volume): CellId {
   const { home, data, isNew } = volume;
   const text = volumeText(volume);
   if (home === undefined || isNew === true)
@@ -47,7 +47,7 @@ function requireHomeWithData(state: ClusterState, volume: Volume): CellId {
   );
 }
 
-function requireCell(state: ClusterState, cellId: CellId): void {
+export function requireCell(state: ClusterState, cellId: CellId): void {
   if (!state.cells.has(cellId) && state.roster?.value.cells[cellId] === undefined)
     throw noSuchCell(state, cellId);
 }
@@ -68,26 +68,39 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   const from = requireHomeWithData(state, volume);
   refuseTarget(context, all, to);
 
+  return { job: await startMove(context, call, all, { to }), from, volumes };
+};
+
+/** Returns the ID of the job. */
+export async function startMove(
+  context: ApiContext,
+  call: Call,
+  volumes: readonly Volume[],
+  move: Pick<JobOf<'move'>, 'to' | 'isApplication'>,
+): Promise<string> {
+  const id = randomName(context.rng);
   const job = {
     kind: 'move',
-    id: randomName(context.rng),
+    id,
     by: call.actor,
     since: context.clock.now(),
-    volumes: all.length,
-    from,
-    to,
+    volumes: volumes.length,
+    ...move,
   } as const;
-  await changeVolumes(context, call, all, {
+
+  await changeVolumes(context, call, volumes, {
     change(one) {
-      if (requireHomeWithData(state, one) === from) return withJob(one, job);
-      throw new SkepError('ResourceConflict', `volume ${volumeText(one)} is no longer on ${from}`, {
+      const from = requireHomeWithData(context.replica.state, one);
+      if (volumes.some((seen) => seen.id === one.id && seen.home === from))
+        return withJob(one, { ...job, from });
+      throw new SkepError('ResourceConflict', `volume ${volumeText(one)} has just moved to ${from}`, {
         hint: 'try again',
       });
     },
-    line: { type: 'volume.changed', message: `requested a move from ${from} to ${to}` },
+    line: ({ home }) => ({ type: 'volume.changed', message: `requested a move from ${home} to ${move.to}` }),
   });
-  return { job: job.id, from, volumes };
-};
+  return id;
+}
 
 /** Cancels the job of a volume. If it is held for a restore that has failed, it may now begin empty. */
 const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, call) => {

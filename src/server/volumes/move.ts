@@ -8,19 +8,18 @@ import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
-import { switchData, type Volume } from '../../model/volume.ts';
+import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { imagesForMove } from '../../store/core/needed-images.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
-import { switchOver } from '../mirror/switchover.ts';
 import { updatesBeforePause } from '../updates/at-risk.ts';
 import { refuseOlderHome } from './image-data.ts';
 import type { JobKind } from './jobs.ts';
 import { mounters, prepareNextStarts, takeLease, until } from './lease.ts';
+import { type Delivery, sourceOf } from './move-part.ts';
+import { MoveParts } from './move-parts.ts';
 import type { RunningJob } from './running-job.ts';
 import { togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
-import { type Arrival, type Transfer, withTransfer } from './transfer.ts';
 
 type Move = RunningJob<'move'>;
 
@@ -72,38 +71,41 @@ export function refuseTarget(
 
 /** Copies the volumes to the new cell, and makes that cell their home. */
 async function copyAndSwitch(move: Move): Promise<void> {
-  const { context } = move;
-  const { from, to } = move.job;
+  const { to } = move.job;
   // The leader before may have died while the instances were stopped.
   await move.save(withoutHold);
   // So that no long copy is made in vain.
   await prepareNextStarts(move);
-  if (await switchOver(move)) return;
 
-  const images = imagesForMove(context.replica.state, move.volumes);
-  await withTransfer(move, { from, to, images, maySnapshot: false }, async (transfer) => {
-    const stopped = await stopUsers(move, transfer);
-    const arrival = (await transfer.last()) as Arrival;
+  const parts = new MoveParts(move);
+  try {
+    await parts.plan();
+    const stopped = await stopUsers(move, parts);
+    const deliveryOf = await parts.deliver();
 
-    const why = whyNoTarget(context.replica.state, to);
+    const why = whyNoTarget(move.context.replica.state, to);
     if (why !== undefined) throw new SkepError('Unavailable', `host ${to} ${why}`);
-    await switchHome(move, arrival, stopped);
-  });
+    await switchHome(move, deliveryOf, stopped);
+  } finally {
+    parts.close();
+  }
 }
 
 /** Makes the sets that have arrived the active copies, and lifts the hold. */
-async function switchHome(move: Move, arrival: Arrival, switched: Stopped): Promise<void> {
-  const { from, to } = move.job;
+async function switchHome(
+  move: Move,
+  deliveryOf: (volume: Volume) => Delivery,
+  stopped: Stopped,
+): Promise<void> {
+  const progress = { text: `starting on ${move.job.to}` };
   const change = (volume: Volume): Volume => {
-    const set = arrival.setOf(volume);
-    const next = switchData(withoutHold(volume), set, set.at);
-    const sets = next.sets.map((one) => (one.id === volume.data ? { ...one, bytes: set.bytes } : one));
-    const job = { ...move.job, switched, progress: { text: `starting on ${to}` } };
-    return { ...next, sets, job, bytes: set.bytes };
+    const { activate, leftBehind } = deliveryOf(volume);
+    const job = { ...move.job, from: sourceOf(move, volume), switched: { ...stopped, leftBehind }, progress };
+    return { ...activate(withoutHold(volume)), job };
   };
 
   try {
-    await move.save(change, { type: 'volume.moved', message: `moved from ${from} to ${to}` });
+    await move.save(change, (volume) => ({ type: 'volume.moved', message: deliveryOf(volume).message }));
   } catch (error) {
     // The store may have taken it without an answer. A write that changes nothing shows whether it has.
     await move.save((volume) => ({ ...volume }));
@@ -114,6 +116,9 @@ async function switchHome(move: Move, arrival: Arrival, switched: Stopped): Prom
 const withoutHold = (volume: Volume): Volume =>
   volume.hold === undefined ? volume : { ...volume, hold: undefined };
 
+const sourcesOf = (move: Move): CellId[] =>
+  [...new Set(move.volumes.map((one) => sourceOf(move, one)))].sort();
+
 const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
   mounters(state, move.volumes).filter(
     ({ instance, cellId: at }) =>
@@ -121,20 +126,21 @@ const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
   ).length;
 
 /** Copies while the instances run, checks once more that the move can succeed, and stops them. */
-async function stopUsers(move: Move, transfer: Transfer): Promise<Stopped> {
+async function stopUsers(move: Move, parts: MoveParts): Promise<Stopped> {
   const { context } = move;
-  const { from, to } = move.job;
+  const { to } = move.job;
+  const sources = sourcesOf(move);
   let instances = 0;
   const awaySince = await takeLease(move, {
-    text: `it is being moved to ${to}`,
-    cells: [from, to],
-    catchUp: () => transfer.live(),
+    text: `it is ${parts.switchovers === move.volumes.length ? 'switching over' : 'being moved'} to ${to}`,
+    cells: [...sources, to],
+    catchUp: () => parts.catchUp(),
     waitsFor: (state) => updatesBeforePause(state, mounters(state, move.volumes))[0],
     check() {
       const { state } = context.replica;
-      const left = togetherWith(state, move.volumes[0]).find(({ id }) =>
-        move.volumes.every((one) => one.id !== id),
-      );
+      const left = move.volumes
+        .flatMap((volume) => togetherWith(state, volume))
+        .find(({ id }) => move.volumes.every((one) => one.id !== id));
       if (left !== undefined)
         throw new SkepError(
           'ResourceConflict',
@@ -144,23 +150,28 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<Stopped> {
           },
         );
       refuseTarget(context, move.volumes, to);
-      instances = runningOn(state, move, from);
+      const running = sources.reduce((sum, from) => sum + runningOn(state, move, from), 0);
+      instances = Math.max(running, parts.switchovers);
     },
   });
   return { awaySince, instances };
 }
 
+const leftBehindOf = ({ job }: Volume) => (job?.kind === 'move' ? job.switched?.leftBehind : undefined);
+
 /** Waits until the instances run again, and ends the job. The new home stays, whatever happens here. */
 async function awaitStart(move: Move): Promise<void> {
-  const { from, to, switched: { awaySince = 0, instances = 0, leftBehind } = {} } = move.job;
+  const { to, switched: { awaySince = 0, instances = 0 } = {} } = move.job;
   const { clock, replica } = move.context;
   const isBack = await until(move, startWaitMs, (state) => runningOn(state, move, to) >= instances, [
     to,
   ]).catch(() => false);
   move.signal.throwIfAborted();
 
-  const size = sizeText(move.volumes.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
-  const moved = `${leftBehind ? 'switched over' : `moved ${size}`} from ${from} to ${to}`;
+  const copied = move.volumes.filter((volume) => leftBehindOf(volume) === undefined);
+  const leftBehind = move.volumes.flatMap((volume) => leftBehindOf(volume) ?? []);
+  const size = sizeText(copied.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
+  const moved = `${copied.length === 0 ? 'switched over' : `moved ${size}`} from ${sourcesOf(move).join(', ')} to ${to}`;
   if (!isBack) {
     const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances are running there; run 'skep why' for details`;
     const end = { at: clock.now(), outcome: 'failed', text } as const;
@@ -168,8 +179,9 @@ async function awaitStart(move: Move): Promise<void> {
   }
   const away =
     instances === 0 ? 'No instances were running' : `Downtime was ${secondsText(clock.now() - awaySince)}`;
-  const left = leftBehind?.length
-    ? `. These files are not mirrored, and remain in the old copy: ${leftBehind.join(', ')}`
-    : '';
+  const left =
+    leftBehind.length > 0
+      ? `. These files are not mirrored, and remain in the old copy: ${leftBehind.join(', ')}`
+      : '';
   await move.finish((volume) => volume, `${moved}. ${away}${left}`);
 }

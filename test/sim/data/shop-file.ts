@@ -40,7 +40,7 @@ export function shopImages(): Images {
 const size = { memoryMb: 32, diskMb: 10, stopGraceMs: 0 };
 
 /** The simulated hosts have no router, so no service has a network. */
-const service = (name: string, lrp: object) => ({
+export const service = (name: string, lrp: object) => ({
   name,
   lrp: {
     guid: `shop_${name}`,

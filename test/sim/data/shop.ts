@@ -45,7 +45,8 @@ export class Shop {
     );
   }
 
-  static async open(seed = 1, { hasCache = false, hasFailover = false } = {}): Promise<Shop> {
+  /** A running cluster without an application. */
+  static async start(seed = 1, { hasCache = false, hasFailover = false } = {}): Promise<Shop> {
     const shop = new Shop(seed, hasFailover);
     const { cluster } = shop.stage;
     Object.assign(cluster.world.images, shopImages());
@@ -55,6 +56,11 @@ export class Shop {
     cluster.calm();
     cluster.start();
     await shop.stage.advance(3_000);
+    return shop;
+  }
+
+  static async open(...options: Parameters<typeof Shop.start>): Promise<Shop> {
+    const shop = await Shop.start(...options);
     await shop.setSecret();
     await shop.up();
     await shop.settle();

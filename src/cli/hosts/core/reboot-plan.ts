@@ -25,6 +25,25 @@ export function rebootOrder<T extends string>(
 export const pauseText = ({ guid, volumes }: RebootPlan['pauses'][number]): string =>
   `${guid} will be down until the host is back, because ${volumes.length === 1 ? 'its volume' : 'its volumes'} ${volumes.join(', ')} ${volumes.length === 1 ? 'is' : 'are'} stored there`;
 
+export const possibleMoves = ({ volumeMoves = [] }: RebootPlan) =>
+  volumeMoves.flatMap(({ to, ...move }) => (to === undefined ? [] : { ...move, to }));
+
+/** The plan for `--move-volumes`: only services whose volumes cannot move wait for the host. */
+export function withVolumesMoved(plan: RebootPlan): RebootPlan {
+  const moved = new Set(possibleMoves(plan).flatMap(({ volumes }) => volumes));
+  const notes = (plan.volumeMoves ?? []).map(({ volumes, to, obstacle }) =>
+    to === undefined
+      ? `${volumes.join(', ')} cannot move: ${obstacle}`
+      : `${volumes.join(', ')} will move to ${to} first, with brief downtime for the final sync`,
+  );
+
+  return {
+    ...plan,
+    pauses: plan.pauses.filter(({ volumes }) => !volumes.every((volume) => moved.has(volume))),
+    notes: [...notes, ...plan.notes],
+  };
+}
+
 export function rebootLines(plans: readonly RebootPlan[], own: string | undefined): string[] {
   return plans.flatMap(
     ({ host, uptimeMs, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
