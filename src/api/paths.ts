@@ -131,6 +131,8 @@ export const paths = {
   },
   planDrill: { method: 'POST', path: '/v1/volumes/:domain/:name/drill-plan', right: 'change' },
   startDrill: { method: 'POST', path: '/v1/volumes/:domain/:name/drills', right: 'change' },
+  planFailoverDrill: { method: 'POST', path: '/v1/applications/:name/drill-plan', right: 'change' },
+  startFailoverDrill: { method: 'POST', path: '/v1/applications/:name/drills', right: 'change' },
   setDrill: { method: 'PUT', path: '/v1/volumes/:domain/:name/drill-schedule', right: 'change' },
   listTasks: { method: 'GET', path: '/v1/tasks', right: 'read', limit: 'narrowed' },
   desireTask: { method: 'POST', path: '/v1/tasks', right: 'change' },

@@ -24,6 +24,7 @@ export const applicationVerbs = [
       'ls',
       'show',
       'move',
+      'drill',
       'restore',
       'rm',
       'follow',

@@ -95,7 +95,10 @@ export const dataCapabilities = {
     cells: 'failover-drills',
     what: 'failover drills',
     format: 6,
-    fields: { application: ['lastDrill'] },
+    fields: {
+      application: ['lastDrill'],
+      rehearsal: ['purpose=failover', 'volumes.from.how=standby', 'volumes.from.how=primary'],
+    },
   },
   // The record of the recovery keeps older releases away.
   recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },

@@ -26,7 +26,8 @@ export const dataSourceSchema = z.object({
   id: drawnIdSchema,
   /** The cell that gets the copy. */
   cellId: cellIdSchema,
-  how: z.enum(['snapshot', 'copy', 'backup']),
+  /** `standby`: a clone of the standby copy. `primary`: a copy of a mirrored database, sent from its home. */
+  how: z.enum(['snapshot', 'copy', 'backup', 'standby', 'primary']),
   bytes: z.number(),
   backup: z.object({ id: z.string(), at: z.number() }).optional(),
 });
@@ -69,8 +70,8 @@ export const rehearsalSchema = z.object({
   id: drawnIdSchema,
   /** The domain of the real services. */
   application: domainNameSchema,
-  /** `up`: somebody asked. `drill`: it tries a backup. `restore`: it runs one until it is removed. `watch`, `follow`: an automatic update waits for it. */
-  purpose: z.enum(['up', 'drill', 'watch', 'follow', 'restore']),
+  /** `up`: somebody asked. `drill`: it tries a backup. `failover`: it tries the standby copies. `restore`: it runs one until it is removed. `watch`, `follow`: an automatic update waits for it. */
+  purpose: z.enum(['up', 'drill', 'watch', 'follow', 'restore', 'failover']),
   /** What it is about, such as a commit. A drill has the id of its volume here, and a restore that of its backup. */
   key: z.string().max(512).optional(),
   by: z.string(),

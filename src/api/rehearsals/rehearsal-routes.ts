@@ -20,6 +20,8 @@ const body = applicationRoutes.planApplication.body.omit({ noSnapshot: true }).e
   keepMs: z.number().int().min(1_000).max(rehearsalLimits.keepMaxMs).optional(),
 });
 
+const drillBody = body.pick({ pauseLimitMs: true });
+
 export const rehearsalPlanSchema = z.object({
   application: z.string(),
   services: z.array(z.object({ name: z.string(), image: z.string(), instances: z.number().int() })),
@@ -62,6 +64,10 @@ export const rehearsalRoutes = {
   planDrill: { ...paths.planDrill, params: volumeParams, response: rehearsalPlanSchema },
   /** Tests a volume's latest backup by running a copy of its services on it. */
   startDrill: { ...paths.startDrill, params: volumeParams, response: rehearsalSchema },
+  /** Previews what `startFailoverDrill` would copy, run and pause. */
+  planFailoverDrill: { ...paths.planFailoverDrill, params, body: drillBody, response: rehearsalPlanSchema },
+  /** Tests an application's failover by running it on clones of its standby copies. */
+  startFailoverDrill: { ...paths.startFailoverDrill, params, body: drillBody, response: rehearsalSchema },
   /** Sets the restore drill schedule, without changing any backup settings. */
   setDrill: {
     ...paths.setDrill,

@@ -2,8 +2,14 @@
 
 import type { Rehearsal } from '../../model/rehearsal.ts';
 
+const labels: Partial<Record<Rehearsal['purpose'], string>> = {
+  drill: 'drill',
+  failover: 'failover drill',
+  restore: 'restored copy',
+};
+
 export const rehearsalLabel = ({ purpose }: Pick<Rehearsal, 'purpose'>): string =>
-  purpose === 'drill' ? 'drill' : purpose === 'restore' ? 'restored copy' : 'rehearsal';
+  labels[purpose] ?? 'rehearsal';
 
 export const outcomeWords = {
   passed: 'passed',

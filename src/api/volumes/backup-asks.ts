@@ -116,6 +116,8 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     copies: z.array(z.object({ volume, set })),
     pauseLimitMs: z.number(),
   }),
+  /** Fills each set from an inactive copy, and leaves them incomplete. */
+  z.object({ action: z.literal('cloneCopies'), copies: z.array(z.object({ source: copySource, set })) }),
   /** Answers a tar of an inactive copy, with all metadata. */
   z.object({ action: z.literal('exportCopy'), source: copySource }),
   /** Loads an image from `TARGET/images` into the engine. */

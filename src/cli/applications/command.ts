@@ -6,6 +6,7 @@ import type { Host } from '../io.ts';
 import { asShow } from '../usage.ts';
 import { appsCommand } from './apps.ts';
 import { downCommand } from './down.ts';
+import { appDrillCommand } from './drill.ts';
 import { appMoveCommand } from './move.ts';
 import { appRestoreCommand } from './restore.ts';
 
@@ -17,5 +18,6 @@ export const applicationCommand = (host: Host): Command =>
     .addCommand(appsCommand(host).name('ls').alias('list'))
     .addCommand(asShow(appsCommand(host), 'an application and its services').example('shop'))
     .addCommand(appMoveCommand(host))
+    .addCommand(appDrillCommand(host))
     .addCommand(appRestoreCommand(host))
     .addCommand(downCommand(host).name('rm').aliases(['remove', 'delete']));

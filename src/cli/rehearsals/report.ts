@@ -8,9 +8,17 @@ import { formatDuration } from '../core/format.ts';
 
 const tookText = (ms: number): string => (ms < 60_000 ? `${(ms / 1_000).toFixed(1)}s` : formatDuration(ms));
 
+const sourceLabels = {
+  snapshot: 'a snapshot',
+  copy: 'a copy',
+  backup: 'a backup',
+  standby: 'a clone of the standby copy',
+  primary: 'a copy of the primary database',
+} as const;
+
 function sourceText({ from }: Pick<CopiedVolume, 'from'>): string {
   if (from === undefined) return 'empty (no data yet)';
-  const what = from.backup === undefined ? `a ${from.how}` : `backup ${from.backup.id}`;
+  const what = from.backup === undefined ? sourceLabels[from.how] : `backup ${from.backup.id}`;
   return `${what} (${sizeText(from.bytes)}) on ${from.cellId}`;
 }
 

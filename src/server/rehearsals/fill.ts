@@ -1,4 +1,4 @@
-/** Gives the volumes of a copy their data: from backups, or from the real volumes in one pause on each cell. */
+/** Gives the volumes of a copy their data: from backups, standby copies, or the real volumes in one pause on each cell. */
 
 import { z } from 'zod';
 import { copiedSchema } from '../../api/volumes/backup-asks.ts';
@@ -20,6 +20,7 @@ import { joinedDirectories } from '../volumes/image-data.ts';
 import { decodeRecord, put } from '../write.ts';
 import { namesOf } from './plan.ts';
 import { changeRehearsal } from './records.ts';
+import { CopyReplaced, cloneStandbyCopies, copyPrimary } from './standby-data.ts';
 
 /** Work that ends every leader must not continue for ever. */
 const triesMax = 3;
@@ -56,7 +57,13 @@ export async function fillVolumes(context: ApiContext, call: Call, seen: Rehears
   const open = rehearsal.volumes.filter((one): one is Open => one.from !== undefined && !one.isFilled);
   for (const one of open.filter(({ from }) => from.how === 'backup'))
     await fill(work, one.from.cellId, [one], fetchBackups);
-  const live = open.filter(({ from }) => from.how !== 'backup');
+  const standbys = open.filter(({ from }) => from.how === 'standby');
+  for (const [cellId, some] of Map.groupBy(standbys, ({ from }) => from.cellId))
+    await fillFromStandby(work, cellId, some);
+  // As in a real failover, a mirrored database is newer than the standby copies.
+  for (const one of open.filter(({ from }) => from.how === 'primary'))
+    await fill(work, one.from.cellId, [one], fetchPrimaries);
+  const live = open.filter(({ from }) => from.how === 'copy' || from.how === 'snapshot');
   for (const [cellId, some] of Map.groupBy(live, ({ from }) => from.cellId))
     await fill(work, cellId, some, copy);
   await changeRehearsal(context, call, rehearsal, (stored) => ({
@@ -82,7 +89,9 @@ async function fill(
   const begun = open.map((one) => ({ ...one, set: randomName(rng) }));
   await changeRehearsal(context, call, rehearsal, (stored) => ({
     next: replaced(stored, begun),
-    puts: open.flatMap((one) => unfinishedSet(one, clock.now())),
+    puts: stored.volumes
+      .filter(({ id }) => open.some((one) => one.id === id))
+      .flatMap((one) => unfinishedSet(one, clock.now())),
   }));
   const filled = await how(work, cellId, begun);
   for (const one of filled) {
@@ -153,6 +162,34 @@ async function copy(work: Work, cellId: CellId, some: readonly Filling[]): Promi
     hostnames: realVolume(work, one.from).hostnames,
     from: { ...one.from, how: snapshots.includes(one.set) ? 'snapshot' : 'copy' },
   }));
+}
+
+/** Syncs never wait for a drill, so it starts over with the newest copies if they overtake it. */
+async function fillFromStandby(work: Work, cellId: CellId, open: readonly Open[]): Promise<void> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await fill(work, cellId, open, cloneStandbys);
+    } catch (error) {
+      if (!(error instanceof CopyReplaced) || tries === triesMax) throw error;
+    }
+  }
+}
+
+async function cloneStandbys(work: Work, cellId: CellId, some: readonly Filling[]): Promise<Filling[]> {
+  const clones = some.map((one) => ({ volume: realVolume(work, one.from), set: setOf(work.rehearsal, one) }));
+  await cloneStandbyCopies(work.context, work.call, cellId, clones);
+  return some.map((one) => ({ ...one, hostnames: realVolume(work, one.from).hostnames }));
+}
+
+async function fetchPrimaries(work: Work, cellId: CellId, some: readonly Filling[]): Promise<Filling[]> {
+  const { context, call, rehearsal } = work;
+  const fetched: Filling[] = [];
+  for (const one of some) {
+    const clone = { volume: realVolume(work, one.from), set: setOf(rehearsal, one) };
+    const pauseMs = await copyPrimary(context, call, cellId, clone, rehearsal.pauseLimitMs);
+    fetched.push({ ...one, pauseMs, hostnames: clone.volume.hostnames });
+  }
+  return fetched;
 }
 
 async function latestSource(work: Work, from: DataSource) {

@@ -18,6 +18,7 @@ import { existingVolume } from '../volumes/lookup.ts';
 import { latestState } from '../write.ts';
 import { beginRehearsal } from './begin.ts';
 import { beginDrill } from './drills.ts';
+import { failoverSubject } from './failover-drill.ts';
 import { planFor } from './plan.ts';
 import { conclude, rehearsalsOf } from './records.ts';
 import { drillSubject, requestedSubject } from './subjects.ts';
@@ -62,8 +63,9 @@ const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) 
   // The leader may begin the next phase meanwhile, but there are only so many.
   for (;;) {
     const rehearsal = existing(await latestState(context, call.signal), params);
-    // A drill that is cancelled would hide a damaged backup.
-    if (rehearsal.purpose === 'drill' && call.caller?.application !== undefined) throw closedTo(call.caller);
+    // A drill that is cancelled would hide a damaged backup or standby copy.
+    const isDrill = rehearsal.purpose === 'drill' || rehearsal.purpose === 'failover';
+    if (isDrill && call.caller?.application !== undefined) throw closedTo(call.caller);
     if (rehearsal.phase === 'removing' || rehearsal.phase === 'over') return rehearsal;
     try {
       return await conclude(context, call, rehearsal, {
@@ -83,6 +85,19 @@ const planDrill: Handler<'planDrill'> = async (context, { params }, call) => {
 
 const startDrill: Handler<'startDrill'> = async (context, { params }, call) =>
   await beginDrill(context, call, existingVolume(await currentState(context, call.signal), params));
+
+const plannedFailover = async (
+  context: ApiContext,
+  { params, body }: HandlerInput<'planFailoverDrill'>,
+  call: Call,
+) =>
+  await planFor(context, await failoverSubject(context, params.name, call.signal), call, body.pauseLimitMs);
+
+const planFailoverDrill: Handler<'planFailoverDrill'> = async (context, input, call) =>
+  (await plannedFailover(context, input, call)).plan;
+
+const startFailoverDrill: Handler<'startFailoverDrill'> = async (context, input, call) =>
+  await beginRehearsal(context, call, await plannedFailover(context, input, call), { purpose: 'failover' });
 
 const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule, timeZone } }, call) => {
   refuseOlderHosts(await currentState(context, call.signal), capabilities.rehearsals, 'drills');
@@ -115,5 +130,7 @@ export const rehearsalHandlers = {
   endRehearsal,
   planDrill,
   startDrill,
+  planFailoverDrill,
+  startFailoverDrill,
   setDrill,
 };

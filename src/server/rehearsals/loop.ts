@@ -16,6 +16,7 @@ import { leaderLoop, type Term } from '../leader-loop.ts';
 import { forgetOldReports, removeCopy } from './clean.ts';
 import { isTermOver, mayPass } from './demand.ts';
 import { beginDueDrill, nextDrill } from './drills.ts';
+import { DrillInterrupted, whyGiveWay } from './failover-drill.ts';
 import { fillVolumes } from './fill.ts';
 import { reserveOf } from './plan.ts';
 import { changeRehearsal, conclude, copyRevisionKey } from './records.ts';
@@ -79,7 +80,7 @@ class Driver {
     const times = open.map(({ value }) =>
       value.phase === 'kept'
         ? value.since + keptMsOf(value)
-        : value.phase === 'copying'
+        : value.phase === 'copying' && value.purpose !== 'failover'
           ? Infinity
           : clock.now() + tickMs,
     );
@@ -103,6 +104,9 @@ class Driver {
     const { phase, since } = rehearsal;
     const now = context.clock.now();
     if (phase === 'removing' || phase === 'over') return await removeCopy(context, call, rehearsal);
+    const urgent = whyGiveWay(context.replica.state, rehearsal);
+    if (urgent !== undefined)
+      return await conclude(context, call, rehearsal, { outcome: 'cancelled', text: urgent });
     const full = fullCell(context.replica.state, rehearsal);
     const giveUp = (text: string) =>
       conclude(context, call, rehearsal, { outcome: 'failed', text }, { mayKeep: false });
@@ -151,7 +155,8 @@ class Driver {
     const failed = async (error: unknown): Promise<void> => {
       if (signal.aborted) return;
       const hint = error instanceof SkepError && error.hint !== undefined ? `; ${error.hint}` : '';
-      await conclude(context, call, rehearsal, { outcome: 'failed', text: messageOf(error) + hint });
+      const outcome = error instanceof DrillInterrupted ? 'cancelled' : 'failed';
+      await conclude(context, call, rehearsal, { outcome, text: messageOf(error) + hint });
     };
     void fillVolumes(context, { ...call, signal }, rehearsal)
       .catch(failed)

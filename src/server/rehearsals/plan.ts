@@ -12,6 +12,7 @@ import type { CellId } from '../../model/ids.ts';
 import { type CopiedVolume, type DataSource, rehearsalLimits } from '../../model/rehearsal.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
+import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -21,6 +22,7 @@ import type { ApiContext, Call } from '../context.ts';
 import { planOf } from '../status/questions.ts';
 import { askAboutBackups, homeWithData } from '../volumes/backups/repository.ts';
 import { type Draft, draftOf } from './draft.ts';
+import { requireStandbyCopy } from './failover-drill.ts';
 import { rehearsalsOf } from './records.ts';
 import type { Subject } from './subjects.ts';
 
@@ -81,7 +83,10 @@ export async function planFor(
   if (draft.revision.services.some(({ lrp }) => lrp.networkMode !== 'none'))
     refuseWithoutAddresses(replica.state);
   const real = [...new Set([...draft.volumes.values()].flatMap((one) => one ?? []))];
-  const byCell = Map.groupBy(real, (one) => homeWithData(replica.state, one));
+  const byCell = Map.groupBy(
+    real,
+    (one) => subject.standbyHosts?.get(one.id) ?? homeWithData(replica.state, one),
+  );
   const measured = await Promise.all(
     [...byCell].map(([cellId, volumes]) => measure(context, subject, cellId, volumes, call.signal)),
   );
@@ -95,7 +100,9 @@ export async function planFor(
     return { record, copied: { name, id: record.id, from } };
   });
   await refuseUnplaced(context, draft, volumes, call);
-  const copied = real.filter(({ id }) => sources.some((one) => one.id === id && one.how !== 'backup'));
+  const copied = real.filter(({ id }) =>
+    sources.some((one) => one.id === id && one.how !== 'backup' && one.how !== 'standby'),
+  );
   const pauses = rehearsalsOf(replica.state, application)
     .map((one) => one.volumes.flatMap(({ pauseMs }) => pauseMs || []))
     .find((all) => all.length > 0);
@@ -118,37 +125,51 @@ export async function planFor(
   return { draft, volumes, plan };
 }
 
-/** A drill takes each volume from its backups if it has some, as a real restore would. */
-async function measure(
-  context: ApiContext,
-  { drilled, restored }: Subject,
-  cellId: CellId,
-  volumes: readonly Volume[],
-  signal: AbortSignal,
-) {
-  const backupOf = (volume: Volume) => restored?.backups.get(volume.id) ?? (drilled && volume.backup?.last);
-  const live = volumes.filter((one) => backupOf(one) === undefined);
+function askSizes(context: ApiContext, cellId: CellId, volumes: readonly Volume[], signal: AbortSignal) {
   const late = () =>
     new SkepError(
       'Timeout',
       `host ${cellId} did not report the volume sizes within ${measureDeadlineMs / 1_000} s`,
     );
-  const ask = { action: 'measure', volumes: live.map(namesOf) } as const;
-  const { sets, freeBytes, totalBytes } = await withDeadline(
-    context.clock,
-    measureDeadlineMs,
-    signal,
-    late,
-    (within) => askAboutBackups({ context, signal: within }, cellId, ask, measuredSchema),
+  const ask = { action: 'measure', volumes: volumes.map(namesOf) } as const;
+  return withDeadline(context.clock, measureDeadlineMs, signal, late, (within) =>
+    askAboutBackups({ context, signal: within }, cellId, ask, measuredSchema),
   );
-  const sources = volumes.map((volume): DataSource => {
-    const [backup, set] = [backupOf(volume), sets[live.indexOf(volume)]];
-    const known = { name: volume.name, id: volume.id, cellId };
+}
+
+/** A drill takes each volume from its backups if it has some, as a real restore would. */
+async function measure(
+  context: ApiContext,
+  { drilled, restored, standbyHosts }: Subject,
+  cellId: CellId,
+  volumes: readonly Volume[],
+  signal: AbortSignal,
+) {
+  const backupOf = (volume: Volume) => restored?.backups.get(volume.id) ?? (drilled && volume.backup?.last);
+  const isOnStandby = ({ id }: Volume) => standbyHosts?.has(id) === true;
+  const local = volumes.filter(
+    (one) => backupOf(one) === undefined && !(isOnStandby(one) && isMirrored(one)),
+  );
+  const originals = local.map((one) =>
+    isOnStandby(one) ? { ...one, data: requireStandbyCopy(one).id } : one,
+  );
+  const { sets, freeBytes, totalBytes } = await askSizes(context, cellId, originals, signal);
+  const setOf = (id: string) => sets[local.findIndex((one) => one.id === id)];
+
+  const sourceOf = async (volume: Volume): Promise<DataSource> => {
+    const [backup, set] = [backupOf(volume), setOf(volume.id)];
+    const known = { name: volume.name, id: volume.id, cellId, bytes: set?.bytes ?? 0 };
     if (backup)
       return { ...known, how: 'backup', bytes: backup.bytes, backup: { id: backup.id, at: backup.at } };
-    return { ...known, how: set?.canSnapshot ? 'snapshot' : 'copy', bytes: set?.bytes ?? 0 };
-  });
-  const neededBytes = sources.reduce((sum, { how, bytes }) => sum + (how === 'snapshot' ? 0 : bytes), 0);
+    if (!isOnStandby(volume)) return { ...known, how: set?.canSnapshot ? 'snapshot' : 'copy' };
+    if (!isMirrored(volume)) return { ...known, how: 'standby' };
+
+    const primary = await askSizes(context, homeWithData(context.replica.state, volume), [volume], signal);
+    return { ...known, how: 'primary', bytes: primary.sets[0]?.bytes ?? 0 };
+  };
+  const sources = await Promise.all(volumes.map(sourceOf));
+
+  const neededBytes = sources.reduce((sum, { id, bytes }) => sum + (setOf(id)?.canSnapshot ? 0 : bytes), 0);
   // The services of the copy write too.
   const spare = neededBytes / 10 + reserveOf(totalBytes);
   if (neededBytes + spare > freeBytes)

@@ -4,7 +4,7 @@ import { outcomeWords, rehearsalLabel } from '../../api/rehearsals/rehearsal-tex
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rehearsal, type RehearsalResult, withResult } from '../../model/rehearsal.ts';
 import { clipReason } from '../../model/workload.ts';
-import { keyOf, revisionKey, volumeKey } from '../../store/core/keys.ts';
+import { applicationKey, keyOf, revisionKey, volumeKey } from '../../store/core/keys.ts';
 import type { Put, StoredRecord } from '../../store/core/records.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
@@ -62,7 +62,7 @@ export function resultLine(context: ApiContext, call: Call, rehearsal: Rehearsal
   return putEvent(context, call, { type: 'rehearsal.ended', subject, message });
 }
 
-/** Stores the result, for a drill also in the record of its volume. */
+/** Stores the result, for a drill also in the record of its volume or application. */
 export function conclude(
   context: ApiContext,
   call: Call,
@@ -71,17 +71,35 @@ export function conclude(
   { mayKeep = outcome !== 'cancelled', services = seen.services } = {},
 ): Promise<Rehearsal> {
   const result = { outcome, at: context.clock.now(), text: clipReason(text) };
-  const drilled = [...context.replica.state.volumes.all.values()].flatMap(({ value }) =>
-    seen.purpose === 'drill' && value.id === seen.key && outcome !== 'cancelled' ? volumeKey(value) : [],
-  );
+  const drilled = outcome === 'cancelled' ? [] : drilledKeys(context.replica.state, seen);
   const change = (stored: Rehearsal, [record]: readonly (StoredRecord | undefined)[]): Change => {
     const next = withResult({ ...stored, services }, result, mayKeep);
     if (stored.result !== undefined) return { next };
-    const volume = decodeRecord('volume', record);
-    const last = { at: result.at, hasPassed: outcome === 'passed', text: result.text, rehearsal: seen.name };
-    const lastDrill = drillThatCounts(volume?.lastDrill, last, seen.at);
-    const noted = volume && volume.id === seen.key ? [put(volumeKey(volume), { ...volume, lastDrill })] : [];
-    return { next, puts: [resultLine(context, call, next), ...noted] };
+    return { next, puts: [resultLine(context, call, next), ...lastDrillPuts(seen, result, record)] };
   };
   return changeRehearsal(context, call, seen, change, drilled);
+}
+
+function drilledKeys({ volumes }: ClusterState, { purpose, application, key }: Rehearsal): string[] {
+  if (purpose === 'failover') return [applicationKey(application)];
+  return [...volumes.all.values()].flatMap(({ value }) =>
+    purpose === 'drill' && value.id === key ? volumeKey(value) : [],
+  );
+}
+
+function lastDrillPuts(
+  drill: Rehearsal,
+  { at, outcome, text }: RehearsalResult,
+  record: StoredRecord | undefined,
+): Put[] {
+  const last = { at, hasPassed: outcome === 'passed', text, rehearsal: drill.name };
+  if (drill.purpose === 'failover') {
+    const application = decodeRecord('application', record);
+    const lastDrill = drillThatCounts(application?.lastDrill, last, drill.at);
+    return application ? [put(applicationKey(application.name), { ...application, lastDrill })] : [];
+  }
+
+  const volume = decodeRecord('volume', record);
+  const lastDrill = drillThatCounts(volume?.lastDrill, last, drill.at);
+  return volume && volume.id === drill.key ? [put(volumeKey(volume), { ...volume, lastDrill })] : [];
 }

@@ -16,6 +16,7 @@ import { nextSteps } from '../applications/steps.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { createLrp } from '../lrps/lrps.ts';
 import { decodeRecord, put } from '../write.ts';
+import { drillPassedText } from './failover-drill.ts';
 import { changeRehearsal, conclude } from './records.ts';
 
 export const logLimits = { lines: 50, bytes: 8_000 };
@@ -155,7 +156,10 @@ export async function watchServices(context: ApiContext, call: Call, rehearsal: 
     );
 }
 
-function passedText({ volumes, purpose, key }: Rehearsal, services: readonly RehearsedService[]): string {
+function passedText(rehearsal: Rehearsal, services: RehearsedService[]): string {
+  const { volumes, purpose, key } = rehearsal;
+  if (purpose === 'failover') return drillPassedText(rehearsal, services);
+
   const { backup } = volumes.find(({ from }) => purpose === 'drill' && from?.id === key)?.from ?? {};
   const named = (goal: RehearsedService['goal'], words: string): string[] => {
     const names = services.flatMap((one) => (one.goal === goal ? one.name : []));

@@ -4,7 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationService, withNeeded } from '../../model/application.ts';
 import { defaultDomain } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { ProcessGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -30,6 +30,8 @@ export interface Subject {
   readonly state: ClusterState;
   /** The volume whose backup is tried. */
   readonly drilled?: Volume;
+  /** For a failover drill: the host that would take over, by volume ID. */
+  readonly standbyHosts?: ReadonlyMap<string, CellId>;
   /** For a restored copy: its name, and the backups by volume ID. No live data is copied. */
   readonly restored?: { readonly name: string; readonly backups: ReadonlyMap<string, Backup | undefined> };
   readonly notes: readonly string[];
@@ -72,7 +74,11 @@ export async function requestedSubject(
 }
 
 /** All LRPs of a domain as they run. Those of an application keep their order. */
-async function runningSubject(context: ApiContext, domain: string, signal: AbortSignal): Promise<Subject> {
+export async function runningSubject(
+  context: ApiContext,
+  domain: string,
+  signal: AbortSignal,
+): Promise<Subject> {
   const { state } = context.replica;
   const application = state.applications.get(domain)?.value;
   const revision =

@@ -35,6 +35,11 @@ export interface Route {
   readonly isStandby?: boolean;
   /** The receiver gets them before anything else. */
   readonly images: readonly string[];
+  /** Receives each volume as a set of another volume, which starts empty. */
+  readonly into?: readonly Pick<
+    ReceiveAsk['sets'][number],
+    'id' | 'volumeId' | 'domain' | 'name' | 'epoch'
+  >[];
   /** Replaces the job's signal, to end the transfer earlier. */
   readonly signal?: AbortSignal;
 }
@@ -135,7 +140,10 @@ export class Transfer {
 
     await this.#changeSpares((spares, id) => [...spares, { id, cellId: to }]);
     this.#job.progress(`preparing ${to}`);
-    const sets = this.#sets.map(({ volume, id }, place) => describeNewSet(volume, id, to, bytes[place] ?? 0));
+    const sets = this.#sets.map(({ volume, id }, place) => {
+      const [other, size] = [this.#route.into?.[place], bytes[place] ?? 0];
+      return other ? { ...other, bytes: size, spares: [] } : describeNewSet(volume, id, to, size);
+    });
     const address = this.#job.context.replica.state.cells.get(to)?.value.address;
     await this.#ask(to, { action: 'receive', sets, images: [...images], isStandby, listenAt: address });
     const ready = await this.#with(to, (wire) => wire.receive('ready'));

@@ -3,8 +3,9 @@
 import type { AskOf, Copied, Measured } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { inAll } from '../nesting.ts';
+import { withCopy } from './browse.ts';
 import { copyInOnePause, pauseTooShort } from './one-pause.ts';
-import { requireRoom } from './room.ts';
+import { requireRoom, whileThereIsRoom } from './room.ts';
 import { fillSet, type Work } from './work.ts';
 
 type Ask = AskOf<'copyVolumes'>;
@@ -63,4 +64,16 @@ async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): P
   const paused = await copyInOnePause(work, copies, ask.pauseLimitMs);
   if (paused === undefined) throw pauseTooShort(ask.pauseLimitMs);
   return paused.pausedMs;
+}
+
+/** Takes no lock on the volumes, so it delays no sync or failover. It fails if a sync reuses a source meanwhile. */
+export async function cloneCopies(work: Work, { copies }: AskOf<'cloneCopies'>): Promise<object> {
+  const { volumes } = work.cell;
+
+  for (const { source, set } of copies) {
+    const isSnapshot = await volumes.canSnapshot(source.setId);
+    const clone = (signal: AbortSignal) => volumes.folders.copy(source.setId, set.id, { isSnapshot, signal });
+    await fillSet(work, set, () => withCopy(work, source, () => whileThereIsRoom(work, 'the copy', clone)));
+  }
+  return {};
 }

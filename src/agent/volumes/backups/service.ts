@@ -25,7 +25,7 @@ import { clientWriter, exportVolume, importVolume } from './archives.ts';
 import { backUp, type OpenPart, snapshotsIfAny } from './back-up.ts';
 import { backUpImage, loadBackedUpImage } from './back-up-image.ts';
 import { listFiles, sendFiles, withCopy } from './browse.ts';
-import { copyVolumes, measure } from './copies.ts';
+import { cloneCopies, copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { requireRoom } from './room.ts';
 import { checkRepository, tidyRepository } from './tidy.ts';
@@ -120,6 +120,8 @@ export class BackupService implements StreamService<BackupAsk> {
         return measure(work, ask);
       case 'copyVolumes':
         return copyVolumes(work, ask);
+      case 'cloneCopies':
+        return cloneCopies(work, ask);
       case 'listFiles':
         return this.#listings.run(() => listFiles(work, ask), signal);
       case 'download':

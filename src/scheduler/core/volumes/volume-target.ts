@@ -19,8 +19,11 @@ export function obstacleOn(
 ): string | undefined {
   const presence = state.cells.get(cellId)?.value;
   if (presence === undefined) return `host ${cellId} is down`;
+  const drills = drillClaimsOn(state, cellId);
   const tally = new Tally();
-  claimsOn(state, cellId, (_key, claim) => tally.add(claim));
+  claimsOn(state, cellId, (key, claim) => {
+    if (!drills.has(key)) tally.add(claim);
+  });
   const cell = withoutPreemption(auctionCell(state, presence, tally));
   if (cell.unusable !== undefined) return `host ${cellId} is unschedulable: ${cell.unusable}`;
   const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
@@ -32,6 +35,16 @@ export function obstacleOn(
   const { work: one, refusal } = refused;
   const why = refusal.nearest === undefined ? refusal.message : `it lacks ${refusal.nearest.lacks}`;
   return `host ${cellId} cannot run ${one.kind === 'lrp' ? instanceName(one.guid, one.index) : one.guid}: ${why}`;
+}
+
+/** A failover drill is cancelled as soon as volumes need its host, so its instances are no obstacle. */
+function drillClaimsOn({ claimsByCell, rehearsals }: ClusterState, cellId: CellId): Set<string> {
+  const claims = [...(claimsByCell.get(cellId)?.values() ?? [])];
+  return new Set(
+    claims.flatMap(({ record }) =>
+      rehearsals.get(record.value.domain)?.value.purpose === 'failover' ? record.key : [],
+    ),
+  );
 }
 
 function workOf(
