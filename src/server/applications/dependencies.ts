@@ -1,5 +1,8 @@
 /** Tells a host whether an instance's dependencies are up. */
 
+import { volumesKept } from '../../store/core/volumes.ts';
+import type { Volume } from '../../model/volume.ts';
+import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -68,7 +71,7 @@ export async function unmetDependency(
   return {};
 }
 
-/** Whether the service has just started or is about to. One that has crashed or lost its host must not delay others. */
+/** Whether the service has just started or is about to. One that has crashed or is stranded must not delay others. */
 function isStarting(
   { replica: { state }, clock }: CellContext,
   application: Application,
@@ -77,6 +80,7 @@ function isStarting(
   const guid = guidOf(application, service);
   const lrp = guid && ownLrp(state, application.name, guid);
   if (!lrp) return false;
+  if (volumesKept(state, lrp.guid).some((volume) => isFailingOver(state, volume))) return true;
 
   return instancesOf(state, lrp.guid).some((one) => {
     if (one.presence === 'SUSPECT') return false;
@@ -84,6 +88,12 @@ function isStarting(
       return clock.now() - one.since < defaults.dependencyWaitMs;
     return one.state === 'UNCLAIMED' && one.placementError === undefined;
   });
+}
+
+function isFailingOver({ cells }: ClusterState, volume: Volume): boolean {
+  const protection = protectionOf(volume);
+  if (volume.home === undefined || cells.has(volume.home) || !isAutomatic(protection)) return false;
+  return protection.pairedHost !== undefined && protection.failover.obstacle === undefined;
 }
 
 /** The conditions are in the revision, which needs a quorum. Without one, every dependency must be healthy. */

@@ -128,6 +128,8 @@ describe('services start in dependency order', () => {
 
   test.for(['c2', 'c3'])('after a failover to c2 and %s', async (cell) => {
     const { shop, place, expectOrderedRestart } = await openChain();
+    // A host waits for every dependency at its first start, which would hide a wrong order.
+    await place('c2', cell);
     await place('c1', 'c1');
     await shop.ask('setStandby', { params: { domain: 'shop', name: 'data' }, body: { cell: 'c2' } });
     await shop.ask('setStandby', { params: { domain: 'shop', name: 'uploads' }, body: { cell } });
@@ -135,7 +137,7 @@ describe('services start in dependency order', () => {
     const since = shop.stage.now;
 
     shop.host('c1').lose();
-    await shop.stage.advance(20_000);
+    await shop.stage.advance(40_000);
     // This delays the takeover on c2.
     shop.host('c2').killAgent();
     shop.host('c2').startAgent();

@@ -12,8 +12,9 @@ import type { CliResult } from '../../kit/cli/cli-fixture.ts';
 import { runCli } from '../../kit/cli/cli-run.ts';
 import type { Shop } from './shop.ts';
 
-async function respond(shop: Shop, request: IncomingMessage): Promise<unknown> {
+async function respond(shop: Shop, directory: string, request: IncomingMessage): Promise<unknown> {
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost');
+  if (pathname === routes.challenge.path) return { file: join(directory, 'ticket'), ticket: 'ticket' };
   const body = JSON.parse((await text(request)) || '{}') as object;
 
   for (const [name, { method, path }] of Object.entries(routes)) {
@@ -31,15 +32,15 @@ export async function runSkep(shop: Shop, line: string): Promise<CliResult> {
   let queue: Promise<unknown> = Promise.resolve();
   const enqueue = <T>(step: () => Promise<T>): Promise<T> => (queue = queue.then(step, step)) as Promise<T>;
 
+  const directory = await mkdtemp(join(tmpdir(), 'skep-sim-'));
   const server = createServer((request, response) => {
     const send = (status: number, value: unknown) =>
       response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value));
-    enqueue(() => respond(shop, request)).then(
+    enqueue(() => respond(shop, directory, request)).then(
       (value) => send(200, value),
       ({ code = 'Internal', message, hint }: SkepError) => send(409, { error: { code, message, hint } }),
     );
   });
-  const directory = await mkdtemp(join(tmpdir(), 'skep-sim-'));
   const socket = join(directory, 'api.sock');
   await once(server.listen(socket), 'listening');
 
