@@ -1,8 +1,5 @@
 /** Tells a host whether an instance's dependencies are up. */
 
-import { volumesKept } from '../../store/core/volumes.ts';
-import type { Volume } from '../../model/volume.ts';
-import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -12,8 +9,11 @@ import { capabilities } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import { isReady } from '../../model/instance-problem.ts';
+import type { Volume } from '../../model/volume.ts';
+import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { volumesKept } from '../../store/core/volumes.ts';
 import { askCells } from '../ask-cell.ts';
 import type { CellContext } from '../cell-report.ts';
 import { instancesOf } from '../routes/ports.ts';

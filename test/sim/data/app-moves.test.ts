@@ -1,7 +1,7 @@
 /** Planned moves of whole applications. The write checker fails any test that loses a write. */
 import { describe, expect, test } from 'vitest';
 import { chainVolumes, mountOf, openChain } from './chain.ts';
-import { backUpCluster } from './shop-backup.ts';
+import { backUpCluster } from './grouped-shop.ts';
 import { runSkep } from './shop-cli.ts';
 import { service } from './shop-file.ts';
 
@@ -117,7 +117,7 @@ describe('services start in dependency order', () => {
     const { shop, place, expectOrderedRestart } = await openChain([], false);
     await place('c1', 'c2');
     await backUpCluster(shop);
-    await shop.stage.advance(120_000);
+    await shop.stage.advance(200_000);
     const since = shop.stage.now;
     for (const name of ['db', 'app']) shop.writes.agreeToLeave(name);
 

@@ -15,6 +15,9 @@ import type { Shop } from './shop.ts';
 async function respond(shop: Shop, directory: string, request: IncomingMessage): Promise<unknown> {
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost');
   if (pathname === routes.challenge.path) return { file: join(directory, 'ticket'), ticket: 'ticket' };
+  // Simulated servers have no etcd members, so their health would be unknown.
+  if (pathname === routes.status.path) return { ...(await shop.ask('status', {})), servers: [] };
+
   const body = JSON.parse((await text(request)) || '{}') as object;
 
   for (const [name, { method, path }] of Object.entries(routes)) {
