@@ -127,3 +127,9 @@ function editDistance(a: string, b: string): number {
 /** '' when nothing is pulled. */
 export const pullingWords = (progress: string | undefined): string =>
   progress === undefined ? '' : `pulling image (${progress})`;
+
+/** Turns `15min` or `1 hour 30 minutes` into `15m` or `1h30m`. */
+export const withShortUnits = (duration: string): string =>
+  duration.replace(/(?<=\d) ?(?:second|sec|minute|min|hour|hr|day|week)s?(?![a-z]) ?/gi, (unit) =>
+    unit.trim().charAt(0).toLowerCase(),
+  );

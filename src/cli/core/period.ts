@@ -1,5 +1,7 @@
 /** Reads the times that people type for `--since`, `--until` and `--at`. */
+
 import { SkepError } from '../../base/core/errors.ts';
+import { withShortUnits } from '../../base/core/words.ts';
 import { parseDurationMs, wrongValue } from './quantity.ts';
 
 /** The local time of the operator. */
@@ -30,7 +32,9 @@ export function parsePeriod(
   const since = flags.since === undefined ? undefined : parseTime('--since', flags.since, clock);
   if (flags.until === undefined) return { since, until: undefined };
   const next =
-    since === undefined ? undefined : timesAround(flags.until, since, clock).find((at) => at >= since);
+    since === undefined
+      ? undefined
+      : timesAround(normalized(flags.until), since, clock).find((at) => at >= since);
   const until = next ?? parseTime('--until', flags.until, clock);
   if (since !== undefined && until < since) throw wrongValue('--until', flags.until, 'later than --since');
   return { since, until };
@@ -40,7 +44,8 @@ export function parsePeriod(
  * `15m` ago, the last `03:12`, `yesterday`, an ISO date or time, or seconds since 1970, as milliseconds since 1970. A date or time
  * without a zone is local.
  */
-export function parseTime(what: string, text: string, clock: LocalClock): number {
+export function parseTime(what: string, typed: string, clock: LocalClock): number {
+  const text = normalized(typed);
   if (text === 'now') return clock.now;
   const last = timesAround(text, clock.now, clock).findLast((at) => at <= clock.now);
   if (last !== undefined) return last;
@@ -51,16 +56,27 @@ export function parseTime(what: string, text: string, clock: LocalClock): number
   );
   if (!Number.isNaN(at)) return at;
   try {
-    const short = text
-      .replace(/ ago$/, '')
-      .replace(/ ?(second|minute|min|hour|day|week)s?\b ?/g, (unit) => unit.trim().charAt(0));
-    return clock.now - parseDurationMs(what, short);
+    return clock.now - parseDurationMs(what, withShortUnits(text.replace(/ ago$/, '')));
   } catch (cause) {
     const expected =
       'a time such as 15m, 03:12, 2026-11-21, 2026-11-21T18:00 (local), 2026-11-21T18:00Z or 1795300000';
-    throw new SkepError('InvalidRequest', wrongValue(what, text, expected).message, { field: what, cause });
+    throw new SkepError('InvalidRequest', wrongValue(what, typed, expected).message, { field: what, cause });
   }
 }
+
+/** Rewrites capitalised words, a 12-hour time and systemd's weekday. A weekday that contradicts its date stays. */
+const normalized = (text: string): string =>
+  text
+    .trim()
+    .replace(/\b(now|today|yesterday|ago)\b/gi, (word) => word.toLowerCase())
+    .replace(/^([a-z]{3}),? (\d{4}-\d\d-\d\d)/i, (all, weekday: string, date: string) =>
+      new Date(date).toUTCString().toLowerCase().startsWith(weekday.toLowerCase()) ? date : all,
+    )
+    .replace(
+      /(?<=^| )(0?[1-9]|1[0-2])((?::\d\d){0,2}) ?([ap])m\b/i,
+      (_, hour: string, rest: string, half: string) =>
+        `${(Number(hour) % 12) + (half.toLowerCase() === 'p' ? 12 : 0)}${rest || ':00'}`,
+    );
 
 /** The date so many days after `at`. Empty when no calendar has it. */
 const dayAt = (at: number, days: number, { offsetMinutes }: LocalClock): string =>

@@ -3,6 +3,7 @@
 import { mirrorRemovalText } from '../../api/mirror/text.ts';
 import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { withShortUnits } from '../../base/core/words.ts';
 import { type FailoverSetting, failoverSettingSchema } from '../../model/volume-failover.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -53,7 +54,7 @@ export function volumeFailoverCommand(host: Host): Command {
 }
 
 function parseSetting(text: string, mirror: boolean): FailoverSetting {
-  const maxLossMs = text === 'lossless' ? 0 : Math.max(parseDurationMs('MAX-LOSS', text), 1);
+  const maxLossMs = text === 'lossless' ? 0 : Math.max(parseDurationMs('MAX-LOSS', withShortUnits(text)), 1);
   const { data, error } = failoverSettingSchema.safeParse({ maxLossMs, ...(!mirror && { mirror }) });
   if (data !== undefined) return data;
 

@@ -3,6 +3,7 @@
 import { backupCaveats } from '../../api/volumes/backup-text.ts';
 import type { PointChoice, RestorePoint } from '../../api/volumes/restore-points.ts';
 import { pointText, searchWarnings } from '../../api/volumes/restore-points.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
@@ -26,10 +27,18 @@ The default source is the latest backup. To select another, use --at or one of t
   VOLUME@standby   the standby copy
   VOLUME@EPOCH     an old copy in 'skep volume show'`;
 
+/** A time that a server has just printed may be ahead of this machine's clock. */
+const clockSkewMs = 60_000;
+
 /** Times are displayed in whole seconds, so this includes the rest of the second. */
 export function parseAt({ io }: Cli, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const at = parseTime('--at', text, { now: io.clock.now(), offsetMinutes: io.offsetMinutes });
+  if (at > io.clock.now() + clockSkewMs)
+    throw new SkepError('InvalidRequest', `--at: ${JSON.stringify(text)} is in the future`, {
+      field: '--at',
+      hint: 'check the date and time zone, or omit --at to use the latest backup',
+    });
   return at % 1_000 === 0 ? at + 999 : at;
 }
 

@@ -96,6 +96,11 @@ function included(entry: Node, path: Path, loading: Loading): Mapping | undefine
   const lookup = loading.files.lookup(named.length > 0 ? named : [beside], loading.lookup);
   const other = load(wanted, { ...loading, base, lookup });
   report.spend(weightOf(other), entry.place);
+  for (const [key, { place }] of mappingAt(other, 'x-skep')?.entries ?? []) {
+    const text = `This setting is ignored in an included file. Set it in the x-skep of ${includers[0]}${key === 'failover' ? ', or of each volume' : ''}.`;
+    report.say('warning', place, ['x-skep', key], text);
+  }
+
   const services = mappingAt(other, 'services');
   const withContext = (service: Node): Node => {
     const build = mappingAt(service, 'build');

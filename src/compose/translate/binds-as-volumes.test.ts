@@ -33,3 +33,15 @@ test.each([
   expect(spec).toBeUndefined();
   expect(findings.map(lineOf).join()).toContain(reason);
 });
+
+test.each([
+  ['/srv/shpo', ['Fix the path']],
+  ['/srv/shop/*', ['Wildcards']],
+  ['/srv/shop', []],
+])('the entry %s gets the warnings %j', (listed, texts) => {
+  const { spec, findings } = file(listed, '/srv/shop/db:/db');
+  expect(spec).toBeDefined();
+  expect(findings.filter(({ severity }) => severity === 'warning').map(lineOf)).toEqual(
+    texts.map((text) => expect.stringContaining(text)),
+  );
+});

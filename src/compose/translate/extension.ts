@@ -239,8 +239,24 @@ export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
     return;
   }
   if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${rulesOf(issue).join(', or it ')}.`);
-  for (const key of issue.keys)
-    spot.at(key).refuse('Unknown x-skep key. See docs/reference/compose.md for valid keys.');
+  for (const key of issue.keys) spot.at(key).refuse(unknownKeyText(key));
+}
+
+function unknownKeyText(key: string): string {
+  if (key === 'mirror' || key === 'maxLoss')
+    return 'This key belongs inside failover, as in "failover: {maxLoss: 15m, mirror: false}".';
+
+  const schemas = {
+    'the top-level': projectExtensionSchema,
+    "a service's": serviceExtensionSchema,
+    "a volume's": volumeExtensionSchema,
+  };
+  const places = Object.entries(schemas).flatMap(([place, { shape }]) =>
+    Object.hasOwn(shape, key) ? `${place} x-skep` : [],
+  );
+  return places.length > 0
+    ? `This key is not valid here. It belongs in ${places.join(' or ')}.`
+    : 'Unknown x-skep key. See docs/reference/compose.md for valid keys.';
 }
 
 /** Lists the rules that a value breaks. A key with several forms has one rule for each form. */

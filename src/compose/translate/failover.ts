@@ -1,13 +1,15 @@
 /** The `failover` key of `x-skep`: a duration, `lossless`, `off`, or a mapping. */
 import { z } from 'zod';
-import { exactSpan } from '../../base/core/words.ts';
+import { exactSpan, withShortUnits } from '../../base/core/words.ts';
 import { type FailoverSetting, failoverSettingSchema, isLossless } from '../../model/volume-failover.ts';
 import { durationMs } from '../read/units.ts';
 
 const expected = 'must be a duration such as 15m or 2h, "lossless" or "off"';
 
+const isFalse = (value: boolean | string | undefined): boolean => value === false || value === 'false';
+
 const maxLossSchema = z.string({ error: expected }).superRefine((text, context) => {
-  const maxLossMs = durationMs(text);
+  const maxLossMs = durationMs(withShortUnits(text));
   const message =
     maxLossMs === undefined
       ? expected
@@ -24,12 +26,13 @@ export const failoverExtensionSchema = z.union([
       {
         /** The longest period of writes that a failover may lose, such as `15m`. */
         maxLoss: maxLossSchema,
-        mirror: failoverSettingSchema.shape.mirror,
+        /** `false` always uses periodic copies, even for a database. */
+        mirror: z.literal([true, false, 'true', 'false'], { error: 'must be true or false' }).optional(),
       },
       { error: expected },
     )
     .refine(
-      ({ maxLoss, mirror }) => maxLoss !== 'lossless' || mirror !== false,
+      ({ maxLoss, mirror }) => maxLoss !== 'lossless' || !isFalse(mirror),
       'cannot be lossless without a mirror',
     ),
 ]);
@@ -38,9 +41,9 @@ type FailoverExtension = z.infer<typeof failoverExtensionSchema>;
 export function failoverOf(value: FailoverExtension | undefined): { failover?: FailoverSetting | false } {
   if (value === undefined) return {};
 
-  const { maxLoss, ...rest } = typeof value === 'object' ? value : { maxLoss: value || 'off' };
-  const maxLossMs = maxLoss === 'lossless' ? 0 : durationMs(maxLoss);
-  return { failover: maxLossMs !== undefined && { maxLossMs, ...rest } };
+  const { maxLoss, mirror } = typeof value === 'object' ? value : { maxLoss: value || 'off', mirror: true };
+  const maxLossMs = maxLoss === 'lossless' ? 0 : durationMs(withShortUnits(maxLoss));
+  return { failover: maxLossMs !== undefined && { maxLossMs, ...(isFalse(mirror) && { mirror: false }) } };
 }
 
 export function failoverExtensionOf(

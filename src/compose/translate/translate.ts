@@ -112,6 +112,7 @@ export function translate(
     const ports = portsOf(member, isInternal(job, member.main ?? member), usedPorts);
     return { member, build: buildOf(job, member), text, mounted, carried, ports, texts };
   });
+  volumes.warnOfUnusedBinds(Object.values(inactiveServices));
 
   // Second pass: connect the services, then validate the result.
   const routes = routesOf(drafts);

@@ -6,7 +6,7 @@ import { convertedVolumeName } from '../../model/convertible-binds.ts';
 import { dockerVolumePatternSchema } from '../../model/docker-volume.ts';
 import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import { fillTemplates } from '../../model/templates.ts';
-import type { Volume } from '../read/project.ts';
+import type { Service, Volume } from '../read/project.ts';
 import { type Directory, directoryName, type Earlier, markedName, usualName } from './directory-names.ts';
 import { deviceOf, localPathOf } from './disk.ts';
 import { type BackupExtension, volumeExtensionOf } from './extension.ts';
@@ -166,6 +166,24 @@ export class Volumes {
     if (!this.#all.has(name)) spot.note(`${hostPath} is stored in volume ${name} instead of on the host.`);
     this.#add({ name, hostPath }, spot);
     return { volume: name, ...(path !== hostPath && { subpath: path.slice(hostPath.length + 1) }) };
+  }
+
+  /** Call it once every mount is translated. A service in an inactive profile may be the one that uses an entry. */
+  warnOfUnusedBinds(inactive: readonly Service[]): void {
+    const { extension, top } = this.#job;
+    const sources = inactive.flatMap(({ volumes = [] }) => volumes.flatMap(({ source }) => source ?? []));
+
+    for (const [index, path] of extension.bindsAsVolumes.entries()) {
+      const isUsed = this.list().some(({ volume }) => volume.hostPath === path);
+      if (isUsed || sources.some((source) => isWithin(source, path))) continue;
+
+      const fix = /[*?]/.test(path)
+        ? 'Wildcards are not supported, so list each directory'
+        : 'Fix the path, or remove it';
+      top
+        .at('x-skep', 'bindsAsVolumes', index)
+        .warn(`No bind mount uses ${path}, so this entry has no effect. ${fix}.`);
+    }
   }
 
   #refuseTwin(root: string, spot: Spot): string {

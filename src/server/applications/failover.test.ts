@@ -29,6 +29,9 @@ async function cluster(servers = 3, knows = wordsOf('servers')) {
 test.each([
   ['1h30m', { maxLossMs: 5_400_000 }],
   ['{maxLoss: 3m, mirror: false}', { maxLossMs: 180_000, mirror: false }],
+  ['15min', { maxLossMs: 900_000 }],
+  ['{maxLoss: 1 hour, mirror: true}', { maxLossMs: 3_600_000 }],
+  ['{maxLoss: 3m, mirror: "false"}', { maxLossMs: 180_000, mirror: false }],
   ['lossless', { maxLossMs: 0 }],
   ['off', false],
   ['false', false],
@@ -43,10 +46,27 @@ test.each([
   ['{maxLoss: lossless, mirror: false}', 'cannot be lossless without a mirror'],
   ['30s', 'at least 3m'],
   ['{maxLoss: 1m}', 'at least 3m'],
-  ['{maxLoss: 15m, mirror: true}', 'failover.mirror'],
+  ['{maxLoss: 15m, mirror: maybe}', 'true or false'],
+  ['{maxLoss: lossless, mirror: "false"}', 'cannot be lossless'],
+  ['15m, mirror: false', 'belongs inside failover'],
+  ['3 months', 'must be a duration'],
 ])('rejects failover: %s', (value, reason) => {
   const { spec, findings } = translated(file({ top: `failover: ${value}` }));
   expect([spec, findings.map(lineOf).join()]).toEqual([undefined, expect.stringContaining(reason)]);
+});
+
+test('the setting in a service or an included file says where it belongs', () => {
+  expect(
+    translated(file({ db: 'x-skep: {failover: 15m}' }))
+      .findings.map(lineOf)
+      .join(),
+  ).toContain("the top-level x-skep or a volume's x-skep");
+
+  const { spec, findings } = translated({ 'compose.yml': 'include: [db.yaml]', 'db.yaml': file() });
+  expect(spec).toBeDefined();
+  expect(findings.map(lineOf).join()).toMatch(
+    /2 warning x-skep.failover: .*ignored in an included file.*compose.yml/,
+  );
 });
 
 test('the plan states the loss, the costs and the limits', async () => {
