@@ -93,8 +93,9 @@ export class PostgresServer {
     return result.error === null ? { hash: result.hash } : { error: result.error };
   }
 
+  /** A session that was idle during the last good reload has missed it, so this opens a new one. */
   async loadedSettings(): Promise<Record<string, string>> {
-    return (await this.#session.query(loadedSettingsQuery)).settings;
+    return (await this.#inNewSession((session) => session.query(loadedSettingsQuery))).settings;
   }
 
   async reload(): Promise<void> {
