@@ -3,7 +3,7 @@
  * paused and started again.
  */
 
-import { type Cell, startCell } from '../../src/agent/cell.ts';
+import { type Cell, type CellOptions, startCell } from '../../src/agent/cell.ts';
 import type { Rebooter } from '../../src/agent/reboots.ts';
 import type { ContainerSpec } from '../../src/agent/runtime.ts';
 import { noNotes } from '../../src/agent/workloads/run-notes.ts';
@@ -65,6 +65,8 @@ export class SimHost {
   imageVolumes: SimImageVolumes | undefined;
   /** How long a reboot takes. Set it before the agent starts, or the host cannot be rebooted. */
   bootMs: number | undefined;
+  /** Changes the agent's options. Set it before the agent starts. */
+  adjust = (options: CellOptions): CellOptions => options;
   #runNotes = noNotes;
   #runs = 0;
   /** Engine calls that the agent may still do before it dies. */
@@ -109,7 +111,7 @@ export class SimHost {
     const gate = { process, world: world.clock, rng, engine: this.engine, watch, info, done };
     const runtime = gatedRuntime(gate);
     world.log.add(this.name, `agent ${process.name} starts`);
-    const cell = startCell({
+    const options: CellOptions = {
       config: {
         cellId: this.cellId,
         zone: this.zone,
@@ -146,7 +148,8 @@ export class SimHost {
       rng: seededRng(intBetween(world.rng, 1, 2 ** 31)),
       log: world.log.logOf(this.name),
       signal: stop.signal,
-    });
+    };
+    const cell = startCell(this.adjust(options));
     this.#agent = { process, cell, stop };
   }
 

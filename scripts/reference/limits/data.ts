@@ -1,4 +1,5 @@
 /** Timers and caps of volumes, their copies, and files that travel. */
+
 import { lingerMs } from '../../../src/agent/forward/relays.ts';
 import { treeDeadlineMs } from '../../../src/agent/host/tree-program.ts';
 import { streamsMax } from '../../../src/agent/links/copy-forward.ts';
@@ -24,7 +25,9 @@ import { oldCopiesMax } from '../../../src/api/volumes/volume-jobs.ts';
 import { keptDays, keptMax } from '../../../src/model/image-data.ts';
 import { rehearsalLimits } from '../../../src/model/rehearsal.ts';
 import { foundSetsMax } from '../../../src/model/volume-disk.ts';
+import { earlyPullTimeoutMs } from '../../../src/server/applications/early-pulls.ts';
 import { repeatedForwardMs } from '../../../src/server/copy-forward.ts';
+import { fallbackAfterMs } from '../../../src/server/mirror/fallback.ts';
 import { recoveredAfterMs } from '../../../src/server/mirror/restarts.ts';
 import { markEveryMs } from '../../../src/server/mirror/status.ts';
 import { reportMs } from '../../../src/server/rehearsals/clean.ts';
@@ -72,6 +75,9 @@ export const dataTopics: readonly Topic[] = [
       ["Interval between saves of a mirror's position", time(markEveryMs)],
       ['Wait for a connected mirror that is not catching up', time(stalledMaxMs)],
       ['Delay before a database that rejects Skep continues without its mirror', time(lockedOutMs)],
+      ['Delay before a disqualified database switches to periodic copies', time(fallbackAfterMs.usual)],
+      ['The same delay during a deployment', time(fallbackAfterMs.deploying)],
+      ['Timeout for pulling an image before a plan with failover', time(earlyPullTimeoutMs)],
       ['Delay before blocked writes are reported', time(outageAfterMs)],
       ["Uptime that resets a mirrored database's crash count", time(recoveredAfterMs)],
       ['Databases in a mirrored server', count(databasesMax)],

@@ -143,3 +143,19 @@ test('a limit holds, in order, and lets go of who gives up', async () => {
   expect(begun).toEqual([1, 2, 3, 5]);
   expect(most).toBe(2);
 });
+
+test('a pull for a plan uses the credentials that came with the request', async () => {
+  const sources = [{ mirror: 'registry.test' }] as never;
+  let used: unknown;
+  const images = sharedImages(
+    {
+      ensureImage: async (_image, options) => void (used = await options.sources?.()),
+      makeRoom: async () => false,
+    },
+    virtualClock(),
+    { hasOlderServer: false, request: () => Promise.reject(new Error('no workload uses the image')) },
+  );
+
+  await images.ensure('a', { signal: never, sources });
+  expect(used).toBe(sources);
+});

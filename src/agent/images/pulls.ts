@@ -14,7 +14,11 @@ export interface Images {
   /** Resolves when the image is here. Throws the errors of `Runtime.ensureImage`, and the reason of the signal. */
   ensure(
     image: string,
-    options: { readonly signal: AbortSignal; readonly pull?: PullPolicy | undefined },
+    options: {
+      readonly signal: AbortSignal;
+      readonly pull?: PullPolicy | undefined;
+      readonly sources?: readonly Source[] | undefined;
+    },
   ): Promise<void>;
   /** How far the pull of an image is. Without `progress` the engine still checks whether it has the image. */
   pulling(image: string): PullState | undefined;
@@ -72,12 +76,12 @@ export function sharedImages(
   /** When the slow pull of each image ended. */
   const arrived = new Map<string, number>();
 
-  function begin(image: string, policy: PullPolicy): Pull {
+  function begin(image: string, policy: PullPolicy, given: readonly Source[] | undefined): Pull {
     const stop = new AbortController();
     const onProgress = (progress: PullProgress): void => {
       pull.progress = progress;
     };
-    const sources = () => askSources(links, image, stop.signal);
+    const sources = async () => given ?? (await askSources(links, image, stop.signal));
     const done = runtime
       .ensureImage(image, { signal: stop.signal, onProgress, pull: policy, sources })
       .then(() => void (isSlow(pull) && arrived.set(image, clock.monotonic())))
@@ -100,10 +104,11 @@ export function sharedImages(
       const told = [...pulls].flatMap((pull) => tell(pull, now)).slice(0, slowMax);
       return { ...(slowImages.length > 0 && { slowImages }), ...(told.length > 0 && { pulls: told }) };
     },
-    async ensure(image, { signal, pull: policy = 'missing' }) {
+    async ensure(image, { signal, pull: policy = 'missing', sources }) {
       signal.throwIfAborted();
       const pull =
-        [...pulls].find((one) => one.image === image && one.policy === policy) ?? begin(image, policy);
+        [...pulls].find((one) => one.image === image && one.policy === policy) ??
+        begin(image, policy, sources);
       pull.waiters += 1;
       const { promise: aborted, reject } = Promise.withResolvers<never>();
       const giveUp = (): void => reject(signal.reason as Error);

@@ -21,7 +21,7 @@ export async function prepareStart(
 ): Promise<Prepared> {
   try {
     if (paths !== undefined) await requirePaths(paths, request);
-    for (const { image, pull } of request.images) await images.ensure(image, { signal, pull });
+    for (const { image, ...options } of request.images) await images.ensure(image, { signal, ...options });
     for (const record of volumes.records)
       if (request.snapshots?.includes(record.volumeId) === true) await snapshots.prepare(record, signal);
     return {};

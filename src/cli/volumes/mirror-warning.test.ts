@@ -1,11 +1,12 @@
 import { beforeEach, expect, test } from 'vitest';
+import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import { eventually } from '../../../test/kit/wait.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { put } from '../../server/write.ts';
-import { desiredKey, volumeKey } from '../../store/core/keys.ts';
+import { desiredKey, presenceKey, volumeKey } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
 const guid = 'db' as ProcessGuid;
@@ -18,7 +19,8 @@ beforeEach(async () => {
     pairedWith: 'f',
     followers: [{ id: 'f', cellId: 'c-2' as CellId }],
   };
-  const volume = buildVolume('data', 'c-1', { failover: { maxLossMs: 0 }, mirror });
+  const old = { id: 'old', kind: 'aside', cellId: 'c-1' as CellId, epoch: 1, at: 0 } as const;
+  const volume = buildVolume('data', 'c-1', { failover: { maxLossMs: 0 }, mirror, epoch: 2, sets: [old] });
   const puts = [put(desiredKey(guid), lrp), put(volumeKey(volume), volume), runningPut(guid, 0)].flat();
   await fixture.api.seed({ puts });
 });
@@ -46,4 +48,23 @@ test.for([
   const { code, err } = await fixture.skep(command.split(' '));
 
   expect([code, err.includes('discards the mirror')], err).toEqual([0, isWarned]);
+});
+
+test.for([
+  ['volume restore data@1', 'This discards'],
+  ['volume import data package.json', 'This discards'],
+  ['volume use data 1', 'switching discards'],
+  ['update db --image db:2 --before migrate --plan', '--before discards'],
+] as const)('"%s" warns before it discards the mirror', async ([command, warning]) => {
+  const host = knowingCell('c-1');
+  await fixture.api.seed({
+    puts: [put(presenceKey(host.cellId), { ...host, volumeDisk: { folder: '/v', canSnapshot: false } })],
+  });
+  const { err } = await fixture.skep(command.split(' '));
+  expect(err).toContain(`${warning} the mirror of volume data`);
+});
+
+test('a restore rejects a time in the future', async () => {
+  const { code, err } = await fixture.skep(['volume', 'restore', 'data', '--at', '2999-01-01']);
+  expect([code === 0, err]).toEqual([false, expect.stringContaining('is in the future')]);
 });

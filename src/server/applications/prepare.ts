@@ -25,6 +25,7 @@ import { refusalOf, type ServiceChange } from './compare-services.ts';
 import { idleWarnings, rerunWarnings, sparingCompleted } from './completed.ts';
 import { checkConvertedBinds } from './converted-binds.ts';
 import { withRestartNotes } from './dependant-restarts.ts';
+import { pullUnknownImages } from './early-pulls.ts';
 import { handoverWarnings } from './handover.ts';
 import { compareOnOneCell } from './host-data.ts';
 import { hostPathWarnings } from './host-paths.ts';
@@ -91,6 +92,7 @@ export async function prepare(
   const deployed = await readDeployed(context, name, request, signal);
   const resolved = await resolveRequest(context, deployed, request, signal);
 
+  if (request.restored === undefined) await pullUnknownImages(context, resolved.revision, signal);
   const { projected, ...changes } = await computeChanges(context, deployed, resolved, request, signal);
   const { target, services, adoptions, schedules } = changes;
   const portWarnings = await checkPorts(context, projected, target, services, signal);

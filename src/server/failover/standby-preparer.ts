@@ -63,7 +63,7 @@ export class StandbyPreparer {
       const reason = await prepareCell(
         this.#context,
         cellId,
-        withoutRepeatedPulls(lrp),
+        asStandbyCheck(lrp),
         signal,
         undefined,
         this.#skipsImages,
@@ -91,7 +91,7 @@ export async function tryPreparing(
   if (pending.has(key)) return false;
   pendingChecks.set(term, pending.add(key));
 
-  const checks = lrps.map((lrp) => prepareCell(context, cellId, withoutRepeatedPulls(lrp), term));
+  const checks = lrps.map((lrp) => prepareCell(context, cellId, asStandbyCheck(lrp), term));
   const all = Promise.all(checks).finally(() => pending.delete(key));
   return await within(context.clock, candidateWaitMs, () => new Error('still pulling'), all).then(
     (failures) => failures.every((failure) => failure === undefined),
@@ -99,9 +99,17 @@ export async function tryPreparing(
   );
 }
 
-/** Rechecks must not use up a registry's rate limit. */
-function withoutRepeatedPulls(lrp: DesiredLrp): DesiredLrp {
-  const once = <T extends Pick<DesiredLrp, 'pull'>>(container: T): T =>
-    container.pull === 'always' ? { ...container, pull: undefined } : container;
-  return { ...once(lrp), sidecars: lrp.sidecars?.map(once) };
+/**
+ * Rechecks must not use up a registry's rate limit. A read-only bind mount must exist, because Docker would mount an
+ * empty directory in its place.
+ */
+function asStandbyCheck(lrp: DesiredLrp): DesiredLrp {
+  const adjusted = <T extends Pick<DesiredLrp, 'pull' | 'mounts'>>(container: T): T => ({
+    ...container,
+    pull: container.pull === 'always' ? undefined : container.pull,
+    mounts: container.mounts?.map((one) =>
+      one.kind === 'host' && one.readOnly ? { ...one, create: undefined } : one,
+    ),
+  });
+  return { ...adjusted(lrp), sidecars: lrp.sidecars?.map(adjusted) };
 }

@@ -92,6 +92,12 @@ test('an undo returns to before the last update, and names the other users', () 
   expect(() => plan(7)).toThrow('no snapshot of the data from version 7');
 });
 
+test('an undo warns that it discards a mirror', () => {
+  const mirror = { term: 1, followers: [{ id: 'f', cellId: 'b' as CellId }] };
+  const { plan } = fixture(2, [{ ...written('data', 2, [snapshot(1, 2)]), mirror }]);
+  expect(plan().warnings.join()).toContain('the rollback discards the mirror of volume data');
+});
+
 test('an undo never takes an older snapshot for that of the last update', () => {
   const hint = expect.stringContaining('from before version 2: skep rollback db 1 --data');
   expect(fixture(3, [written('data', 3, [snapshot(1, 2)])]).plan).toThrow(

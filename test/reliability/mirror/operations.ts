@@ -51,8 +51,8 @@ export async function enable(notes: Notes, shop: MirroredShop): Promise<void> {
 
   writeFileSync(fileOn(laptop, 'root/compose.yaml'), databaseFile('15m'));
   await shop.ledger.sql('create role hasty; alter role hasty set synchronous_commit = off');
-  const { code, output } = await attempt(notes, 'skep up --yes');
-  notes.holds('the plan stops and suggests copies', code !== 0 && /mirror:\s+false/.test(output), output);
+  const { output } = await attempt(notes, 'skep up --plan');
+  notes.holds('the plan falls back to copies', /periodic\s+copies.*synchronous_commit/s.test(output), output);
 
   await shop.ledger.sql('drop role hasty');
   await type(notes, 'skep up --yes');

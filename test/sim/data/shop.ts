@@ -30,7 +30,7 @@ export class Shop {
   readonly file = firstFile();
   readonly #git = new FakeGit();
 
-  private constructor(seed: number, hasFailover: boolean) {
+  constructor(seed: number, hasFailover: boolean) {
     const cluster = {
       servers: hasFailover ? 3 : 1,
       cells: hasFailover ? 3 : 2,

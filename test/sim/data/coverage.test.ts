@@ -1,0 +1,126 @@
+/** What the single line `failover: 15m` protects. */
+import { expect, test } from 'vitest';
+import { SkepError } from '../../../src/base/core/errors.ts';
+import { protectionOf } from '../../../src/model/volume-protection.ts';
+import { specOf, translated } from '../../kit/applications/compose-apps.ts';
+import { ComposeCluster } from './compose-cluster.ts';
+
+const file = (services: string, line = '') =>
+  specOf(
+    translated(
+      `x-skep:\n  failover: 15m\n  ${line}\nservices: {${services}}\nvolumes: {data: {}, files: {}}`,
+    ),
+  );
+const postgres = (more = '') =>
+  `db: {image: "postgres:17", volumes: ["data:/var/lib/postgresql/data", ${more}]}`;
+
+async function protectionsAfter(cluster: ComposeCluster, spec: ReturnType<typeof file>) {
+  await cluster.up(spec);
+  await cluster.untilProtected();
+  expect(cluster.unprotected.map(({ failover }) => failover?.obstacle)).toEqual([]);
+  return Object.fromEntries(cluster.volumes.map((one) => [one.name, protectionOf(one).kind]));
+}
+
+test("an image's VOLUME is covered on the first deployment, even after a slow pull", async () => {
+  const cluster = await ComposeCluster.start();
+  cluster.shop.stage.cluster.world.images['mariadb:11'] = { volumes: ['/var/lib/mysql'], pullMs: 50_000 };
+  const spec = file('db: {image: "mariadb:11"}');
+
+  await expect(cluster.plan(spec)).rejects.toMatchObject({ code: 'Busy' });
+  expect(await protectionsAfter(cluster, spec)).toEqual({ 'db-var-lib-mysql.0': 'copies' });
+});
+
+test('an image that cannot be pulled or fenced does not stop the plan', async () => {
+  const cluster = await ComposeCluster.start();
+  cluster.shop.stage.cluster.world.images['gone:1'] = {
+    pullError: new SkepError('ResourceNotFound', 'unknown'),
+  };
+
+  const { warnings } = await cluster.plan(
+    file('a: {image: "gone:1"}, b: {image: "redis:7", network_mode: host}'),
+  );
+  expect(warnings.join()).toContain('cannot check which VOLUME paths the image for a, b');
+});
+
+test.for([
+  [
+    'add :ro',
+    postgres('"./init:/docker-entrypoint-initdb.d"'),
+    postgres('"./init:/docker-entrypoint-initdb.d:ro"'),
+  ],
+  [
+    'add "tmpfs: [/var/lib/postgresql/data]"',
+    'db: {image: "postgres:17", environment: {PGDATA: /pgdata}, volumes: ["data:/pgdata"]}',
+    'db: {image: "postgres:17", environment: {PGDATA: /pgdata}, volumes: ["data:/pgdata"], tmpfs: [/var/lib/postgresql/data]}',
+  ],
+] as const)(
+  'PostgreSQL with a second volume gets copies, and a mirror if you %s',
+  async ([advice, before, after]) => {
+    const cluster = await ComposeCluster.start();
+    expect((await cluster.plan(file(before))).warnings.join()).toContain(advice);
+    expect(await protectionsAfter(cluster, file(before))).toMatchObject({ data: 'copies' });
+
+    await cluster.shop.stage.until(() => cluster.shop.volume('shop/data')?.fallback !== undefined, 60_000);
+    expect(await protectionsAfter(cluster, file(after))).toMatchObject({
+      data: 'mirror',
+    });
+  },
+);
+
+test('a database that falls back drops its follower once it has a copy, and fails over with the files', async () => {
+  const cluster = await ComposeCluster.start();
+  const { shop } = cluster;
+  await protectionsAfter(cluster, file(`${postgres()}, web: {image: "web:1", volumes: ["files:/files"]}`));
+  const database = () => shop.volume('shop/data') ?? expect.unreachable();
+
+  cluster.unsupported = 'fsync is off';
+  await shop.stage.until(() => database().fallback?.retired !== undefined, 60_000);
+  await shop.stage.until(() => database().fallback?.retired === undefined, 300_000);
+  expect(database().failover?.isReady).toBe(true);
+
+  await cluster.untilProtected();
+  const { home } = database();
+  shop.host(home).lose();
+  await shop.stage.until(() => cluster.volumes.every((one) => one.home !== home), 120_000);
+  expect(protectionOf(database())).toMatchObject({ kind: 'copies', fallbackReason: 'fsync is off' });
+});
+
+test('the printed bindsAsVolumes line gives PostgreSQL its own volume, and a mirror', async () => {
+  const cluster = await ComposeCluster.start();
+  const services = `db: {image: "postgres:17", volumes: ["/srv/shop/db:/var/lib/postgresql/data"]},
+    web: {image: "web:1", volumes: ["/srv/shop/a $$b:/a", "/srv/shop/a $$b/c:/c", "/srv/old:/old", "/srv/ro:/ro:ro"]}`;
+  const { warnings, volumes } = await cluster.plan(file(services, 'bindsAsVolumes: [/srv/old]'));
+  expect(volumes.map(({ name }) => name)).toEqual(['srv-old.host']);
+
+  const line = /`(bindsAsVolumes.*?)`/.exec(warnings.join())?.[1];
+  expect(await protectionsAfter(cluster, file(services, line))).toEqual({
+    'srv-old.host': 'copies',
+    'srv-shop-a-b.host': 'copies',
+    'srv-shop-db.host': 'mirror',
+  });
+});
+
+test('the import command names the host that has the data', async () => {
+  const cluster = await ComposeCluster.start();
+  const spec = file('web: {image: "web:1", volumes: ["/srv/used:/d"]}');
+  const importing = (host = '') =>
+    `skep volume import shop/srv-used.host --host ${host} --host-path /srv/used && skep up`;
+  expect((await cluster.plan(spec)).warnings.join()).toContain(`run: ${importing('c2')}`);
+
+  await cluster.up(spec);
+  expect((await cluster.plan(spec)).warnings.join()).toContain(
+    `skep stop shop && ${importing(cluster.shop.instance('web')?.cellId)}`,
+  );
+});
+
+test('a read-only file that the standby host lacks is an obstacle', async () => {
+  const missing = new Set(['c2:/srv/app.conf', 'c3:/srv/app.conf']);
+  const cluster = await ComposeCluster.start(missing);
+  await cluster.shop.ask('createVolume', { params: { domain: 'shop', name: 'data' }, body: { home: 'c1' } });
+  await cluster.up(file('web: {image: "web:1", volumes: ["data:/data", "/srv/app.conf:/app.conf:ro"]}'));
+  await cluster.shop.stage.advance(40_000);
+  expect(cluster.unprotected[0]?.failover?.obstacle?.text).toContain('/srv/app.conf does not exist');
+
+  missing.clear();
+  await cluster.shop.untilProtected('shop/data');
+});
