@@ -16,6 +16,8 @@ export const slowFiles: readonly string[] = [
   'src/agent/docker/command-processes',
   'src/api/failover/rules-properties',
   'src/api/mirror/rules-properties',
+  'src/api/mirror/fallback-properties',
+  'src/server/mirror/fallback',
   'src/cli/images/push',
   'src/cli/in-force',
   'src/cli/logs/stored-logs',

@@ -1,7 +1,9 @@
 /** A mirrored PostgreSQL database on three hosts of a rig. */
+
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
+import { type VolumeId, volumeText } from '../../../src/model/volume-use.ts';
 import { run } from '../e2e-cluster.ts';
 import type { HostCluster } from '../host-cluster.ts';
 import type { Rig } from '../rig.ts';
@@ -9,7 +11,6 @@ import { eventually } from '../wait.ts';
 import { Ledger, ledgerPassword } from './ledger.ts';
 
 export const postgresImage = 'skep-test/postgres:1';
-const volumeId = { domain: 'shop', name: 'data' };
 
 export const databaseFile = (failover: string): string => `name: shop
 x-skep: {failover: ${failover}}
@@ -36,8 +37,10 @@ export class MirroredShop {
   readonly rig: Rig;
   readonly cluster: HostCluster;
   readonly ledger: Ledger;
+  readonly #volumeId: VolumeId;
 
-  constructor(rig: Rig, cluster: HostCluster) {
+  constructor(rig: Rig, cluster: HostCluster, volume = 'data') {
+    this.#volumeId = { domain: 'shop', name: volume };
     this.rig = rig;
     this.cluster = cluster;
     this.ledger = new Ledger(rig, cluster.hosts);
@@ -62,7 +65,7 @@ export class MirroredShop {
       running.map((host) =>
         this.cluster
           .api(host)
-          .call('getVolume', { params: volumeId }, { signal: AbortSignal.timeout(timeoutMs) }),
+          .call('getVolume', { params: this.#volumeId }, { signal: AbortSignal.timeout(timeoutMs) }),
       ),
     );
   }
@@ -92,7 +95,7 @@ export class MirroredShop {
   async removeOldCopies(): Promise<void> {
     await eventually('the old copies are removed', async () => {
       for (const { id } of (await this.volume()).sets.filter(({ kind }) => kind === 'aside'))
-        await this.cluster.insist(['volume', 'rm', `shop/data@${id}`, '--yes']);
+        await this.cluster.insist(['volume', 'rm', `${volumeText(this.#volumeId)}@${id}`, '--yes']);
     });
   }
 

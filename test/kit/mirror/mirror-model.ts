@@ -30,7 +30,7 @@ export const mirrorRules = {
 };
 export type MirrorRules = typeof mirrorRules;
 
-interface World {
+export interface World {
   primary: FakePrimary;
   followers: FakeFollower[];
   /** False: the server confirms commits without waiting, whatever Skep configures. */
@@ -52,9 +52,18 @@ interface World {
   isAltered: boolean;
   /** A temporary outside event is in effect. */
   isDisturbed: boolean;
+  /** An extension's own state, which it replaces rather than changes, and what it has found. */
+  extended?: unknown;
+  violation?: string;
 }
 
 type Move = readonly [name: string, apply: (world: World) => void];
+
+/** More moves, which can place a second follower named b. */
+export interface Extension {
+  readonly moves: readonly Move[];
+  allows(move: string, world: World): boolean;
+}
 
 function request(rules: MirrorRules, world: World, asked: MirrorRequest): boolean {
   const next = world.isReplaced ? undefined : rules.mirrorAfterRequest(world.stored, asked, 0);
@@ -241,10 +250,10 @@ const recordOf = (ids: readonly string[]): Mirror => ({
 });
 
 /** Only whether a term is current matters, which makes the number of states finite. */
-function keyOfWorld({ primary, followers, stored, seen, late, ...rest }: World): string {
+function keyOfWorld({ primary, followers, stored, seen, late, extended, ...rest }: World): string {
   const ofRecord = (one: Mirror) => [
     one.pairedWith,
-    one.followers.length,
+    one.followers.map(({ id }) => id).join(''),
     one.isInDoubt,
     one.term === stored.term,
   ];
@@ -254,6 +263,7 @@ function keyOfWorld({ primary, followers, stored, seen, late, ...rest }: World):
     ofRecord(stored),
     ofRecord(seen),
     ofRequest,
+    JSON.stringify(extended),
   ].join();
 }
 
@@ -262,12 +272,14 @@ export function exploreMirror(
   rules: MirrorRules,
   ids: readonly string[],
   event?: OutsideEvent,
+  extension?: Extension,
 ): { violation?: string; failovers: number; states: number } {
   const moves = [
     ...primaryMoves(rules),
     ...storeMoves(rules, ids),
     ...ids.flatMap((id, at) => followerMoves(rules, id, at)),
   ];
+  if (extension) moves.push(...extension.moves, ...followerMoves(rules, 'b', 1));
   if (event) moves.push(['outside event', (world) => event.apply(world, rules)]);
 
   const start = (isSafe: boolean): World => ({
@@ -293,13 +305,14 @@ export function exploreMirror(
   for (let level = [true, false].map((isSafe) => ({ world: start(isSafe), trail: '' })); level.length > 0; ) {
     const next: typeof level = [];
     for (const { world: before, trail } of level) {
-      const violation = violationIn(rules, before);
+      const violation = before.violation ?? violationIn(rules, before);
       if (violation !== undefined)
         return { violation: `${violation}:${trail}`, failovers, states: known.size };
       if (before.isReplaced) failovers += 1;
 
       for (const [name, apply] of moves) {
         if (before.isDisturbed && event?.blocks?.test(name)) continue;
+        if (extension?.allows(name, before) === false) continue;
 
         const world = {
           ...before,

@@ -1,5 +1,7 @@
 /** What the single line `failover: 15m` protects. */
+
 import { expect, test } from 'vitest';
+import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { protectionOf } from '../../../src/model/volume-protection.ts';
 import { specOf, translated } from '../../kit/applications/compose-apps.ts';
@@ -78,10 +80,13 @@ test('a database that falls back drops its follower once it has a copy, and fail
   await shop.stage.until(() => database().fallback?.retired === undefined, 300_000);
   expect(database().failover?.isReady).toBe(true);
 
+  const syncTimes = () => new Set(cluster.volumes.map((one) => standbyCopyOf(one)?.at));
+  await shop.stage.until(() => syncTimes().size === 1, 600_000);
   await cluster.untilProtected();
   const { home } = database();
   shop.host(home).lose();
   await shop.stage.until(() => cluster.volumes.every((one) => one.home !== home), 120_000);
+  expect(shop.volume('shop/files')?.home).toBe(database().home);
   expect(protectionOf(database())).toMatchObject({ kind: 'copies', fallbackReason: 'fsync is off' });
 });
 

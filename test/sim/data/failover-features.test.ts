@@ -1,4 +1,5 @@
 /** Automatic failover together with backups, restores, other kinds of mounts, alerts and the terminal UI. */
+
 import { expect, test } from 'vitest';
 import { parseManifest } from '../../../src/api/backups/parse-manifest.ts';
 import { withTimes } from '../../../src/api/moments.ts';
@@ -14,6 +15,7 @@ import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { incidentsOf } from '../../../src/server/alerts/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
+import { changeVolumes } from '../../../src/server/volumes/change.ts';
 import { volumePage, volumesPage } from '../../../src/tui/core/volumes/volume-pages.ts';
 import { drivePage } from '../../kit/tui/page-driver.ts';
 import { login, passphrase, target } from '../../kit/volumes/backup-world.ts';
@@ -138,6 +140,21 @@ async function damagedShop(): Promise<Shop> {
   await shop.settle();
   return shop;
 }
+
+test("the plan of 'app restore' warns that it discards a mirror", async () => {
+  const shop = await openShop();
+  await backUpCluster(shop);
+  await shop.ask('removeFailover', { params });
+  const mirror = { term: 1, followers: [{ id: 'f', cellId: shop.host('c3').cellId }] };
+  const call = { actor: 'test', signal: new AbortController().signal };
+  const changing = changeVolumes(shop.api, call, [shop.volume(data) ?? expect.unreachable()], {
+    change: (one) => ({ ...one, mirror }),
+  });
+  await Promise.all([changing, shop.stage.advance(1_000)]);
+
+  const plan = await shop.ask('planAppRestore', { params: { name: 'shop' } });
+  expect(JSON.stringify(plan)).toContain('the restore discards the mirror of volume shop/data');
+});
 
 test("a failover after 'app restore' uses the restored data", async () => {
   const shop = await damagedShop();
