@@ -13,7 +13,7 @@ const maxLossMs = 180_000;
 /** The model stops counting how long a home has been fenced after this time. */
 const fencedMaxMs = 80_000;
 
-const start = {
+export const start = {
   tracksOutages: false,
   // The home.
   hasPower: true,
@@ -51,18 +51,18 @@ const start = {
   lateSwitch: undefined as Failover | undefined,
   lateGrantSentAt: undefined as number | undefined,
 };
-type World = typeof start;
+export type World = typeof start;
 /** Returns the changes, or false if it cannot happen now. */
-type Event = (world: World, rules: Rules) => Partial<World> | false;
+export type Event = (world: World, rules: Rules) => Partial<World> | false;
 
 const pairOf = (id: number) => ({ id: `${id}`, epoch: 1, data: '1' }) as FailoverPair;
-const stored = ({ pair, attempt, epoch, isRestored }: World): Failover =>
+export const stored = ({ pair, attempt, epoch, isRestored }: World): Failover =>
   epoch > 1 || isRestored
     ? { maxLossMs }
     : { maxLossMs, pair: pairOf(pair), attempt: attempt ? `${attempt}` : undefined };
 
 const isAlive = (world: World): boolean => world.hasPower && world.hasAgent;
-const isPresent = (world: World): boolean => isAlive(world) && world.reachesStore && world.keepsLease;
+export const isPresent = (world: World): boolean => isAlive(world) && world.reachesStore && world.keepsLease;
 const isProbed = (world: World): boolean =>
   world.hasPower && world.answersProbes && (world.reachesStore || world.reachesStandby);
 const isServing = (world: World): boolean => world.isRunning && !world.permit.isFenced && !world.isReplaced;
@@ -90,7 +90,7 @@ const connectionFaults: Record<string, Event> = {
   'drop probes': () => ({ answersProbes: false }),
 };
 
-const faults: Record<string, Event> = {
+export const faults: Record<string, Event> = {
   ...connectionFaults,
   'restart agent': (world, rules) =>
     isAlive(world) &&
@@ -121,7 +121,7 @@ const applySwitch = (world: World, rules: Rules, decided: Failover | undefined):
   rules.maySwitch(stored(world), decided) ? { epoch: 2, attempt: 0, hasTakenOver: true } : {};
 
 /** These can happen at any point, any number of times. */
-const events: Record<string, Event> = {
+export const events: Record<string, Event> = {
   wait: passTime,
   'elect leader': (world) => !world.hasLeader && { hasLeader: true },
   'deliver grant': ({ permit, lateGrantSentAt: sentAt }, rules) =>
@@ -225,9 +225,10 @@ function runLeader(world: World, rules: Rules): void {
 }
 
 /** Nothing can fence a host that is unreachable and has no agent. */
-const isOutsidePromise = (world: World): boolean => world.isRunning && !world.hasAgent && !isProbed(world);
+export const isOutsidePromise = (world: World): boolean =>
+  world.isRunning && !world.hasAgent && !isProbed(world);
 
-function violationIn(world: World): string | undefined {
+export function violationIn(world: World): string | undefined {
   if (!world.hasTakenOver) return undefined;
   if (isServing(world)) return 'two writers';
   return world.unsyncedMs > maxLossMs ? 'too much loss' : undefined;

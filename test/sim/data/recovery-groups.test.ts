@@ -2,11 +2,13 @@
 import { expect, test, vi } from 'vitest';
 import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
+import { newMirror } from '../../../src/model/volume-mirror.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { incidentsOf } from '../../../src/server/alerts/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
+import { formatOf } from '../../../src/store/core/codec.ts';
 import { whySeparate } from '../../../src/store/core/recovery-groups.ts';
-import { longTest } from '../../kit/long-run.ts';
+import { login, passphrase, target } from '../../kit/volumes/backup-world.ts';
 import {
   blogOf,
   data,
@@ -223,14 +225,54 @@ test('a group moves to another standby host as a whole', async () => {
   expect(groupOf(shop)).toEqual(['data', 'side']);
 });
 
-for (const seconds of [0, 4, 8, 10, 11, 12, 13, 14, 16, 20])
-  longTest(`a power cut ${seconds} s into rejoining fails both volumes over`, async () => {
-    const shop = await openGroupedShop();
-    await shop.ask('setStandby', { params, body: { now: true } });
-    await shop.stage.advance(seconds * 1_000);
-    const copies = [data, side].map((text) => standbyCopyOf(recordOf(shop, text))?.cellId);
-    await cutPower(shop);
-    await shop.stage.advance(20_000);
-
-    expect([data, side].map((text) => recordOf(shop, text).home)).toEqual(copies);
+test('a long backup of one member does not hold up the others', async () => {
+  const shop = await openGroupedShop();
+  const { target: storage, clock } = shop.stage.cluster.world;
+  const open = storage.openVolume.bind(storage);
+  await shop.ask('setVolumeBackup', {
+    params,
+    body: { target, ...login, password: passphrase, schedule: 'never' },
   });
+  await shop.settle();
+  vi.spyOn(storage, 'openVolume').mockImplementation((place) => ({
+    ...open(place),
+    pass: (...args) =>
+      clock.sleep(100_000, new AbortController().signal).then(() => open(place).pass(...args)),
+  }));
+
+  await shop.ask('startVolumeBackup', { params });
+  await staysProtected(shop, [data], 95_000);
+  expect(alertsOf(shop, 'volume.separated').join()).toContain("its backup was delaying the group's sync");
+});
+
+test('volumes stay protected separately while a server runs an older release', async () => {
+  const shop = await openGroupedShop();
+  const records = shop.stage.cluster.servers.flatMap(({ running }) => [
+    ...(running?.api.replica.state.servers.values() ?? []),
+  ]);
+  const knows = records[0]?.value.knows;
+  for (const { value } of records)
+    Object.assign(value, { knows: knows?.filter((word) => word !== 'recovery-groups') });
+
+  await staysProtected(shop, [data, side], 45_000);
+  expect(standbyCopyOf(recordOf(shop, data))?.recoveryGroup).toBeUndefined();
+  expect(reasonOf(shop, side)?.text).toContain('older Skep version');
+
+  for (const { value } of records) Object.assign(value, { knows });
+  await staysProtected(shop, [data, side], 45_000);
+  expect(groupOf(shop)).toEqual(['data', 'side']);
+  // A group does not block a rollback.
+  expect(formatOf('volume', recordOf(shop, data))).toBeLessThan(6);
+});
+
+test('a mirrored database is not in the group, and the failover alert names it', async () => {
+  const shop = await openGroupedShop();
+  await cutPower(shop);
+  await untilGrouped(shop);
+  Object.assign(recordOf(shop, data), { mirror: newMirror });
+
+  expect(groupOf(shop, side)).toEqual(['side']);
+  expect(alertsOf(shop, 'volume.failed-over').join()).toMatch(
+    /Writes between .* may not match shop\/data \(a mirrored database/,
+  );
+});
