@@ -86,7 +86,9 @@ export class GroupMonitor {
     const hint = `for details: skep host show ${host}`;
     // A group that gains or loses a member is checked again. It stays ready if the host responds promptly.
     const isReady = protectionOf(group[0]).kind === 'copies' && group[0].failover?.isReady === true;
-    const prepared = await this.#preparer.prepare(host, lrpsMounting(state, group), isReady);
+    const prepared =
+      this.#preparer.prepare(host, lrpsMounting(state, group)) ??
+      (isReady ? await this.#preparer.awaitResult() : undefined);
     const obstacle =
       explainer?.obstacleOn(state, withEarlierStandbys(state, group, host), host) ?? prepared?.failure;
     if (obstacle === undefined && prepared === undefined)

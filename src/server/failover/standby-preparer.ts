@@ -22,6 +22,7 @@ export class StandbyPreparer {
   readonly #signal: AbortSignal;
   readonly #skipsImages: boolean;
   #current: Preparation | undefined;
+  #running = Promise.resolve();
 
   constructor(context: ApiContext, signal: AbortSignal, skipsImages = false) {
     this.#skipsImages = skipsImages;
@@ -30,11 +31,7 @@ export class StandbyPreparer {
   }
 
   /** Works in the background, and returns the latest result. Undefined until the first attempt has finished. */
-  async prepare(
-    cellId: CellId,
-    lrps: readonly DesiredLrp[],
-    waitsBriefly: boolean,
-  ): Promise<Preparation['result']> {
+  prepare(cellId: CellId, lrps: readonly DesiredLrp[]): Preparation['result'] {
     const key = JSON.stringify([
       cellId,
       lrps.map(({ guid, epoch, generation }) => [guid, epoch, generation]),
@@ -44,14 +41,17 @@ export class StandbyPreparer {
       this.#current = { key, stop: new AbortController(), dueAt: -Infinity, result: undefined };
     }
 
-    const { clock } = this.#context;
-    if (clock.monotonic() < this.#current.dueAt) return this.#current.result;
-
     // It rejects only when it is aborted.
-    const running = this.#run(this.#current, cellId, lrps).catch(() => undefined);
-    if (waitsBriefly && this.#current.result === undefined)
-      await within(clock, candidateWaitMs, () => new Error('still pulling'), running).catch(() => undefined);
+    if (this.#context.clock.monotonic() >= this.#current.dueAt)
+      this.#running = this.#run(this.#current, cellId, lrps).catch(() => undefined);
     return this.#current.result;
+  }
+
+  /** Gives the current attempt a few seconds to finish. */
+  async awaitResult(): Promise<Preparation['result']> {
+    const late = () => new Error('still pulling');
+    await within(this.#context.clock, candidateWaitMs, late, this.#running).catch(() => undefined);
+    return this.#current?.result;
   }
 
   async #run(preparation: Preparation, cellId: CellId, lrps: readonly DesiredLrp[]): Promise<void> {
