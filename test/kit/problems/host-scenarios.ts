@@ -29,7 +29,7 @@ const reports = (trouble: HostProblem, ...advises: string[]): Scenario => ({
 });
 
 const names = ['a', 'h1', 'h2', 'h3', 'h4'];
-const servers = names.map((server) =>
+export const servers = names.map((server) =>
   raw(keyOf('server', { server }), {
     server,
     apiAddress: `${server}.test:7400`,

@@ -8,6 +8,7 @@ import { keyOf, revisionKey } from '../../../src/store/core/keys.ts';
 import { lostHosts, lrp, raw, refused, running, update } from '../alerts/unhealthy-cluster.ts';
 import { buildService, buildShop } from '../applications/application-world.ts';
 import { buildVolume, mountOf, volumeTexts } from '../volumes/volume-play.ts';
+import { servers } from './host-scenarios.ts';
 import { backupTarget, cell, now, type Scenarios } from './scenario.ts';
 
 const [a, b] = ['a', 'b'] as [CellId, CellId];
@@ -181,7 +182,9 @@ export const volumeScenarios = {
     records: [volume('a', { mirror: { term: 1, followers: [], outage: 'Skep cannot query PostgreSQL' } })],
   },
   'volume.fallback': {
+    advises: ['volume failover data 3m'],
     records: [
+      ...servers,
       volume('a', {
         failover: { maxLossMs: 180_000 },
         fallback: { reason: 'fsync is off', mirroredEpoch: 1 },
