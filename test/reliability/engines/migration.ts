@@ -20,6 +20,7 @@ const wiki = `services:
     restart: always
     ports: ['8080:80']
     volumes: ['./data:/www/data']
+    deploy: { update_config: { monitor: 0s } }
   helper:
     image: ${registry}/helper:latest
     restart: always
@@ -94,19 +95,25 @@ async function checkFile(notes: Notes, target: string, path: string, expected: s
   notes.holds(`${target} has "${expected}" in ${path}`, found.trim() === expected, found);
 }
 
+async function checkRefusal(notes: Notes, command: string, mention: string): Promise<void> {
+  const { code, output } = await attempt(notes, `cd wiki && ${command} --yes`);
+  notes.holds(
+    `${command} refuses a checkout without the data, and mentions ${mention}`,
+    code !== 0 && output.includes(mention),
+    output,
+  );
+}
+
 async function migrateOnHost(notes: Notes): Promise<void> {
   writeOn('h1', 'root/wiki/data/upload', 'kept');
   writeOn(laptop, 'root/wiki/data/.gitkeep', '');
   await startProject('wiki', wiki, ['wiki', 'helper']);
 
-  for (const command of ['DOCKER_HOST=ssh://root@h1 skep up --take-over', 'skep up']) {
-    const { code, output } = await attempt(notes, `cd wiki && ${command} --yes`);
-    notes.holds(
-      `${command} refuses a checkout without the data`,
-      code !== 0 && output.includes('/root/wiki/data'),
-      output,
-    );
-  }
+  await checkRefusal(notes, 'DOCKER_HOST=ssh://root@h1 skep up --take-over', '/root/wiki/data');
+  await checkRefusal(notes, 'skep up', '--take-over');
+  await must('h1', 'cd wiki && docker compose stop');
+  await checkRefusal(notes, 'skep up', '/root/wiki/data');
+  await must('h1', 'cd wiki && docker compose start');
 
   await type(notes, 'cd wiki && skep up --take-over --yes && skep up --yes', 'h1');
   await checkFile(notes, 'wiki_web', '/www/data/upload', 'kept');
@@ -138,7 +145,6 @@ async function backUpAndRestore(notes: Notes): Promise<void> {
     `set -e; echo five words that nobody guesses >passphrase; ssh-keyscan ${addressOf(nas)} >nas.pub 2>/dev/null
     skep backup to sftp:root@${addressOf(nas)}:/srv/backups --ssh-key .ssh/id_ed25519 --host-key nas.pub --passphrase-file passphrase --schedule never --yes`,
   );
-  await type(notes, 'skep backup now');
   const dump = `restic -r sftp:${nas}:/srv/backups/store -p passphrase dump --tag skep-cluster latest /manifest.json`;
   const { images } = JSON.parse(await must(laptop, dump)) as { images: { names: string[] }[] };
   const saved = images.flatMap(({ names }) => names).join();
