@@ -11,7 +11,7 @@ import { type Manifest } from '../../src/model/backup-manifest.ts';
 import { whyNoHosts } from '../../test/kit/rig.ts';
 import { imageOf, loadImage } from '../../test/reliability/hosts/images.ts';
 import { laptop } from '../../test/reliability/hosts/laptop.ts';
-import { addressOf, fileOn, rig, usualRig } from '../../test/reliability/hosts/rig.ts';
+import { addressOf, fileOn, oldestRig, rig, usualRig } from '../../test/reliability/hosts/rig.ts';
 import { makeHosts } from '../../test/reliability/upkeep/world.ts';
 import type { BenchOptions } from '../report.ts';
 import { installCompose } from './compose.ts';
@@ -62,7 +62,7 @@ export async function restoreCluster({
     return last.atS;
   };
   try {
-    await makeHosts(3);
+    await makeHosts(3, oldestRig);
     await allEnded([backUpAndLose(rows), installFresh()]);
     const manifest = await readManifest();
     say(

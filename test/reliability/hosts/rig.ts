@@ -28,6 +28,8 @@ export const usualRig = withInit('');
 export const bareRig = withInit('systemd');
 /** h1 runs Debian 12, the others Debian 13, each with its own Docker package. */
 export const mixedRig = withInit('systemd', { RIG_DEBIAN: '12 13', RIG_ENGINE: 'default' });
+/** Benchmarks need identical hosts. */
+export const oldestRig = withInit('systemd', { RIG_DEBIAN: '12', RIG_ENGINE: 'default' });
 export const newestRig = withInit('systemd', { RIG_DEBIAN: '13', RIG_ENGINE: 'newest' });
 
 export const { folder: rigDirectory, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;

@@ -1,10 +1,12 @@
 /** The last check of every scenario: its cluster must become quiet. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { defaults } from '../../../src/model/defaults.ts';
 import type { Notes } from '../notes.ts';
 import { type Host, takeSnapshot } from './hosts.ts';
 import { findNoise, quietMs, runsAgent } from './judge.ts';
 
-const settleMs = 240_000;
+/** A crash is reported for this long. */
+const settleMs = defaults.crashResetAfterMs;
 const pollMs = 10_000;
 
 /** @param expected findings whose cause the scenario leaves in place */

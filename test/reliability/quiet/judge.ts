@@ -26,6 +26,7 @@ const lastingProblems: ReadonlySet<string> = new Set<ProblemCode>([
   'task.failed',
   'update.failed',
   'volume.backup-settings',
+  'volume.backup-target',
   'volume.changed',
   'volume.failed-over',
   'volume.retained',

@@ -11,6 +11,8 @@ export const drillRow: Playable = {
   fault: 'A backup contains a database that cannot start, then its repository is corrupted',
   outcome:
     'Both drills fail, and the first triggers an alert. Manual and scheduled drills pass on a good backup',
+  // The last step damages the repository.
+  expectedNoise: /reports volume\.drill/,
   play: async (notes) => play(await makeHosts(notes)),
 };
 
