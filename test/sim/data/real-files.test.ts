@@ -20,7 +20,7 @@ import { longTest } from '../../kit/long-run.ts';
 import { because } from '../../kit/skips.ts';
 import { ComposeCluster } from './compose-cluster.ts';
 
-/** Simulated hosts have neither internal networks nor additional runtimes. */
+/** Simulated hosts have no isolated networks, additional runtimes or GPUs. */
 const unsimulated = /^ +(internal: true|runtime: .*|platform: wasi.*)$/gm;
 
 /** The collections have only the Compose files. A mounted path is a file if it looks like one, and empty otherwise. */
@@ -38,9 +38,10 @@ function specWith(file: string, settings: string): ApplicationSpec {
   const spec = specOf(translate(reading, new Map(files.map((one) => [one, fileItem(one)]))));
 
   // In the simulator, the image decides whether a container exits.
-  const services = spec.services.map((one) =>
-    one.lrp.completes === 'must' ? { ...one, lrp: { ...one.lrp, image: 'job' } } : one,
-  );
+  const services = spec.services.map((service) => {
+    const { innerNetworks: _networks, gpus: _gpus, ...lrp } = service.lrp;
+    return { ...service, lrp: lrp.completes === 'must' ? { ...lrp, image: 'job' } : lrp };
+  });
   return { ...spec, services };
 }
 
