@@ -187,7 +187,7 @@ test.each([
   ['volumes', 'shop_search; the restore'],
   ['volumes shop/search', 'Last restore: failed 4m ago: host-a is full'],
   ['volumes|M', 'host-c is down'],
-  ['volumes shop/old|b', 'skep volume backup shop/old --to TARGET'],
+  ['volumes shop/old|b', 'skep volume backup-config shop/old --to TARGET'],
 ])('%s says: %s', (line, text) => {
   expect(open(line).screen()).toContain(text);
 });

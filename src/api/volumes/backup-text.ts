@@ -225,7 +225,7 @@ export const proposalCommand = (
   volume: string,
   { before, after }: { before: string; after?: string | undefined },
 ): string =>
-  `skep volume backup ${volume} --before '${before}'${after === undefined ? '' : ` --after '${after}'`}`;
+  `skep volume backup-config ${volume} --before '${before}'${after === undefined ? '' : ` --after '${after}'`}`;
 
 export const groupWarnings = (volume: string, leftOut: readonly string[]): string[] =>
   leftOut.length === 0

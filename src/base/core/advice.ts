@@ -17,9 +17,17 @@ export interface Advice {
   readonly ways: readonly Way[];
 }
 
-/** Servers still send `--cell` in `Way.command`, because older clients run it. It is displayed as `--host`. */
+/** Servers send the released spellings in `Way.command`, because older clients run it. People see the current ones. */
+function currentSpelling(command: readonly string[]): string[] {
+  const words = command.map((word) => (word === '--cell' ? '--host' : word));
+  const [noun, verb, name = '', flag] = words;
+  if (noun !== 'volume' || verb !== 'backup' || flag === undefined) return words;
+
+  return flag === '--drill' ? [noun, 'drill', name, ...words.slice(4)] : words.with(1, 'backup-config');
+}
+
 export const commandText = (command: readonly string[]): string =>
-  ['skep', ...command].map((word) => shellWord(word === '--cell' ? '--host' : word)).join(' ');
+  ['skep', ...currentSpelling(command)].map((word) => shellWord(word)).join(' ');
 
 export const wayText = ({ text, command }: Way): string =>
   command === undefined ? text : `${text}: ${commandText(command)}`;

@@ -80,7 +80,7 @@ export async function setBackups(cli: Cli, domain: string, due: readonly DueBack
       if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
       cli.warn(`skep: could not apply the backup settings for volume ${text}: ${messageOf(error)}`);
       cli.warn(
-        `  hint: ${error.hint ?? 'run `skep up` again'}. To set the target's credentials, see: skep volume backup ${text} --help`,
+        `  hint: ${error.hint ?? 'run `skep up` again'}. To set the target's credentials, see: skep volume backup-config ${text} --help`,
       );
       code = exitCodes.partial;
     }

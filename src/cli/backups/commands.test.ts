@@ -74,7 +74,7 @@ test('`status` names the volumes without a backup', async () => {
 
 test('--off and --on of a volume', async () => {
   const { off, skep } = await cluster();
-  expect([await skep('volume backup shop/data --off').code, off()]).toEqual([0, ['data']]);
+  expect([await skep('volume backup-config shop/data --off').code, off()]).toEqual([0, ['data']]);
   expect([await skep('volume backup shop/data --on').code, off()]).toEqual([0, []]);
 });
 
@@ -123,4 +123,15 @@ test('`backup to --plan` rejects an invalid schedule', async () => {
     server: api.socketPath,
   });
   expect([await run.code, run.err.text]).toEqual([2, expect.stringContaining('invalid schedule')]);
+});
+
+test.each([
+  ['volume drill shop/data --schedule hourly', /next restore drill for shop\/data is due/],
+  ['volume backup shop/data --drill --schedule hourly', /next restore drill for shop\/data is due/],
+  ['volume backup-config shop/data', /specify a setting to change/],
+  ['backup --help', /Cluster backups.*show.*now.*State files.*ls.*restore/s],
+])('`%s` does one job', async (line, text) => {
+  const run = (await clusterWithDatabase())(line);
+  await run.code;
+  expect(run.out.text + run.err.text).toMatch(text);
 });

@@ -47,6 +47,7 @@ export const namePlaces: Readonly<Record<string, NamePlaces | undefined>> = {
   top: first,
   update: whole,
   'volume backup': { flags: ['in'] },
+  'volume backup-config': { flags: ['in'] },
   why: { ...first, also: ['task'] },
 };
 

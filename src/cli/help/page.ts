@@ -58,7 +58,12 @@ export function helpPage(command: Command, verbs: readonly Verb[]): HelpPage {
       heading: 'Arguments:',
       rows: command.registeredArguments.map((one) => [one.name(), help.argumentDescription(one)]),
     },
-    { heading: 'Commands:', rows: shownCommands(command).map((sub) => [sub.name(), summaryOf(sub)]) },
+    ...[...Map.groupBy(shownCommands(command), (sub) => sub.helpGroup() || 'Commands:')]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([heading, subs]) => ({
+        heading,
+        rows: subs.map((sub): [string, string] => [sub.name(), summaryOf(sub)]),
+      })),
     ...flagSections(command),
   ];
   return {

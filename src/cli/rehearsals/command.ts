@@ -12,7 +12,7 @@ import { printReport, watch } from './rehearse.ts';
 
 const manual = `
 Start a rehearsal with 'skep up --rehearse', or a restore drill with
-'skep volume backup VOLUME --drill'. An application name selects its latest rehearsal. For
+'skep volume drill VOLUME'. An application name selects its latest rehearsal. For
 'rm', it selects the latest one whose test copy still exists.
 
 Examples:

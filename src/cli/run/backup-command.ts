@@ -35,20 +35,23 @@ const saving = 'Creating the backup';
 const noPassphrase =
   "skep: only this cluster's servers can decrypt the secrets in this backup. If you lose all servers, you lose the secrets too. To prevent this, run: skep backup passphrase";
 
+const clusterBackups = 'Cluster backups (state, volumes and images):';
+const stateFiles = 'State files (no volumes or images):';
+
 export function backupCommand(host: Host): Command {
   return new Command('backup')
     .description('Backs up the whole cluster, or saves, verifies and restores the cluster state.')
     .usage('COMMAND [OPTIONS]')
-    .addCommand(toCommand(host))
-    .addCommand(nowCommand(host))
-    .addCommand(showCommand(host))
-    .addCommand(offCommand(host))
-    .addCommand(saveCommand(host))
-    .addCommand(listCommand(host))
-    .addCommand(verifyCommand(host))
-    .addCommand(restoreCommand(host))
-    .addCommand(removeCommand(host))
-    .addCommand(passphraseCommand(host))
+    .addCommand(toCommand(host).helpGroup(clusterBackups))
+    .addCommand(nowCommand(host).helpGroup(clusterBackups))
+    .addCommand(showCommand(host).helpGroup(clusterBackups))
+    .addCommand(offCommand(host).helpGroup(clusterBackups))
+    .addCommand(saveCommand(host).helpGroup(stateFiles))
+    .addCommand(listCommand(host).helpGroup(stateFiles))
+    .addCommand(verifyCommand(host).helpGroup(stateFiles))
+    .addCommand(restoreCommand(host).helpGroup(stateFiles))
+    .addCommand(removeCommand(host).helpGroup(stateFiles))
+    .addCommand(passphraseCommand(host).helpGroup(clusterBackups))
     .addCommand(stepCommand(host).hide())
     .details(backupTexts.manual);
 }
@@ -115,8 +118,8 @@ function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
 function listCommand(host: Host): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the backups stored on a server')
-    .description('Lists the backups stored on the server you are connected to.')
+    .summary('list the state files stored on a server')
+    .description('Lists the state files stored on the server you are connected to.')
     .details(backupTexts.list)
     .watchable()
     .action(() =>
@@ -128,6 +131,8 @@ function listCommand(host: Host): Command {
           nameOf: ({ name }) => name,
           none: `server ${server} has no backups yet. The first is created within a few minutes. To create one now: skep backup save`,
         });
+        if (cli.format === 'table' || cli.format === 'wide')
+          cli.note('State files contain no volumes. To list full cluster backups: skep backup show');
         return 0;
       }),
     );
@@ -148,8 +153,8 @@ function columns(now: number): Column<BackupView>[] {
 
 function verifyCommand(host: Host): Command {
   const command = new Command('verify')
-    .summary('verify a backup file and show its contents')
-    .description('Verifies a backup file and shows its contents.')
+    .summary('verify a state file and show its contents')
+    .description('Verifies a state file and shows its contents.')
     .argument('<file>', 'local backup file')
     .option('--passphrase-file <file>', 'check that the passphrase in this file decrypts the secrets')
     .details(backupTexts.verify)
@@ -208,7 +213,7 @@ interface RestoreFlags extends PassphraseFlags {
 
 function restoreCommand(host: Host): Command {
   const command = new Command('restore')
-    .summary('restore the cluster state from a backup')
+    .summary('restore the cluster state from a file')
     .description('Restores the cluster state on this host. Stop the agent first.')
     .argument('<file>', 'local backup file')
     .option('--config <file>', 'agent configuration file (default: /etc/skep/agent.yaml if it exists)')
@@ -258,8 +263,8 @@ async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
-    .summary('remove a backup stored on a server')
-    .description('Removes a backup from the server you are connected to.')
+    .summary('remove a state file stored on a server')
+    .description('Removes a state file from the server you are connected to.')
     .argument('<name>', "backup name, as shown by 'skep backup ls'")
     .plannable()
     .example('NAME')

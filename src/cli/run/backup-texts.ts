@@ -16,9 +16,8 @@ by one of the cluster's servers or with the passphrase set by 'skep backup passp
 Examples:
   $ skep backup to sftp:bak@nas:/srv/skep
   $ skep backup now
-  $ skep backup save /mnt/nas/cluster.skep-backup
-  $ skep backup ls
-  $ skep backup verify /mnt/nas/cluster.skep-backup`,
+  $ skep backup show
+  $ skep backup save /mnt/nas/cluster.skep-backup`,
   to: `
 Each backup contains the cluster state (including secrets and CAs), every volume, and any
 images that are not in a registry. Skep shows the plan, prompts for a passphrase and prints
@@ -34,7 +33,7 @@ Targets:
   /var/backups/skep/all    a directory under a path in cell.backupFolders. With several
                            hosts, it must be the same network share on all of them
 
-To exclude a volume, run: skep volume backup VOLUME --off
+To exclude a volume, run: skep volume backup-config VOLUME --off
 
 Examples:
   $ skep backup to sftp:bak@nas:/srv/skep
@@ -55,6 +54,8 @@ Each server keeps its own backups. Use --server to query a different server.
 Example:
   $ skep backup ls --server 10.0.0.2:7400`,
   verify: `
+To check a full cluster backup instead, use 'skep backup now --check'.
+
 A checksum over the whole file detects truncation or modification. The exit status is 1 if
 the file is intact but contains records that Skep cannot read.
 
@@ -73,6 +74,9 @@ Examples:
   $ skep backup passphrase
   $ skep backup passphrase --passphrase-file /root/passphrase`,
   restore: `
+This restores no volumes. To restore data, use 'skep volume restore', 'skep app restore' or,
+for a whole cluster, 'skep host add --restore'.
+
 This host becomes the cluster's only server, with the state from the backup and the same
 cluster ID. The previous etcd data is renamed, not deleted. When you start the agent again,
 the other hosts reconnect automatically and adopt their running containers. A container is

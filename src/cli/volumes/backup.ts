@@ -1,4 +1,4 @@
-/** `skep volume backup` and `skep volume backups`. */
+/** Creates, configures and lists a volume's backups. */
 
 import type { RouteInput, RouteOutput } from '../../api/endpoints.ts';
 import { keepText, proposalCommand } from '../../api/volumes/backup-text.ts';
@@ -25,16 +25,13 @@ import {
   repositoryDeadlineMs,
   type SourceFlags,
   sourceOf,
-  targetHelp,
-  withKeyFlags,
-  withRoutineFlags,
   withSourceFlags,
 } from './backup-flags.ts';
 import { drill } from './drill.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { isDone, timeText } from './new-data.ts';
 
-interface BackupFlags extends KeyFlags, RoutineFlags {
+export interface BackupFlags extends KeyFlags, RoutineFlags {
   readonly to?: string | undefined;
   readonly passwordStdin?: boolean;
   readonly before?: string | undefined;
@@ -48,65 +45,11 @@ interface BackupFlags extends KeyFlags, RoutineFlags {
   readonly detach?: boolean;
 }
 
-const manual = `
-This command handles a single volume. To back up all volumes, use 'skep backup to'.
-
-Without options, it starts a backup now. Options change only the settings you specify, and
---to also starts a backup. Containers are paused while the final changes are copied.
-${targetHelp}
-
-Examples:
-  $ skep volume backup data --to sftp:bak@nas:/srv/data --ssh-key id --host-key nas.pub
-  $ skep volume backup data --schedule 'daily 02:30' --keep daily=14,monthly=12
-  $ skep volume backup data --before 'pg_dumpall -U postgres > $PGDATA/dump.sql'
-  $ skep volume backup data --verify
-  $ skep volume backup data --drill --schedule 'sunday 05:00'`;
-
-export function volumeBackupCommand(host: Host): Command {
-  const command: Command = withRoutineFlags(
-    withKeyFlags(
-      new Command('backup')
-        .summary('back up a volume, or configure its backups')
-        .description(
-          'Creates an encrypted restic backup of a volume, or sets its backup target and schedule.',
-        )
-        .argument(...volumeArgument)
-        .option('--to <target>', 'backup target; Skep generates a password and shows it once')
-        .option('--password-stdin', "read an existing repository's password from standard input"),
-    ),
-  )
-    .option(
-      '--before <command>',
-      "command to run in the instance before each backup; if it fails, so does the backup ('' to unset)",
-    )
-    .option(
-      '--after <command>',
-      "command to run in the instance after each backup, even a failed one ('' to unset)",
-    )
-    .option(
-      '--in <service>',
-      'service to run the --before and --after commands in, if several services write to the volume',
-    )
-    .option(
-      '--exclude <path>',
-      "path in the volume to exclude from backups, such as /cache (repeatable; '' to unset)",
-      (path, paths: string[] | undefined) => [...(paths ?? []), path],
-    )
-    .option('--verify', 'back up, then verify the entire repository')
-    .option(
-      '--drill',
-      'test a restore by running the services on a copy of the latest backup; add --schedule to repeat the test',
-    )
-    .option('--off', "disable backups, and remove the volume's backup target and stored repository password")
-    .option('--on', "include the volume in cluster backups ('skep backup to') again")
-    .option('-d, --detach', 'do not wait for the backup to finish')
-    .details(manual)
-    .plannable()
-    .action((text: string, flags: BackupFlags) => runCli(host, command, (cli) => backup(cli, text, flags)));
-  return withGlobals(command);
-}
-
-async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<number | undefined> {
+export async function runBackupCommand(
+  cli: Cli,
+  text: string,
+  flags: BackupFlags,
+): Promise<number | undefined> {
   const { client, signal } = cli;
   const params = parseVolume(text);
   const { to, schedule, timeZone, keep, before, after, pauseLimit, passwordStdin, sshKey, hostKey } = flags;

@@ -3,7 +3,13 @@
 import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { volumeExportCommand, volumeImportCommand } from './archive.ts';
-import { volumeBackupCommand, volumeBackupsCommand } from './backup.ts';
+import { volumeBackupsCommand } from './backup.ts';
+import {
+  volumeBackupCommand,
+  volumeBackupConfigCommand,
+  volumeDrillCommand,
+  volumeVerifyCommand,
+} from './backup-commands.ts';
 import { volumeCreateCommand } from './create.ts';
 import { volumeFailoverCommand } from './failover.ts';
 import { volumeFilesCommand } from './files.ts';
@@ -55,6 +61,9 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeCancelCommand(host))
     .addCommand(volumeBackupCommand(host))
     .addCommand(volumeBackupsCommand(host))
+    .addCommand(volumeBackupConfigCommand(host))
+    .addCommand(volumeVerifyCommand(host))
+    .addCommand(volumeDrillCommand(host))
     .addCommand(volumeFilesCommand(host))
     .addCommand(volumeGetCommand(host))
     .addCommand(volumeRestoreCommand(host))

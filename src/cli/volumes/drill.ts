@@ -1,4 +1,4 @@
-/** `skep volume backup VOLUME --drill`: tries the newest backup now, or sets when that happens. */
+/** `skep volume drill VOLUME`: tries the newest backup now, or sets when that happens. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData } from '../cli.ts';
@@ -16,7 +16,9 @@ interface DrillFlags {
 export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers: boolean) {
   const { client, signal } = cli;
   const { schedule, timeZone } = flags;
-  if (hasOthers || (timeZone !== undefined && schedule === undefined))
+  if (timeZone !== undefined && schedule === undefined)
+    throw new SkepError('InvalidRequest', '--time-zone requires --schedule');
+  if (hasOthers)
     throw new SkepError('InvalidRequest', '--drill cannot be combined with backup settings', {
       hint: '--drill accepts only -d, or --schedule and --time-zone to schedule drills',
     });

@@ -37,7 +37,9 @@ Examples:
 export function volumeFailoverCommand(host: Host): Command {
   const command: Command = new Command('failover')
     .summary('enable or disable automatic failover')
-    .description("Enables or disables automatic failover to a volume's standby copy or mirror.")
+    .description(
+      "Enables or disables automatic failover to a volume's standby copy or mirror. To fail over now, use 'skep volume takeover'.",
+    )
     .argument(...volumeArgument)
     .argument('<max-loss>', 'maximum acceptable data loss, as a duration such as 15m, "lossless" or "off"')
     .option('--no-mirror', 'use periodic copies even for a PostgreSQL database')

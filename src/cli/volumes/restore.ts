@@ -124,7 +124,7 @@ async function restore(
     !(await fetchClusterBackup(cli))?.backup
   )
     cli.note(
-      `Backups are not configured for this volume. To keep using this repository: skep volume backup ${name} --to TARGET --password-stdin`,
+      `Backups are not configured for this volume. To keep using this repository: skep volume backup-config ${name} --to TARGET --password-stdin`,
     );
   if (flags.detach) {
     cli.note(`Restore started. To check its progress: skep volume show ${name}`);

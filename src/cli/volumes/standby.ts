@@ -77,7 +77,9 @@ export function volumeStandbyCommand(host: Host): Command {
       ).formerly('--cell'),
     )
     .addOption(
-      new Option('--any-cell', 'choose the standby host automatically (undoes --host)').conflicts('cell'),
+      new Option('--any-host', 'choose the standby host automatically (undoes --host)')
+        .formerly('--any-cell')
+        .conflicts('cell'),
     )
     .option('--now', 'sync the standby copy now and wait for the sync to finish')
     .addOption(

@@ -22,7 +22,7 @@ export async function coverVolumes(
         'InvalidStateTransition',
         `volume ${volumeText(volume)} has its own backup target`,
         {
-          hint: `to remove that target and its stored password: skep volume backup ${volumeText(volume)} --off`,
+          hint: `to remove that target and its stored password: skep volume backup-config ${volumeText(volume)} --off`,
         },
       );
     if (job?.kind === 'backup' || job?.kind === 'restore') withoutJob(volume);

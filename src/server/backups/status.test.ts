@@ -207,7 +207,7 @@ test('a volume whose own target is on its host counts as lost if all hosts fail'
 
   expect(loss(world)).toContain('and 2 volumes; data has no backup on another machine');
   expect(lossChecks(world.state, world.clock.now())).toMatchObject([
-    { remedy: 'skep volume backup data --to TARGET' },
+    { remedy: 'skep volume backup-config data --to TARGET' },
   ]);
 });
 

@@ -74,6 +74,6 @@ const backups = (state: ClusterState, host: CellId): Obstacle[] =>
     if (backup?.localTo !== host || backup.isNew === true) return [];
     return {
       text: `it has the only backups of volume ${volumeText(volume)}, in ${backup.target}`,
-      hint: `back up the volume elsewhere: skep volume backup ${volumeText(volume)} --to TARGET`,
+      hint: `back up the volume elsewhere: skep volume backup-config ${volumeText(volume)} --to TARGET`,
     };
   });

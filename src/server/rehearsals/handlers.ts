@@ -106,7 +106,7 @@ const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule
   const change = ({ drill: before, ...volume }: Volume): Volume => {
     if (volume.backup === undefined)
       throw new SkepError('ResourceNotFound', `volume ${volumeText(volume)} has no backups`, {
-        hint: `set a backup target first: skep volume backup ${volumeText(volume)} --to TARGET`,
+        hint: `set a backup target first: skep volume backup-config ${volumeText(volume)} --to TARGET`,
       });
     const storedZone = (before ?? volume.backup).timeZone;
     const drill = { ...calendarToStore({ schedule, timeZone: timeZone ?? storedZone }, before), since };

@@ -141,7 +141,7 @@ export async function drillSubject(
   const text = volumeText(volume);
   if (volume.backup?.last === undefined)
     throw new SkepError('ResourceNotFound', `volume ${text} has no backup`, {
-      hint: `create a backup first: skep volume backup ${text}${volume.backup ? '' : ' --to TARGET'}`,
+      hint: `create a backup first: skep volume ${volume.backup ? `backup ${text}` : `backup-config ${text} --to TARGET`}`,
     });
   const all = await runningSubject(context, volume.domain, signal);
   const guids = usersOf(all.state, volume).flatMap(({ kind, guid }) => (kind === 'lrp' ? guid : []));

@@ -97,8 +97,8 @@ test('backups and drills follow the same rules', async () => {
   const kept = await world.call('setVolumeBackup', { params, body: { keep: { last: 1 } } });
   expect(dayOf(kept.nextAt)).toBe('01-01');
   expect(hints()).toEqual([
-    expect.stringContaining("skep volume backup shop/data --schedule '0 3 1-7 * +*/7'"),
-    expect.stringContaining("skep volume backup shop/data --drill --schedule '0 3 1-7 * +*/7'"),
+    expect.stringContaining("skep volume backup-config shop/data --schedule '0 3 1-7 * +*/7'"),
+    expect.stringContaining("skep volume drill shop/data --schedule '0 3 1-7 * +*/7'"),
   ]);
   const body = { schedule: '0 4 1-7 * */7' };
   expect(dayOf((await world.call('setVolumeBackup', { params, body })).nextAt)).toBe('01-03');

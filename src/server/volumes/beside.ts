@@ -38,7 +38,7 @@ export async function dataBeside(
   const ofBackups = volumes
     .filter(({ backup }) => backup?.localTo === home)
     .map((volume) => ({
-      text: `the backups of ${volumeText(volume)} stay on ${home}, so future backups require a new target: skep volume backup ${volumeText(volume)} --to TARGET`,
+      text: `the backups of ${volumeText(volume)} stay on ${home}, so future backups require a new target: skep volume backup-config ${volumeText(volume)} --to TARGET`,
       expires: false,
     }));
   const rows = [...(await Promise.all(ofLrps)).flat(), ...ofBackups];

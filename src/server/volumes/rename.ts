@@ -77,7 +77,7 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
   if (taken.backup !== undefined && taken.backup.ofCluster === undefined)
     throw conflict(
       `volume ${text} is empty, but replacing it would delete the stored password for its backups in ${taken.backup.target}`,
-      `disable the volume's backups first: skep volume backup ${text} --off`,
+      `disable the volume's backups first: skep volume backup-config ${text} --off`,
     );
 }
 

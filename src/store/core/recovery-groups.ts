@@ -121,7 +121,7 @@ export function whySeparate(state: ClusterState, volume: Volume): FailoverObstac
   if (pinned !== undefined && pinned !== mainHost)
     return {
       text: `its standby copy is pinned to ${pinned}`,
-      hint: `to unpin it: skep volume standby ${volumeText(volume)} --any-cell`,
+      hint: `to unpin it: skep volume standby ${volumeText(volume)} --any-host`,
     };
 
   const separation = own.map((one) => periodicSyncOf(one)?.separation).find(Boolean);

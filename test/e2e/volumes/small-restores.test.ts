@@ -39,7 +39,9 @@ test('files come back from a backup, a standby copy and an old copy', async () =
   );
   await inWeb('chown 1234500513 /up/2026; chmod 2775 /up/2026');
   const credentials = `--ssh-key ${at('key')} --host-key ${nas.hostKeyFile} --password-stdin`;
-  await skep(`volume backup up --to ${nas.target} ${credentials} --pause-limit 5m`, { input: cheapPassword });
+  await skep(`volume backup-config up --to ${nas.target} ${credentials} --pause-limit 5m`, {
+    input: cheapPassword,
+  });
   const backedUpAt = new Date().toISOString();
   await inWeb('printf two >/up/2026/a.pdf');
   await skep('volume standby up --every 1h --now --pause-limit 5m --yes');
@@ -79,20 +81,19 @@ test('files come back from a backup, a standby copy and an old copy', async () =
   await skep('volume restore up@standby --yes');
   await inWeb('test -e /up/cache/x');
 
-  await skep('volume backup up --exclude /cache --before pg_dumpall|gzip>/up/dump.gz');
+  await skep('volume backup-config up --exclude /cache --before pg_dumpall|gzip>/up/dump.gz');
   expect(await skep('volume backup up', { code: 9 })).toMatch(/is partial .*pg_dumpall: not found/);
   expect(await skep('volume files up -o name')).toMatch(
     /^2026\ndump.gz\nodd\n.*excludes these paths: \/cache.*is partial/s,
   );
   expect(await skep('volume show up')).toContain('not valid UTF-8, such as /odd');
-  expect(await skep('volume backup up --keep last=1 --plan')).toContain(
+  expect(await skep('volume backup-config up --keep last=1 --plan')).toContain(
     'deletes at least 2 of its 2 backups',
   );
 
   execFileSync('find', [join(nas.directory, 'data'), '-type', 'f', '-exec', 'shred', '-xn1', '{}', '+']);
-  expect(await skep('volume backup up --verify --before true', { code: 1 })).toContain(
-    'repository is damaged',
-  );
+  await skep('volume backup-config up --before true');
+  expect(await skep('volume verify up', { code: 1 })).toContain('repository is damaged');
 }, 1_500_000);
 
 longTest(

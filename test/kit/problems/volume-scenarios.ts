@@ -164,7 +164,7 @@ export const volumeScenarios = {
   },
   'volume.backup-target': {
     records: [volume('a', { backup: { ...backup, localTo: a } })],
-    advises: ['volume backup data --to TARGET'],
+    advises: ['volume backup-config data --to TARGET'],
   },
   'volume.outside-writer': {
     records: [

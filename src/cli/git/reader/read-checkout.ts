@@ -170,7 +170,7 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
     top
       .at('volumes', volume)
       .warn(
-        `Git deployments cannot set a volume's backup target. To set it: skep volume backup ${project.name}/${volume} --to TARGET`,
+        `Git deployments cannot set a volume's backup target. To set it: skep volume backup-config ${project.name}/${volume} --to TARGET`,
       );
   return findings;
 }

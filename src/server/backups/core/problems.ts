@@ -232,5 +232,7 @@ function lossRemedy(state: ClusterState): string {
     return 'skep backup to TARGET';
 
   const local = realVolumes(state).find(hasLocalTarget);
-  return local === undefined ? 'skep backup now' : `skep volume backup ${volumeText(local)} --to TARGET`;
+  return local === undefined
+    ? 'skep backup now'
+    : `skep volume backup-config ${volumeText(local)} --to TARGET`;
 }

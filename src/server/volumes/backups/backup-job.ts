@@ -94,7 +94,7 @@ export function commandsLrp(
     runIn === undefined ? 'multiple services write to the volume' : `${runIn} does not mount the volume`;
   throw new SkepError('InvalidRequest', `${message}, so Skep cannot tell where to run the backup commands`, {
     field: 'runIn',
-    hint: `specify one of ${users.map(({ guid }) => guid).join(', ') || 'its services'}: skep volume backup ${volumeText(volume)} --in SERVICE`,
+    hint: `specify one of ${users.map(({ guid }) => guid).join(', ') || 'its services'}: skep volume backup-config ${volumeText(volume)} --in SERVICE`,
   });
 }
 
@@ -216,7 +216,7 @@ function exclusionWarnings({ volume, settings }: Part): string[] {
   const { ignored } = splitExclusions(settings.exclude);
   if (ignored === undefined) return [];
   return [
-    `ignored exclusions from an older release that could match the wrong files: ${someOf(ignored, 3)}. To apply them, set all exclusions again: skep volume backup ${volumeText(volume)} --exclude PATH`,
+    `ignored exclusions from an older release that could match the wrong files: ${someOf(ignored, 3)}. To apply them, set all exclusions again: skep volume backup-config ${volumeText(volume)} --exclude PATH`,
   ];
 }
 
@@ -363,7 +363,7 @@ async function applyRetention(
   };
   await askAboutBackups(job, home, { action: 'tidyBackups', ...order }, z.unknown());
   const kept = keepsAll
-    ? `; old backups were kept because the cluster state was restored. Check the volume's backup settings, then confirm them: skep volume backup ${volumeText(volume)} --keep ${keepText(settings.keep)}`
+    ? `; old backups were kept because the cluster state was restored. Check the volume's backup settings, then confirm them: skep volume backup-config ${volumeText(volume)} --keep ${keepText(settings.keep)}`
     : '';
   if (verifyPercent === undefined) return kept;
 

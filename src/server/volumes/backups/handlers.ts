@@ -163,7 +163,7 @@ function chooseKeys(
 /** Throws the error of a listing. If the target holds a repository already, it says how to give the password. */
 function askForPassword(volume: Volume, error: unknown): never {
   if (!(error instanceof SkepError) || error.code !== 'ResourceExists') throw error;
-  const hint = `the target already contains a repository. Provide its password: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`;
+  const hint = `the target already contains a repository. Provide its password: skep volume backup-config ${volumeText(volume)} --to TARGET --password-stdin`;
   throw new SkepError(error.code, error.message, { field: 'password', hint });
 }
 

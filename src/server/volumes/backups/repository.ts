@@ -44,7 +44,7 @@ export async function storedRepository(
   const text = await openSealed(context, backupKeysKey(kind, volume), signal);
   if (text !== undefined) return repositorySchema.parse(JSON.parse(text));
   throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the backup password`, {
-    hint: `run 'skep doctor' for details, or set the password again: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`,
+    hint: `run 'skep doctor' for details, or set the password again: skep volume backup-config ${volumeText(volume)} --to TARGET --password-stdin`,
   });
 }
 
@@ -169,6 +169,6 @@ export function settingsOf(volume: Volume): VolumeBackup {
   if (volume.backup !== undefined) return volume.backup;
   const text = volumeText(volume);
   throw new SkepError('ResourceNotFound', `volume ${text} has no backup target`, {
-    hint: `set a backup target: skep volume backup ${text} --to TARGET`,
+    hint: `set a backup target: skep volume backup-config ${text} --to TARGET`,
   });
 }

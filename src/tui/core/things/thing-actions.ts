@@ -260,7 +260,7 @@ const volume: Entries<Volume> = {
   refreshCopy: atHome((one) => (one.standby ? asks(() => refreshDialog(one)) : noStandby(one))),
   standbyOff: ({ volume: one }) => (one.standby ? asks(() => standbyOffDialog(one)) : noStandby(one)),
   rehearse: ({ name, volume: one }) =>
-    one.backup ? prompts(`volume backup ${name} --drill`) : `${name} has no backups`,
+    one.backup ? prompts(`volume drill ${name}`) : `${name} has no backups`,
   exportVolume: atHome((one) => prompts(`volume export ${one.text} ${one.name}.tar`)),
   why: reasons,
   volumeMetrics: metrics,

@@ -139,7 +139,7 @@ export function standbyDialog(volume: VolumeView): Page {
       return [call('standby', 'setStandby', { params: idOf(volume), body }, true)];
     },
     command: ({ every, cell }) =>
-      `skep volume standby ${text} --every ${every} ${cell === 'any' ? '--any-cell' : `--host ${cell}`}`,
+      `skep volume standby ${text} --every ${every} ${cell === 'any' ? '--any-host' : `--host ${cell}`}`,
     done: () => `standby copy enabled for ${text}`,
   });
 }
@@ -171,7 +171,7 @@ export const backUpDialog = (volume: VolumeView): Page =>
 
 /** The real command runs in a pane, because it shows the password of a new repository. */
 export function firstBackupDialog({ text, home }: VolumeView): Page {
-  const args = ({ to }: Values) => ['volume', 'backup', text, '--to', to || 'TARGET'];
+  const args = ({ to }: Values) => ['volume', 'backup-config', text, '--to', to || 'TARGET'];
   return actionDialog({
     title: `Back up ${text}`,
     verb: 'Back up',
@@ -188,7 +188,7 @@ export function firstBackupDialog({ text, home }: VolumeView): Page {
       changes: say(
         `No backups yet. Enter /var/backups/skep/NAME (on ${home}) or sftp:USER@HOST:/PATH`,
         "Other directories must be allowed by cell.backupFolders in the host's agent.yaml",
-        'For S3 and other targets: skep volume backup --help',
+        'For S3 and other targets: skep volume backup-config --help',
       ),
     }),
     act: (values) => [commandInPane(args(values))],
