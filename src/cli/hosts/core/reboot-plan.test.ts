@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { rebootOrder } from './reboot-plan.ts';
+import type { RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
+import { rebootOrder, withVolumesMoved } from './reboot-plan.ts';
 
 const roles = { servers: ['s1', 's2', 's3'], leader: 's1', own: undefined, begun: undefined };
 
@@ -9,4 +10,9 @@ test.each([
   [{ begun: 's1' }, 's1 c2 c10 s2 s3'],
 ])('the order of reboots with %j', (change, order) => {
   expect(rebootOrder(['s1', 'c10', 's3', 's2', 'c2', 'c2'], { ...roles, ...change }).join(' ')).toBe(order);
+});
+
+test('--move-volumes is refused if the server cannot plan the moves', () => {
+  const plan = { pauses: [{ guid: 'db', volumes: ['data'] }] } as RebootPlan;
+  expect(withVolumesMoved(plan).refusal?.hint).toContain('skep upgrade');
 });
